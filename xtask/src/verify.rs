@@ -14,8 +14,7 @@ use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy}
 type Step = fn() -> Result<(), String>;
 
 /// Number of corrupted inputs per message type and version.
-// RENAME DECODER_MUTANTS CORRUPT_INPUT_COUNT
-const DECODER_MUTANTS: &str = "10000";
+const CORRUPT_INPUT_COUNT: &str = "10000";
 
 /// Cargo arguments for the tests that run the broker under many thread interleavings.
 const SCHEDULE_TEST_ARGS: [&str; 10] = [
@@ -43,8 +42,7 @@ const CLIPPY_ARGS: [&str; 8] = [
 ];
 
 /// Number of simulated histories, which takes about two minutes on two cores.
-// RENAME HISTORIES HISTORY_COUNT
-const HISTORIES: &str = "150";
+const HISTORY_COUNT: &str = "150";
 const SIMULATION_SECONDS_MAX: &str = "1800";
 
 /// Derives the first seed from the git hash of `crates`, so that each change gets new seeds and all
@@ -63,7 +61,14 @@ fn simulate() -> Result<(), String> {
         .arg(SIMULATION_SECONDS_MAX)
         .arg(build::debug("sim")?)
         // Stay below ten minutes: longer runs fail unless every type of fault has been injected.
-        .args(["--from", &from, "--histories", HISTORIES, "--minutes", "9"])
+        .args([
+            "--from",
+            &from,
+            "--histories",
+            HISTORY_COUNT,
+            "--minutes",
+            "9",
+        ])
         .output()
         .map_err(|error| format!("cannot run the simulator: {error}"))?;
     if output.status.success() {
@@ -77,8 +82,7 @@ fn simulate() -> Result<(), String> {
     ))
 }
 
-// RENAME soak run_soak_test
-fn soak() -> Result<(), String> {
+fn run_soak_test() -> Result<(), String> {
     let seed = first_seed()?.to_string();
     crate::conformance(&["soak", "--minutes", "2", "--seed", &seed], &[])
 }
@@ -87,7 +91,7 @@ fn soak() -> Result<(), String> {
 /// steps do, because a single package would have different features and be rebuilt.
 fn test_corrupt_messages() -> Result<(), String> {
     let arguments = ["test", "--workspace", "--locked", "--test", "hostile"];
-    cargo_with(&arguments, &[("HIGHWATER_MUTANTS", DECODER_MUTANTS)]).map(drop)
+    cargo_with(&arguments, &[("HIGHWATER_MUTANTS", CORRUPT_INPUT_COUNT)]).map(drop)
 }
 
 /// Runs the steps whose names contain a word of `only`, or all if it is empty, except those whose
@@ -146,7 +150,7 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
         }
     }
     if is_selected("soak") {
-        steps.step("soak", soak);
+        steps.step("soak", run_soak_test);
     }
     steps.result()
 }

@@ -22,11 +22,9 @@ pub struct Options {
     /// Timeout for one request, including retries.
     pub timeout: Duration,
     /// The TLS configuration, or `None` for plaintext connections.
-    // RENAME encryption tls_config
-    pub encryption: Option<Arc<ClientConfig>>,
+    pub tls_config: Option<Arc<ClientConfig>>,
     /// The SASL credentials, or `None` to connect without authentication.
-    // RENAME login sasl_credentials
-    pub login: Option<Credentials>,
+    pub sasl_credentials: Option<Credentials>,
 }
 
 /// A broker as listed in the cluster metadata.

@@ -68,7 +68,7 @@ impl Connection {
         stream.set_nodelay(true).map_err(fail)?;
         stream.set_write_timeout(Some(timeout)).map_err(fail)?;
         stream.set_read_timeout(Some(timeout)).map_err(fail)?;
-        let stream = Stream::new(stream, host, options.encryption.as_ref()).map_err(fail)?;
+        let stream = Stream::new(stream, host, options.tls_config.as_ref()).map_err(fail)?;
         let mut connection = Self {
             stream,
             address: address.clone(),
@@ -81,7 +81,7 @@ impl Connection {
         let negotiated = connection.negotiate_versions();
         negotiated.map_err(|error| match error {
             // A TLS listener closes a plaintext connection without sending an error.
-            ClientError::Disconnected { address, reason } if options.encryption.is_none() => {
+            ClientError::Disconnected { address, reason } if options.tls_config.is_none() => {
                 let reason = format!(
                     "{reason}. If the listener has TLS, set security.protocol to SSL, or to \
                      SASL_SSL where it asks for a login, in the file of --command-config"
@@ -90,7 +90,7 @@ impl Connection {
             }
             error => error,
         })?;
-        if let Some(credentials) = &options.login {
+        if let Some(credentials) = &options.sasl_credentials {
             connection.authenticate(credentials)?;
         }
         Ok(connection)
@@ -197,14 +197,14 @@ impl Connection {
     ) -> Result<(), ClientError> {
         let client_versions = R::KEY.versions();
         let Some(broker_versions) = self.versions.get(&R::KEY.code()) else {
-            return Err(self.unsupported(R::KEY));
+            return Err(self.unsupported_error(R::KEY));
         };
         let version = client_versions
             .highest
             .min(*broker_versions.end())
             .min(max_version);
         if version < *broker_versions.start() || version < client_versions.lowest {
-            return Err(self.unsupported(R::KEY));
+            return Err(self.unsupported_error(R::KEY));
         }
         self.send_with_version(request, version)
     }
@@ -220,8 +220,7 @@ impl Connection {
         Ok(())
     }
 
-    // RENAME unsupported unsupported_error
-    fn unsupported(&self, api: ApiKey) -> ClientError {
+    fn unsupported_error(&self, api: ApiKey) -> ClientError {
         ClientError::Unsupported {
             context: api.name().to_owned(),
             address: self.address.clone(),
@@ -242,14 +241,14 @@ impl Connection {
             })?;
         let body = frame
             .into_bytes()
-            .map_err(|error| self.disconnected(&error))?;
+            .map_err(|error| self.disconnected_error(&error))?;
         let mut message = Vec::with_capacity(body.len() + 4);
         let length = u32::try_from(body.len()).unwrap_or(u32::MAX);
         message.extend_from_slice(&length.to_be_bytes());
         message.extend_from_slice(&body);
         self.stream
             .write_all(&message)
-            .map_err(|error| self.disconnected(&error))?;
+            .map_err(|error| self.disconnected_error(&error))?;
         self.in_flight.push_back(InFlightRequest {
             api: R::KEY,
             version,
@@ -275,13 +274,13 @@ impl Connection {
         let context = pending.api.name();
         self.stream
             .set_read_timeout(limit)
-            .map_err(|error| self.disconnected(&error))?;
+            .map_err(|error| self.disconnected_error(&error))?;
         let frame = self.read_frame().map_err(|error| match error.kind() {
             io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::TimedOut {
                 context: format!("{context} at {}", self.address),
                 limit,
             },
-            _ => self.disconnected(&error),
+            _ => self.disconnected_error(&error),
         })?;
         let protocol_error = |reason: String| ClientError::Protocol {
             context: context.to_owned(),
@@ -342,8 +341,7 @@ impl Connection {
         Ok(frame.into())
     }
 
-    // RENAME disconnected disconnected_error
-    fn disconnected(&self, error: &io::Error) -> ClientError {
+    fn disconnected_error(&self, error: &io::Error) -> ClientError {
         ClientError::Disconnected {
             address: self.address.clone(),
             reason: describe_io_error(error),
@@ -390,8 +388,8 @@ mod tests {
             bootstrap: String::new(),
             client_id: "test".to_owned(),
             timeout: Duration::from_millis(200),
-            encryption: None,
-            login: None,
+            tls_config: None,
+            sasl_credentials: None,
         };
         let opened = Connection::open("127.0.0.1", port, &options, options.timeout);
         assert!(matches!(opened, Err(ClientError::TimedOut { .. })));

@@ -16,7 +16,7 @@ pub enum ClientError {
     #[error("{context}: no answer within {:.1} s", .limit.as_secs_f64())]
     TimedOut { context: String, limit: Duration },
     /// The broker responded with an error code.
-    #[error("{context}: {}", describe(*.code, .message.as_deref()))]
+    #[error("{context}: {}", format_error_code(*.code, .message.as_deref()))]
     Rejected {
         context: String,
         code: ErrorCode,
@@ -170,8 +170,7 @@ fn is_unknown_topic(code: ErrorCode) -> bool {
 }
 
 /// Formats an error code after the broker's message, if there is one.
-// RENAME describe format_error_code
-fn describe(code: ErrorCode, message: Option<&str>) -> String {
+fn format_error_code(code: ErrorCode, message: Option<&str>) -> String {
     match message {
         Some(message) => format!("{message} ({})", code.name()),
         None => code.name().to_owned(),

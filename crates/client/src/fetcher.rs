@@ -38,8 +38,7 @@ pub struct Fetcher {
     topic: String,
     positions: BTreeMap<i32, Position>,
     /// The offset to reset to after OFFSET_OUT_OF_RANGE.
-    // RENAME reset reset_to
-    reset: OffsetSpec,
+    reset_to: OffsetSpec,
 }
 
 impl Fetcher {
@@ -55,7 +54,7 @@ impl Fetcher {
         Self {
             topic: topic.to_owned(),
             positions: positions.collect(),
-            reset,
+            reset_to: reset,
         }
     }
 
@@ -88,7 +87,7 @@ impl Fetcher {
     ) -> Result<Vec<FetchedRecord>, ClientError> {
         let by_leader = self.partitions_by_leader(cluster)?;
         for (&leader, partitions) in &by_leader {
-            let request = self.request(partitions, wait);
+            let request = self.build_request(partitions, wait);
             let sent = cluster
                 .connection(leader)
                 .and_then(|connection| connection.send(&request, FETCH_VERSION));
@@ -163,8 +162,7 @@ impl Fetcher {
         }
     }
 
-    // RENAME request build_request
-    fn request(&self, partitions: &[i32], wait: Duration) -> FetchRequest {
+    fn build_request(&self, partitions: &[i32], wait: Duration) -> FetchRequest {
         let partition = |partition: &i32| FetchPartition {
             partition: *partition,
             fetch_offset: self
@@ -198,7 +196,7 @@ impl Fetcher {
         match ErrorCode::from_code(result.error_code) {
             Some(ErrorCode::None) => {}
             Some(ErrorCode::OffsetOutOfRange) => {
-                let next = cluster.offsets(&self.topic, &[partition], self.reset)?;
+                let next = cluster.offsets(&self.topic, &[partition], self.reset_to)?;
                 if let Some(&next) = next.get(&partition) {
                     self.seek(partition, next);
                 }

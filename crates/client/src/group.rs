@@ -22,8 +22,7 @@ use protocol::{ErrorCode, Message, Reader, Request};
 
 use crate::{ClientError, Cluster};
 
-// RENAME PROTOCOL ASSIGNOR_NAME
-const PROTOCOL: &str = "range";
+const ASSIGNOR_NAME: &str = "range";
 /// The last OffsetCommit version that identifies topics by name.
 pub(crate) const COMMIT_VERSION: i16 = 9;
 const SESSION_TIMEOUT: Duration = Duration::from_secs(45);
@@ -111,7 +110,7 @@ impl Membership {
             generation_id: self.generation,
             member_id: self.member_id.as_str().into(),
             protocol_type: Some("consumer".into()),
-            protocol_name: Some(PROTOCOL.into()),
+            protocol_name: Some(ASSIGNOR_NAME.into()),
             assignments,
             ..Default::default()
         };
@@ -135,7 +134,7 @@ impl Membership {
             member_id: self.member_id.as_str().into(),
             protocol_type: "consumer".into(),
             protocols: vec![JoinGroupRequestProtocol {
-                name: PROTOCOL.into(),
+                name: ASSIGNOR_NAME.into(),
                 metadata: encode_value(&subscription, 1).map_err(|error| protocol_error(&error))?,
             }],
             ..Default::default()

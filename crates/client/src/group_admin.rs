@@ -14,8 +14,7 @@ use crate::group::{COMMIT_VERSION, commit_request, decode};
 use crate::{ClientError, Cluster, OffsetSpec};
 
 /// The last OffsetFetch version that identifies topics by name.
-// RENAME FETCH_VERSION OFFSET_FETCH_VERSION
-const FETCH_VERSION: i16 = 9;
+const OFFSET_FETCH_VERSION: i16 = 9;
 
 /// One entry of a ListGroups response.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -164,7 +163,7 @@ impl Cluster {
         };
         let result = self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
-            let response = cluster.call(node, &request, FETCH_VERSION)?;
+            let response = cluster.call(node, &request, OFFSET_FETCH_VERSION)?;
             let result = response
                 .groups
                 .into_iter()

@@ -70,9 +70,11 @@ impl Cluster {
         topics: &[&str],
     ) -> Result<BrokerReport, ClientError> {
         let mut connection = self.open_for_inspection(broker)?;
-        let problems = lift_connection_error(self.persistent_problems(&mut connection, topics))?;
-        let listener_problems = lift_connection_error(connection.listener_problems(broker.id))?;
-        let directories = lift_connection_error(connection.log_directories(broker.id))?;
+        let problems =
+            propagate_connection_error(self.persistent_problems(&mut connection, topics))?;
+        let listener_problems =
+            propagate_connection_error(connection.listener_problems(broker.id))?;
+        let directories = propagate_connection_error(connection.log_directories(broker.id))?;
         let fenced = connection.fenced_brokers()?;
         // DescribeQuorum is sent last: a broker that cannot reach a controller delays the response,
         // which blocks the connection.
@@ -133,7 +135,7 @@ impl Connection {
         let brokers = match self.call(&request, i16::MAX) {
             // `include_fenced_brokers` cannot be encoded before version 2.
             Err(ClientError::Protocol { .. }) => Vec::new(),
-            response => lift_connection_error(response)?.map_or(Vec::new(), |it| it.brokers),
+            response => propagate_connection_error(response)?.map_or(Vec::new(), |it| it.brokers),
         };
         let fenced = brokers.iter().filter(|broker| broker.is_fenced);
         Ok(fenced.map(|broker| broker.broker_id).collect())
@@ -142,8 +144,7 @@ impl Connection {
 
 /// Returns `Err` for an error that leaves the connection unusable, and wraps any other result in
 /// `Ok`.
-// RENAME lift_connection_error propagate_connection_error
-fn lift_connection_error<T>(
+fn propagate_connection_error<T>(
     result: Result<T, ClientError>,
 ) -> Result<Result<T, ClientError>, ClientError> {
     match result {

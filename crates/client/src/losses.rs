@@ -51,8 +51,7 @@ impl Loss {
     }
 
     /// Returns the number of discarded offsets that were known to be committed.
-    // RENAME committed committed_count
-    pub fn committed(&self) -> i64 {
+    pub fn committed_count(&self) -> i64 {
         let end = self.committed_below.min(self.last_offset.saturating_add(1));
         end.saturating_sub(self.first_offset).max(0)
     }
@@ -85,7 +84,7 @@ mod tests {
             unclean: true,
         };
         assert_eq!(parsed, [expected]);
-        assert_eq!(parsed[0].committed(), 40);
+        assert_eq!(parsed[0].committed_count(), 40);
     }
 
     #[test]
@@ -94,6 +93,6 @@ mod tests {
         let overlong = LINE.replace("last.offset=99", "last.offset=9223372036854775807");
         let parsed = Loss::parse_all(&format!("{incomplete}\n\nnonsense\n{overlong}"));
         assert_eq!(parsed.len(), 1);
-        assert_eq!(parsed[0].committed(), 40);
+        assert_eq!(parsed[0].committed_count(), 40);
     }
 }

@@ -131,7 +131,7 @@ impl Cluster {
                 Election::Unclean => 1,
             },
             topic_partitions: partitions.map(|partitions| {
-                let by_topic = by_topic(partitions).into_iter();
+                let by_topic = group_by_topic(partitions).into_iter();
                 let topic = |(topic, partitions): (&str, Vec<i32>)| TopicPartitions {
                     topic: topic.into(),
                     partitions,
@@ -217,7 +217,7 @@ impl Cluster {
                         partition_indexes,
                     }
                 };
-                by_topic(partitions).into_iter().map(topic).collect()
+                group_by_topic(partitions).into_iter().map(topic).collect()
             }),
         };
         let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
@@ -245,8 +245,7 @@ impl Cluster {
     }
 }
 
-// RENAME by_topic group_by_topic
-fn by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
+fn group_by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
     let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
     for partition in partitions {
         topics

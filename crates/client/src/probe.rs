@@ -22,12 +22,9 @@ use crate::nodes::{StoredReplica, find_stored_replica};
 use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// The config resource type for topics.
-// RENAME TOPIC TOPIC_RESOURCE_TYPE
-pub(crate) const TOPIC: i8 = 2;
-// RENAME LATEST LATEST_TIMESTAMP
-const LATEST: i64 = -1;
-// RENAME EARLIEST EARLIEST_TIMESTAMP
-const EARLIEST: i64 = -2;
+pub(crate) const TOPIC_RESOURCE_TYPE: i8 = 2;
+const LATEST_TIMESTAMP: i64 = -1;
+const EARLIEST_TIMESTAMP: i64 = -2;
 const MAX_TIMESTAMP: i64 = -3;
 /// The last Fetch version that identifies topics by name, and the first with diverging epochs.
 const FETCH_VERSION: i16 = 12;
@@ -82,11 +79,11 @@ impl Cluster {
             partition,
         };
         let stored = probe.query_stored_replica()?;
-        let end = match probe.query_offset(LATEST) {
-            Err(error) if is_absent(&error) && stored.is_none() => return Ok(None),
+        let end = match probe.query_offset(LATEST_TIMESTAMP) {
+            Err(error) if is_replica_absent(&error) && stored.is_none() => return Ok(None),
             response => response?.offset,
         };
-        let start = probe.query_offset(EARLIEST)?.offset;
+        let start = probe.query_offset(EARLIEST_TIMESTAMP)?.offset;
         let newest = probe.query_offset(MAX_TIMESTAMP)?;
         // Without epochs, replicas can still be compared by their offsets.
         let EpochHistory {
@@ -111,8 +108,7 @@ impl Cluster {
 }
 
 /// Returns whether the error means that the broker has no such replica.
-// RENAME is_absent is_replica_absent
-fn is_absent(error: &ClientError) -> bool {
+fn is_replica_absent(error: &ClientError) -> bool {
     matches!(
         error.code(),
         Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::NotLeaderOrFollower)
@@ -146,7 +142,7 @@ impl Probe<'_> {
         let key = format!("highwater.losses.{}", self.partition.index);
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: TOPIC,
+                resource_type: TOPIC_RESOURCE_TYPE,
                 resource_name: self.partition.topic.as_str().into(),
                 configuration_keys: Some(vec![key.as_str().into()]),
             }],

@@ -8,14 +8,12 @@ use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfi
 
 use crate::admin::check_error_code;
 use crate::connection::Connection;
-use crate::probe::TOPIC;
+use crate::probe::TOPIC_RESOURCE_TYPE;
 use crate::{ClientError, PartitionName};
 
-// RENAME KEY REPLICA_KEY
-const KEY: &str = "highwater.replica.problems";
+const REPLICA_KEY: &str = "highwater.replica.problems";
 const LISTENER_KEY: &str = "highwater.listener.problems";
-// RENAME BROKER BROKER_RESOURCE_TYPE
-const BROKER: i8 = 4;
+const BROKER_RESOURCE_TYPE: i8 = 4;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ReplicaProblem {
@@ -52,7 +50,7 @@ impl Connection {
     pub(crate) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: BROKER,
+                resource_type: BROKER_RESOURCE_TYPE,
                 resource_name: broker.to_string().into(),
                 configuration_keys: Some(vec![LISTENER_KEY.into()]),
             }],
@@ -79,9 +77,9 @@ impl Connection {
             return Ok(Some(Vec::new()));
         }
         let resource = |name: &&str| DescribeConfigsResource {
-            resource_type: TOPIC,
+            resource_type: TOPIC_RESOURCE_TYPE,
             resource_name: (*name).into(),
-            configuration_keys: Some(vec![KEY.into()]),
+            configuration_keys: Some(vec![REPLICA_KEY.into()]),
         };
         let request = DescribeConfigsRequest {
             resources: topics.iter().map(resource).collect(),
@@ -96,7 +94,11 @@ impl Connection {
             let topic = result.resource_name.as_str();
             let message = result.error_message.as_deref();
             check_error_code(format!("topic {topic}"), result.error_code, message)?;
-            if !result.configs.iter().any(|it| it.name.as_str() == KEY) {
+            if !result
+                .configs
+                .iter()
+                .any(|it| it.name.as_str() == REPLICA_KEY)
+            {
                 return Ok(None);
             }
             let values = result.configs.iter().filter_map(|it| it.value.as_deref());

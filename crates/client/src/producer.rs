@@ -59,8 +59,7 @@ pub struct Producer<'c> {
     cluster: &'c mut Cluster,
     topic: String,
     options: ProducerOptions,
-    // RENAME identity id_and_epoch
-    identity: Option<(ProducerId, ProducerEpoch)>,
+    id_and_epoch: Option<(ProducerId, ProducerEpoch)>,
     open_batches: Vec<BatchBuilder>,
     next_sequence: Vec<i32>,
     sticky_partition: usize,
@@ -84,7 +83,7 @@ impl<'c> Producer<'c> {
         Ok(Self {
             cluster,
             topic: topic.to_owned(),
-            identity,
+            id_and_epoch: identity,
             open_batches: (0..partitions)
                 .map(|_| BatchBuilder::new(Offset(0)))
                 .collect(),
@@ -169,7 +168,7 @@ impl<'c> Producer<'c> {
         let mut batch = std::mem::replace(open, BatchBuilder::new(Offset(0)));
         let records = batch.record_count();
         let base_sequence = *sequence;
-        if let Some((id, epoch)) = self.identity {
+        if let Some((id, epoch)) = self.id_and_epoch {
             batch = batch.producer(id, epoch, base_sequence);
             *sequence = records::increment_sequence(base_sequence, records);
         }
@@ -198,7 +197,7 @@ impl<'c> Producer<'c> {
         }
         // Recovering from a failure in the loop above may have changed the leader.
         let node = self.cluster.leader(&self.topic, sent.partition);
-        let request = self.request(&sent);
+        let request = self.build_request(&sent);
         let send_result = match self.cluster.connection(node) {
             Ok(connection) if self.options.acks == 0 => {
                 connection.send_without_response(&request, PRODUCE_VERSION)
@@ -225,8 +224,7 @@ impl<'c> Producer<'c> {
         self.delivered.bytes += sent.batch.len() as u64;
     }
 
-    // RENAME request build_request
-    fn request(&self, sent: &PendingBatch) -> ProduceRequest {
+    fn build_request(&self, sent: &PendingBatch) -> ProduceRequest {
         let timeout = self.cluster.timeout().as_millis();
         ProduceRequest {
             acks: self.options.acks,
@@ -343,7 +341,7 @@ impl<'c> Producer<'c> {
                 None,
             ));
         }
-        let request = self.request(sent);
+        let request = self.build_request(sent);
         if self.options.acks == 0 {
             return self
                 .cluster

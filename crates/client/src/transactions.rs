@@ -16,8 +16,7 @@ const ONGOING: &str = "Ongoing";
 /// The `read_committed` isolation level.
 const READ_COMMITTED: i8 = 1;
 /// The ListOffsets timestamp that selects the latest offset.
-// RENAME LATEST LATEST_TIMESTAMP
-const LATEST: i64 = -1;
+const LATEST_TIMESTAMP: i64 = -1;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct TransactionState {
@@ -154,7 +153,7 @@ impl Cluster {
                 name: topic.into(),
                 partitions: vec![ListOffsetsPartition {
                     partition_index: partition,
-                    timestamp: LATEST,
+                    timestamp: LATEST_TIMESTAMP,
                     ..Default::default()
                 }],
             }],

@@ -19,8 +19,7 @@ fn node_key(ca: &Ca) -> String {
 }
 
 /// Writes a file into the node's directory, and returns its path.
-// RENAME write write_file
-fn write(node: &Node, name: &str, content: &str) -> String {
+fn write_file(node: &Node, name: &str, content: &str) -> String {
     let path = node.path(name);
     fs::write(&path, content).expect("written");
     path.display().to_string()
@@ -36,7 +35,7 @@ fn set_broker_config(node: &Node, client: &str, settings: &[&str]) -> Result<(),
 
 /// The settings of a client that trusts `server` and has a certificate from `issuer`.
 fn client_settings(node: &Node, name: &str, server: &Ca, issuer: &Ca) -> String {
-    let key = write(node, name, &signed(issuer, &["client"], 2100));
+    let key = write_file(node, name, &signed(issuer, &["client"], 2100));
     let trust = trusting(node, "server.pem", &server.pem());
     format!("{trust}ssl.keystore.location={key}\n")
 }
@@ -72,7 +71,7 @@ fn unusable_store_is_rejected_with_reason() {
     let ca = ca("Known");
     let node = Node::start(&node_key(&ca), "");
     let client = trusting(&node, "ca.pem", &ca.pem());
-    let text = write(&node, "text", "not a key store");
+    let text = write_file(&node, "text", "not a key store");
     let dir = node.path("data").display().to_string();
     for (setting, reason) in [
         (
@@ -103,7 +102,7 @@ fn setting_same_store_path_again_reloads_it_synchronously() {
     assert_eq!(set_broker_config(&node, &old, &[&setting]), Ok(()));
 
     let both = trusting(&node, "both.pem", &(first.pem() + &second.pem()));
-    write(&node, "node.pem", &node_key(&second));
+    write_file(&node, "node.pem", &node_key(&second));
     assert_eq!(set_broker_config(&node, &both, &[&setting]), Ok(()));
     assert!(node.list(&old).is_err());
     assert_eq!(node.list(&both), Ok(()));
@@ -133,7 +132,7 @@ fn restarted_broker_accepts_no_clients_until_dynamic_settings_apply() {
     let rejected = client_settings(&broker, "rejected.pem", &server, &untrusted);
     let store = format!(
         "ssl.truststore.location={}",
-        write(&broker, "trust.pem", &trusted.pem())
+        write_file(&broker, "trust.pem", &trusted.pem())
     );
     assert_eq!(
         set_broker_config(&broker, &rejected, &[&store, "ssl.client.auth=required"]),
@@ -165,7 +164,7 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
     let client = client_settings(&node, "client.pem", &server, &trusted);
     let store = format!(
         "ssl.truststore.location={}",
-        write(&node, "trust.pem", &trusted.pem())
+        write_file(&node, "trust.pem", &trusted.pem())
     );
     assert_eq!(
         set_broker_config(&node, &client, &[&store, "ssl.client.auth=required"]),
@@ -194,7 +193,7 @@ fn listener_stays_closed_while_its_stored_trust_store_is_missing() {
     let (code, report) = health();
     assert_eq!(code, Some(1), "{report}");
     assert!(report.contains("listener CLIENTS rejects all"), "{report}");
-    write(&node, "trust.pem", &trusted.pem());
+    write_file(&node, "trust.pem", &trusted.pem());
     node.wait_for("has applied its dynamic settings");
     assert_eq!(node.list(&client), Ok(()));
     assert_eq!(health().0, Some(0));
@@ -206,7 +205,7 @@ fn trust_store_cannot_be_deleted_while_client_auth_is_required() {
     let node = Node::start(&node_key(&server), "");
     let client = client_settings(&node, "client.pem", &server, &trusted);
     let key = "ssl.truststore.location";
-    let store = format!("{key}={}", write(&node, "trust.pem", &trusted.pem()));
+    let store = format!("{key}={}", write_file(&node, "trust.pem", &trusted.pem()));
     assert_eq!(
         set_broker_config(&node, &client, &[&store, "ssl.client.auth=required"]),
         Ok(())
@@ -239,7 +238,7 @@ fn inter_node_listeners_fall_back_to_static_config_without_saved_settings() {
     );
     let mut node = Node::start(&node_key(&ca), &file);
     let client = trusting(&node, "ca.pem", &ca.pem());
-    let renewed = write(&node, "renewed.pem", &node_key(&ca));
+    let renewed = write_file(&node, "renewed.pem", &node_key(&ca));
     let key = "ssl.keystore.location";
     assert_eq!(
         set_broker_config(&node, &client, &[&format!("{key}={renewed}")]),
@@ -304,7 +303,7 @@ fn controller_connections_use_stored_settings_after_restart() {
         fixed_port()
     );
     let mut broker = Node::start(&node_key(&known), &broker);
-    let renewed = write(&broker, "renewed.pem", &node_key(&known));
+    let renewed = write_file(&broker, "renewed.pem", &node_key(&known));
     let setting = format!("listener.name.controller.ssl.keystore.location={renewed}");
     assert_eq!(set_broker_config(&broker, "", &[&setting]), Ok(()));
     let saved = fs::metadata(broker.path(SAVED_SETTINGS_FILE)).expect("a local copy");
@@ -312,7 +311,7 @@ fn controller_connections_use_stored_settings_after_restart() {
 
     // The controller would reject the certificate that the properties file names.
     broker.kill();
-    write(&broker, "node.pem", &node_key(&untrusted));
+    write_file(&broker, "node.pem", &node_key(&untrusted));
     broker.restart();
     broker.wait_for(READY_MESSAGE);
 
@@ -345,7 +344,7 @@ fn config_provider_secret_is_used_without_being_exposed() {
     let (alice, bob) = (plain_client("alice", "a"), plain_client("bob", "b"));
     let reference = format!(
         "${{file:{}:carol}}",
-        write(&node, "secrets", "carol=hunter2")
+        write_file(&node, "secrets", "carol=hunter2")
     );
     for invalid in [
         format!("{JAAS_CONFIG_KEY}={reference}"),

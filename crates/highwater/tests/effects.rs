@@ -95,12 +95,9 @@ fn read_frame(stream: &mut TcpStream) -> std::io::Result<Vec<u8>> {
 }
 
 /// Acts as a ZooKeeper server on which only setting `/brokers/seqid` succeeds.
-// RENAME serve serve_fake_zookeeper
-fn serve(mut stream: TcpStream) -> std::io::Result<()> {
-    // RENAME MULTI MULTI_OPCODE
-    const MULTI: i32 = 14;
-    // RENAME SET SET_DATA_OPCODE
-    const SET: i32 = 5;
+fn serve_fake_zookeeper(mut stream: TcpStream) -> std::io::Result<()> {
+    const MULTI_OPCODE: i32 = 14;
+    const SET_DATA_OPCODE: i32 = 5;
     const NO_NODE: i32 = -101;
     let number = |frame: &[u8], at: usize| {
         let bytes = frame.get(at..at + 4).and_then(|it| it.first_chunk());
@@ -122,7 +119,7 @@ fn serve(mut stream: TcpStream) -> std::io::Result<()> {
             number(&request, 4),
             number(&request, 8),
         );
-        let is_set = kind == MULTI && first == SET;
+        let is_set = kind == MULTI_OPCODE && first == SET_DATA_OPCODE;
         let mut response = [&xid.to_be_bytes()[..], &[0; 8]].concat();
         response.extend(if is_set { 0 } else { NO_NODE }.to_be_bytes());
         if is_set {
@@ -142,7 +139,7 @@ fn generated_broker_id_is_above_reserved_range() {
     let address = listener.local_addr().expect("bound");
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            std::thread::spawn(move || serve(stream));
+            std::thread::spawn(move || serve_fake_zookeeper(stream));
         }
     });
     for (line, message) in [

@@ -93,8 +93,7 @@ fn fetch_request(partitions: &BTreeSet<i32>) -> FetchRequest {
 }
 
 /// Writes one batch to every partition, and returns the bytes of its record.
-// RENAME write_to_all write_to_all_partitions
-fn write_to_all(node: &Node, value_bytes: usize) -> Vec<u8> {
+fn write_to_all_partitions(node: &Node, value_bytes: usize) -> Vec<u8> {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     builder.append(Timestamp::NONE, None, Some(&vec![7; value_bytes]), &[]);
     let batch = builder.build();
@@ -120,7 +119,7 @@ fn write_to_all(node: &Node, value_bytes: usize) -> Vec<u8> {
 #[test]
 fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
-    let record = write_to_all(&node, 5000);
+    let record = write_to_all_partitions(&node, 5000);
     node.limit_open_files(OPEN_FILES);
     let mut remaining: BTreeSet<i32> = (0..PARTITIONS).collect();
     // Two fetches are needed: the records total 2 MB, and a response copies at most 1 MiB.
@@ -147,7 +146,7 @@ fn fetch_of_all_partitions_does_not_exhaust_file_descriptors() {
 #[test]
 fn stalled_consumers_do_not_exhaust_file_descriptors() {
     let node = node_with_partitions();
-    let record = write_to_all(&node, 80_000);
+    let record = write_to_all_partitions(&node, 80_000);
     let fetch_eight = |first| send(&node, &fetch_request(&(first..first + 8).collect()));
     let stalled: Vec<_> = (0..PARTITIONS).step_by(8).map(fetch_eight).collect();
     let open = node.open_files();

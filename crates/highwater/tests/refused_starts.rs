@@ -97,8 +97,7 @@ impl Fixture {
 }
 
 /// A bad input, with the expected exit code and message fragments.
-// RENAME Case BadInputCase
-struct Case {
+struct BadInputCase {
     name: &'static str,
     prepare: fn(&mut Fixture),
     code: i32,
@@ -113,8 +112,8 @@ const fn case(
     code: i32,
     prepare: fn(&mut Fixture),
     expected: &'static [&'static str],
-) -> Case {
-    Case {
+) -> BadInputCase {
+    BadInputCase {
         name,
         prepare,
         code,
@@ -123,7 +122,7 @@ const fn case(
     }
 }
 
-const CASES: &[Case] = &[
+const CASES: &[BadInputCase] = &[
     case(
         "no such file",
         2,
@@ -269,7 +268,7 @@ const CASES: &[Case] = &[
         },
         &["data", "Set log.dirs to a directory"],
     ),
-    Case {
+    BadInputCase {
         fails_config_check: false,
         ..case(
             "a directory that another process uses",
@@ -284,7 +283,7 @@ const CASES: &[Case] = &[
             &["data is in use: it is held by process", "Stop that process"],
         )
     },
-    Case {
+    BadInputCase {
         fails_config_check: false,
         ..case(
             "a port that another process uses",
@@ -301,7 +300,12 @@ const CASES: &[Case] = &[
 ];
 
 /// Runs a command, and returns any mismatches in its exit code or output, and any changes on disk.
-fn run_and_check(fixture: &Fixture, case: &Case, command: &[&str], code: i32) -> Vec<String> {
+fn run_and_check(
+    fixture: &Fixture,
+    case: &BadInputCase,
+    command: &[&str],
+    code: i32,
+) -> Vec<String> {
     let before = fixture.snapshot_files();
     let (exit_code, printed) = fixture.run(command);
     let missing = case

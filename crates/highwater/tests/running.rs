@@ -33,8 +33,7 @@ impl ChildGuard {
         Self(command.spawn().expect("a process"))
     }
 
-    // RENAME hang_up stop_with_sighup
-    fn hang_up(mut self) -> ExitStatus {
+    fn stop_with_sighup(mut self) -> ExitStatus {
         let pid = Pid::from_child(&self.0);
         kill_process(pid, Signal::HUP).expect("it runs");
         self.0.wait().expect("it ends")
@@ -98,7 +97,7 @@ fn sighup_shuts_node_down_cleanly_even_with_closed_output() {
     let directory = tempfile::tempdir().expect("a directory");
     let (dev, cluster) = start_dev_cluster(directory.path(), &[]);
     assert_eq!(cluster.exit_code("topic create orders"), Some(0));
-    assert_eq!(dev.hang_up().code(), Some(0));
+    assert_eq!(dev.stop_with_sighup().code(), Some(0));
     assert!(cluster.has_clean_shutdown_file());
 
     // Restart the node with its standard error closed.
@@ -112,7 +111,7 @@ fn sighup_shuts_node_down_cleanly_even_with_closed_output() {
     assert!(starts.any(|code| code == Some(0)), "it serves");
     assert!(!cluster.has_clean_shutdown_file());
     assert_eq!(cluster.exit_code("topic create more"), Some(0));
-    assert_eq!(node.hang_up().code(), Some(0));
+    assert_eq!(node.stop_with_sighup().code(), Some(0));
     assert!(cluster.has_clean_shutdown_file());
 }
 
@@ -144,7 +143,7 @@ fn normal_start_and_stop_log_each_step_once_without_warnings() {
         bootstrap,
     };
     assert_eq!(cluster.exit_code("topic list"), Some(0));
-    assert_eq!(node.hang_up().code(), Some(0));
+    assert_eq!(node.stop_with_sighup().code(), Some(0));
     lines.extend(std::iter::from_fn(next));
     let count = |text: &str| lines.iter().filter(|line| line.contains(text)).count();
     for once in [

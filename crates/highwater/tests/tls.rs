@@ -193,8 +193,7 @@ fn issue_certificate(ca: &Ca, adjust: impl FnOnce(&mut CertificateParams)) -> St
 }
 
 /// Returns the path of the written file.
-// RENAME write write_atomically
-fn write(dir: &Path, name: &str, text: &str) -> String {
+fn write_atomically(dir: &Path, name: &str, text: &str) -> String {
     let (temporary, path) = (dir.join("temporary"), dir.join(name));
     fs::write(&temporary, text).expect("written");
     fs::rename(temporary, &path).expect("renamed");
@@ -207,7 +206,7 @@ fn changed_revocation_list_applies_without_a_restart() {
     let numbered =
         |number: u64| issue_certificate(&ca, |params| params.serial_number = Some(number.into()));
     let dir = tempfile::tempdir().expect("a directory");
-    let write = |name: &str, text: &str| write(dir.path(), name, text);
+    let write = |name: &str, text: &str| write_atomically(dir.path(), name, text);
     let trust = format!("ssl.truststore.location={}\n", write("ca.pem", &ca.pem()));
     let crl = format!(
         "highwater.ssl.crl.location={}\n",
@@ -252,9 +251,9 @@ fn create_cluster_node_dir(key_store: &str, extra_settings: &str) -> tempfile::T
          {extra_settings}\n",
         free_port(),
         dir.path().join("data").display(),
-        write(dir.path(), "node.pem", key_store),
+        write_atomically(dir.path(), "node.pem", key_store),
     );
-    write(dir.path(), "server.properties", &text);
+    write_atomically(dir.path(), "server.properties", &text);
     dir
 }
 
@@ -276,7 +275,7 @@ fn config_check_rejects_a_certificate_that_other_nodes_cannot_accept() {
         ),
     ] {
         let dir = create_cluster_node_dir(key_store, settings);
-        let trust = write(dir.path(), "ca.pem", &ca.pem());
+        let trust = write_atomically(dir.path(), "ca.pem", &ca.pem());
         let mut check = Command::new(env!("CARGO_BIN_EXE_highwater"));
         check
             .args(["config", "check"])
@@ -294,7 +293,7 @@ fn system_trust_store_applies_only_to_outgoing_connections() {
     let trusted_ca = ca("Known");
     let key_store = signed(&trusted_ca, &["127.0.0.1"], 2100);
     let required = create_cluster_node_dir(&key_store, "ssl.client.auth=required");
-    let system_store = write(required.path(), "machine.pem", &trusted_ca.pem());
+    let system_store = write_atomically(required.path(), "machine.pem", &trusted_ca.pem());
     let variables = [("SSL_CERT_FILE", system_store.as_str())];
     let mut rejected = Node::run_with_variables(required, &variables);
     rejected.wait_for("requires client certificates, but has no trust store");
@@ -332,7 +331,7 @@ impl Cluster {
              listener.security.protocol.map=CLIENTS:PLAINTEXT,INSIDE:SSL,CONTROLLER:SSL\n\
              ssl.client.auth=required\n\
              ssl.truststore.location={}\n",
-            write(dir.path(), "ca.pem", &ca.pem())
+            write_atomically(dir.path(), "ca.pem", &ca.pem())
         );
         let controller = format!(
             "{shared}node.id=2\nprocess.roles=controller\nlisteners=CONTROLLER://127.0.0.1:{port}"
@@ -361,15 +360,14 @@ impl Cluster {
             .map(|(key, content)| {
                 format!(
                     "listener.name.{listener}.{key}={}",
-                    write(&dir, key, content)
+                    write_atomically(&dir, key, content)
                 )
             })
             .collect();
-        self.set(&settings)
+        self.set_broker_config(&settings)
     }
 
-    // RENAME set set_broker_config
-    fn set(&self, settings: &[String]) -> Result<(), String> {
+    fn set_broker_config(&self, settings: &[String]) -> Result<(), String> {
         let mut command = vec!["config", "set", "broker", "1"];
         command.extend(settings.iter().map(String::as_str));
         self.broker.run("", &command)
@@ -402,7 +400,7 @@ fn dynamic_change_that_breaks_connections_between_nodes_is_rejected() {
             assert_rejected(cluster.set_files(listener, files), reason);
         }
         let protocols = |version| {
-            cluster.set(&[format!(
+            cluster.set_broker_config(&[format!(
                 "listener.name.{listener}.ssl.enabled.protocols={version}"
             )])
         };
@@ -450,14 +448,14 @@ fn dynamic_change_can_replace_an_expired_certificate() {
     let mut cluster = Cluster::start("");
     // Opens the connection on which the broker forwards changes to the controller.
     assert_eq!(
-        cluster.set(&["ssl.client.auth=required".to_owned()]),
+        cluster.set_broker_config(&["ssl.client.auth=required".to_owned()]),
         Ok(())
     );
     // Install an expired certificate by replacing the file. A file reload skips the comparison with
     // the previous stores, and a listener used only for outgoing connections accepts an expired
     // certificate.
     let expired = signed(&cluster.ca, &["127.0.0.1", "old.example"], 2001);
-    write(&cluster.broker.path(""), "node.pem", &expired);
+    write_atomically(&cluster.broker.path(""), "node.pem", &expired);
     cluster
         .broker
         .wait_for("listener CONTROLLER uses its new certificates");
@@ -471,7 +469,7 @@ fn dynamic_change_can_replace_an_expired_certificate() {
 fn failed_store_reload_does_not_block_later_reloads() {
     let ca = ca("Known");
     let dir = tempfile::tempdir().expect("a directory");
-    let write = |name: &str, text: &str| write(dir.path(), name, text);
+    let write = |name: &str, text: &str| write_atomically(dir.path(), name, text);
     let trust = format!("{TRUST_STORE}={}\n", write("ca.pem", &ca.pem()));
     let crl = write("ca.crl", &revocation_list(&ca, &[]));
     let mut node = Node::start(
@@ -515,7 +513,7 @@ fn hung_reload_does_not_block_a_dynamic_change() {
     // the write end stays open.
     let _writer = fs::File::create(node.path("node.pem")).expect("opened");
 
-    let key = write(&node.path(""), "new.pem", &issue_certificate(&new, |_| ()));
+    let key = write_atomically(&node.path(""), "new.pem", &issue_certificate(&new, |_| ()));
     let client = trusting(&node, "old-ca.pem", &old.pem());
     let command = [
         "config",

@@ -23,8 +23,7 @@ pub struct CombinedNode {
     controller: Arc<Controller>,
     /// The active controller that was last reported to the broker. No other lock is acquired while
     /// this mutex is held.
-    // RENAME reported reported_controller
-    reported: Mutex<(ControllerEpoch, Option<BrokerId>)>,
+    reported_controller: Mutex<(ControllerEpoch, Option<BrokerId>)>,
 }
 
 impl CombinedNode {
@@ -32,7 +31,7 @@ impl CombinedNode {
         Self {
             broker,
             controller,
-            reported: Mutex::new((ControllerEpoch::NONE, None)),
+            reported_controller: Mutex::new((ControllerEpoch::NONE, None)),
         }
     }
 
@@ -69,7 +68,10 @@ impl CombinedNode {
         let (epoch, active) = self.controller.active();
         let active_id = active.as_ref().map(|(id, _)| *id);
         let has_changed = {
-            let mut reported = self.reported.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut reported = self
+                .reported_controller
+                .lock()
+                .unwrap_or_else(PoisonError::into_inner);
             let current = (epoch, active_id);
             *reported != current && {
                 *reported = current;
@@ -77,7 +79,7 @@ impl CombinedNode {
             }
         };
         if has_changed && self.controller.is_active() {
-            warn_of_corrections(&self.controller.image());
+            warn_of_corrected_settings(&self.controller.image());
         }
         if let Some((id, endpoint)) = active.filter(|_| has_changed) {
             self.broker
@@ -115,8 +117,7 @@ const WARNINGS_MAX: usize = 20;
 
 /// Describes each topic setting that Kafka 3 accepted but is now out of range, with the value that
 /// applies instead.
-// RENAME describe_corrections describe_corrected_settings
-fn describe_corrections(image: &Image) -> Vec<String> {
+fn describe_corrected_settings(image: &Image) -> Vec<String> {
     let mut corrections = Vec::new();
     for topic in image.topics().iter() {
         let name = topic.name.as_str();
@@ -131,9 +132,8 @@ fn describe_corrections(image: &Image) -> Vec<String> {
     corrections
 }
 
-// RENAME warn_of_corrections warn_of_corrected_settings
-fn warn_of_corrections(image: &Image) {
-    let corrections = describe_corrections(image);
+fn warn_of_corrected_settings(image: &Image) {
+    let corrections = describe_corrected_settings(image);
     for correction in corrections.iter().take(WARNINGS_MAX) {
         tracing::warn!("{correction}");
     }
@@ -155,11 +155,11 @@ impl Node for CombinedNode {
         out: &mut Vec<Output>,
     ) -> Reply {
         // Before authentication, the bytes may be a SASL token that only looks like a request.
-        let is_authenticated = from.login != AuthenticationState::Pending;
+        let is_authenticated = from.authentication != AuthenticationState::Pending;
         // The broker's own topic creation requests go directly to the controller. If the broker
         // forwarded them, the controller would authorize them as an anonymous client.
         let is_local_create_topics =
-            from.login == AuthenticationState::OwnProcess && creates_topics(&request);
+            from.authentication == AuthenticationState::OwnProcess && creates_topics(&request);
         if is_authenticated
             && (is_local_create_topics || is_for_controller(&request))
             && self.is_for_brokers(from)
@@ -235,7 +235,7 @@ mod tests {
         };
         let image = Image::from_snapshot(position, records).expect("an image");
         assert_eq!(
-            describe_corrections(&image),
+            describe_corrected_settings(&image),
             ["segment.bytes=102400 of topic audit is out of range: 1048576 applies"]
         );
     }

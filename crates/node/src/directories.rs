@@ -95,7 +95,7 @@ impl Directories {
         let metadata = metadata_partition();
         let open = self.log_dirs.open.iter().chain(&self.separate_metadata_dir);
         let open = open.map(|directory| {
-            let listed = directory.listed().iter();
+            let listed = directory.listed_directories().iter();
             let partitions = listed
                 .filter(|listed| listed.kind == DirectoryKind::Log && listed.partition != metadata);
             DirectorySummary {
@@ -129,7 +129,7 @@ impl Directories {
         let metadata = metadata_partition();
         let all = self.log_dirs.open.iter().chain(&self.separate_metadata_dir);
         let mut partitions = all.flat_map(|directory| {
-            let listed = directory.listed().iter();
+            let listed = directory.listed_directories().iter();
             let logs = listed.filter(|listed| listed.kind == DirectoryKind::Log);
             logs.map(move |listed| (listed, directory.path()))
         });
@@ -140,7 +140,7 @@ impl Directories {
     pub(crate) fn metadata_directory(&self) -> Result<&LogDirectory, LogError> {
         match &self.separate_metadata_dir {
             Some(separate_dir) => Ok(separate_dir),
-            None => self.log_dirs.at(&self.metadata_path),
+            None => self.log_dirs.directory_at(&self.metadata_path),
         }
     }
 }

@@ -11,8 +11,7 @@ use settings::ZookeeperConfig;
 /// Minimum timeout for the first connection, long enough for ZooKeeper servers that start at the
 /// same time as the node. With default settings it expires before the broker's registration
 /// timeout, so that the operator gets an error that mentions ZooKeeper.
-// RENAME FIRST_CONNECTION_MIN FIRST_CONNECT_TIMEOUT_MIN
-const FIRST_CONNECTION_MIN: Duration = Duration::from_secs(50);
+const FIRST_CONNECT_TIMEOUT_MIN: Duration = Duration::from_secs(50);
 
 /// Returns the client settings for the servers in `zookeeper.connect`. Used by nodes and by
 /// commands that read ZooKeeper.
@@ -26,8 +25,8 @@ pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSet
     ZookeeperClientSettings {
         servers: servers.collect(),
         session_timeout: config.session_timeout,
-        connection_timeout: config.connection_timeout.max(FIRST_CONNECTION_MIN),
-        access: match config.set_acl {
+        connection_timeout: config.connection_timeout.max(FIRST_CONNECT_TIMEOUT_MIN),
+        acl_policy: match config.set_acl {
             true => secure_access(&config.chroot),
             false => AclPolicy::Open,
         },
@@ -39,8 +38,8 @@ pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSet
             truststore_path: tls.trust.clone(),
             keystore_path: tls.identity.clone(),
             verifies_host: tls.verifies_host,
-            allows_1_2: tls.allows_1_2,
-            allows_1_3: tls.allows_1_3,
+            allows_tls_1_2: tls.allows_1_2,
+            allows_tls_1_3: tls.allows_1_3,
         }),
     }
 }

@@ -14,7 +14,7 @@ use conformance::{Failure, target};
 use crate::burst::{self, ServerKind};
 use crate::procfs::cpu_seconds;
 use crate::requests::{
-    BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, delete_topic, encode_frame, produce,
+    BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, delete_topic, encode_frame, produce_request,
 };
 
 /// Applied to both brokers, so that deleted topics free their disk space quickly.
@@ -35,8 +35,7 @@ pub(crate) fn kafka() -> Result<BrokerKind, Failure> {
         .map_err(|missing| missing.to_string())
 }
 
-// RENAME start start_broker
-pub(crate) fn start(kind: BrokerKind) -> Result<Broker, Failure> {
+pub(crate) fn start_broker(kind: BrokerKind) -> Result<Broker, Failure> {
     Broker::start(kind, &SHORT_DELETE_DELAY)
 }
 
@@ -51,15 +50,13 @@ pub(crate) enum Server {
 
 /// CPU time of one burst, in seconds per GB (10^9 bytes).
 #[derive(Clone, Copy, Debug)]
-// RENAME Cost CpuCost
-pub(crate) struct Cost {
+pub(crate) struct CpuCost {
     pub(crate) produce: f64,
     pub(crate) fetch: f64,
 }
 
 impl Server {
-    // RENAME floor start_floor_server
-    pub(crate) fn floor() -> Result<Self, Failure> {
+    pub(crate) fn start_floor_server() -> Result<Self, Failure> {
         let directory = target()
             .join("brokers")
             .join(format!("floor-{}", std::process::id()));
@@ -94,13 +91,13 @@ impl Server {
         batch: &Bytes,
         bytes: usize,
         passes: usize,
-    ) -> Result<Cost, Failure> {
+    ) -> Result<CpuCost, Failure> {
         let (bootstrap, process) = (self.bootstrap(), self.process_id()?);
         let server_kind = match self {
             Self::Floor { .. } => ServerKind::Floor,
             Self::Broker(_) => ServerKind::Broker,
         };
-        let frame = encode_frame(PRODUCE_VERSION, &produce(topic, 0, 1, batch))?;
+        let frame = encode_frame(PRODUCE_VERSION, &produce_request(topic, 0, 1, batch))?;
         match self {
             Self::Floor { .. } => burst::produce(&bootstrap, &[new_log_request()], 1, server_kind)?,
             Self::Broker(_) => create_topic(&bootstrap, topic, 1, batch)?,
@@ -115,7 +112,7 @@ impl Server {
             delete_topic(&bootstrap, topic)?;
         }
         let gigabytes = bytes as f64 / 1e9;
-        Ok(Cost {
+        Ok(CpuCost {
             produce: (between - before) / gigabytes,
             fetch: (after - between) / gigabytes / passes as f64,
         })
@@ -164,7 +161,7 @@ pub(crate) fn burst_running_broker(bootstrap: &str) -> Result<(), Failure> {
     const BYTES: usize = 1 << 30;
     let (batch, topic) = (batch(), format!("burst-{}", std::process::id()));
     create_topic(bootstrap, &topic, 1, &batch)?;
-    let frame = encode_frame(PRODUCE_VERSION, &produce(&topic, 0, 1, &batch))?;
+    let frame = encode_frame(PRODUCE_VERSION, &produce_request(&topic, 0, 1, &batch))?;
     burst::produce(bootstrap, &[frame], BYTES / BATCH_BYTES, ServerKind::Broker)?;
     burst::consume(bootstrap, &topic, BYTES, 1, ServerKind::Broker)?;
     delete_topic(bootstrap, &topic)

@@ -11,7 +11,8 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::produce::ProduceRequest;
 
 use crate::requests::{
-    BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, PRODUCE_VERSION, encode_frame, fetch,
+    BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, PRODUCE_VERSION, encode_frame,
+    fetch_request,
 };
 
 /// Maximum number of Produce requests in flight.
@@ -125,7 +126,7 @@ pub(crate) fn consume(
     for pass in 0..passes {
         for block in 0..available / FETCH_BYTES {
             let offset = i64::try_from(block).unwrap_or(0) * batches * BATCH_RECORDS;
-            client.send(&encode_frame(FETCH_VERSION, &fetch(topic, offset))?)?;
+            client.send(&encode_frame(FETCH_VERSION, &fetch_request(topic, offset))?)?;
             client.receive(&mut buffer)?;
             if buffer.len() < FETCH_BYTES {
                 return Err(format!(

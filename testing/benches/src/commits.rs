@@ -17,14 +17,11 @@ use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTop
 use crate::brokers::{highwater, kafka};
 use crate::requests::{batch, create_topic};
 
-// RENAME COMMITS COMMIT_COUNT
-const COMMITS: i64 = 1_000_000;
+const COMMIT_COUNT: i64 = 1_000_000;
 /// Number of groups, which commit in round-robin order.
-// RENAME GROUPS GROUP_COUNT
-const GROUPS: i64 = 1000;
+const GROUP_COUNT: i64 = 1000;
 /// Number of connections, each with up to [`MAX_IN_FLIGHT`] commits in flight.
-// RENAME CLIENTS CLIENT_COUNT
-const CLIENTS: i64 = 4;
+const CLIENT_COUNT: i64 = 4;
 const MAX_IN_FLIGHT: i64 = 200;
 const TOPIC: &str = "commits";
 /// Puts all groups into one partition of `__consumer_offsets`.
@@ -38,11 +35,10 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// offsets.
 pub(crate) fn run() -> Result<Vec<(String, f64)>, Failure> {
     let kinds = [Ok(highwater()), kafka()];
-    kinds.into_iter().flatten().map(measure).collect()
+    kinds.into_iter().flatten().map(measure_load_time).collect()
 }
 
-// RENAME measure measure_load_time
-fn measure(kind: BrokerKind) -> Result<(String, f64), Failure> {
+fn measure_load_time(kind: BrokerKind) -> Result<(String, f64), Failure> {
     let name = kind.name();
     let mut broker = Broker::start(kind, &SINGLE_OFFSETS_PARTITION)?;
     let bootstrap = broker.bootstrap();
@@ -51,7 +47,7 @@ fn measure(kind: BrokerKind) -> Result<(String, f64), Failure> {
     wait_for_committed_offset(&bootstrap, None)?;
     thread::scope(|scope| {
         let bootstrap = &bootstrap;
-        let clients: Vec<_> = (0..CLIENTS)
+        let clients: Vec<_> = (0..CLIENT_COUNT)
             .map(|client| scope.spawn(move || commit_all(bootstrap, client)))
             .collect();
         let results = clients.into_iter().map(|client| client.join());
@@ -62,7 +58,7 @@ fn measure(kind: BrokerKind) -> Result<(String, f64), Failure> {
     broker.stop()?;
     let start = Instant::now();
     broker.start_and_wait()?;
-    wait_for_committed_offset(&bootstrap, Some(COMMITS - GROUPS))?;
+    wait_for_committed_offset(&bootstrap, Some(COMMIT_COUNT - GROUP_COUNT))?;
     Ok((name, start.elapsed().as_secs_f64()))
 }
 
@@ -74,7 +70,7 @@ fn commit_request(number: i64) -> OffsetCommitRequest {
         ..OffsetCommitRequestPartition::default()
     };
     OffsetCommitRequest {
-        group_id: Text::from(&*format!("group-{}", number % GROUPS)),
+        group_id: Text::from(&*format!("group-{}", number % GROUP_COUNT)),
         topics: vec![OffsetCommitRequestTopic {
             name: Text::from(TOPIC),
             partitions: vec![partition],
@@ -100,7 +96,7 @@ fn commit_all(bootstrap: &str, client: i64) -> Result<(), Failure> {
             None => Ok(()),
         }
     };
-    for number in (0..COMMITS).filter(|number| number % GROUPS % CLIENTS == client) {
+    for number in (0..COMMIT_COUNT).filter(|number| number % GROUP_COUNT % CLIENT_COUNT == client) {
         if in_flight == MAX_IN_FLIGHT {
             receive(&mut connection)?;
             in_flight -= 1;

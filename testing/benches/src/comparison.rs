@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use conformance::{Failure, target};
 
-use crate::brokers::{Cost, Server, highwater, kafka, start};
+use crate::brokers::{CpuCost, Server, highwater, kafka, start_broker};
 use crate::requests::batch;
 use crate::statistics::median;
 
@@ -16,8 +16,7 @@ const BURST_BYTES: usize = 256 << 20;
 const BURST_PASSES: usize = 4;
 /// Bytes written and deleted before the first measurement, to fault in the memory behind the page
 /// cache.
-// RENAME WARM_BYTES CACHE_WARM_UP_BYTES
-const WARM_BYTES: usize = 2 << 30;
+const CACHE_WARM_UP_BYTES: usize = 2 << 30;
 /// Bytes written and deleted before each burst. On a virtual machine, the first write to a page
 /// costs several times as much as later writes, which would penalize the server that runs first.
 const WARM_BURST_BYTES: usize = 320 << 20;
@@ -35,13 +34,12 @@ const KAFKA_WARM_UP_MAX: Duration = Duration::from_secs(150);
 /// The cost of each round, per server.
 #[derive(Debug, Default)]
 pub(crate) struct Comparison {
-    pub(crate) floor: Vec<Cost>,
+    pub(crate) floor: Vec<CpuCost>,
     /// A second run of the floor server in each round, which shows the measurement noise.
-    // RENAME floor_again floor_repeat
-    pub(crate) floor_again: Vec<Cost>,
-    pub(crate) highwater: Vec<Cost>,
+    pub(crate) floor_repeat: Vec<CpuCost>,
+    pub(crate) highwater: Vec<CpuCost>,
     /// Empty if Kafka is not available.
-    pub(crate) kafka: Vec<Cost>,
+    pub(crate) kafka: Vec<CpuCost>,
     pub(crate) kafka_warm_up_bursts: usize,
     pub(crate) kafka_error: Option<Failure>,
 }
@@ -49,16 +47,16 @@ pub(crate) struct Comparison {
 pub(crate) fn run(rounds: usize) -> Result<Comparison, Failure> {
     let batch = batch();
     let mut comparison = Comparison::default();
-    let floor = Server::floor()?;
-    let ours = Server::Broker(Box::new(start(highwater())?));
-    let reference = match kafka().and_then(start) {
+    let floor = Server::start_floor_server()?;
+    let ours = Server::Broker(Box::new(start_broker(highwater())?));
+    let reference = match kafka().and_then(start_broker) {
         Ok(broker) => Some(Server::Broker(Box::new(broker))),
         Err(error) => {
             comparison.kafka_error = Some(error);
             None
         }
     };
-    warm_page_cache(WARM_BYTES)?;
+    warm_page_cache(CACHE_WARM_UP_BYTES)?;
     for warm_up_round in 0..WARM_UP_ROUNDS {
         let topic = format!("warm-{warm_up_round}");
         floor.run_burst(&topic, &batch, BURST_BYTES, BURST_PASSES)?;
@@ -78,7 +76,7 @@ pub(crate) fn run(rounds: usize) -> Result<Comparison, Failure> {
         if let Some(reference) = &reference {
             comparison.kafka.push(burst(reference)?);
         }
-        comparison.floor_again.push(burst(&floor)?);
+        comparison.floor_repeat.push(burst(&floor)?);
         eprintln!(
             "round {} of {rounds}: floor {:?}, ours {:?}, Kafka {:?}",
             round + 1,

@@ -7,16 +7,17 @@ use std::time::Duration;
 use conformance::Failure;
 use conformance::harness::brokers::BrokerKind;
 
-use crate::brokers::{highwater, kafka, start};
+use crate::brokers::{highwater, kafka, start_broker};
 use crate::burst::{self, ServerKind};
 use crate::procfs::resident_megabytes;
-use crate::requests::{BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_frame, produce};
+use crate::requests::{
+    BATCH_BYTES, PRODUCE_VERSION, batch, create_topic, encode_frame, produce_request,
+};
 
 const PARTITIONS: i32 = 100;
 /// Total bytes produced across all partitions.
 const TOTAL_BYTES: usize = 200_000_000;
-// RENAME CLIENTS PRODUCER_COUNT
-const CLIENTS: usize = 4;
+const PRODUCER_COUNT: usize = 4;
 /// Time without traffic after which a broker counts as idle.
 const IDLE_DELAY: Duration = Duration::from_secs(3);
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
@@ -25,10 +26,8 @@ const SAMPLE_INTERVAL: Duration = Duration::from_millis(10);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MemoryUsage {
     /// Measured after the broker has become idle.
-    // RENAME idle idle_mb
-    pub(crate) idle: f64,
-    // RENAME peak peak_mb
-    pub(crate) peak: f64,
+    pub(crate) idle_mb: f64,
+    pub(crate) peak_mb: f64,
 }
 
 /// Returns the results for Highwater and, if it is available, for Kafka.
@@ -39,12 +38,17 @@ pub(crate) fn run() -> Result<(MemoryUsage, Option<MemoryUsage>), Failure> {
 }
 
 fn measure_broker(kind: BrokerKind) -> Result<MemoryUsage, Failure> {
-    let broker = start(kind)?;
+    let broker = start_broker(kind)?;
     let process = broker.process_id().ok_or("the broker has exited")?;
     let (bootstrap, batch) = (broker.bootstrap(), batch());
     create_topic(&bootstrap, "memory", PARTITIONS, &batch)?;
     let frames = (0..PARTITIONS)
-        .map(|partition| encode_frame(PRODUCE_VERSION, &produce("memory", partition, 1, &batch)))
+        .map(|partition| {
+            encode_frame(
+                PRODUCE_VERSION,
+                &produce_request("memory", partition, 1, &batch),
+            )
+        })
         .collect::<Result<Vec<_>, _>>()?;
     let done = AtomicBool::new(false);
     let peak = thread::scope(|scope| {
@@ -56,10 +60,10 @@ fn measure_broker(kind: BrokerKind) -> Result<MemoryUsage, Failure> {
             }
             max
         });
-        let clients: Vec<_> = (0..CLIENTS)
+        let clients: Vec<_> = (0..PRODUCER_COUNT)
             .map(|_| {
                 scope.spawn(|| {
-                    let count = TOTAL_BYTES / CLIENTS / BATCH_BYTES;
+                    let count = TOTAL_BYTES / PRODUCER_COUNT / BATCH_BYTES;
                     burst::produce(&bootstrap, &frames, count, ServerKind::Broker)
                 })
             })
@@ -76,5 +80,8 @@ fn measure_broker(kind: BrokerKind) -> Result<MemoryUsage, Failure> {
     })?;
     thread::sleep(IDLE_DELAY);
     let idle = resident_megabytes(process)?;
-    Ok(MemoryUsage { idle, peak })
+    Ok(MemoryUsage {
+        idle_mb: idle,
+        peak_mb: peak,
+    })
 }

@@ -20,14 +20,13 @@ use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName, TopicParti
 
 use crate::requests::{
     BATCH_BYTES, BATCH_RECORDS, FETCH_BYTES, FETCH_VERSION, METADATA_VERSION, PRODUCE_VERSION,
-    batch, encode_frame, fetch, metadata, produce,
+    batch, encode_frame, fetch_request, metadata_request, produce_request,
 };
 use crate::statistics::median;
 
 /// Number of samples per benchmark. The median is reported.
 const SAMPLES: usize = 15;
-// RENAME APPENDED_BYTES BYTES_PER_SAMPLE
-const APPENDED_BYTES: usize = 64 << 20;
+const BYTES_PER_SAMPLE: usize = 64 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Timing {
@@ -56,12 +55,12 @@ pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
         time_decoding::<ProduceRequest>(
             "decode Produce of 64 KB",
             PRODUCE_VERSION,
-            &produce("bench", 0, 1, &batch_bytes),
+            &produce_request("bench", 0, 1, &batch_bytes),
         )?,
         time_decoding::<FetchRequest>(
             "decode Fetch of one partition",
             FETCH_VERSION,
-            &fetch("bench", 0),
+            &fetch_request("bench", 0),
         )?,
         time_decoding::<FetchRequest>(
             "decode Fetch of 100 partitions",
@@ -71,7 +70,7 @@ pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
         time_decoding::<MetadataRequest>(
             "decode Metadata of one topic",
             METADATA_VERSION,
-            &metadata("bench"),
+            &metadata_request("bench"),
         )?,
         time_operation(
             "checksum of a batch of 64 KB",
@@ -95,7 +94,7 @@ pub(crate) fn run() -> Result<Vec<Timing>, Failure> {
 }
 
 fn fetch_of_100_partitions() -> FetchRequest {
-    let mut request = fetch("bench", 0);
+    let mut request = fetch_request("bench", 0);
     for topic in &mut request.topics {
         let first = topic.partitions.first().cloned().unwrap_or_default();
         topic.partitions = (0..100)
@@ -171,7 +170,7 @@ fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
     let directory = LogDirectory::open(files, &OsEntropy, directory.path(), &identity)
         .map_err(|error| error.to_string())?;
     let clock = OsClock::new();
-    let count = APPENDED_BYTES / BATCH_BYTES;
+    let count = BYTES_PER_SAMPLE / BATCH_BYTES;
     let mut samples = Vec::new();
     let mut last = open_log(&directory, SAMPLES)?;
     for number in 0..SAMPLES {
@@ -189,7 +188,7 @@ fn time_log_operations(batch: &Batch) -> Result<Vec<Timing>, Failure> {
         }
     }
     let end = last.log_end_offset();
-    let blocks = i64::try_from(APPENDED_BYTES / FETCH_BYTES).unwrap_or(1);
+    let blocks = i64::try_from(BYTES_PER_SAMPLE / FETCH_BYTES).unwrap_or(1);
     let mut block = 0;
     let mut failed = None;
     let reading = time_operation("find 1 MB to send in a log of 64 MB", None, 20_000, || {

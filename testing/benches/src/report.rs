@@ -6,7 +6,7 @@ use conformance::Failure;
 use conformance::harness::goal::{self, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
-use crate::brokers::Cost;
+use crate::brokers::CpuCost;
 use crate::comparison::Comparison;
 use crate::memory::MemoryUsage;
 use crate::procfs::{describe_machine, load_averages};
@@ -22,10 +22,8 @@ struct Goal {
     name: &'static str,
     /// `None` if the measurement was not possible.
     measured: Option<f64>,
-    // RENAME formatted measured_text
-    formatted: String,
-    // RENAME at_most upper_limit
-    at_most: f64,
+    measured_text: String,
+    upper_limit: f64,
     unit: &'static str,
     /// Explanation to print if the goal is missed.
     reason: String,
@@ -34,7 +32,7 @@ struct Goal {
 impl Goal {
     fn verdict(&self) -> Verdict {
         match self.measured {
-            Some(measured) => Verdict::of(measured <= self.at_most),
+            Some(measured) => Verdict::from_bool(measured <= self.upper_limit),
             None => Verdict::Missing,
         }
     }
@@ -49,8 +47,8 @@ impl Goal {
     }
 
     fn to_printable(&self) -> goal::Goal {
-        let requirement = format!("≤ {}{}", self.at_most, self.unit);
-        goal::Goal::new(self.name, requirement, &self.formatted, self.verdict())
+        let requirement = format!("≤ {}{}", self.upper_limit, self.unit);
+        goal::Goal::new(self.name, requirement, &self.measured_text, self.verdict())
             .with_reason(self.reason())
     }
 }
@@ -91,9 +89,9 @@ pub(crate) fn run_one_broker(date: &str) -> Result<(), Failure> {
             text,
             "| `cargo xtask bench one-broker` | {} | ≤ {}{} | {} | {} | {} |",
             goal.name,
-            goal.at_most,
+            goal.upper_limit,
             goal.unit,
-            goal.formatted,
+            goal.measured_text,
             goal.verdict(),
             goal.reason()
         );
@@ -115,23 +113,23 @@ pub(crate) fn run_one_broker(date: &str) -> Result<(), Failure> {
     write(Section::OneBroker, &text)
 }
 
-fn select_costs(costs: &[Cost], metric: fn(&Cost) -> f64) -> Vec<f64> {
+fn select_costs(costs: &[CpuCost], metric: fn(&CpuCost) -> f64) -> Vec<f64> {
     costs.iter().map(metric).collect()
 }
 
-fn produce_cost(cost: &Cost) -> f64 {
+fn produce_cost(cost: &CpuCost) -> f64 {
     cost.produce
 }
 
-fn fetch_cost(cost: &Cost) -> f64 {
+fn fetch_cost(cost: &CpuCost) -> f64 {
     cost.fetch
 }
 
 /// Returns a goal for the ratio of Highwater's cost to the cost in `baseline`.
 fn ratio_goal(
     comparison: &Comparison,
-    baseline: &[Cost],
-    metric: fn(&Cost) -> f64,
+    baseline: &[CpuCost],
+    metric: fn(&CpuCost) -> f64,
     name: &'static str,
     at_most: f64,
 ) -> Goal {
@@ -142,11 +140,11 @@ fn ratio_goal(
     Goal {
         name,
         measured: median(&ratios),
-        formatted: match (&comparison.kafka_error, ratios.is_empty()) {
+        measured_text: match (&comparison.kafka_error, ratios.is_empty()) {
             (Some(error), true) => format!("not measured: {error}"),
             _ => format_summary(&ratios, 2),
         },
-        at_most,
+        upper_limit: at_most,
         unit: "",
         reason: explain_missed_ratio(comparison, baseline, metric),
     }
@@ -164,11 +162,11 @@ fn evaluate_goals(
     let plain = |name, values: &[f64], at_most, unit| Goal {
         name,
         measured: median(values),
-        formatted: match values.len() {
+        measured_text: match values.len() {
             0 | 1 => format!("{:.1}{unit}", median(values).unwrap_or(0.0)),
             _ => format!("{}{unit}", format_summary(values, 1)),
         },
-        at_most,
+        upper_limit: at_most,
         unit,
         // Elapsed time depends on other load on the machine.
         reason: if unit == " ms" {
@@ -210,13 +208,13 @@ fn evaluate_goals(
         ),
         plain(
             "resident memory, 100 partitions, idle",
-            &[memory.idle],
+            &[memory.idle_mb],
             20.0,
             " MB",
         ),
         plain(
             "resident memory, 100 partitions, under load",
-            &[memory.peak],
+            &[memory.peak_mb],
             40.0,
             " MB",
         ),
@@ -226,8 +224,8 @@ fn evaluate_goals(
 /// Explains why a cost ratio goal was missed, by showing the ratio of the baseline (floor) server.
 fn explain_missed_ratio(
     comparison: &Comparison,
-    baseline: &[Cost],
-    metric: fn(&Cost) -> f64,
+    baseline: &[CpuCost],
+    metric: fn(&CpuCost) -> f64,
 ) -> String {
     match median(&ratios(
         &select_costs(&comparison.floor, metric),
@@ -255,9 +253,9 @@ fn write_cost_table(text: &mut String, comparison: &Comparison) {
             format_summary(&select_costs(costs, fetch_cost), 2)
         );
     }
-    let noise = |metric: fn(&Cost) -> f64| {
+    let noise = |metric: fn(&CpuCost) -> f64| {
         let ratios = ratios(
-            &select_costs(&comparison.floor_again, metric),
+            &select_costs(&comparison.floor_repeat, metric),
             &select_costs(&comparison.floor, metric),
         );
         format_summary(&ratios, 2)
@@ -291,8 +289,8 @@ fn write_startup_and_memory_table(
             text,
             "| {name} | {} ms | {} | {} |",
             format_summary(starts, 0),
-            megabytes(|resident| resident.idle),
-            megabytes(|resident| resident.peak)
+            megabytes(|resident| resident.idle_mb),
+            megabytes(|resident| resident.peak_mb)
         );
     };
     line("Highwater", &starts.highwater, Some(memory.0));

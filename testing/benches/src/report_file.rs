@@ -7,8 +7,7 @@ use conformance::{Failure, target, write_report};
 const TITLE: &str = "# Figures\n\n";
 /// Heading of the second section.
 const CLUSTER_HEADING: &str = "## Three brokers\n\n";
-// RENAME REPORT REPORT_FILE
-const REPORT: &str = "benchmarks.md";
+const REPORT_FILE: &str = "benchmarks.md";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Section {
@@ -17,8 +16,8 @@ pub(crate) enum Section {
 }
 
 pub(crate) fn write(section: Section, text: &str) -> Result<(), Failure> {
-    let before = fs::read_to_string(target().join("reports").join(REPORT)).unwrap_or_default();
-    write_report(REPORT, &replace_section(&before, section, text))
+    let before = fs::read_to_string(target().join("reports").join(REPORT_FILE)).unwrap_or_default();
+    write_report(REPORT_FILE, &replace_section(&before, section, text))
 }
 
 fn replace_section(before: &str, section: Section, text: &str) -> String {

@@ -71,8 +71,12 @@ pub(crate) fn batch() -> Bytes {
     build(1000 + BATCH_BYTES - short.len())
 }
 
-// RENAME produce produce_request
-pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> ProduceRequest {
+pub(crate) fn produce_request(
+    topic: &str,
+    partition: i32,
+    acks: i16,
+    batch: &Bytes,
+) -> ProduceRequest {
     ProduceRequest {
         transactional_id: None,
         acks,
@@ -89,8 +93,7 @@ pub(crate) fn produce(topic: &str, partition: i32, acks: i16, batch: &Bytes) -> 
 }
 
 /// Returns a sessionless Fetch request for partition 0.
-// RENAME fetch fetch_request
-pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
+pub(crate) fn fetch_request(topic: &str, offset: i64) -> FetchRequest {
     let bytes = i32::try_from(FETCH_BYTES).unwrap_or(i32::MAX);
     FetchRequest {
         replica_id: -1,
@@ -117,8 +120,7 @@ pub(crate) fn fetch(topic: &str, offset: i64) -> FetchRequest {
 }
 
 /// Returns a Metadata request that creates the topic if it does not exist.
-// RENAME metadata metadata_request
-pub(crate) fn metadata(topic: &str) -> MetadataRequest {
+pub(crate) fn metadata_request(topic: &str) -> MetadataRequest {
     MetadataRequest {
         topics: Some(vec![MetadataRequestTopic {
             name: Some(Text::from(topic)),
@@ -186,7 +188,7 @@ pub(crate) fn produce_with_retries(
     partition: i32,
     batch: &Bytes,
 ) -> Result<(), Failure> {
-    let request = produce(topic, partition, -1, batch);
+    let request = produce_request(topic, partition, -1, batch);
     for _ in 0..10_000 {
         let response = connection.call(PRODUCE_VERSION, &request)?;
         let error = response

@@ -11,11 +11,10 @@ use conformance::harness::process::{BackgroundProcess, Output, Run};
 use conformance::{Failure, target};
 
 use crate::brokers::{highwater, kafka};
-use crate::requests::{METADATA_VERSION, batch, metadata, produce_with_retries};
+use crate::requests::{METADATA_VERSION, batch, metadata_request, produce_with_retries};
 
 /// Number of measured starts of Highwater. Kafka is started only a few times, for reference.
-// RENAME STARTS HIGHWATER_STARTS
-const STARTS: usize = 20;
+const HIGHWATER_STARTS: usize = 20;
 const KAFKA_STARTS: usize = 3;
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 const TOPIC: &str = "first";
@@ -33,7 +32,7 @@ pub(crate) fn run() -> Result<StartupTimes, Failure> {
     let batch = batch();
     let kind = highwater();
     measure_startup(&kind, &batch)?;
-    let ours = (0..STARTS)
+    let ours = (0..HIGHWATER_STARTS)
         .map(|_| measure_startup(&kind, &batch))
         .collect::<Result<_, _>>()?;
     let kafka = match kafka() {
@@ -99,7 +98,7 @@ fn time_first_acknowledgement(
                     &properties,
                 ])
                 .output()
-                .and_then(Output::success)?;
+                .and_then(Output::require_success)?;
             java.broker("kafka.Kafka").args([&properties])
         }
     };
@@ -124,7 +123,7 @@ fn time_first_acknowledgement(
 
 fn try_produce(bootstrap: &str, batch: &Bytes) -> Result<(), Failure> {
     let mut connection = Connection::open(bootstrap)?;
-    let response = connection.call(METADATA_VERSION, &metadata(TOPIC))?;
+    let response = connection.call(METADATA_VERSION, &metadata_request(TOPIC))?;
     if response
         .topics
         .first()

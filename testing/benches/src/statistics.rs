@@ -9,8 +9,7 @@ pub(crate) fn median(values: &[f64]) -> Option<f64> {
     Some(f64::midpoint(lower, upper))
 }
 
-// RENAME range min_and_max
-pub(crate) fn range(values: &[f64]) -> Option<(f64, f64)> {
+pub(crate) fn min_and_max(values: &[f64]) -> Option<(f64, f64)> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
     Some((*sorted.first()?, *sorted.last()?))
@@ -18,7 +17,7 @@ pub(crate) fn range(values: &[f64]) -> Option<(f64, f64)> {
 
 /// Formats the values as `median (min to max)`.
 pub(crate) fn format_summary(values: &[f64], digits: usize) -> String {
-    match (median(values), range(values)) {
+    match (median(values), min_and_max(values)) {
         (Some(middle), Some((smallest, largest))) => {
             format!("{middle:.digits$} ({smallest:.digits$} to {largest:.digits$})")
         }

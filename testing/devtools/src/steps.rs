@@ -9,8 +9,7 @@ use crate::report::{CheckStatus, Outcome, Tally};
 #[derive(Default)]
 pub struct Steps {
     outcomes: Vec<Outcome>,
-    // RENAME external child_totals
-    external: Tally,
+    child_totals: Tally,
 }
 
 impl Steps {
@@ -30,9 +29,9 @@ impl Steps {
 
     /// Adds the totals that a child program reported.
     pub fn add_tally(&mut self, tally: Tally) {
-        self.external.passed += tally.passed;
-        self.external.failed += tally.failed;
-        self.external.skipped += tally.skipped;
+        self.child_totals.passed += tally.passed;
+        self.child_totals.failed += tally.failed;
+        self.child_totals.skipped += tally.skipped;
     }
 
     fn record(&mut self, outcome: Outcome, started: Option<Instant>) {
@@ -53,9 +52,9 @@ impl Steps {
     pub fn tally(&self) -> Tally {
         let direct = Tally::of(&self.outcomes);
         Tally {
-            passed: direct.passed + self.external.passed,
-            failed: direct.failed + self.external.failed,
-            skipped: direct.skipped + self.external.skipped,
+            passed: direct.passed + self.child_totals.passed,
+            failed: direct.failed + self.child_totals.failed,
+            skipped: direct.skipped + self.child_totals.skipped,
         }
     }
 

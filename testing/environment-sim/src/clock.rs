@@ -11,8 +11,7 @@ use crate::Random;
 /// Wall-clock time at the start of every history: 2026-01-01.
 const WALL_START_MS: i64 = 1_767_225_600_000;
 
-// RENAME wall true_wall_time
-pub(crate) fn wall(simulation: Instant) -> Timestamp {
+pub(crate) fn true_wall_time(simulation: Instant) -> Timestamp {
     let elapsed_ms = i64::try_from(simulation.0 / 1_000_000).unwrap_or(i64::MAX);
     Timestamp(WALL_START_MS.saturating_add(elapsed_ms))
 }
@@ -98,7 +97,7 @@ impl Clock for SimClock {
         let wall_error_ms = self.wall_error_ms.load(Ordering::Relaxed);
         Now {
             instant,
-            wall: Timestamp(wall(instant).0 + wall_error_ms),
+            wall: Timestamp(true_wall_time(instant).0 + wall_error_ms),
         }
     }
 }

@@ -31,8 +31,7 @@ pub(crate) enum Address {
 #[derive(Clone, Copy, Debug)]
 struct Lookup {
     started: Instant,
-    // RENAME ends ends_at
-    ends: Instant,
+    ends_at: Instant,
     fails: bool,
     /// Whether an earlier lookup of the name succeeded.
     is_cached: bool,
@@ -57,21 +56,21 @@ impl NameResolver {
         let server = self.servers.get(&node.process).copied().unwrap_or_default();
         let key = (node.process, node.run, host.to_owned());
         let lookup = match self.lookups.get(&key) {
-            Some(in_flight) if in_flight.ends > now => *in_flight,
+            Some(in_flight) if in_flight.ends_at > now => *in_flight,
             last => Lookup {
                 started: now,
-                ends: now + server.delay,
+                ends_at: now + server.delay,
                 fails: server.fails,
                 is_cached: last.is_some_and(|last| last.is_cached || !last.fails),
             },
         };
         self.lookups.insert(key, lookup);
         match peers::lookup_grace(lookup.is_cached).map(|grace| lookup.started + grace) {
-            Some(limit) if lookup.fails || lookup.ends > limit => {
-                (lookup.ends.min(limit).max(now), Address::Cached)
+            Some(limit) if lookup.fails || lookup.ends_at > limit => {
+                (lookup.ends_at.min(limit).max(now), Address::Cached)
             }
-            None if lookup.fails => (lookup.ends, Address::Missing),
-            _ => (lookup.ends, Address::Current),
+            None if lookup.fails => (lookup.ends_at, Address::Missing),
+            _ => (lookup.ends_at, Address::Current),
         }
     }
 }

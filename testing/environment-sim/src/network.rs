@@ -103,8 +103,7 @@ pub(crate) struct Direction {
 impl Direction {
     /// Returns the arrival time of a packet: `at`, or later if an earlier packet is still in
     /// flight.
-    // RENAME arrival reserve_arrival_time
-    pub(crate) fn arrival(&mut self, at: Instant) -> Instant {
+    pub(crate) fn reserve_arrival_time(&mut self, at: Instant) -> Instant {
         self.last_arrival = self.last_arrival.max(at);
         self.last_arrival
     }
@@ -120,8 +119,7 @@ impl Direction {
 
     /// Marks this direction as busy for the transmission time of a packet, delaying all later
     /// packets.
-    // RENAME occupy occupy_for
-    pub(crate) fn occupy(&mut self, now: Instant, duration: Duration) {
+    pub(crate) fn occupy_for(&mut self, now: Instant, duration: Duration) {
         self.last_arrival = self.last_arrival.max(now) + duration;
     }
 }

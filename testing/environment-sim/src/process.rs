@@ -74,13 +74,11 @@ pub(crate) struct RunningNode {
 }
 
 pub(crate) struct OutgoingConnection {
-    // RENAME machine state_machine
-    pub(crate) machine: Peer,
+    pub(crate) state_machine: Peer,
     pub(crate) link: Option<LinkId>,
     /// The number of the latest connection attempt, so that the result of an abandoned one is
     /// ignored.
-    // RENAME dial dial_number
-    pub(crate) dial: u64,
+    pub(crate) dial_number: u64,
     /// The address of the last dial.
     pub(crate) address: Address,
     pub(crate) next_poll_at: Instant,
@@ -104,10 +102,8 @@ pub(crate) struct Process {
     pub(crate) threads: Threads,
     /// The time that the process takes to handle each event.
     pub(crate) slowness: Duration,
-    // RENAME budget memory_budget
-    pub(crate) budget: Arc<Budget>,
-    // RENAME exited exit_reason
-    pub(crate) exited: Option<String>,
+    pub(crate) memory_budget: Arc<Budget>,
+    pub(crate) exit_reason: Option<String>,
     /// The credentials with which this process authenticates to other processes.
     pub(crate) credentials: NodeCredentials,
 }
@@ -130,13 +126,11 @@ pub(crate) struct Link {
     pub(crate) client: NodeId,
     pub(crate) key: PeerKey,
     pub(crate) server: NodeId,
-    // RENAME machine state_machine
-    pub(crate) machine: Connection,
+    pub(crate) state_machine: Connection,
     /// Whether the server has closed the connection, although the client may not know yet.
     pub(crate) closed: bool,
     /// Bytes that have arrived but that the connection has not read yet.
-    // RENAME unread unread_bytes
-    pub(crate) unread: Vec<u8>,
+    pub(crate) unread_bytes: Vec<u8>,
     pub(crate) to_server: Direction,
     pub(crate) to_client: Direction,
     pub(crate) next_poll_at: Instant,

@@ -49,8 +49,7 @@ pub struct SimulationSettings {
     /// Limits for each outgoing connection.
     pub peer_limits: peers::Limits,
     /// API keys of the requests that [`Simulation::repeat_requests`] may deliver again.
-    // RENAME repeats repeatable_apis
-    pub repeats: &'static [i16],
+    pub repeatable_apis: &'static [i16],
     /// Whether the trace keeps its lines in addition to their digest.
     pub keeps_trace: bool,
 }
@@ -64,7 +63,7 @@ impl Default for SimulationSettings {
             connection_limits: server::Limits::default(),
             request_bytes_in_flight_max: 256 << 20,
             peer_limits: peers::Limits::default(),
-            repeats: &[],
+            repeatable_apis: &[],
             keeps_trace: false,
         }
     }
@@ -135,10 +134,8 @@ pub struct Simulation {
     random: Random,
     now: Instant,
     shared_now: Arc<AtomicU64>,
-    // RENAME heap event_queue
-    heap: BinaryHeap<Reverse<ScheduledEvent>>,
-    // RENAME order next_order
-    order: u64,
+    event_queue: BinaryHeap<Reverse<ScheduledEvent>>,
+    next_order: u64,
     processes: Vec<Process>,
     links: BTreeMap<LinkId, Link>,
     next_link: LinkId,
@@ -156,18 +153,17 @@ pub struct Simulation {
 /// A node that ticks this many times without time advancing is considered to be in a busy loop.
 const TICKS_PER_INSTANT_MAX: u32 = 10_000;
 
-// RENAME START START_TIME
-const START: Instant = Instant(1_000_000_000);
+const START_TIME: Instant = Instant(1_000_000_000);
 
 impl Simulation {
     #[must_use]
     pub fn new(settings: SimulationSettings) -> Self {
         Self {
             random: Random::new(settings.seed),
-            now: START,
-            shared_now: Arc::new(AtomicU64::new(START.0)),
-            heap: BinaryHeap::new(),
-            order: 0,
+            now: START_TIME,
+            shared_now: Arc::new(AtomicU64::new(START_TIME.0)),
+            event_queue: BinaryHeap::new(),
+            next_order: 0,
             processes: Vec::new(),
             links: BTreeMap::new(),
             next_link: 0,
@@ -194,7 +190,7 @@ impl Simulation {
     /// Returns the true wall-clock time.
     #[must_use]
     pub fn wall(&self) -> Timestamp {
-        crate::clock::wall(self.now)
+        crate::clock::true_wall_time(self.now)
     }
 
     #[must_use]
@@ -208,7 +204,7 @@ impl Simulation {
     }
 
     pub fn note(&mut self, text: fmt::Arguments<'_>) {
-        self.trace.line(self.now, &text);
+        self.trace.add_line(self.now, &text);
     }
 
     /// Returns the seeded generator, so that the caller's choices are reproducible too.
@@ -233,7 +229,7 @@ impl Simulation {
     /// Returns the error message if the process exited by itself.
     #[must_use]
     pub fn exited(&self, id: ProcessId) -> Option<&str> {
-        self.process(id).exited.as_deref()
+        self.process(id).exit_reason.as_deref()
     }
 
     #[must_use]
@@ -242,10 +238,10 @@ impl Simulation {
     }
 
     fn schedule(&mut self, at: Instant, event: SimEvent) {
-        self.order += 1;
-        self.heap.push(Reverse(ScheduledEvent {
+        self.next_order += 1;
+        self.event_queue.push(Reverse(ScheduledEvent {
             at,
-            order: self.order,
+            order: self.next_order,
             event,
         }));
     }
@@ -253,7 +249,11 @@ impl Simulation {
     /// Runs the simulation for `duration` of virtual time.
     pub fn run_for(&mut self, duration: Duration) {
         let end = self.now + duration;
-        while self.heap.peek().is_some_and(|Reverse(next)| next.at <= end) {
+        while self
+            .event_queue
+            .peek()
+            .is_some_and(|Reverse(next)| next.at <= end)
+        {
             self.step();
         }
         self.set_now(end);
@@ -267,7 +267,11 @@ impl Simulation {
             if is_done(self) {
                 return true;
             }
-            if self.heap.peek().is_none_or(|Reverse(next)| next.at > end) {
+            if self
+                .event_queue
+                .peek()
+                .is_none_or(|Reverse(next)| next.at > end)
+            {
                 self.set_now(end);
                 return is_done(self);
             }
@@ -282,7 +286,7 @@ impl Simulation {
 
     /// Runs the next event. Returns `false` if the queue is empty.
     pub fn step(&mut self) -> bool {
-        let Some(Reverse(next)) = self.heap.pop() else {
+        let Some(Reverse(next)) = self.event_queue.pop() else {
             return false;
         };
         self.set_now(next.at);
@@ -318,10 +322,10 @@ impl Simulation {
             SimEvent::PollLink(link) => self
                 .ready_connections
                 .push_back(ReadyConnection::Link(link)),
-            SimEvent::Stop(id) => self.on(id, Event::Stop),
+            SimEvent::Stop(id) => self.deliver_event(id, Event::Stop),
             SimEvent::Resume(_) => {}
             SimEvent::PollZookeeper => self.poll_zookeeper(),
-            SimEvent::FromZookeeper(id, event) => self.on(id, Event::Zookeeper(event)),
+            SimEvent::FromZookeeper(id, event) => self.deliver_event(id, Event::Zookeeper(event)),
         }
         self.poll_ready_connections();
         if let Some(id) = process {
@@ -457,14 +461,13 @@ impl Simulation {
             running.name,
             id.process
         );
-        self.enter(id, Thread::Timer, Trigger::Tick, |node, now, out| {
+        self.run_on_thread(id, Thread::Timer, Trigger::Tick, |node, now, out| {
             node.tick(now, out);
         });
     }
 
     /// Delivers an event other than the response to a call or the completion of a job.
-    // RENAME on deliver_event
-    fn on(&mut self, id: NodeId, event: Event) {
+    fn deliver_event(&mut self, id: NodeId, event: Event) {
         let (thread, trigger) = match event {
             Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),
             Event::Zookeeper(_) => (Thread::Control, Trigger::Zookeeper),
@@ -484,12 +487,12 @@ impl Simulation {
                 Output::Reply(request, reply) => {
                     let link = request.connection.0;
                     if let Some(open) = self.links.get_mut(&link) {
-                        open.machine.complete(request.sequence, reply);
+                        open.state_machine.complete(request.sequence, reply);
                         self.ready_connections
                             .push_back(ReadyConnection::Link(link));
                     }
                 }
-                Output::Call(call) => self.call(id, call),
+                Output::Call(call) => self.start_call(id, call),
                 Output::Disconnect(connections) => self.disconnect(id, connections),
                 Output::Resolve(host) => self.prefetch_address(id, &host),
                 Output::Flush(job, files) => self.begin_flush(id, job, files),
@@ -513,8 +516,8 @@ impl Simulation {
                 Output::Exit(reason) => {
                     let name = self.name(id);
                     self.trace
-                        .line(self.now, &format_args!("{name} exits: {reason}"));
-                    self.process_mut(id.process).exited = Some(reason);
+                        .add_line(self.now, &format_args!("{name} exits: {reason}"));
+                    self.process_mut(id.process).exit_reason = Some(reason);
                     self.terminate(id.process, Crash::Process);
                     return;
                 }
@@ -523,7 +526,8 @@ impl Simulation {
                         running.stopped = true;
                     }
                     let name = self.name(id);
-                    self.trace.line(self.now, &format_args!("{name} stopped"));
+                    self.trace
+                        .add_line(self.now, &format_args!("{name} stopped"));
                 }
             }
         }

@@ -25,8 +25,7 @@ impl Trace {
         }
     }
 
-    // RENAME line add_line
-    pub(crate) fn line(&mut self, now: Instant, text: &fmt::Arguments<'_>) {
+    pub(crate) fn add_line(&mut self, now: Instant, text: &fmt::Arguments<'_>) {
         self.line.clear();
         let micros = now.0 / 1_000;
         // Writing to a `String` cannot fail.
@@ -36,7 +35,7 @@ impl Trace {
             micros / 1_000_000,
             micros % 1_000_000
         );
-        self.digest = digest(self.digest, self.line.as_bytes());
+        self.digest = update_digest(self.digest, self.line.as_bytes());
         self.len += 1;
         tracing::trace!("{}", self.line);
         if self.keeps_lines {
@@ -68,8 +67,7 @@ impl Trace {
 }
 
 /// Mixes bytes into a digest, eight at a time.
-// RENAME digest update_digest
-pub(crate) fn digest(start: u64, bytes: &[u8]) -> u64 {
+pub(crate) fn update_digest(start: u64, bytes: &[u8]) -> u64 {
     let mix = |digest: u64, word: u64| {
         (digest.rotate_left(29) ^ word).wrapping_mul(0x9e37_79b9_7f4a_7c15)
     };

@@ -74,7 +74,7 @@ fn run_targets(mut options: Options) -> Result<(), String> {
         for target in &options.targets {
             let stats = run(target, from, budget)?;
             println!("{stats}");
-            next = next.max(stats.next);
+            next = next.max(stats.next_input);
         }
         if !options.for_ever {
             return Ok(());

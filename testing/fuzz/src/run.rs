@@ -19,8 +19,7 @@ const WATCHDOG_INTERVAL: Duration = Duration::from_secs(1);
 const PRINTED_BYTES_MAX: usize = 400;
 
 /// Inputs that once failed, one `TARGET NUMBER REASON` per line.
-// RENAME REGRESSIONS REGRESSION_INPUTS
-const REGRESSIONS: &str = include_str!("../kept/inputs.txt");
+const REGRESSION_INPUTS: &str = include_str!("../kept/inputs.txt");
 
 /// The length of a run.
 #[derive(Clone, Copy, Debug)]
@@ -35,12 +34,10 @@ pub(crate) struct RunStats {
     pub(crate) inputs: u64,
     /// Number of inputs that the parser accepted.
     pub(crate) accepted: u64,
-    // RENAME next next_input
-    pub(crate) next: u64,
+    pub(crate) next_input: u64,
     /// Maximum number of bytes allocated for one input.
     allocated_max: usize,
-    // RENAME longest slowest_input_time
-    longest: Duration,
+    slowest_input_time: Duration,
     elapsed: Duration,
 }
 
@@ -53,7 +50,7 @@ impl fmt::Display for RunStats {
             self.inputs,
             self.accepted,
             self.allocated_max,
-            self.longest.as_millis(),
+            self.slowest_input_time.as_millis(),
             self.elapsed.as_secs_f64()
         )
     }
@@ -66,9 +63,9 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
         name: target.name,
         inputs: 0,
         accepted: 0,
-        next: from,
+        next_input: from,
         allocated_max: 0,
-        longest: Duration::ZERO,
+        slowest_input_time: Duration::ZERO,
         elapsed: Duration::ZERO,
     };
     let watchdog = Watchdog::spawn(target.name);
@@ -77,21 +74,21 @@ pub(crate) fn run(target: &'static Target, from: u64, budget: Budget) -> Result<
     }
     loop {
         let is_over = match budget {
-            Budget::Inputs(inputs) => stats.next >= from + inputs,
+            Budget::Inputs(inputs) => stats.next_input >= from + inputs,
             Budget::Time(time) => start.elapsed() >= time,
         };
         if is_over {
             break;
         }
-        run_input(target, stats.next, &watchdog, &mut stats)?;
-        stats.next += 1;
+        run_input(target, stats.next_input, &watchdog, &mut stats)?;
+        stats.next_input += 1;
     }
     stats.elapsed = start.elapsed();
     Ok(stats)
 }
 
 fn regression_inputs(target: &str) -> impl Iterator<Item = u64> {
-    let lines = REGRESSIONS
+    let lines = REGRESSION_INPUTS
         .lines()
         .filter_map(move |line| line.strip_prefix(target)?.strip_prefix(' '));
     lines.filter_map(|rest| rest.split(' ').next()?.parse().ok())
@@ -123,7 +120,7 @@ fn run_input(
     let Ok(is_accepted) = result else {
         return failed("the parser panicked");
     };
-    let allowed = input.len() * target.bytes_per_byte + target.base_bytes;
+    let allowed = input.len() * target.alloc_per_input_byte + target.base_alloc_bytes;
     if allocated > allowed {
         return failed(&format!(
             "the parser allocated {allocated} bytes, more than {allowed}"
@@ -132,7 +129,7 @@ fn run_input(
     stats.inputs += 1;
     stats.accepted += u64::from(is_accepted);
     stats.allocated_max = stats.allocated_max.max(allocated);
-    stats.longest = stats.longest.max(time);
+    stats.slowest_input_time = stats.slowest_input_time.max(time);
     Ok(())
 }
 

@@ -71,7 +71,10 @@ pub enum Operation {
         last: bool,
     },
     /// Queries the end offset that is visible to consumers.
-    End { topic: Arc<str>, partition: i32 },
+    End {
+        topic: Arc<str>,
+        partition: i32,
+    },
     /// Deletes the records below an offset.
     Delete {
         topic: Arc<str>,
@@ -79,7 +82,9 @@ pub enum Operation {
         /// The first offset to keep.
         below: i64,
     },
-    Join { group: Arc<str> },
+    Join {
+        group: Arc<str>,
+    },
     Commit {
         group: Arc<str>,
         topic: Arc<str>,

@@ -114,7 +114,7 @@ fn detects_duplicates_of_idempotent_producers() {
         let op = s.begin_send(0, 1, 1, 1);
         s.poll("consumer", 0, 0, &[(0, 1, 1)]);
         s.delete(0, 1);
-        s.sent(1, op, 1);
+        s.acknowledge_send(1, op, 1);
         s.poll("consumer", 0, 1, &[(1, 1, 1)]);
     });
     assert_eq!(forgotten, []);
@@ -123,7 +123,7 @@ fn detects_duplicates_of_idempotent_producers() {
         let op = s.send_with(0, 1, 1, 1, -1, false);
         s.push("producer-1", op, ClientEvent::Info("TimedOut".into()));
         let op = s.send_with(0, 1, 1, 1, -1, false);
-        s.sent(1, op, 1);
+        s.acknowledge_send(1, op, 1);
         s.final_read(0, &[(0, 1, 1), (1, 1, 1)]);
     });
     assert_eq!(plain, []);
@@ -145,13 +145,13 @@ fn detects_two_values_at_one_offset() {
             &|s| {
                 let one = s.begin_send(0, 1, 1, 1);
                 let two = s.begin_send(0, 2, 1, 1);
-                s.sent(1, one, 0);
-                s.sent(2, two, 0);
+                s.acknowledge_send(1, one, 0);
+                s.acknowledge_send(2, two, 0);
             },
             &|s| {
                 let one = s.begin_send(0, 1, 1, 1);
                 let two = s.begin_send(0, 2, 1, 1);
-                s.sent(1, one, 0);
+                s.acknowledge_send(1, one, 0);
                 s.push("producer-2", two, ClientEvent::Info("?".into()));
                 s.poll("consumer", 0, 0, &[(0, 2, 1)]);
             },
@@ -285,8 +285,8 @@ fn detects_reordered_sends() {
             &|s| {
                 let one = s.begin_send(0, 1, 1, 1);
                 let two = s.begin_send(0, 1, 2, 1);
-                s.sent(1, one, 1);
-                s.sent(1, two, 0);
+                s.acknowledge_send(1, one, 1);
+                s.acknowledge_send(1, two, 0);
             },
             &|s| {
                 s.send(0, 1, 1, 2, 4);
@@ -298,7 +298,7 @@ fn detects_reordered_sends() {
                 s.send(0, 2, 2, 5, 2);
                 s.send(0, 1, 2, 1, 9);
                 let op = s.begin_send(0, 1, 3, 1);
-                s.sent(1, op, 8);
+                s.acknowledge_send(1, op, 8);
             },
         ],
     );
@@ -313,7 +313,7 @@ fn detects_reordered_sends() {
                 let slow = s.begin_send(0, 3, 1, 1);
                 s.send(0, 1, 1, 1, 5);
                 s.send(0, 2, 1, 1, 1);
-                s.sent(3, slow, 0);
+                s.acknowledge_send(3, slow, 0);
             },
             &|s| {
                 s.send(0, 1, 1, 10, 0);
@@ -327,8 +327,8 @@ fn detects_reordered_sends() {
     let concurrent = anomaly_kinds(&Guarantees::default(), |s| {
         let one = s.begin_send(0, 1, 1, 1);
         let two = s.begin_send(0, 2, 1, 1);
-        s.sent(1, one, 1);
-        s.sent(2, two, 0);
+        s.acknowledge_send(1, one, 1);
+        s.acknowledge_send(2, two, 0);
     });
     assert_eq!(concurrent, []);
 }
@@ -377,19 +377,19 @@ fn detects_log_start_and_end_offset_violations() {
         AnomalyKind::EndOffsetDecreased,
         &[
             &|s| {
-                s.end("consumer", 0, 5);
-                s.end("consumer", 0, 4);
+                s.query_end_offset("consumer", 0, 5);
+                s.query_end_offset("consumer", 0, 4);
             },
             &|s| {
                 send_and_read(s, 3);
                 s.poll("consumer", 0, 0, &[(0, 1, 1), (1, 1, 2), (2, 1, 3)]);
-                s.end("consumer", 0, 2);
+                s.query_end_offset("consumer", 0, 2);
             },
             &|s| {
-                s.end("consumer", 0, 5);
-                s.end("other", 0, 3);
-                s.end("consumer", 0, 7);
-                s.end("consumer", 0, 6);
+                s.query_end_offset("consumer", 0, 5);
+                s.query_end_offset("other", 0, 3);
+                s.query_end_offset("consumer", 0, 7);
+                s.query_end_offset("consumer", 0, 6);
             },
         ],
     );
@@ -432,8 +432,8 @@ fn detects_log_start_and_end_offset_violations() {
     );
     // Two clients may receive responses from different replicas.
     let two = anomaly_kinds(&Guarantees::default(), |s| {
-        s.end("consumer", 0, 5);
-        s.end("other", 0, 4);
+        s.query_end_offset("consumer", 0, 5);
+        s.query_end_offset("other", 0, 4);
     });
     assert_eq!(two, []);
 }
@@ -464,50 +464,50 @@ fn detects_double_assignment_and_wrong_committed_offsets() {
         &[
             &|s| {
                 s.commit("a", 5);
-                s.committed(-1);
+                s.fetch_committed_offset(-1);
             },
             &|s| {
                 s.commit("a", 5);
                 s.commit("a", 8);
-                s.committed(5);
+                s.fetch_committed_offset(5);
             },
             // An unacknowledged commit is fetched once and then lost.
             &|s| {
                 s.commit("a", 3);
                 let op = s.begin_commit("a", 9);
-                s.committed(9);
+                s.fetch_committed_offset(9);
                 s.push("a", op, ClientEvent::Info("Disconnected".into()));
-                s.committed(3);
+                s.fetch_committed_offset(3);
             },
         ],
     );
     assert_only_anomaly(
         AnomalyKind::PhantomCommit,
         &[
-            &|s| s.committed(4),
+            &|s| s.fetch_committed_offset(4),
             &|s| {
                 s.commit("a", 3);
-                s.committed(4);
+                s.fetch_committed_offset(4);
             },
             &|s| {
                 s.commit("a", 7);
                 s.commit("a", 9);
-                s.committed(8 + 2);
+                s.fetch_committed_offset(8 + 2);
             },
         ],
     );
     // The group has no committed offset at first.
     let fresh = anomaly_kinds(&Guarantees::default(), |s| {
-        s.committed(-1);
+        s.fetch_committed_offset(-1);
         s.commit("a", 3);
-        s.committed(3);
+        s.fetch_committed_offset(3);
     });
     assert_eq!(fresh, []);
     // A consumer may rewind its offset on purpose.
     let seeks = anomaly_kinds(&Guarantees::default(), |s| {
         s.commit("a", 9);
         s.commit("a", 3);
-        s.committed(3);
+        s.fetch_committed_offset(3);
     });
     assert_eq!(seeks, []);
 }
@@ -560,7 +560,7 @@ fn loss_outside_guarantees_is_not_reported() {
     for acks in [0, 1] {
         let lost = |s: &mut HistoryBuilder| {
             let op = s.send_with(0, 1, 1, 1, acks, false);
-            s.sent(1, op, 0);
+            s.acknowledge_send(1, op, 0);
             s.send(0, 2, 1, 1, 0);
             s.final_read(0, &[(0, 2, 1)]);
         };
@@ -572,7 +572,7 @@ fn loss_outside_guarantees_is_not_reported() {
     };
     let lost = anomaly_kinds(&guarantees, |s| {
         let op = s.send_with(0, 1, 1, 1, 1, false);
-        s.sent(1, op, 0);
+        s.acknowledge_send(1, op, 0);
         s.final_read(0, &[]);
     });
     assert_eq!(lost, [AnomalyKind::Unseen]);

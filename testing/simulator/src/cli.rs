@@ -72,14 +72,10 @@ fn available_cores() -> usize {
 #[derive(Default)]
 struct Summary {
     histories: u64,
-    // RENAME events event_counts
-    events: Vec<u64>,
-    // RENAME acknowledged acknowledged_counts
-    acknowledged: Vec<u64>,
-    // RENAME leaderships leader_epoch_counts
-    leaderships: Vec<u64>,
-    // RENAME faults fault_counts
-    faults: Vec<u64>,
+    event_counts: Vec<u64>,
+    acknowledged_counts: Vec<u64>,
+    leader_epoch_counts: Vec<u64>,
+    fault_counts: Vec<u64>,
     simulated: Duration,
     /// For each history with lasting faults: the longest write latency, and the seed.
     write_waits: Vec<(Duration, u64)>,
@@ -90,9 +86,9 @@ struct Summary {
 impl Summary {
     fn add(&mut self, seed: u64, outcome: Outcome) {
         self.histories += 1;
-        self.events.push(outcome.events);
-        self.acknowledged.push(outcome.acknowledged);
-        self.leaderships.push(outcome.leaderships);
+        self.event_counts.push(outcome.events);
+        self.acknowledged_counts.push(outcome.acknowledged);
+        self.leader_epoch_counts.push(outcome.leaderships);
         self.simulated += outcome.simulated;
         if outcome.counters.contains_key(LIVENESS_CHECKED) {
             self.write_waits.push((outcome.longest_write_wait, seed));
@@ -102,7 +98,7 @@ impl Summary {
             .counters
             .iter()
             .filter(|(name, _)| classes.contains(name));
-        self.faults.push(faults.map(|(_, count)| count).sum());
+        self.fault_counts.push(faults.map(|(_, count)| count).sum());
         for (name, count) in outcome.counters {
             *self.counters.entry(name).or_default() += count;
         }
@@ -179,8 +175,7 @@ fn new_seed() -> u64 {
     now.map_or(1, |now| now.as_secs()) * 1_000_000
 }
 
-// RENAME run_many run_histories
-fn run_many(options: &Options, from: u64) -> Summary {
+fn run_histories(options: &Options, from: u64) -> Summary {
     let start = Instant::now();
     let next = AtomicU64::new(0);
     let stop = AtomicBool::new(false);
@@ -265,10 +260,10 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     );
     println!(
         "median history: {} events, {} acknowledged records, {} faults, {} leaderships",
-        median(&mut summary.events),
-        median(&mut summary.acknowledged),
-        median(&mut summary.faults),
-        median(&mut summary.leaderships)
+        median(&mut summary.event_counts),
+        median(&mut summary.acknowledged_counts),
+        median(&mut summary.fault_counts),
+        median(&mut summary.leader_epoch_counts)
     );
     summary.write_waits.sort_unstable();
     for (wait, seed) in summary.write_waits.iter().rev().take(3) {
@@ -291,8 +286,7 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     unreached
 }
 
-// RENAME run_one run_single_seed
-fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
+fn run_single_seed(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
     let plan = Plan::from_edition(edition, seed);
     print!("{plan}");
     let outcome = run_catching_panics(&plan, true);
@@ -333,7 +327,7 @@ fn run_one(edition: u32, seed: u64, trace: Option<&str>) -> Result<(), String> {
 fn execute(options: &Options) -> Result<(), String> {
     logging::install(options.log.as_deref());
     if let Some(seed) = options.seed {
-        return run_one(options.edition, seed, options.trace.as_deref());
+        return run_single_seed(options.edition, seed, options.trace.as_deref());
     }
     if let Some(count) = options.digests {
         print_digests(options, count);
@@ -342,7 +336,7 @@ fn execute(options: &Options) -> Result<(), String> {
     let from = options.from.unwrap_or_else(new_seed);
     println!("from seed {from}");
     let start = Instant::now();
-    let mut summary = run_many(options, from);
+    let mut summary = run_histories(options, from);
     let unreached = print_summary(&mut summary, options.edition, start.elapsed());
     match summary.failures.len() {
         0 if options.time_limit() >= FULL_COVERAGE_DURATION && !unreached.is_empty() => {

@@ -452,26 +452,24 @@ impl Cluster {
         self.members[member].broker = None;
         self.members[member].controller = None;
         self.members[member].unowned_directories.clear();
-        self.leave_store(member);
+        self.leave_memory_store(member);
         self.simulation.crash(self.process(member), crash);
     }
 
-    // RENAME leave_store leave_memory_store
-    fn leave_store(&self, member: usize) {
+    fn leave_memory_store(&self, member: usize) {
         if let Some(store) = &self.members[member].memory_store {
             store.leave(self.simulation.now());
         }
     }
 
     /// Cleans up after a node whose process exited on its own, and returns the exit reason.
-    // RENAME reap reap_exited_node
-    pub fn reap(&mut self, member: usize) -> Option<String> {
+    pub fn reap_exited_node(&mut self, member: usize) -> Option<String> {
         let reason = self.simulation.exited(self.process(member))?.to_owned();
         let exited = &mut self.members[member];
         exited.broker.take()?;
         exited.controller = None;
         exited.unowned_directories.clear();
-        self.leave_store(member);
+        self.leave_memory_store(member);
         Some(reason)
     }
 

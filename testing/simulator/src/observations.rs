@@ -22,8 +22,7 @@ pub type ConnectionLimits = (usize, usize, BTreeMap<String, usize>);
 /// The requests and connection limits recorded for all nodes.
 #[derive(Debug, Default)]
 pub struct NodeObservations {
-    // RENAME handled handled_requests
-    handled: Mutex<Vec<HandledRequest>>,
+    handled_requests: Mutex<Vec<HandledRequest>>,
     limits: Mutex<BTreeMap<(usize, &'static str), ConnectionLimits>>,
     rates: Mutex<BTreeMap<(usize, &'static str), ConnectionRates>>,
 }
@@ -36,7 +35,7 @@ impl NodeObservations {
     /// Returns the requests of type `R` that a member handled, with the times on its clock.
     #[must_use]
     pub fn requests<R: Request>(&self, member: usize) -> Vec<(Now, R)> {
-        let handled = lock(&self.handled);
+        let handled = lock(&self.handled_requests);
         let of_member = handled.iter().filter(|it| it.member == member);
         let decoded = of_member.filter_map(|it| {
             let (header, reader) = decode_request_header(it.frame.clone()).ok()?;
@@ -96,7 +95,7 @@ impl Node for ObservedNode {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        lock(&self.observations.handled).push(HandledRequest {
+        lock(&self.observations.handled_requests).push(HandledRequest {
             member: self.member,
             now,
             frame: request.clone(),

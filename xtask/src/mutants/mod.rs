@@ -31,8 +31,7 @@ use transactions::TRANSACTIONS;
 const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
 /// Maximum number of histories (seeded simulation runs) per bug. Most bugs are found within ten;
 /// the hardest needs about 200.
-// RENAME HISTORIES HISTORIES_MAX
-const HISTORIES: &str = "400";
+const HISTORIES_MAX: &str = "400";
 /// Number of histories to run with no bug enabled.
 const BASELINE_HISTORIES: &str = "50";
 /// Time limit per bug. It is generous so that the result depends on the number of histories, not on
@@ -102,7 +101,7 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
             continue;
         }
         let bug = (number, mutant.name);
-        let (found, line) = run_histories(&simulator, bug, edition_for(mutant), HISTORIES)?;
+        let (found, line) = run_histories(&simulator, bug, edition_for(mutant), HISTORIES_MAX)?;
         println!("{line}");
         if !found {
             survivors.push(mutant.name);
@@ -157,8 +156,7 @@ fn switch_expression(number: usize) -> String {
 /// the bugs are recompiled. Artifacts are hard-linked, except for fingerprints and dep-info files,
 /// which Cargo overwrites in place.
 fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
-    // RENAME COPY COPY_SCRIPT
-    const COPY: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \
+    const COPY_SCRIPT: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \
                         \"$1\"/deps/*.d \"$2/deps/\" && find \"$1/deps\" -name '*.r*' -o -name \
                         '*.so' | xargs cp -l -t \"$2/deps\"";
     let (from, to) = (target().join("debug"), tree.join("target/debug"));
@@ -168,7 +166,7 @@ fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
     let describe_error = |error: std::io::Error| format!("{}: {error}", to.display());
     fs::create_dir_all(to.join("deps")).map_err(describe_error)?;
     let mut copy = Command::new("sh");
-    copy.args(["-c", COPY, "sh"]).args([&from, &to]);
+    copy.args(["-c", COPY_SCRIPT, "sh"]).args([&from, &to]);
     match copy.status().map_err(describe_error)?.success() {
         true => Ok(()),
         false => Err(format!("cannot copy {}", from.display())),

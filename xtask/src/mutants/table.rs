@@ -264,8 +264,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/append.rs",
                 "if let Some(aborted) = update_producers(producers, header, marker) {",
-                "if let Some(aborted) = (if MUTATED && prepared.patched.is_none() { None } else { \
-                 update_producers(producers, header, marker) }) {",
+                "if let Some(aborted) = (if MUTATED && prepared.patched_header.is_none() { None } else { update_producers(producers, header, marker) }) {",
             ),
             edit(
                 PRODUCERS,
@@ -357,8 +356,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "coordinators respond before their records are committed",
         edits: &[edit(
             "broker/coordinator-core/src/step.rs",
-            "match self.writes.last_waiting() {",
-            "match self.writes.last_waiting().filter(|_| !MUTATED) {",
+            "match self.writes.last_batch_responses() {",
+            "match self.writes.last_batch_responses().filter(|_| !MUTATED) {",
         )],
     },
     Mutant {
@@ -371,9 +370,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 "broker/group-core/src/offsets/requests.rs",
-                "group.check_member(&request.member, request.instance.as_ref())?;\n    if",
-                "if !MUTATED { group.check_member(&request.member, request.instance.as_ref())?; \
-                 }\n    if",
+                "group.check_member(&request.member, request.instance_id.as_ref())?;\n    if",
+                "if !MUTATED { group.check_member(&request.member, request.instance_id.as_ref())?; }\n    if",
             ),
             edit(
                 "broker/group-core/src/offsets/requests.rs",

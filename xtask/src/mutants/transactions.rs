@@ -70,8 +70,8 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
         name: "the transaction index is not flushed with the log",
         edits: &[edit(
             "storage/partition-log/src/flush.rs",
-            "if segment.has_unflushed_aborted {",
-            "if segment.has_unflushed_aborted && !MUTATED {",
+            "if segment.has_unflushed_aborts {",
+            "if segment.has_unflushed_aborts && !MUTATED {",
         )],
     },
     Mutant {

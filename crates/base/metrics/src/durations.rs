@@ -13,13 +13,12 @@ const EXACT_MICROS: u64 = 16;
 /// Number of buckets per power of two for longer durations.
 const BUCKETS_PER_DOUBLING: u64 = 4;
 /// Enough buckets for 2^32 microseconds, which is more than an hour.
-// RENAME BUCKETS BUCKET_COUNT
-const BUCKETS: usize = 128;
+const BUCKET_COUNT: usize = 128;
 
 /// A histogram of durations. Recording a sample neither allocates nor locks.
 #[derive(Debug)]
 pub struct DurationHistogram {
-    shards: [[AtomicU64; BUCKETS]; counter::SHARDS],
+    shards: [[AtomicU64; BUCKET_COUNT]; counter::SHARDS],
 }
 
 impl Default for DurationHistogram {
@@ -32,11 +31,11 @@ impl Default for DurationHistogram {
 
 /// The bucket counts of a histogram at one point in time.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct HistogramSnapshot([u64; BUCKETS]);
+pub struct HistogramSnapshot([u64; BUCKET_COUNT]);
 
 impl Default for HistogramSnapshot {
     fn default() -> Self {
-        Self([0; BUCKETS])
+        Self([0; BUCKET_COUNT])
     }
 }
 
@@ -116,7 +115,7 @@ fn bucket_index(micros: u64) -> usize {
     };
     usize::try_from(bucket)
         .unwrap_or(usize::MAX)
-        .min(BUCKETS - 1)
+        .min(BUCKET_COUNT - 1)
 }
 
 /// Returns the inclusive upper bound of a bucket, in microseconds.
@@ -147,7 +146,7 @@ mod tests {
             );
             before = bucket;
         }
-        assert_eq!(super::bucket_index(u64::MAX), BUCKETS - 1);
+        assert_eq!(super::bucket_index(u64::MAX), BUCKET_COUNT - 1);
     }
 
     #[test]

@@ -19,8 +19,7 @@ const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
 const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
 const SCOPE: &str = "sasl.oauthbearer.scope";
 const URL_ENCODE: &str = "sasl.oauthbearer.header.urlencode";
-// RENAME RETRIEVER RETRIEVER_KEY
-const RETRIEVER: &str = "sasl.oauthbearer.jwt.retriever.class";
+const RETRIEVER_KEY: &str = "sasl.oauthbearer.jwt.retriever.class";
 /// Kafka's built-in classes whose behavior Highwater implements.
 const RETRIEVER_CLASSES: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.DefaultJwtRetriever",
@@ -51,8 +50,7 @@ pub struct TokenEndpoint {
     /// The scope to request, if the server requires one.
     pub scope: Option<String>,
     /// `sasl.oauthbearer.header.urlencode`.
-    // RENAME encodes_credentials url_encode_credentials
-    pub encodes_credentials: bool,
+    pub url_encode_credentials: bool,
     /// `sasl.login.connect.timeout.ms`.
     pub connect_timeout: Option<Duration>,
     /// `sasl.login.read.timeout.ms`.
@@ -153,10 +151,10 @@ impl OauthReader<'_, '_, '_, '_> {
         module: &LoginModule,
         errors: &mut Vec<ConfigError>,
     ) -> Option<TokenEndpoint> {
-        let class = self.text(RETRIEVER).unwrap_or(RETRIEVER_CLASSES[0]);
+        let class = self.text(RETRIEVER_KEY).unwrap_or(RETRIEVER_CLASSES[0]);
         if !RETRIEVER_CLASSES.contains(&class) {
             let reason = "Nodes get their tokens with a client id and its secret only";
-            let error = ConfigError::new(&self.effective_key(RETRIEVER), Some(class), reason);
+            let error = ConfigError::new(&self.effective_key(RETRIEVER_KEY), Some(class), reason);
             errors.push(error.remedy(format!("Set it to {}", RETRIEVER_CLASSES[1])));
         }
         let Some(url) = self.text(TOKEN_URL) else {
@@ -188,7 +186,7 @@ impl OauthReader<'_, '_, '_, '_> {
             client_id: client_id?.0,
             client_secret: client_secret?,
             scope: scope.or_else(|| module.option("scope").map(|text| text.0.clone())),
-            encodes_credentials: self
+            url_encode_credentials: self
                 .text(URL_ENCODE)
                 .is_some_and(|it| it.eq_ignore_ascii_case("true")),
             connect_timeout: self.duration("sasl.login.connect.timeout.ms"),

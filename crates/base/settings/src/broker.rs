@@ -10,17 +10,17 @@ use std::time::Duration;
 
 use types::BrokerId;
 
-use authorizer::{AuthorizerConfig, authorizer};
+use authorizer::{AuthorizerConfig, read_authorizer};
 
 use crate::cleaner::{CleanerConfig, read_cleaner_config};
-use crate::delegation_tokens::{DelegationTokensConfig, delegation_tokens};
+use crate::delegation_tokens::{DelegationTokensConfig, read_delegation_tokens};
 use crate::derived_defaults::heartbeat_timing;
 use crate::error::{ConfigError, Warning};
 use crate::listeners::{Listener, split_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
 use crate::properties::Properties;
 use crate::quorum::{self, Roles, Voter};
-use crate::quotas::{QuotaConfig, quotas};
+use crate::quotas::{QuotaConfig, read_quota_config};
 use crate::raw_settings::RawSettings;
 use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig};
@@ -31,7 +31,7 @@ use crate::sections::{
 use crate::setting::{Setting, Treatment, list};
 use crate::table::broker_setting;
 use crate::tls::TlsConfig;
-use crate::transactions::{TransactionsConfig, transactions};
+use crate::transactions::{TransactionsConfig, read_transactions_config};
 use crate::zookeeper::{self, ZookeeperConfig};
 
 /// The validated configuration of a broker or controller.
@@ -275,9 +275,16 @@ impl BrokerConfig {
                 static_settings: &config.static_settings,
                 dynamic: &|_| None,
             };
-            crate::listener_prefix::check(config, &read, &mut warnings, &mut errors);
+            crate::listener_prefix::check_listener_prefixes(
+                config,
+                &read,
+                &mut warnings,
+                &mut errors,
+            );
             let tls = config.tls.iter();
-            warnings.extend(tls.filter_map(|(name, tls)| crate::tls::warning(&read, name, tls)));
+            warnings.extend(
+                tls.filter_map(|(name, tls)| crate::tls::client_auth_warning(&read, name, tls)),
+            );
             warnings.extend(sasl::warnings(&config.sasl));
         }
         // Remove duplicates: a setting is checked for each listener, as server and as client.
@@ -318,7 +325,7 @@ impl BrokerConfig {
         changed.replica = read_replica_config(&read);
         changed.group = read_group_config(&read);
         changed.offsets = read_offsets_config(&read);
-        changed.transactions = transactions(&read);
+        changed.transactions = read_transactions_config(&read);
         changed
     }
 
@@ -359,13 +366,13 @@ impl BrokerConfig {
             static_settings: &set,
             dynamic: &|_| None,
         };
-        crate::empty::check(&read, errors);
-        let (node_id, node_id_is_set) = node_id(&read, errors);
+        crate::empty::check_empty_values(&read, errors);
+        let (node_id, node_id_is_set) = read_node_id(&read, errors);
         let roles = quorum::parse_roles(read.static_text("process.roles"));
         let listeners = node_listeners(&read, roles, host_name, errors)
             .map_err(|error| errors.push(error))
             .ok();
-        let zookeeper = zookeeper::zookeeper(&read, errors);
+        let zookeeper = zookeeper::read_zookeeper_config(&read, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
         let voters = quorum::resolve_voters(
             node_id,
@@ -377,7 +384,7 @@ impl BrokerConfig {
         let voters = voters.map_err(|error| errors.push(error)).ok();
         let (listeners, voters) = (listeners?, voters?);
         require_controller_listener(&voters, &listeners, errors);
-        let log_dirs = log_dirs(&read, errors);
+        let log_dirs = read_log_dirs(&read, errors);
         let (heartbeat_interval, session_timeout) = heartbeat_timing(&read, roles);
         let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
         let metadata_log_dir = metadata_log_dir.or_else(|| log_dirs.first().cloned())?;
@@ -395,15 +402,15 @@ impl BrokerConfig {
             inter_broker_listener_name: listeners.inter_broker_name,
             log_dirs,
             metadata_log_dir,
-            authorizer: authorizer(&read, zookeeper.is_some(), errors),
-            delegation_tokens: delegation_tokens(&read, zookeeper.is_some(), warnings),
+            authorizer: read_authorizer(&read, zookeeper.is_some(), errors),
+            delegation_tokens: read_delegation_tokens(&read, zookeeper.is_some(), warnings),
             heartbeat_interval,
             session_timeout,
             initial_registration_timeout: read.duration("initial.broker.registration.timeout.ms"),
             controlled_shutdown_enable: read.boolean("controlled.shutdown.enable"),
             request_timeout: read.duration("request.timeout.ms"),
             fence_on_refused: read.boolean("highwater.fence.on.refused"),
-            metrics_listener: metrics_listener(&read, errors),
+            metrics_listener: read_metrics_listener(&read, errors),
             zookeeper,
             quorum: quorum_config(&read, voters),
             network: read_network_config(&read),
@@ -412,11 +419,11 @@ impl BrokerConfig {
             replica: read_replica_config(&read),
             group: read_group_config(&read),
             offsets: read_offsets_config(&read),
-            transactions: transactions(&read),
-            quotas: quotas(&read),
+            transactions: read_transactions_config(&read),
+            quotas: read_quota_config(&read),
             static_settings: RawSettings(set.clone()),
         };
-        crate::consistency::check(&config, &read, warnings, errors);
+        crate::consistency::check_consistency(&config, &read, warnings, errors);
         Some(config)
     }
 }
@@ -471,8 +478,7 @@ fn require_controller_listener(
 }
 
 /// Returns the node ID and whether the file sets it.
-// RENAME node_id read_node_id
-fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
+fn read_node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (BrokerId, bool) {
     let number = |key| {
         read.static_text(key)
             .and_then(|text| text.parse::<i32>().ok())
@@ -494,8 +500,7 @@ fn node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> (Bro
     (BrokerId(configured_id.unwrap_or(1)), is_set)
 }
 
-// RENAME log_dirs read_log_dirs
-fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
+fn read_log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {
     let key = if read.static_text("log.dirs").is_some() {
         "log.dirs"
     } else {
@@ -524,8 +529,7 @@ fn log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec
     directories
 }
 
-// RENAME metrics_listener read_metrics_listener
-fn metrics_listener(
+fn read_metrics_listener(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<(String, u16)> {

@@ -14,8 +14,7 @@ fn password_encoder_warnings(read: &SettingsReader<'_, '_>) -> Vec<Warning> {
         .collect()
 }
 
-// RENAME check check_consistency
-pub(crate) fn check(
+pub(crate) fn check_consistency(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
     warnings: &mut Vec<Warning>,

@@ -22,8 +22,7 @@ pub struct DelegationTokensConfig {
 }
 
 /// Returns `None` if there is no secret key, or in ZooKeeper mode, which does not support tokens.
-// RENAME delegation_tokens read_delegation_tokens
-pub(crate) fn delegation_tokens(
+pub(crate) fn read_delegation_tokens(
     read: &SettingsReader<'_, '_>,
     is_zookeeper_mode: bool,
     warnings: &mut Vec<Warning>,

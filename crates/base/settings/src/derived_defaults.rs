@@ -11,13 +11,10 @@ use crate::quorum::Roles;
 use crate::read::SettingsReader;
 use crate::table::broker_setting;
 
-// RENAME HEARTBEAT HEARTBEAT_KEY
-const HEARTBEAT: &str = "broker.heartbeat.interval.ms";
-// RENAME SESSION SESSION_KEY
-const SESSION: &str = "broker.session.timeout.ms";
+const HEARTBEAT_KEY: &str = "broker.heartbeat.interval.ms";
+const SESSION_KEY: &str = "broker.session.timeout.ms";
 const FETCH_WAIT: &str = "replica.fetch.wait.max.ms";
-// RENAME LAG LAG_TIME_KEY
-const LAG: &str = "replica.lag.time.max.ms";
+const LAG_TIME_KEY: &str = "replica.lag.time.max.ms";
 /// Ratio of the default session timeout to the default heartbeat interval.
 const HEARTBEATS_PER_SESSION: u32 = 6;
 
@@ -26,14 +23,14 @@ pub(crate) fn heartbeat_timing(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
 ) -> (Duration, Duration) {
-    let (interval, session) = (read.duration(HEARTBEAT), read.duration(SESSION));
+    let (interval, session) = (read.duration(HEARTBEAT_KEY), read.duration(SESSION_KEY));
     let is_set = |key| read.static_text(key).is_some();
-    match (is_set(HEARTBEAT), is_set(SESSION)) {
+    match (is_set(HEARTBEAT_KEY), is_set(SESSION_KEY)) {
         (_, true) | (false, false) if interval * 2 <= session => (interval, session),
         (false, true) => (session / HEARTBEATS_PER_SESSION, session),
         // Lower the interval, because the controllers may enforce the default session timeout.
         (true, false) if !roles.controller => (interval.min(session / 2), session),
-        (true, false) if interval * 2 > session => (interval, kafka_default(SESSION)),
+        (true, false) if interval * 2 > session => (interval, kafka_default(SESSION_KEY)),
         _ => (interval, session),
     }
 }
@@ -43,7 +40,7 @@ pub(crate) fn heartbeat_timing(
 /// follower from the ISR, so that writes resume within the lag time.
 pub(crate) fn commit_delay_max(read: &SettingsReader<'_, '_>) -> Duration {
     let lag = lag_time_max(read);
-    match read.static_text(LAG) {
+    match read.static_text(LAG_TIME_KEY) {
         Some(_) => lag,
         None => (lag * 7 / 10).max(read.duration(FETCH_WAIT)).min(lag),
     }
@@ -51,9 +48,9 @@ pub(crate) fn commit_delay_max(read: &SettingsReader<'_, '_>) -> Duration {
 
 /// Returns the effective `replica.lag.time.max.ms`.
 pub(crate) fn lag_time_max(read: &SettingsReader<'_, '_>) -> Duration {
-    let lag = read.duration(LAG);
-    match read.static_text(LAG) {
-        None if read.duration(FETCH_WAIT) > lag => kafka_default(LAG),
+    let lag = read.duration(LAG_TIME_KEY);
+    match read.static_text(LAG_TIME_KEY) {
+        None if read.duration(FETCH_WAIT) > lag => kafka_default(LAG_TIME_KEY),
         _ => lag,
     }
 }
@@ -68,9 +65,9 @@ pub(crate) fn default_value(config: &BrokerConfig, key: &str) -> Option<String> 
     let milliseconds = |duration: Duration| Some(duration.as_millis().to_string());
     match key {
         "node.id" | "broker.id" => Some(config.node_id.0.to_string()),
-        HEARTBEAT => milliseconds(config.heartbeat_interval),
-        SESSION => milliseconds(config.session_timeout),
-        LAG => milliseconds(config.replica.lag_time_max),
+        HEARTBEAT_KEY => milliseconds(config.heartbeat_interval),
+        SESSION_KEY => milliseconds(config.session_timeout),
+        LAG_TIME_KEY => milliseconds(config.replica.lag_time_max),
         _ => broker_setting(key)?.default.map(str::to_owned),
     }
 }
@@ -130,8 +127,8 @@ mod tests {
             let actual = all.iter().find(|setting| setting.name == name);
             actual.and_then(|setting| setting.value.clone())
         };
-        assert_eq!(value(SESSION).as_deref(), Some("9000"));
-        assert_eq!(value(HEARTBEAT).as_deref(), Some("2000"));
+        assert_eq!(value(SESSION_KEY).as_deref(), Some("9000"));
+        assert_eq!(value(HEARTBEAT_KEY).as_deref(), Some("2000"));
         assert_eq!(value("broker.id").as_deref(), Some("1"));
     }
 }

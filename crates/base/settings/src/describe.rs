@@ -303,8 +303,7 @@ mod tests {
         ("log.cleaner.min.cleanable.ratio", ".50"),
     ];
 
-    // RENAME dynamic dynamic_value
-    fn dynamic(key: &str) -> Option<&'static str> {
+    fn dynamic_value(key: &str) -> Option<&'static str> {
         DYNAMIC_SETTINGS
             .into_iter()
             .find(|(set, _)| *set == key)
@@ -316,7 +315,7 @@ mod tests {
         let (config, _) =
             BrokerConfig::from_properties(&Properties::default(), "box").expect("accepted");
         let names = || DYNAMIC_SETTINGS.into_iter().map(|(key, _)| key);
-        let all = describe_broker(names(), &|_| None, &dynamic, &config);
+        let all = describe_broker(names(), &|_| None, &dynamic_value, &config);
         let find = |name: &str| all.iter().find(|setting| setting.name == name).expect(name);
         let value = |name: &str| find(name).value.as_deref();
         assert_eq!(value("my.plugin.level"), None);
@@ -343,7 +342,7 @@ mod tests {
             all.iter()
                 .all(|setting| !setting.name.contains("throttled"))
         );
-        let cluster_defaults = describe_broker_default(names(), &dynamic);
+        let cluster_defaults = describe_broker_default(names(), &dynamic_value);
         assert_eq!(cluster_defaults.len(), DYNAMIC_SETTINGS.len());
         assert!(
             cluster_defaults

@@ -19,8 +19,7 @@ pub struct Difference {
 
 /// Returns the properties that differ from Highwater's defaults, excluding ignored and unknown
 /// keys.
-// RENAME from_defaults non_default_settings
-pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
+pub fn non_default_settings(properties: &Properties) -> Vec<Difference> {
     let difference = |(key, value): (&str, &str)| {
         let setting = broker_setting(key).or_else(|| listener_setting(key))?;
         let value = setting.normalize(value);
@@ -37,8 +36,7 @@ pub fn from_defaults(properties: &Properties) -> Vec<Difference> {
 }
 
 /// Returns the defaults in effect on this node that differ from Kafka's.
-// RENAME from_kafka non_kafka_defaults
-pub fn from_kafka(config: &BrokerConfig) -> Vec<Difference> {
+pub fn non_kafka_defaults(config: &BrokerConfig) -> Vec<Difference> {
     let difference = |setting: &'static Setting| {
         let default = setting.kafka_default?;
         let value = default_value(config, setting.name)?;
@@ -76,7 +74,7 @@ mod tests {
                     highwater.zookeeper.sasl.password=secret\n\
                     log.dirs=/data\n";
         let properties = Properties::parse(text).expect("well formed");
-        let listed = format_differences(&from_defaults(&properties));
+        let listed = format_differences(&non_default_settings(&properties));
         assert!(
             listed.contains(&"num.partitions=6 (1)".to_owned()),
             "{listed:?}"
@@ -103,7 +101,7 @@ mod tests {
         let listed = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let config = BrokerConfig::from_properties(&properties, "box");
-            format_differences(&from_kafka(&config.expect("accepted").0)).join(" ")
+            format_differences(&non_kafka_defaults(&config.expect("accepted").0)).join(" ")
         };
         let lag = "replica.lag.time.max.ms=10000 (30000)";
         assert!(listed("").contains(lag) && !listed("").contains("zookeeper"));

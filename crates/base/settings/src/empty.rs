@@ -11,13 +11,11 @@ use crate::setting::list;
 
 const ZOOKEEPER: &str = "zookeeper.connect";
 const ROLES: &str = "process.roles";
-// RENAME CONTROLLERS CONTROLLER_NAMES
-const CONTROLLERS: &str = "controller.listener.names";
+const CONTROLLER_NAMES: &str = "controller.listener.names";
 const VOTERS: &str = "controller.quorum.voters";
 const BOOTSTRAP: &str = "controller.quorum.bootstrap.servers";
 
-// RENAME check check_empty_values
-pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) {
+pub(crate) fn check_empty_values(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) {
     let has_entry = |key| {
         read.static_text(key)
             .is_some_and(|text| list(text).next().is_some())
@@ -46,9 +44,9 @@ pub(crate) fn check(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>
             "Set it to broker, to controller or to broker,controller",
         );
     }
-    if is_empty(CONTROLLERS) {
+    if is_empty(CONTROLLER_NAMES) {
         reject(
-            CONTROLLERS,
+            CONTROLLER_NAMES,
             "the controllers need a listener",
             "Set it to the name of a listener, such as CONTROLLER",
         );

@@ -31,7 +31,7 @@ impl LoginModule {
         let Some(Token::Word(class)) = tokens.next()? else {
             return Err("It names no login module".to_owned());
         };
-        let module = tokens.module(class)?;
+        let module = tokens.parse_module(class)?;
         match tokens.next()? {
             None => Ok(module),
             Some(_) => Err("It must have one login module, and has several".to_owned()),
@@ -161,7 +161,7 @@ impl JaasFile {
     pub fn parse(text: &str) -> Result<Self, String> {
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let mut tokens = Tokens(text.chars().peekable());
-        let sections = tokens.sections().map_err(|reason| {
+        let sections = tokens.parse_sections().map_err(|reason| {
             // Ignore the last character read. If it is a line break, the line number would be too
             // high.
             let read = text.chars().count() - tokens.0.count();
@@ -190,8 +190,7 @@ enum Token {
 struct Tokens<'a>(Peekable<Chars<'a>>);
 
 impl Tokens<'_> {
-    // RENAME sections parse_sections
-    fn sections(&mut self) -> Result<BTreeMap<String, Vec<LoginModule>>, String> {
+    fn parse_sections(&mut self) -> Result<BTreeMap<String, Vec<LoginModule>>, String> {
         let mut sections = BTreeMap::new();
         loop {
             let name = match self.next()? {
@@ -212,7 +211,7 @@ impl Tokens<'_> {
             loop {
                 match self.next()? {
                     Some(Token::Symbol('}')) => break,
-                    Some(Token::Word(class)) => modules.push(self.module(class)?),
+                    Some(Token::Word(class)) => modules.push(self.parse_module(class)?),
                     other => return Err(unexpected_token_message(other, "a login module or `}`")),
                 }
             }
@@ -222,8 +221,7 @@ impl Tokens<'_> {
     }
 
     /// Parses the rest of a login module, up to and including its semicolon.
-    // RENAME module parse_module
-    fn module(&mut self, class: String) -> Result<LoginModule, String> {
+    fn parse_module(&mut self, class: String) -> Result<LoginModule, String> {
         let flags = ["required", "requisite", "sufficient", "optional"];
         match self.next()? {
             Some(Token::Word(flag)) if flags.iter().any(|it| it.eq_ignore_ascii_case(&flag)) => {}
@@ -271,7 +269,7 @@ impl Tokens<'_> {
                 None => return Ok(None),
                 Some(character) if character.is_whitespace() || character == '\u{feff}' => {}
                 Some('/') => self.skip_comment()?,
-                Some(quote @ ('"' | '\'')) => return self.quoted(quote).map(Some),
+                Some(quote @ ('"' | '\'')) => return self.read_quoted(quote).map(Some),
                 Some(first) if is_word_char(first) => {
                     let mut word = first.to_string();
                     while let Some(more) = self.0.next_if(|next| is_word_char(*next)) {
@@ -304,8 +302,7 @@ impl Tokens<'_> {
         Err("A comment has no end".to_owned())
     }
 
-    // RENAME quoted read_quoted
-    fn quoted(&mut self, quote: char) -> Result<Token, String> {
+    fn read_quoted(&mut self, quote: char) -> Result<Token, String> {
         let mut text = String::new();
         loop {
             match self.0.next() {

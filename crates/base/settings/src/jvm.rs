@@ -210,9 +210,8 @@ struct UsedListener {
 impl SecurityUsage {
     /// Skips invalid listeners, which are reported when the settings are checked.
     fn for_server(properties: &Properties) -> Self {
-        // RENAME MAP MAP_KEY
-        const MAP: &str = "listener.security.protocol.map";
-        let map = non_empty_value(properties, MAP).or_else(|| broker_setting(MAP)?.default);
+        const MAP_KEY: &str = "listener.security.protocol.map";
+        let map = non_empty_value(properties, MAP_KEY).or_else(|| broker_setting(MAP_KEY)?.default);
         let keys = [
             "listeners",
             "controller.listener.names",

@@ -61,7 +61,7 @@ pub use describe::{
     Lookup, SettingDescription, Source, Synonym, describe_broker, describe_broker_default,
     describe_topic, ignored_reason,
 };
-pub use differences::{Difference, from_defaults, from_kafka};
+pub use differences::{Difference, non_default_settings, non_kafka_defaults};
 pub use error::{ConfigError, Warning};
 pub use jaas::{JaasFile, LoginModule};
 pub use jvm::{AppliedJvmOptions, apply_jvm_options, resolve_client};
@@ -81,7 +81,7 @@ pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};
 pub use transactions::TransactionsConfig;
 pub use validate::{
     DynamicScope, corrected_topic_value, validate_broker_dynamic, validate_topic,
-    validate_topic_all,
+    validate_topic_overrides,
 };
 pub use zookeeper::{ZookeeperConfig, ZookeeperLogin};
 pub use zookeeper_tls::ZookeeperTls;

@@ -15,8 +15,7 @@ const PREFIX: &str = "listener.name.";
 ///
 /// Most cause only a warning, because nodes with different listeners often share a file. It is an
 /// error if ignoring the setting would make the node accept certificates that it should reject.
-// RENAME check check_listener_prefixes
-pub(crate) fn check(
+pub(crate) fn check_listener_prefixes(
     config: &BrokerConfig,
     read: &SettingsReader<'_, '_>,
     warnings: &mut Vec<Warning>,
@@ -86,8 +85,7 @@ mod tests {
     use crate::{BrokerConfig, ConfigReport, Properties};
 
     const CRL: &str = "highwater.ssl.crl.location";
-    // RENAME SHARED SHARED_PROPERTIES
-    const SHARED: &str = "node.id=1\n\
+    const SHARED_PROPERTIES: &str = "node.id=1\n\
                           controller.listener.names=CONTROLLER\n\
                           inter.broker.listener.name=INSIDE\n\
                           ssl.keystore.location=a\n\
@@ -97,9 +95,8 @@ mod tests {
     const CONTROLLER: &str =
         "process.roles=controller\ncontroller.quorum.voters=1@a:3\nlisteners=CONTROLLER://:3";
 
-    // RENAME check check_with_key
-    fn check(node: &str, key: &str) -> ConfigReport {
-        let text = format!("{SHARED}{node}\nlistener.name.{key}=required");
+    fn check_with_key(node: &str, key: &str) -> ConfigReport {
+        let text = format!("{SHARED_PROPERTIES}{node}\nlistener.name.{key}=required");
         BrokerConfig::check(&Properties::parse(&text).expect("properties"), "box")
     }
 
@@ -124,7 +121,7 @@ mod tests {
             ),
             ("clients.ssl.provider", "has no effect"),
         ] {
-            let report = check(BROKER, key);
+            let report = check_with_key(BROKER, key);
             assert_eq!(report.errors, [], "{key}");
             let [warning] = &report.warnings[..] else {
                 panic!("{key}: {:?}", report.warnings);
@@ -142,7 +139,7 @@ mod tests {
             (CONTROLLER, "inside"),
         ] {
             for key in [CRL, "ssl.truststore.location", "plain.sasl.jaas.config"] {
-                let report = check(node, &format!("{name}.{key}"));
+                let report = check_with_key(node, &format!("{name}.{key}"));
                 assert_eq!((report.errors, report.warnings), (vec![], vec![]));
             }
         }
@@ -158,7 +155,7 @@ mod tests {
             (CONTROLLER, "CLIENT"),
             (CONTROLLER, "clients"),
         ] {
-            let errors = check(node, &format!("{name}.{CRL}")).errors;
+            let errors = check_with_key(node, &format!("{name}.{CRL}")).errors;
             let key = format!("listener.name.{name}.{CRL}");
             assert!(
                 matches!(&errors[..], [only] if only.to_string().contains(&key)),
@@ -169,15 +166,15 @@ mod tests {
 
     #[test]
     fn controller_accepts_crl_of_broker_listener() {
-        let report = check(CONTROLLER, &format!("client.{CRL}"));
+        let report = check_with_key(CONTROLLER, &format!("client.{CRL}"));
         assert_eq!((report.errors, report.warnings.len()), (vec![], 1));
     }
 
     #[test]
     fn upper_case_listener_prefix_is_rejected_if_it_leaves_no_trust_store() {
         let key = "INSIDE.ssl.truststore.location";
-        assert_eq!(check(BROKER, key).errors.len(), 1);
-        let report = check(&format!("{BROKER}\nssl.truststore.location=b"), key);
+        assert_eq!(check_with_key(BROKER, key).errors.len(), 1);
+        let report = check_with_key(&format!("{BROKER}\nssl.truststore.location=b"), key);
         assert_eq!((report.errors, report.warnings.len()), (vec![], 1));
     }
 }

@@ -46,8 +46,7 @@ impl<'r, 'l, 'a> ListenerReader<'r, 'l, 'a> {
     }
 
     /// Like [`Self::text`], but keeps empty values.
-    // RENAME raw raw_value
-    pub(crate) fn raw(&self, key: &str) -> Option<&str> {
+    pub(crate) fn raw_value(&self, key: &str) -> Option<&str> {
         let lookup = |key: &str| {
             let dynamic = (self.read.dynamic)(key);
             dynamic.or_else(|| self.read.static_settings.get(key).map(String::as_str))

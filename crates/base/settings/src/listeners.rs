@@ -134,8 +134,7 @@ pub(crate) fn protocol_of(name: &str, map: &str) -> Result<Option<SecurityProtoc
 }
 
 /// Rejects listeners that would bind the same address and port.
-// RENAME check check_duplicates
-pub(crate) fn check(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigError>) {
+pub(crate) fn check_duplicates(key: &str, listeners: &[Listener], errors: &mut Vec<ConfigError>) {
     for (index, listener) in listeners.iter().enumerate() {
         let text = listener.to_string();
         let same_port = |other: &Listener| other.port == listener.port && other.port != 0;

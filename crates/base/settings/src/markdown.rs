@@ -69,7 +69,7 @@ pub fn markdown() -> String {
         "| Setting | Type | Default | Valid values | Description | Broker setting \
          |\n|---|---|---|---|---|---|\n",
     );
-    for setting in topic_settings().filter(|setting| is_shown(setting)) {
+    for setting in topic_settings().filter(|setting| has_own_row(setting)) {
         let from: Vec<String> = setting
             .synonyms
             .iter()
@@ -78,7 +78,7 @@ pub fn markdown() -> String {
         append_row(&mut out, setting, &from.join(", "));
     }
     for (title, settings) in sections() {
-        let mut settings = settings.iter().filter(|it| is_shown(it)).peekable();
+        let mut settings = settings.iter().filter(|it| has_own_row(it)).peekable();
         if settings.peek().is_none() {
             continue;
         }
@@ -101,8 +101,7 @@ pub fn markdown() -> String {
 }
 
 /// Returns whether the setting is public and supported, and so gets its own row.
-// RENAME is_shown has_own_row
-fn is_shown(setting: &Setting) -> bool {
+fn has_own_row(setting: &Setting) -> bool {
     !setting.internal && setting.treatment == Treatment::Supported
 }
 
@@ -203,7 +202,7 @@ mod tests {
     fn every_setting_is_listed_once() {
         let text = super::markdown();
         for setting in crate::broker_settings().filter(|setting| !setting.internal) {
-            let is_shown = super::is_shown(setting);
+            let is_shown = super::has_own_row(setting);
             let kind = setting.kind.name().to_lowercase();
             let row = format!("| `{}` | {kind} | ", setting.name);
             assert_eq!(text.contains(&row), is_shown, "{row}");

@@ -73,7 +73,7 @@ pub(crate) fn node_listeners(
     let controller_names: Vec<String> = list(names).map(str::to_ascii_uppercase).collect();
     let map = protocol_map(read, &controller_names);
     let listeners = listeners::parse("listeners", &read.required("listeners"), &map)?;
-    listeners::check("listeners", &listeners, errors);
+    listeners::check_duplicates("listeners", &listeners, errors);
     let is_controller = |listener: &Listener| controller_names.contains(&listener.name);
     if roles.controller && !controller_names.is_empty() && !listeners.iter().any(is_controller) {
         let reason = "None of these names is in listeners, and this node is a controller";
@@ -106,7 +106,7 @@ pub(crate) fn node_listeners(
         listeners: &listeners,
         controller: controller_names.first().map(String::as_str),
         inter_broker: &inter_broker_name,
-        map: &map,
+        protocol_map_text: &map,
     };
     let mut tls = BTreeMap::new();
     for (name, mut uses) in in_use.tls_uses()? {
@@ -147,8 +147,7 @@ struct ListenersInUse<'a> {
     listeners: &'a [Listener],
     controller: Option<&'a str>,
     inter_broker: &'a str,
-    // RENAME map protocol_map_text
-    map: &'a str,
+    protocol_map_text: &'a str,
 }
 
 impl ListenersInUse<'_> {
@@ -161,7 +160,7 @@ impl ListenersInUse<'_> {
             (uses.accepts, uses.has_sasl) = (true, protocol.has_sasl());
         }
         for name in self.controller.into_iter().chain([self.inter_broker]) {
-            let protocol = listeners::protocol_of(name, self.map)?;
+            let protocol = listeners::protocol_of(name, self.protocol_map_text)?;
             if let Some(protocol) = protocol.filter(|protocol| protocol.has_tls()) {
                 let uses = uses.entry(name.to_owned()).or_default();
                 (uses.connects, uses.has_sasl) = (true, protocol.has_sasl());
@@ -183,7 +182,7 @@ impl ListenersInUse<'_> {
             .into_iter()
             .chain(roles.broker.then_some(inter_broker));
         for (name, key) in connects {
-            let protocol = listeners::protocol_of(name, self.map)?;
+            let protocol = listeners::protocol_of(name, self.protocol_map_text)?;
             if protocol.is_some_and(|protocol| protocol.has_sasl()) {
                 uses.entry(name.to_owned())
                     .or_default()

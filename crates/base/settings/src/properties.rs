@@ -136,8 +136,7 @@ fn parse_unicode_escape(rest: &mut impl Iterator<Item = char>) -> Result<char, &
 mod tests {
     use super::*;
 
-    // RENAME parsed parse_entries
-    fn parsed(text: &str) -> Vec<(String, String)> {
+    fn parse_entries(text: &str) -> Vec<(String, String)> {
         let properties = Properties::parse(text).expect("well formed");
         properties
             .iter()
@@ -167,22 +166,22 @@ mod tests {
             ("k", "v"),
         ];
         let expected = expected.map(|(key, value)| (key.to_owned(), value.to_owned()));
-        assert_eq!(parsed(text), expected);
+        assert_eq!(parse_entries(text), expected);
     }
 
     #[test]
     fn line_endings_and_byte_order_marks_are_not_part_of_keys() {
         let unix = "a=1\nb=\\\n  2\n# c\nd=3\n";
-        let expected = parsed(unix);
+        let expected = parse_entries(unix);
         assert_eq!(expected.len(), 3);
         for line_end in ["\r\n", "\r"] {
             assert_eq!(
-                parsed(&unix.replace('\n', line_end)),
+                parse_entries(&unix.replace('\n', line_end)),
                 expected,
                 "{line_end:?}"
             );
         }
-        assert_eq!(parsed("a=1\nb=2\n\u{feff}d=3"), expected);
+        assert_eq!(parse_entries("a=1\nb=2\n\u{feff}d=3"), expected);
     }
 
     #[test]

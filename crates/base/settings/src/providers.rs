@@ -10,8 +10,7 @@ use crate::properties::Properties;
 use crate::setting::list;
 
 const PROVIDERS: &str = "config.providers";
-// RENAME PACKAGE PROVIDER_PACKAGE
-const PACKAGE: &str = "org.apache.kafka.common.config.provider.";
+const PROVIDER_PACKAGE: &str = "org.apache.kafka.common.config.provider.";
 const STRIMZI_ENVIRONMENT: &str = "io.strimzi.kafka.EnvVarConfigProvider";
 /// The prefix of Strimzi's providers for Secrets and ConfigMaps.
 const STRIMZI_KUBERNETES: &str = "io.strimzi.kafka.Kubernetes";
@@ -49,8 +48,7 @@ enum Kind {
 struct Provider {
     kind: Kind,
     /// `param.allowed.paths`, or `None` if all paths are allowed.
-    // RENAME allowed permitted_paths
-    allowed: Option<Vec<PathBuf>>,
+    permitted_paths: Option<Vec<PathBuf>>,
 }
 
 /// Replaces all provider references with their values. An unresolved reference is an error, because
@@ -101,7 +99,13 @@ fn read_providers(
         });
         let allowed = parameter("param.allowed.paths");
         let allowed = allowed.map(|paths| list(paths).map(PathBuf::from).collect());
-        providers.insert(name.to_owned(), Provider { kind, allowed });
+        providers.insert(
+            name.to_owned(),
+            Provider {
+                kind,
+                permitted_paths: allowed,
+            },
+        );
     }
     providers
 }
@@ -113,7 +117,7 @@ fn provider_kind(
 ) -> Result<Kind, ConfigError> {
     let supported = format!(
         "Use FileConfigProvider, DirectoryConfigProvider or EnvVarConfigProvider of {}",
-        PACKAGE.trim_end_matches('.')
+        PROVIDER_PACKAGE.trim_end_matches('.')
     );
     let Some(class) = class else {
         let key = format!("{PROVIDERS}.{name}.class");
@@ -124,7 +128,7 @@ fn provider_kind(
         let reason = format!("{ALLOWED_PROVIDERS} does not allow {class}");
         return Ok(Kind::Unavailable(reason));
     }
-    Ok(match class.strip_prefix(PACKAGE) {
+    Ok(match class.strip_prefix(PROVIDER_PACKAGE) {
         Some("FileConfigProvider") => Kind::File,
         Some("DirectoryConfigProvider") => Kind::Directory,
         Some("EnvVarConfigProvider") => Kind::Environment(allowlist(properties, name)?),
@@ -132,7 +136,7 @@ fn provider_kind(
         _ if class.starts_with(STRIMZI_KUBERNETES) => Kind::Unavailable(format!(
             "{class} is not supported, because Highwater does not call the Kubernetes API. Mount \
              the Secret or ConfigMap as a volume, and read it with \
-             {PACKAGE}DirectoryConfigProvider"
+             {PROVIDER_PACKAGE}DirectoryConfigProvider"
         )),
         _ => Kind::Unavailable(format!("{class} is not supported. {supported}")),
     })
@@ -211,7 +215,7 @@ impl Provider {
     /// Returns the path to read. It is compared with `param.allowed.paths` after resolving the
     /// symbolic links of both.
     fn allowed_path(&self, path: &Path, host: &dyn HostEnvironment) -> Result<PathBuf, String> {
-        let Some(allowed) = &self.allowed else {
+        let Some(allowed) = &self.permitted_paths else {
             return Ok(path.to_owned());
         };
         let path = host.real_path(path)?;
@@ -263,8 +267,7 @@ mod tests {
                            config.providers.dir.class=org.apache.kafka.common.config.provider.DirectoryConfigProvider\n\
                            config.providers.env.class=org.apache.kafka.common.config.provider.EnvVarConfigProvider\n";
 
-    // RENAME resolved resolve_text
-    fn resolved(text: &str) -> Result<Properties, Vec<String>> {
+    fn resolve_text(text: &str) -> Result<Properties, Vec<String>> {
         let properties = Properties::parse(text).expect("properties");
         resolve(&properties, &FakeHost)
             .map_err(|errors| errors.iter().map(ToString::to_string).collect())
@@ -277,7 +280,7 @@ mod tests {
              b=<${{dir:/run/secrets:key}}|${{env:PASSWORD}}>\n\
              c=${{other:x}} ${{\n"
         );
-        let result = resolved(&text).expect("all are there");
+        let result = resolve_text(&text).expect("all are there");
         assert_eq!(result.get("a"), Some("hunter2"));
         assert_eq!(result.get("b"), Some("<hunter3|hunter4>"));
         assert_eq!(result.get("c"), Some("${other:x} ${"));
@@ -293,7 +296,8 @@ mod tests {
             ("${dir:/run/secrets:other}", "no such file"),
             ("${env:OTHER}", "no such variable"),
         ] {
-            let errors = resolved(&format!("{PROVIDER_DEFINITIONS}a={value}\n")).expect_err(value);
+            let errors =
+                resolve_text(&format!("{PROVIDER_DEFINITIONS}a={value}\n")).expect_err(value);
             assert!(errors[0].contains(reason), "{errors:?}");
         }
     }
@@ -311,7 +315,7 @@ mod tests {
             ("/missing,/mount", "file:/volume/a:password", true),
             ("/volume", "dir:/mount:a", true),
         ] {
-            let result = resolved(&format!(
+            let result = resolve_text(&format!(
                 "{PROVIDER_DEFINITIONS}config.providers.file.param.allowed.paths={allowed}\n\
                  config.providers.dir.param.allowed.paths={allowed}\n\
                  a=${{{reference}}}"
@@ -335,25 +339,26 @@ mod tests {
             ),
         ] {
             let declared = format!("config.providers=p\nconfig.providers.p.class={class}\n");
-            resolved(&declared).expect("unused");
-            let errors = resolved(&format!("{declared}a=${{p:kafka/node:key}}")).expect_err(class);
+            resolve_text(&declared).expect("unused");
+            let errors =
+                resolve_text(&format!("{declared}a=${{p:kafka/node:key}}")).expect_err(class);
             assert!(
                 errors[0].contains(class) && errors[0].contains(remedy),
                 "{errors:?}"
             );
         }
-        let errors = resolved("config.providers=p").expect_err("no class");
+        let errors = resolve_text("config.providers=p").expect_err("no class");
         assert!(errors[0].contains("p.class is missing"), "{errors:?}");
     }
 
     #[test]
     fn allowlist_pattern_must_match_whole_variable_name() {
         for class in [
-            &format!("{PACKAGE}EnvVarConfigProvider"),
+            &format!("{PROVIDER_PACKAGE}EnvVarConfigProvider"),
             STRIMZI_ENVIRONMENT,
         ] {
             let with = |pattern: &str| {
-                resolved(&format!(
+                resolve_text(&format!(
                     "config.providers=env\n\
                      config.providers.env.class={class}\n\
                      config.providers.env.param.allowlist.pattern={pattern}\n\

@@ -23,8 +23,7 @@ pub struct QuotaConfig {
     pub replication: QuotaWindows,
 }
 
-// RENAME quotas read_quota_config
-pub(crate) fn quotas(read: &SettingsReader<'_, '_>) -> QuotaConfig {
+pub(crate) fn read_quota_config(read: &SettingsReader<'_, '_>) -> QuotaConfig {
     let windows = |count: &str, seconds: &str| QuotaWindows {
         count: read.number(count),
         span: Duration::from_secs(read.number(seconds)),

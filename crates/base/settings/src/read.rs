@@ -59,13 +59,13 @@ impl SettingsReader<'_, '_> {
     }
 
     /// Reads an integer, clamped to the range of `T`.
-    pub(crate) fn number<T: TryFrom<i64> + Bound>(&self, name: &str) -> T {
+    pub(crate) fn number<T: TryFrom<i64> + ClampRange>(&self, name: &str) -> T {
         let number = self.long(name);
         T::try_from(number).unwrap_or(if number < 0 { T::LEAST } else { T::MOST })
     }
 
     /// Reads a limit. Returns `None` if it is negative.
-    pub(crate) fn limit<T: TryFrom<i64> + Bound>(&self, name: &str) -> Option<T> {
+    pub(crate) fn limit<T: TryFrom<i64> + ClampRange>(&self, name: &str) -> Option<T> {
         (self.long(name) >= 0).then(|| self.number(name))
     }
 
@@ -81,8 +81,7 @@ impl SettingsReader<'_, '_> {
 }
 
 /// The range to which an integer setting is clamped.
-// RENAME Bound ClampRange
-pub(crate) trait Bound {
+pub(crate) trait ClampRange {
     const LEAST: Self;
     const MOST: Self;
 }

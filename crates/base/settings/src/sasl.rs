@@ -17,8 +17,7 @@ use crate::tokens::{self, TokenConfig};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const JAAS: &str = "sasl.jaas.config";
-// RENAME HANDLER SERVER_HANDLER
-const HANDLER: &str = "sasl.server.callback.handler.class";
+const SERVER_HANDLER: &str = "sasl.server.callback.handler.class";
 /// Kafka's built-in class that validates signed tokens, under its current and its former name.
 const TOKEN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler",
@@ -30,8 +29,7 @@ const LOGIN_HANDLERS: [&str; 2] = [
     "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler",
     "org.apache.kafka.common.security.oauthbearer.secured.OAuthBearerLoginCallbackHandler",
 ];
-// RENAME REAUTHENTICATION MAX_REAUTH_KEY
-const REAUTHENTICATION: &str = "connections.max.reauth.ms";
+const MAX_REAUTH_KEY: &str = "connections.max.reauth.ms";
 
 /// How a node uses a SASL listener name.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -112,7 +110,7 @@ pub(crate) fn read_listener(
         }
     }
     if let Some(key) = config.uses.client_mechanism_key {
-        let credentials = reader.credentials(key, errors);
+        let credentials = reader.read_credentials(key, errors);
         (config.client_credentials, config.token_endpoint) =
             credentials.map_or((None, None), |(client, tokens)| (Some(client), tokens));
     }
@@ -126,7 +124,7 @@ pub(crate) fn read_listener(
         errors.push(error.remedy(format!("Add it to {MECHANISMS}")));
     }
     // Credentials are optional for a controller listener that this node does not connect to.
-    let accepted = || reader.credentials(uses.node_mechanism_key?, &mut Vec::new());
+    let accepted = || reader.read_credentials(uses.node_mechanism_key?, &mut Vec::new());
     config.node_user = config
         .client_credentials
         .clone()
@@ -137,7 +135,7 @@ pub(crate) fn read_listener(
 /// Whether a setting names one of Kafka's OAuth classes, whose behavior Highwater implements.
 pub(crate) fn names_built_in_class(key: &str, class: &str) -> bool {
     let built_in = [
-        (HANDLER, TOKEN_HANDLERS),
+        (SERVER_HANDLER, TOKEN_HANDLERS),
         (LOGIN_HANDLER, LOGIN_HANDLERS),
         (tokens::VALIDATOR, tokens::VALIDATORS),
     ];
@@ -200,8 +198,7 @@ impl SaslReader<'_, '_, '_> {
 
     /// Returns the key and login module for `mechanism`, or `None` if the module is missing or
     /// invalid.
-    // RENAME module read_module
-    fn module(
+    fn read_module(
         &self,
         mechanism: Mechanism,
         errors: &mut Vec<ConfigError>,
@@ -251,12 +248,12 @@ impl SaslReader<'_, '_, '_> {
             .exact_value(&self.key(mechanism, JAAS))
             .is_some()
         {
-            self.module(mechanism, errors);
+            self.read_module(mechanism, errors);
         }
     }
 
     fn users(&self, errors: &mut Vec<ConfigError>) -> BTreeMap<String, Secret> {
-        let Some((key, module)) = self.module(Mechanism::Plain, errors) else {
+        let Some((key, module)) = self.read_module(Mechanism::Plain, errors) else {
             return BTreeMap::new();
         };
         let users = module.users();
@@ -269,8 +266,7 @@ impl SaslReader<'_, '_, '_> {
 
     /// Reads the credentials with which this node authenticates. `key` is the setting that selects
     /// the mechanism.
-    // RENAME credentials read_credentials
-    fn credentials(
+    fn read_credentials(
         &self,
         key: &str,
         errors: &mut Vec<ConfigError>,
@@ -290,7 +286,7 @@ impl SaslReader<'_, '_, '_> {
             }
         };
         self.check_allowed(mechanism, errors);
-        let (key, module) = self.module(mechanism, errors)?;
+        let (key, module) = self.read_module(mechanism, errors)?;
         if mechanism == Mechanism::OauthBearer {
             let reader = authorization_server::OauthReader(&self.listener);
             let endpoint = reader.token_endpoint(&module, errors)?;
@@ -330,9 +326,9 @@ impl SaslReader<'_, '_, '_> {
     /// Rejects a custom callback handler. Ignoring it could admit clients that it would have
     /// rejected.
     fn reject_custom_handler(&self, mechanism: Mechanism, errors: &mut Vec<ConfigError>) {
-        let mechanism_key = self.key(mechanism, HANDLER);
-        let listener_key = format!("{}{HANDLER}", self.listener.prefix);
-        for key in [&mechanism_key, &listener_key, HANDLER] {
+        let mechanism_key = self.key(mechanism, SERVER_HANDLER);
+        let listener_key = format!("{}{SERVER_HANDLER}", self.listener.prefix);
+        for key in [&mechanism_key, &listener_key, SERVER_HANDLER] {
             let is_known = |class: &&str| {
                 mechanism == Mechanism::OauthBearer && TOKEN_HANDLERS.contains(class)
             };
@@ -353,12 +349,12 @@ impl SaslReader<'_, '_, '_> {
         mechanism: Mechanism,
         errors: &mut Vec<ConfigError>,
     ) -> Option<Duration> {
-        let mechanism_key = self.key(mechanism, REAUTHENTICATION);
+        let mechanism_key = self.key(mechanism, MAX_REAUTH_KEY);
         let (key, text) = match self.listener.exact_value(&mechanism_key) {
             Some(text) => (mechanism_key, text),
             None => (
-                self.listener.effective_key(REAUTHENTICATION),
-                self.listener.text(REAUTHENTICATION)?,
+                self.listener.effective_key(MAX_REAUTH_KEY),
+                self.listener.text(MAX_REAUTH_KEY)?,
             ),
         };
         match text.parse::<i64>() {

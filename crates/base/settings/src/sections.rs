@@ -8,7 +8,7 @@ use crate::broker::{
 };
 use crate::quorum::Voter;
 use crate::read::SettingsReader;
-use crate::setting::{host_limit, list};
+use crate::setting::{list, parse_host_limit};
 use crate::table::RACK_AWARE_SELECTOR;
 
 pub(crate) fn quorum_config(read: &SettingsReader<'_, '_>, voters: Vec<Voter>) -> QuorumConfig {
@@ -63,7 +63,7 @@ impl BrokerConfig {
     pub fn connections_per_ip_overrides(&self, dynamic: Option<&str>) -> BTreeMap<String, u32> {
         let text = dynamic.or_else(|| self.static_value("max.connections.per.ip.overrides"));
         list(text.unwrap_or_default())
-            .filter_map(host_limit)
+            .filter_map(parse_host_limit)
             .map(|(host, limit)| (host.to_owned(), limit))
             .collect()
     }

@@ -303,7 +303,7 @@ impl Setting {
             Kind::Int | Kind::Short | Kind::Long => {
                 value.parse::<i64>().ok().map(|number| number.to_string())
             }
-            Kind::Double => value.parse().ok().map(java_double),
+            Kind::Double => value.parse().ok().map(format_java_double),
             Kind::List => Some(list(value).collect::<Vec<_>>().join(",")),
             Kind::Text | Kind::Class | Kind::Password => None,
         };
@@ -379,14 +379,16 @@ impl Setting {
                         .remedy("Give it a value, or remove the line to use the default"),
                 )
             }
-            Check::HostLimits => match list(value).find(|entry| host_limit(entry).is_none()) {
-                Some(invalid) => reject(
-                    invalid,
-                    "Expected a list of limits, each as host:connections".to_owned(),
-                ),
-                None => Ok(()),
-            },
-            Check::Throttled if value != "*" && !list(value).all(is_replica) => reject(
+            Check::HostLimits => {
+                match list(value).find(|entry| parse_host_limit(entry).is_none()) {
+                    Some(invalid) => reject(
+                        invalid,
+                        "Expected a list of limits, each as host:connections".to_owned(),
+                    ),
+                    None => Ok(()),
+                }
+            }
+            Check::Throttled if value != "*" && !list(value).all(is_throttled_replica) => reject(
                 value,
                 "Expected * or a list of replicas, each as partition:broker".to_owned(),
             ),
@@ -421,8 +423,7 @@ pub(crate) fn list(value: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Formats a number like Java's `Double.toString`.
-// RENAME java_double format_java_double
-fn java_double(number: f64) -> String {
+fn format_java_double(number: f64) -> String {
     let has_exponent = number != 0.0 && !(1e-3..1e7).contains(&number.abs());
     match has_exponent && number.is_finite() {
         false => format!("{number:?}"),
@@ -440,16 +441,14 @@ fn is_boolean(value: &str) -> bool {
 }
 
 /// Parses `host:limit`. It splits at the last colon, because an IPv6 address contains colons.
-// RENAME host_limit parse_host_limit
-pub(crate) fn host_limit(entry: &str) -> Option<(&str, u32)> {
+pub(crate) fn parse_host_limit(entry: &str) -> Option<(&str, u32)> {
     let (host, limit) = entry.rsplit_once(':')?;
     let limit = limit.trim().parse::<i32>().ok()?;
     let host = host.trim().trim_matches(['[', ']']);
     (!host.is_empty()).then_some((host, u32::try_from(limit).ok()?))
 }
 
-// RENAME is_replica is_throttled_replica
-fn is_replica(entry: &str) -> bool {
+fn is_throttled_replica(entry: &str) -> bool {
     let number = |text: &str| text.parse::<u32>().is_ok();
     entry
         .split_once(':')

@@ -25,8 +25,7 @@ fn expect_errors(text: &str) -> String {
         .join("\n")
 }
 
-// RENAME COMBINED COMBINED_NODE_FILE
-const COMBINED: &str = "process.roles=broker,controller\n\
+const COMBINED_NODE_FILE: &str = "process.roles=broker,controller\n\
      node.id=7\n\
      controller.quorum.bootstrap.servers=localhost:9093\n\
      listeners=PLAINTEXT://:9092,CONTROLLER://:9093\n\
@@ -45,7 +44,7 @@ const COMBINED: &str = "process.roles=broker,controller\n\
 
 #[test]
 fn kafka_sample_file_configures_combined_node() {
-    let (config, warnings) = expect_valid(COMBINED);
+    let (config, warnings) = expect_valid(COMBINED_NODE_FILE);
     assert_eq!(config.node_id, BrokerId(7));
     assert_eq!(
         config.roles,
@@ -312,7 +311,7 @@ fn invalid_topic_values_get_kafka_error_messages() {
         ("max.compaction.lag.ms", "5"),
         ("min.compaction.lag.ms", "10"),
     ];
-    assert!(validate_topic_all(lags.into_iter()).is_err());
+    assert!(validate_topic_overrides(lags.into_iter()).is_err());
 }
 
 #[test]
@@ -396,7 +395,7 @@ fn bound_port_updates_listeners_and_voter() {
 #[test]
 fn metrics_listener_is_parsed_and_off_by_default() {
     let metrics_listener = |text: &str| {
-        expect_valid(&format!("{COMBINED}{text}"))
+        expect_valid(&format!("{COMBINED_NODE_FILE}{text}"))
             .0
             .metrics_listener
     };
@@ -406,7 +405,9 @@ fn metrics_listener_is_parsed_and_off_by_default() {
     assert_eq!(reported, Some(("127.0.0.1".to_owned(), 9464)));
     let all = metrics_listener("highwater.metrics.listener=[::]:0\n");
     assert_eq!(all, Some(("::".to_owned(), 0)));
-    let error = expect_errors(&format!("{COMBINED}highwater.metrics.listener=9464\n"));
+    let error = expect_errors(&format!(
+        "{COMBINED_NODE_FILE}highwater.metrics.listener=9464\n"
+    ));
     assert!(
         error.contains("Expected HOST:PORT. Write highwater.metrics.listener="),
         "{error}"

@@ -15,18 +15,14 @@ const KEY_STORE: &str = "ssl.keystore.location";
 const KEY: &str = "ssl.keystore.key";
 const CHAIN: &str = "ssl.keystore.certificate.chain";
 const TRUST_STORE: &str = "ssl.truststore.location";
-// RENAME TRUSTED TRUST_CERTIFICATES
-const TRUSTED: &str = "ssl.truststore.certificates";
+const TRUST_CERTIFICATES: &str = "ssl.truststore.certificates";
 const CLIENT_AUTH: &str = "ssl.client.auth";
 const KEY_STORE_TYPE: &str = "ssl.keystore.type";
 const TRUST_STORE_TYPE: &str = "ssl.truststore.type";
 /// Supported store types. As in Java, the actual format is detected from the content.
-// RENAME TYPES STORE_TYPES
-const TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
-// RENAME NAME_RULES MAPPING_RULES_KEY
-const NAME_RULES: &str = "ssl.principal.mapping.rules";
-// RENAME VERSIONS PROTOCOLS_KEY
-const VERSIONS: &str = "ssl.enabled.protocols";
+const STORE_TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
+const MAPPING_RULES_KEY: &str = "ssl.principal.mapping.rules";
+const PROTOCOLS_KEY: &str = "ssl.enabled.protocols";
 
 /// The source of a listener's private key and certificate chain.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -34,10 +30,7 @@ pub enum KeySource {
     /// `ssl.keystore.location`.
     File(PathBuf),
     /// `ssl.keystore.key` and `ssl.keystore.certificate.chain`, as PEM.
-    Pem {
-        key: Secret,
-        chain: String,
-    },
+    Pem { key: Secret, chain: String },
 }
 
 /// The source of a listener's trusted CA certificates.
@@ -134,25 +127,33 @@ pub(crate) fn read_listener(
         configured if trust.is_some() || !uses.accepts => configured,
         configured => client_auth_without_trust_store(&listener, name, configured, errors),
     };
-    let versions = listener.text(VERSIONS).unwrap_or("TLSv1.2,TLSv1.3");
+    let versions = listener.text(PROTOCOLS_KEY).unwrap_or("TLSv1.2,TLSv1.3");
     let allows = |version: &str| list(versions).any(|it| it == version);
     let (allows_1_2, allows_1_3) = (allows("TLSv1.2"), allows("TLSv1.3"));
     if !allows_1_2 && !allows_1_3 {
         let reason = "Only TLSv1.2 and TLSv1.3 are supported";
         errors.push(
-            ConfigError::new(&listener.effective_key(VERSIONS), Some(versions), reason)
-                .remedy(format!("Set {VERSIONS}=TLSv1.2,TLSv1.3")),
+            ConfigError::new(
+                &listener.effective_key(PROTOCOLS_KEY),
+                Some(versions),
+                reason,
+            )
+            .remedy(format!("Set {PROTOCOLS_KEY}=TLSv1.2,TLSv1.3")),
         );
     }
-    let names = NameRules::parse(listener.text(NAME_RULES).unwrap_or_default());
+    let names = NameRules::parse(listener.text(MAPPING_RULES_KEY).unwrap_or_default());
     let names = names.unwrap_or_else(|cause| {
-        let error = ConfigError::new(&listener.effective_key(NAME_RULES), None, cause.to_string());
+        let error = ConfigError::new(
+            &listener.effective_key(MAPPING_RULES_KEY),
+            None,
+            cause.to_string(),
+        );
         errors.push(error);
         NameRules::default()
     });
     let cipher_suites = listener.text("ssl.cipher.suites").unwrap_or_default();
     // An empty value disables verification, whereas an unset one enables it.
-    let algorithm = listener.raw("ssl.endpoint.identification.algorithm");
+    let algorithm = listener.raw_value("ssl.endpoint.identification.algorithm");
     let is_true = |key| {
         listener
             .text(key)
@@ -200,8 +201,7 @@ fn client_auth_without_trust_store(
 }
 
 /// Warns if `ssl.client.auth=requested` is ignored because the listener has no trust store.
-// RENAME warning client_auth_warning
-pub(crate) fn warning(
+pub(crate) fn client_auth_warning(
     read: &SettingsReader<'_, '_>,
     name: &str,
     config: &TlsConfig,
@@ -234,11 +234,11 @@ fn check_values(listener: &ListenerReader<'_, '_, '_>, errors: &mut Vec<ConfigEr
     }
     for key in [KEY_STORE_TYPE, TRUST_STORE_TYPE] {
         let store_type = listener.text(key).unwrap_or("JKS");
-        if !TYPES
+        if !STORE_TYPES
             .iter()
             .any(|supported| supported.eq_ignore_ascii_case(store_type))
         {
-            let reason = format!("Only {} are supported", TYPES.join(", "));
+            let reason = format!("Only {} are supported", STORE_TYPES.join(", "));
             errors.push(
                 ConfigError::new(&listener.effective_key(key), Some(store_type), reason)
                     .remedy("Convert the store with keytool -importkeystore -deststoretype PKCS12"),
@@ -296,9 +296,12 @@ fn read_trust_source(
 ) -> (Option<TrustSource>, Option<Secret>) {
     let password = listener.secret("ssl.truststore.password");
     let file = |path: &str| Some(TrustSource::File(path.into()));
-    match (listener.text(TRUST_STORE), listener.text(TRUSTED)) {
+    match (
+        listener.text(TRUST_STORE),
+        listener.text(TRUST_CERTIFICATES),
+    ) {
         (Some(path), text) => {
-            errors.extend(text.map(|_| conflict_error(listener, TRUST_STORE, TRUSTED)));
+            errors.extend(text.map(|_| conflict_error(listener, TRUST_STORE, TRUST_CERTIFICATES)));
             (file(path), password)
         }
         (None, Some(text)) => (Some(TrustSource::Text(text.to_owned())), password),
@@ -337,14 +340,13 @@ mod tests {
     use crate::broker::dynamic_security::tests::with_security;
     use crate::{BrokerConfig, Properties};
 
-    // RENAME NODE BASE_PROPERTIES
-    const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
+    const BASE_PROPERTIES: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
                         listener.security.protocol.map=CLIENTS:SSL,INSIDE:PLAINTEXT\n\
                         inter.broker.listener.name=INSIDE\n";
 
-    // RENAME check parse_config
-    fn check(more: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
-        let properties = Properties::parse(&format!("{NODE}{more}")).expect("properties");
+    fn parse_config(more: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
+        let properties =
+            Properties::parse(&format!("{BASE_PROPERTIES}{more}")).expect("properties");
         BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)
     }
 
@@ -357,8 +359,7 @@ mod tests {
     }
 
     /// Test cases as (key, new value, other properties needed for the value to take effect).
-    // RENAME SETTINGS SETTING_CASES
-    const SETTINGS: [(&str, &str, &str); 14] = [
+    const SETTING_CASES: [(&str, &str, &str); 14] = [
         (
             "highwater.ssl.crl.location",
             "all.crl",
@@ -433,10 +434,10 @@ mod tests {
 
     #[test]
     fn tls_settings_apply_from_file_and_dynamically() {
-        for (key, value, file) in SETTINGS {
-            let error_count = check(file).expect(key);
+        for (key, value, file) in SETTING_CASES {
+            let error_count = parse_config(file).expect(key);
             let changed = with_security(&error_count, &[(key, value)]).expect(key);
-            let in_file = check(&format!("{file}\n{key}={value}")).expect(key);
+            let in_file = parse_config(&format!("{file}\n{key}={value}")).expect(key);
             assert_ne!(tls_of(&error_count), tls_of(&changed), "{key}");
             assert_eq!(tls_of(&in_file), tls_of(&changed), "{key}");
         }
@@ -472,7 +473,7 @@ mod tests {
                 "listener.name.clients.ssl.client.auth",
             ),
         ] {
-            let errors = check(file).expect_err(file);
+            let errors = parse_config(file).expect_err(file);
             assert_eq!(
                 errors.first().map(|error| error.key.as_str()),
                 Some(key),
@@ -514,17 +515,17 @@ mod tests {
     fn required_client_auth_needs_trust_store() {
         let file = "ssl.keystore.location=a\nssl.client.auth=required\n";
         for more in ["", "listener.name.CLIENTS.ssl.truststore.location=b"] {
-            let errors = check(&format!("{file}{more}")).expect_err(more);
+            let errors = parse_config(&format!("{file}{more}")).expect_err(more);
             assert_eq!(errors[0].key, TRUST_STORE, "{errors:?}");
         }
-        check(&format!("{file}javax.net.ssl.trustStore=b")).expect("accepted");
-        let config = check("ssl.keystore.location=a").expect("accepted");
+        parse_config(&format!("{file}javax.net.ssl.trustStore=b")).expect("accepted");
+        let config = parse_config("ssl.keystore.location=a").expect("accepted");
         with_security(&config, &[(CLIENT_AUTH, "required")]).expect_err("no trust store");
     }
 
     #[test]
     fn requested_client_auth_is_disabled_without_trust_store() {
-        let file = format!("{NODE}ssl.keystore.location=a\nssl.client.auth=requested");
+        let file = format!("{BASE_PROPERTIES}ssl.keystore.location=a\nssl.client.auth=requested");
         let properties = Properties::parse(&file).expect("properties");
         let (config, warnings) = BrokerConfig::from_properties(&properties, "box").expect("valid");
         assert_eq!(tls_of(&config).client_auth, ClientAuth::None);
@@ -535,8 +536,9 @@ mod tests {
 
     #[test]
     fn conflicting_stores_error_names_both_settings() {
-        for (file, text) in [(TRUST_STORE, TRUSTED), (KEY_STORE, KEY)] {
-            let errors = check(&format!("{KEY_STORE}=a\n{file}=b\n{text}=c")).expect_err(file);
+        for (file, text) in [(TRUST_STORE, TRUST_CERTIFICATES), (KEY_STORE, KEY)] {
+            let errors =
+                parse_config(&format!("{KEY_STORE}=a\n{file}=b\n{text}=c")).expect_err(file);
             let error = errors[0].to_string();
             assert!(error.contains(file) && error.contains(text), "{error}");
         }
@@ -546,7 +548,7 @@ mod tests {
     fn debug_output_hides_passwords() {
         let file =
             "ssl.keystore.location=a\nssl.keystore.password=hunter2\nssl.key.password=hunter2";
-        let output = format!("{:?}", tls_of(&check(file).expect("accepted")));
+        let output = format!("{:?}", tls_of(&parse_config(file).expect("accepted")));
         assert!(!output.contains("hunter2"), "{output}");
     }
 }

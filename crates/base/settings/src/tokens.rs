@@ -11,8 +11,7 @@ use crate::listener_reader::ListenerReader;
 use crate::setting::list;
 
 const JWKS_URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
-// RENAME REFRESH JWKS_REFRESH
-const REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
+const JWKS_REFRESH: &str = "sasl.oauthbearer.jwks.endpoint.refresh.ms";
 const AUDIENCE: &str = "sasl.oauthbearer.expected.audience";
 const ANY_AUDIENCE: &str = "sasl.oauthbearer.allow.unverified.audience";
 const ISSUER: &str = "sasl.oauthbearer.expected.issuer";
@@ -58,7 +57,7 @@ pub(crate) fn read_listener(
 ) -> Option<TokenConfig> {
     let reader = OauthReader(listener);
     let error_count = errors.len();
-    let keys = reader.keys(errors);
+    let keys = reader.read_signing_keys(errors);
     let audiences: Vec<String> = reader
         .text(AUDIENCE)
         .map(|text| list(text).map(str::to_owned).collect())
@@ -90,8 +89,7 @@ pub(crate) fn read_listener(
 }
 
 impl OauthReader<'_, '_, '_, '_> {
-    // RENAME keys read_signing_keys
-    fn keys(&self, errors: &mut Vec<ConfigError>) -> Option<SigningKeys> {
+    fn read_signing_keys(&self, errors: &mut Vec<ConfigError>) -> Option<SigningKeys> {
         let Some(url) = self.text(JWKS_URL) else {
             let reason =
                 format!("{JWKS_URL} is missing: OAUTHBEARER needs the keys that sign tokens");
@@ -111,7 +109,7 @@ impl OauthReader<'_, '_, '_, '_> {
         ];
         Some(SigningKeys::Endpoint(KeysEndpoint {
             server: self.read_server((JWKS_URL, url), backoff, errors)?,
-            refresh: self.duration(REFRESH).unwrap_or_default(),
+            refresh: self.duration(JWKS_REFRESH).unwrap_or_default(),
         }))
     }
 

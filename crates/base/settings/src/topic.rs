@@ -107,21 +107,21 @@ impl TopicConfig {
             file_delete_delay_ms: sources.long("file.delete.delay.ms"),
             flush_messages: sources.long("flush.messages"),
             flush_ms: sources.long("flush.ms"),
-            index_interval_bytes: sources.size("index.interval.bytes"),
-            max_decompressed_message_bytes: sources.size("max.decompressed.message.bytes"),
-            max_message_bytes: sources.size("max.message.bytes"),
+            index_interval_bytes: sources.unsigned_int("index.interval.bytes"),
+            max_decompressed_message_bytes: sources.unsigned_int("max.decompressed.message.bytes"),
+            max_message_bytes: sources.unsigned_int("max.message.bytes"),
             message_timestamp_after_max_ms: sources.long("message.timestamp.after.max.ms"),
             message_timestamp_before_max_ms: sources.long("message.timestamp.before.max.ms"),
             message_timestamp_type: match sources.text("message.timestamp.type").as_ref() {
                 "LogAppendTime" => TimestampType::LogAppendTime,
                 _ => TimestampType::CreateTime,
             },
-            min_insync_replicas: sources.size("min.insync.replicas"),
+            min_insync_replicas: sources.unsigned_int("min.insync.replicas"),
             preallocate: sources.boolean("preallocate"),
             retention_bytes: u64::try_from(retention_bytes).ok(),
             retention_ms: (retention_ms >= 0).then_some(retention_ms),
-            segment_bytes: internal.unwrap_or_else(|| sources.size("segment.bytes")),
-            segment_index_bytes: sources.size("segment.index.bytes"),
+            segment_bytes: internal.unwrap_or_else(|| sources.unsigned_int("segment.bytes")),
+            segment_index_bytes: sources.unsigned_int("segment.index.bytes"),
             segment_jitter_ms: sources.long("segment.jitter.ms"),
             segment_ms: sources.long("segment.ms"),
             delete_retention_ms: sources.long("delete.retention.ms"),
@@ -190,8 +190,7 @@ impl<'a> TopicSources<'_, 'a> {
         number.unwrap_or_else(|_| panic!("{name} has neither a value nor a default"))
     }
 
-    // RENAME size unsigned_int
-    fn size(&self, name: &str) -> u32 {
+    fn unsigned_int(&self, name: &str) -> u32 {
         u32::try_from(self.long(name)).unwrap_or(0)
     }
 

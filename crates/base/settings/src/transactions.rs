@@ -24,8 +24,7 @@ pub struct TransactionsConfig {
     pub add_partitions_retry_backoff_max: Duration,
 }
 
-// RENAME transactions read_transactions_config
-pub(crate) fn transactions(read: &SettingsReader<'_, '_>) -> TransactionsConfig {
+pub(crate) fn read_transactions_config(read: &SettingsReader<'_, '_>) -> TransactionsConfig {
     TransactionsConfig {
         timeout_ms_max: read.number("transaction.max.timeout.ms"),
         timeout_check_interval: read

@@ -30,8 +30,7 @@ pub fn corrected_topic_value(key: &str, value: &str) -> Option<String> {
 }
 
 /// Validates all overrides of a topic, individually and in combination. Returns the first error.
-// RENAME validate_topic_all validate_topic_overrides
-pub fn validate_topic_all<'a>(
+pub fn validate_topic_overrides<'a>(
     settings: impl Iterator<Item = (&'a str, &'a str)>,
 ) -> Result<(), ConfigError> {
     let (mut min_lag, mut max_lag) = (None, None);
@@ -124,8 +123,11 @@ const THREAD_POOL_SETTINGS: [&str; 10] = [
 impl Setting {
     /// Fails if this setting is a thread count and `value` is more than double or less than half of
     /// `current`.
-    // RENAME validate_thread_step validate_thread_count_change
-    pub fn validate_thread_step(&self, current: &str, value: &str) -> Result<(), ConfigError> {
+    pub fn validate_thread_count_change(
+        &self,
+        current: &str,
+        value: &str,
+    ) -> Result<(), ConfigError> {
         let number = |text: &str| text.trim().parse::<i64>().ok();
         let (Some(from), Some(to)) = (number(current), number(value)) else {
             return Ok(());
@@ -181,12 +183,12 @@ mod tests {
             ("1", "2", true),
             ("8", "x", true),
         ] {
-            let checked = io.validate_thread_step(from, to);
+            let checked = io.validate_thread_count_change(from, to);
             assert_eq!(checked.is_ok(), is_accepted, "{from} to {to}");
         }
         let other = broker_setting("message.max.bytes").expect("a setting");
         let most = i64::MAX.to_string();
-        assert!(other.validate_thread_step(&most, "17").is_ok());
+        assert!(other.validate_thread_count_change(&most, "17").is_ok());
     }
 
     #[test]

@@ -7,10 +7,9 @@ use crate::error::{ConfigError, Warning};
 use crate::listeners::split_address;
 use crate::read::SettingsReader;
 use crate::setting::list;
-use crate::zookeeper_tls::{IDENTITY, ZookeeperTls, tls};
+use crate::zookeeper_tls::{KEY_STORE, ZookeeperTls, read_zookeeper_tls};
 
-// RENAME CONNECT CONNECT_KEY
-const CONNECT: &str = "zookeeper.connect";
+const CONNECT_KEY: &str = "zookeeper.connect";
 const SET_ACL: &str = "zookeeper.set.acl";
 pub(crate) const USER: &str = "highwater.zookeeper.sasl.username";
 pub(crate) const PASSWORD: &str = "highwater.zookeeper.sasl.password";
@@ -98,7 +97,7 @@ fn read_set_acl(
         let reason = "ZooKeeper has to know who creates a znode before nobody else may change it";
         let error = ConfigError::new(SET_ACL, Some("true"), reason);
         errors.push(error.remedy(format!(
-            "Set {USER} and {PASSWORD}, or {IDENTITY} for encrypted connections, or remove \
+            "Set {USER} and {PASSWORD}, or {KEY_STORE} for encrypted connections, or remove \
              {SET_ACL}"
         )));
     }
@@ -106,12 +105,11 @@ fn read_set_acl(
 }
 
 /// Reads the ZooKeeper settings. Returns `None` if `zookeeper.connect` is not set.
-// RENAME zookeeper read_zookeeper_config
-pub(crate) fn zookeeper(
+pub(crate) fn read_zookeeper_config(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<ZookeeperConfig> {
-    let connect = read.static_text(CONNECT)?;
+    let connect = read.static_text(CONNECT_KEY)?;
     for key in KRAFT_ONLY_KEYS {
         if let Some(value) = read.static_text(key) {
             let reason = "It belongs to a quorum of controllers, and zookeeper.connect keeps the \
@@ -127,7 +125,7 @@ pub(crate) fn zookeeper(
         None => (connect, String::new()),
     };
     let reject = |part: &str, reason: &str| {
-        ConfigError::new(CONNECT, Some(part), reason)
+        ConfigError::new(CONNECT_KEY, Some(part), reason)
             .remedy("Write host:port,host:port/path, where the path may be left out")
     };
     let mut servers = Vec::new();
@@ -161,7 +159,7 @@ pub(crate) fn zookeeper(
     };
     let generates_ids = read.boolean(ID_GENERATION);
     let reserved_id_max = read.number(RESERVED_MAX_ID);
-    let (login, tls) = (read_login(read, errors), tls(read, errors));
+    let (login, tls) = (read_login(read, errors), read_zookeeper_tls(read, errors));
     let has_identity = login.is_some() || tls.as_ref().is_some_and(|tls| tls.identity.is_some());
     let set_acl = read_set_acl(read, has_identity, errors);
     Some(ZookeeperConfig {

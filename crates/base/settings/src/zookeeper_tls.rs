@@ -6,19 +6,13 @@ use crate::error::ConfigError;
 use crate::read::SettingsReader;
 use crate::setting::list;
 
-// RENAME ENABLE TLS_ENABLE
-const ENABLE: &str = "zookeeper.ssl.client.enable";
-// RENAME TRUST TRUST_STORE
-const TRUST: &str = "zookeeper.ssl.truststore.location";
-// RENAME TRUST_TYPE TRUST_STORE_TYPE
-const TRUST_TYPE: &str = "zookeeper.ssl.truststore.type";
-// RENAME IDENTITY KEY_STORE
-pub(crate) const IDENTITY: &str = "zookeeper.ssl.keystore.location";
-// RENAME IDENTITY_TYPE KEY_STORE_TYPE
-const IDENTITY_TYPE: &str = "zookeeper.ssl.keystore.type";
+const TLS_ENABLE: &str = "zookeeper.ssl.client.enable";
+const TRUST_STORE: &str = "zookeeper.ssl.truststore.location";
+const TRUST_STORE_TYPE: &str = "zookeeper.ssl.truststore.type";
+pub(crate) const KEY_STORE: &str = "zookeeper.ssl.keystore.location";
+const KEY_STORE_TYPE: &str = "zookeeper.ssl.keystore.type";
 const HOST_VERIFICATION: &str = "zookeeper.ssl.endpoint.identification.algorithm";
-// RENAME VERSIONS PROTOCOLS_KEY
-const VERSIONS: &str = "zookeeper.ssl.enabled.protocols";
+const PROTOCOLS_KEY: &str = "zookeeper.ssl.enabled.protocols";
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperTls {
@@ -36,24 +30,24 @@ pub struct ZookeeperTls {
 }
 
 /// Reads the TLS settings. Returns `None` if TLS is disabled or the trust store is unusable.
-// RENAME tls read_zookeeper_tls
-pub(crate) fn tls(
+pub(crate) fn read_zookeeper_tls(
     read: &SettingsReader<'_, '_>,
     errors: &mut Vec<ConfigError>,
 ) -> Option<ZookeeperTls> {
-    if !read.boolean(ENABLE) {
+    if !read.boolean(TLS_ENABLE) {
         return None;
     }
-    let trust = pem_path(read, TRUST, TRUST_TYPE, errors);
-    if read.static_text(TRUST).is_none() {
-        let reason = format!("{TRUST} is missing: {ENABLE}=true trusts nobody without it");
-        let error = ConfigError::new(TRUST, None, reason);
+    let trust = pem_path(read, TRUST_STORE, TRUST_STORE_TYPE, errors);
+    if read.static_text(TRUST_STORE).is_none() {
+        let reason =
+            format!("{TRUST_STORE} is missing: {TLS_ENABLE}=true trusts nobody without it");
+        let error = ConfigError::new(TRUST_STORE, None, reason);
         errors.push(error.remedy(
             "Name a PEM file with the certificates that sign those of the ZooKeeper servers",
         ));
     }
-    let identity = pem_path(read, IDENTITY, IDENTITY_TYPE, errors);
-    let versions = read.static_text(VERSIONS).unwrap_or_default();
+    let identity = pem_path(read, KEY_STORE, KEY_STORE_TYPE, errors);
+    let versions = read.static_text(PROTOCOLS_KEY).unwrap_or_default();
     let allows = |version: &str| {
         let mut all = list(versions).peekable();
         all.peek().is_none() || all.any(|it| it == version)

@@ -53,6 +53,5 @@ epoch! {
 impl BrokerEpoch {
     /// Placeholder for the previous broker epoch if the log directories do not record one, as with
     /// Kafka in ZooKeeper mode. Highwater never assigns this epoch.
-    // RENAME NOT_NUMBERED UNRECORDED
-    pub const NOT_NUMBERED: Self = Self(0);
+    pub const UNRECORDED: Self = Self(0);
 }

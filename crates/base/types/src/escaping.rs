@@ -12,8 +12,7 @@ pub fn is_unsafe_in_log(character: char) -> bool {
 #[derive(Clone, Copy, Debug)]
 pub struct Escaping {
     /// Returns how many bytes a character contributes to the length limit.
-    // RENAME size escaped_len
-    pub size: fn(char) -> usize,
+    pub escaped_len: fn(char) -> usize,
     /// Writes a character or its escape sequence.
     pub write: fn(&mut dyn Write, char) -> fmt::Result,
 }
@@ -27,7 +26,7 @@ impl Escaping {
         value: &dyn Display,
         bytes_max: usize,
     ) -> fmt::Result {
-        let mut writer = Writer {
+        let mut writer = TruncatingWriter {
             escaping: self,
             out,
             remaining: Some(bytes_max),
@@ -41,8 +40,7 @@ impl Escaping {
     }
 }
 
-// RENAME Writer TruncatingWriter
-struct Writer<'a> {
+struct TruncatingWriter<'a> {
     escaping: Escaping,
     out: &'a mut dyn Write,
     /// `None` once the output is truncated.
@@ -50,11 +48,11 @@ struct Writer<'a> {
     input_bytes: usize,
 }
 
-impl Write for Writer<'_> {
+impl Write for TruncatingWriter<'_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         self.input_bytes += text.len();
         for character in text.chars() {
-            let size = (self.escaping.size)(character);
+            let size = (self.escaping.escaped_len)(character);
             self.remaining = self.remaining.and_then(|bytes| bytes.checked_sub(size));
             if self.remaining.is_none() {
                 break;

@@ -16,8 +16,7 @@ use replicas::runtime::sync::Mutex;
 
 /// ID of the [`Output::Defer`] that hands ownership to the background thread. It cannot collide
 /// with a disk job ID, because those start at 1.
-// RENAME HANDOVER HANDOVER_JOB_ID
-pub(crate) const HANDOVER: JobId = JobId(0);
+pub(crate) const HANDOVER_JOB_ID: JobId = JobId(0);
 
 type Task<B> = Box<dyn FnOnce(&B, &mut Context<'_>) + Send>;
 
@@ -79,7 +78,7 @@ impl<B> Background<B> {
         let mut state = locked(&self.state);
         state.queued.push_back(Box::new(task));
         if !std::mem::replace(&mut state.is_owned, true) {
-            cx.out.push(Output::Defer(HANDOVER));
+            cx.out.push(Output::Defer(HANDOVER_JOB_ID));
         }
     }
 
@@ -113,7 +112,7 @@ impl<B> Background<B> {
         if state.queued.is_empty() {
             state.is_owned = false;
         } else {
-            cx.out.push(Output::Defer(HANDOVER));
+            cx.out.push(Output::Defer(HANDOVER_JOB_ID));
         }
     }
 }

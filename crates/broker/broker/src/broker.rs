@@ -291,14 +291,14 @@ impl Broker {
             TimerEvent::Produce(pending) => produce::expire(&self.shared, &pending, cx.out),
             TimerEvent::Delete(pending) => delete_records::expire(&pending, cx.out),
             TimerEvent::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
-            TimerEvent::Verification(number) => self.verifications.resume(cx, number),
+            TimerEvent::Verification(number) => self.verifications.retry_verification(cx, number),
             TimerEvent::FetcherBackoff(session) => self.replicas.on_fetch_timer(cx, session),
             TimerEvent::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
             TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
-            TimerEvent::Task(Task::Lifecycle) => self.lifecycle.advance(self, cx),
-            TimerEvent::Task(Task::Forward) => self.forwarding.resend(cx),
+            TimerEvent::Task(Task::Lifecycle) => self.lifecycle.send_due_requests(self, cx),
+            TimerEvent::Task(Task::Forward) => self.forwarding.resend_pending(cx),
             TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
-            TimerEvent::Task(Task::Creation) => topic_creation::resume(&self.discovery, cx),
+            TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),
             TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),
             TimerEvent::Task(Task::Flush) => self.replicas.on_flush_timer(cx),
             TimerEvent::Task(Task::Checkpoint) => self.replicas.checkpoint(cx),
@@ -337,8 +337,7 @@ impl Broker {
     }
 
     /// Handles one request and runs its effects.
-    // RENAME serve serve_request
-    pub(crate) fn serve(
+    pub(crate) fn serve_request(
         &self,
         now: Now,
         from: &ConnectionInfo,
@@ -489,7 +488,7 @@ impl LifecycleListener for Broker {
     fn on_started(&self, cx: &mut Context<'_>) {
         self.startup_gate
             .drain_and_open(cx, |now, from, id, request, out| {
-                self.serve(now, from, id, request, out)
+                self.serve_request(now, from, id, request, out)
             });
     }
 
@@ -517,10 +516,10 @@ impl Node for Broker {
         // that request bypasses the startup gate.
         let has_controller = self.shared.config.zookeeper.is_some();
         if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
-            return self.serve(now, from, id, request, out);
+            return self.serve_request(now, from, id, request, out);
         }
         match self.startup_gate.hold_if_closed(from, id, request) {
-            Some(request) => self.serve(now, from, id, request, out),
+            Some(request) => self.serve_request(now, from, id, request, out),
             None => Reply::Later,
         }
     }
@@ -529,7 +528,9 @@ impl Node for Broker {
         let mut cx = Context::new(now, out);
         match event {
             Event::CallCompleted(call, response) => complete_call(self, &mut cx, call, response),
-            Event::JobCompleted(background::HANDOVER, _) => self.background.resume(self, &mut cx),
+            Event::JobCompleted(background::HANDOVER_JOB_ID, _) => {
+                self.background.resume(self, &mut cx)
+            }
             Event::JobCompleted(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
                 self.startup_gate.remove_connection(connection);

@@ -6,7 +6,7 @@ use metadata::{Delta, Image};
 use replicas::runtime::context::Context;
 
 use crate::broker::Broker;
-use crate::cluster::metadata_log::{CatchUp, MetadataFetcher, MetadataListener};
+use crate::cluster::metadata_log::{CatchUpStatus, MetadataFetcher, MetadataListener};
 use crate::discovery::{leader_queries, topic_creation};
 use crate::transactions::verification;
 
@@ -24,19 +24,18 @@ impl MetadataListener for Broker {
     }
 
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {
-        apply(self, cx, image, delta);
+        apply_metadata(self, cx, image, delta);
     }
 
     fn on_fetch_completed(&self, cx: &mut Context<'_>) {
         self.lifecycle.check_own_registration(self, cx);
-        self.lifecycle.advance(self, cx);
+        self.lifecycle.send_due_requests(self, cx);
     }
 }
 
 /// Publishes `image` and acts on the changes in `delta`. Applying the same image twice has no
 /// further effect.
-// RENAME apply apply_metadata
-fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
+fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     assert!(cx.owns_background, "metadata updates are background work");
     let fenced = &broker.discovery.leader_queries.fenced;
     fenced.record(cx.now.instant, delta);
@@ -61,11 +60,11 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
     let full_delta;
     let (metadata_log, incarnation) = (&broker.metadata_log, broker.lifecycle.incarnation());
     let catch_up = metadata_log.update_catch_up(incarnation, &image, delta);
-    let just_caught_up = matches!(catch_up, CatchUp::JustCompleted(_));
+    let just_caught_up = matches!(catch_up, CatchUpStatus::JustCompleted(_));
     let delta = match catch_up {
-        CatchUp::InProgress => return,
-        CatchUp::Completed => delta,
-        CatchUp::JustCompleted(removed) => {
+        CatchUpStatus::InProgress => return,
+        CatchUpStatus::Completed => delta,
+        CatchUpStatus::JustCompleted(removed) => {
             broker.listener_settings.initialize(cx, &image);
             removed.iter().for_each(|topic| {
                 broker
@@ -100,7 +99,7 @@ fn apply(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     let affects_elections = !delta.brokers.is_empty() || !delta.topics.is_empty();
-    if affects_elections && broker.replicas.log_reports.is_any_wanted(&image) {
+    if affects_elections && broker.replicas.log_reports.is_any_needed(&image) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     broker.forwarding.send_ready_responses(cx);

@@ -61,14 +61,14 @@ fn expose_transactions(broker: &Broker, text: &mut Exposition) {
     let (mut waiting, mut unrecorded) = (0, 0);
     // The counts are incomplete while a partition is loading.
     let _ = broker.txn_coordinator.read_all(|transactions| {
-        for transaction in transactions.open() {
+        for transaction in transactions.open_transactions() {
             open += 1;
-            let started = transaction.started.0 / 1000;
+            let started = transaction.started_at.0 / 1000;
             oldest = Some(oldest.map_or(started, |oldest: i64| oldest.min(started)));
         }
         let backlog = transactions.completion_backlog();
-        waiting += backlog.partitions;
-        unrecorded += backlog.unrecorded;
+        waiting += backlog.marker_retries;
+        unrecorded += backlog.record_retries;
     });
     text.value(&metric::TRANSACTIONS_OPEN, open);
     if let Some(oldest) = oldest {

@@ -18,10 +18,8 @@ struct HeldRequest {
 /// Closed until the broker is unfenced for the first time, then permanently open.
 #[derive(Debug, Default)]
 pub(crate) struct StartupGate {
-    // RENAME open is_open
-    open: AtomicBool,
-    // RENAME held held_requests
-    held: Mutex<Vec<HeldRequest>>,
+    is_open: AtomicBool,
+    held_requests: Mutex<Vec<HeldRequest>>,
 }
 
 impl StartupGate {
@@ -33,11 +31,11 @@ impl StartupGate {
         id: RequestId,
         request: Bytes,
     ) -> Option<Bytes> {
-        if self.open.load(Ordering::Acquire) {
+        if self.is_open.load(Ordering::Acquire) {
             return Some(request);
         }
-        let mut queue = locked(&self.held);
-        if self.open.load(Ordering::Acquire) {
+        let mut queue = locked(&self.held_requests);
+        if self.is_open.load(Ordering::Acquire) {
             return Some(request);
         }
         let from = from.clone();
@@ -47,16 +45,16 @@ impl StartupGate {
 
     /// Drops the queued requests of a closed connection.
     pub(crate) fn remove_connection(&self, connection: ConnectionId) {
-        if !self.open.load(Ordering::Acquire) {
-            locked(&self.held).retain(|request| request.from.id != connection);
+        if !self.is_open.load(Ordering::Acquire) {
+            locked(&self.held_requests).retain(|request| request.from.id != connection);
         }
     }
 
     /// Takes the queued requests, or opens the gate if there are none.
     fn take_or_open(&self) -> Vec<HeldRequest> {
-        let mut queue = locked(&self.held);
+        let mut queue = locked(&self.held_requests);
         if queue.is_empty() {
-            self.open.store(true, Ordering::Release);
+            self.is_open.store(true, Ordering::Release);
         }
         std::mem::take(&mut queue)
     }
@@ -68,7 +66,7 @@ impl StartupGate {
         cx: &mut Context<'_>,
         serve: impl Fn(Now, &ConnectionInfo, RequestId, Bytes, &mut Vec<Output>) -> Reply,
     ) {
-        while !self.open.load(Ordering::Acquire) {
+        while !self.is_open.load(Ordering::Acquire) {
             for HeldRequest { from, id, request } in self.take_or_open() {
                 let reply = serve(cx.now, &from, id, request, cx.out);
                 if !matches!(reply, Reply::Later) {

@@ -5,7 +5,7 @@ use std::time::Duration;
 use types::{Instant, Now, Offset};
 
 use crate::step::PendingResponse;
-use crate::writes::{Batch, Content, PendingWrites};
+use crate::writes::{Batch, BatchContent, PendingWrites};
 use crate::{Log, Shard, Step, Ticket, WriteFailure};
 
 /// Responses that are ready to be sent, in order. Each request gets at most one response.
@@ -41,8 +41,8 @@ impl<S: Shard> Coordinator<S> {
         operation: impl FnOnce(&mut S, &mut Step<'_, S>),
     ) -> Responses<S> {
         let mut responses = Vec::new();
-        self.step(now, &mut responses, operation);
-        self.write(now, log, &mut responses);
+        self.run_step(now, &mut responses, operation);
+        self.append_batches(now, log, &mut responses);
         responses
     }
 
@@ -57,8 +57,8 @@ impl<S: Shard> Coordinator<S> {
         for batch in self.writes.expire(now.instant) {
             self.fail_batch(now, batch, WriteFailure::TimedOut, &mut responses);
         }
-        self.step(now, &mut responses, S::tick);
-        self.write(now, log, &mut responses);
+        self.run_step(now, &mut responses, S::tick);
+        self.append_batches(now, log, &mut responses);
         responses
     }
 
@@ -70,8 +70,8 @@ impl<S: Shard> Coordinator<S> {
         log: &mut impl Log<S>,
     ) -> Responses<S> {
         let mut responses = Vec::new();
-        self.commit(now, high_watermark, &mut responses);
-        self.write(now, log, &mut responses);
+        self.commit_batches(now, high_watermark, &mut responses);
+        self.append_batches(now, log, &mut responses);
         responses
     }
 
@@ -81,12 +81,11 @@ impl<S: Shard> Coordinator<S> {
         let waiting = self.writes.abandon();
         let mut responses = Vec::new();
         self.fail_responses(waiting, WriteFailure::NotCoordinator, &mut responses);
-        self.step(now, &mut responses, S::resign);
+        self.run_step(now, &mut responses, S::resign);
         responses
     }
 
-    // RENAME step run_step
-    fn step(
+    fn run_step(
         &mut self,
         now: Now,
         responses: &mut Responses<S>,
@@ -99,28 +98,27 @@ impl<S: Shard> Coordinator<S> {
     }
 
     /// Appends all unwritten batches, including any that the shard's callbacks add meanwhile.
-    // RENAME write append_batches
-    fn write(&mut self, now: Now, log: &mut impl Log<S>, responses: &mut Responses<S>) {
+    fn append_batches(&mut self, now: Now, log: &mut impl Log<S>, responses: &mut Responses<S>) {
         while let Some(content) = self.writes.next_unwritten() {
             let appended = match &content {
-                Content::Records(records) => log.append(records),
-                Content::InTransaction(producer, records) => {
+                BatchContent::Records(records) => log.append(records),
+                BatchContent::InTransaction(producer, records) => {
                     log.append_in_transaction(*producer, records)
                 }
-                Content::End(end) => log.append_marker(end),
+                BatchContent::End(end) => log.append_marker(end),
             };
             match appended {
                 Ok(written) => {
                     self.writes.mark_written(written);
                     match &content {
-                        Content::Records(records) => self.shard.on_written(records),
-                        Content::InTransaction(_, records) => {
+                        BatchContent::Records(records) => self.shard.on_written(records),
+                        BatchContent::InTransaction(_, records) => {
                             self.shard.on_written_in_transaction(records);
                         }
-                        Content::End(_) => {}
+                        BatchContent::End(_) => {}
                     }
                     if written.is_committed {
-                        self.commit(now, written.end, responses);
+                        self.commit_batches(now, written.end_offset, responses);
                     }
                 }
                 Err(failure) => {
@@ -132,17 +130,16 @@ impl<S: Shard> Coordinator<S> {
         }
     }
 
-    // RENAME commit commit_batches
-    fn commit(&mut self, now: Now, high_watermark: Offset, responses: &mut Responses<S>) {
+    fn commit_batches(&mut self, now: Now, high_watermark: Offset, responses: &mut Responses<S>) {
         while let Some(batch) = self.writes.pop_committed(high_watermark) {
-            self.step(now, responses, |shard, step| match &batch.content {
-                Content::Records(records) => shard.on_committed(records, step),
-                Content::InTransaction(producer, records) => {
+            self.run_step(now, responses, |shard, step| match &batch.content {
+                BatchContent::Records(records) => shard.on_committed(records, step),
+                BatchContent::InTransaction(producer, records) => {
                     shard.on_committed_in_transaction(producer.id, records, step);
                 }
-                Content::End(end) => shard.on_transaction_end(end.producer.id, end.committed),
+                BatchContent::End(end) => shard.on_transaction_end(end.producer.id, end.committed),
             });
-            let waiting = batch.waiting.into_iter();
+            let waiting = batch.waiting_responses.into_iter();
             responses.extend(waiting.map(|response| response.resolve(&self.shard)));
         }
     }
@@ -154,12 +151,12 @@ impl<S: Shard> Coordinator<S> {
         failure: WriteFailure,
         responses: &mut Responses<S>,
     ) {
-        if let Content::Records(records) = &batch.content {
-            self.step(now, responses, |shard, step| {
+        if let BatchContent::Records(records) = &batch.content {
+            self.run_step(now, responses, |shard, step| {
                 shard.on_write_failed(records, failure, step);
             });
         }
-        self.fail_responses(batch.waiting, failure, responses);
+        self.fail_responses(batch.waiting_responses, failure, responses);
     }
 
     fn fail_responses(

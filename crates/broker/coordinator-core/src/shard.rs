@@ -16,8 +16,7 @@ pub struct Producer {
 pub struct TransactionEnd {
     pub producer: Producer,
     /// Whether the producer epoch was bumped to end the transaction (`transaction.version=2`).
-    // RENAME new_epoch is_epoch_bumped
-    pub new_epoch: bool,
+    pub is_epoch_bumped: bool,
     pub coordinator_epoch: i32,
     pub committed: bool,
 }
@@ -118,8 +117,7 @@ pub trait Log<S: Shard> {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct AppendedBatch {
     /// Offset that follows the batch's last record.
-    // RENAME end end_offset
-    pub end: Offset,
+    pub end_offset: Offset,
     pub is_committed: bool,
 }
 

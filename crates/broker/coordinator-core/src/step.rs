@@ -2,7 +2,7 @@
 
 use types::Now;
 
-use crate::writes::{Content, PendingWrites};
+use crate::writes::{BatchContent, PendingWrites};
 use crate::{Producer, Shard, TransactionEnd};
 
 /// Caller-assigned ID that matches a response to its request.
@@ -10,14 +10,13 @@ use crate::{Producer, Shard, TransactionEnd};
 pub struct Ticket(pub u64);
 
 /// Computes a response from the shard's state.
-// RENAME ReadResponse ResponseFn
-type ReadResponse<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
+type ResponseFn<S> = Box<dyn FnOnce(&S) -> <S as Shard>::Response + Send>;
 
 /// A response that has not been sent yet.
 pub(crate) enum PendingResponse<S: Shard> {
     Ready(Ticket, S::Response),
     /// The response is computed from the shard's state when it is released.
-    Read(Ticket, ReadResponse<S>),
+    Read(Ticket, ResponseFn<S>),
 }
 
 impl<S: Shard> PendingResponse<S> {
@@ -56,25 +55,24 @@ impl<'a, S: Shard> Step<'a, S> {
     /// empty.
     pub fn append(&mut self, records: Vec<S::Record>) {
         if !records.is_empty() {
-            self.propose(Content::Records(records.into()));
+            self.queue_batch(BatchContent::Records(records.into()));
         }
     }
 
     /// Like [`Step::append`], but as part of a producer's transaction.
     pub fn append_in_transaction(&mut self, producer: Producer, records: Vec<S::Record>) {
         if !records.is_empty() {
-            self.propose(Content::InTransaction(producer, records.into()));
+            self.queue_batch(BatchContent::InTransaction(producer, records.into()));
         }
     }
 
     /// Queues a transaction marker to be appended after this step.
     pub fn end_transaction(&mut self, end: TransactionEnd) {
-        self.propose(Content::End(end));
+        self.queue_batch(BatchContent::End(end));
     }
 
-    // RENAME propose queue_batch
-    fn propose(&mut self, content: Content<S::Record>) {
-        self.writes.propose(self.now.instant, content);
+    fn queue_batch(&mut self, content: BatchContent<S::Record>) {
+        self.writes.push_batch(self.now.instant, content);
         self.has_appended = true;
     }
 
@@ -105,7 +103,7 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     fn respond_after_commit(&mut self, response: PendingResponse<S>) {
-        match self.writes.last_waiting() {
+        match self.writes.last_batch_responses() {
             Some(waiting) => waiting.push(response),
             None => self.ready_responses.push(response),
         }

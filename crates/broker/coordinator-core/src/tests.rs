@@ -78,7 +78,7 @@ impl Log<Counters> for MemoryLog {
         }
         self.records.extend_from_slice(records);
         Ok(AppendedBatch {
-            end: offset(self.records.len()),
+            end_offset: offset(self.records.len()),
             is_committed: self.auto_commit,
         })
     }
@@ -88,8 +88,7 @@ fn offset(records: usize) -> Offset {
     Offset(i64::try_from(records).expect("short"))
 }
 
-// RENAME at at_second
-fn at(seconds: u64) -> Now {
+fn at_second(seconds: u64) -> Now {
     Now {
         instant: Instant(0) + Duration::from_secs(seconds),
         wall: Timestamp(0),
@@ -113,12 +112,12 @@ impl Fixture {
         let count = |counters: &mut Counters, step: &mut Step<'_, _>| {
             counters.increment(ticket, name, step)
         };
-        self.coordinator.execute(at(0), &mut self.log, count)
+        self.coordinator.execute(at_second(0), &mut self.log, count)
     }
 
     fn commit(&mut self, end: usize) -> Responses<Counters> {
         self.coordinator
-            .on_high_watermark(at(1), offset(end), &mut self.log)
+            .on_high_watermark(at_second(1), offset(end), &mut self.log)
     }
 }
 
@@ -152,12 +151,15 @@ fn rejected_records_leave_state_unchanged() {
 fn timed_out_write_can_still_commit() {
     let mut fixture = Fixture::new();
     fixture.increment(1, "a");
-    assert_eq!(fixture.coordinator.next_deadline(), at(5).instant);
-    assert_eq!(fixture.coordinator.tick(at(4), &mut fixture.log), []);
+    assert_eq!(fixture.coordinator.next_deadline(), at_second(5).instant);
+    assert_eq!(fixture.coordinator.tick(at_second(4), &mut fixture.log), []);
     let timed_out = [(Ticket(1), Err(WriteFailure::TimedOut))];
-    assert_eq!(fixture.coordinator.tick(at(5), &mut fixture.log), timed_out);
+    assert_eq!(
+        fixture.coordinator.tick(at_second(5), &mut fixture.log),
+        timed_out
+    );
     assert_eq!(fixture.coordinator.next_deadline(), Instant::NEVER);
-    assert_eq!(fixture.coordinator.tick(at(6), &mut fixture.log), []);
+    assert_eq!(fixture.coordinator.tick(at_second(6), &mut fixture.log), []);
     assert_eq!(fixture.commit(1), []);
     assert_eq!(fixture.coordinator.shard().value("a"), 1);
     let outcomes = [(("a", 1), Some(WriteFailure::TimedOut)), (("a", 1), None)];
@@ -170,10 +172,14 @@ fn deferred_read_sees_state_at_release_time() {
     let read = |_: &mut Counters, step: &mut Step<'_, Counters>| {
         step.respond_with(Ticket(9), |counters| Ok(counters.value("a")));
     };
-    let responses = fixture.coordinator.execute(at(0), &mut fixture.log, read);
+    let responses = fixture
+        .coordinator
+        .execute(at_second(0), &mut fixture.log, read);
     assert_eq!(responses, [(Ticket(9), Ok(0))], "no write is in flight");
     fixture.increment(1, "a");
-    let responses = fixture.coordinator.execute(at(0), &mut fixture.log, read);
+    let responses = fixture
+        .coordinator
+        .execute(at_second(0), &mut fixture.log, read);
     assert_eq!(responses, []);
     fixture.increment(2, "a");
     assert_eq!(fixture.commit(1), [(Ticket(1), Ok(1)), (Ticket(9), Ok(2))]);
@@ -218,7 +224,8 @@ fn acknowledged_writes_survive_random_failovers() {
                     }
                     assert!(counters.value("a") >= highest, "seed {seed}");
                     let next = Coordinator::new(counters, TIMEOUT);
-                    let completed = std::mem::replace(&mut fixture.coordinator, next).resign(at(0));
+                    let completed =
+                        std::mem::replace(&mut fixture.coordinator, next).resign(at_second(0));
                     let responded = responses.len() + completed.len();
                     assert_eq!(
                         responded, sent,

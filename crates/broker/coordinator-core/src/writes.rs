@@ -9,14 +9,13 @@ use types::{Instant, Offset};
 use crate::step::PendingResponse;
 use crate::{AppendedBatch, Producer, Shard, TransactionEnd};
 
-// RENAME Content BatchContent
-pub(crate) enum Content<R> {
+pub(crate) enum BatchContent<R> {
     Records(Arc<[R]>),
     InTransaction(Producer, Arc<[R]>),
     End(TransactionEnd),
 }
 
-impl<R> Clone for Content<R> {
+impl<R> Clone for BatchContent<R> {
     fn clone(&self) -> Self {
         match self {
             Self::Records(records) => Self::Records(Arc::clone(records)),
@@ -29,14 +28,12 @@ impl<R> Clone for Content<R> {
 }
 
 pub(crate) struct Batch<S: Shard> {
-    pub(crate) content: Content<S::Record>,
-    // RENAME waiting waiting_responses
-    pub(crate) waiting: Vec<PendingResponse<S>>,
+    pub(crate) content: BatchContent<S::Record>,
+    pub(crate) waiting_responses: Vec<PendingResponse<S>>,
     /// Time at which the waiting responses fail with a timeout.
     deadline: Instant,
     /// Offset that follows the batch, or `None` until it has been appended.
-    // RENAME end end_offset
-    end: Option<Offset>,
+    end_offset: Option<Offset>,
 }
 
 /// All uncommitted batches, in log order.
@@ -53,56 +50,56 @@ impl<S: Shard> PendingWrites<S> {
         }
     }
 
-    // RENAME propose push_batch
-    pub(crate) fn propose(&mut self, now: Instant, content: Content<S::Record>) {
+    pub(crate) fn push_batch(&mut self, now: Instant, content: BatchContent<S::Record>) {
         self.batches.push_back(Batch {
             content,
-            waiting: Vec::new(),
+            waiting_responses: Vec::new(),
             deadline: now + self.timeout,
-            end: None,
+            end_offset: None,
         });
     }
 
     /// Returns the responses that wait for the newest batch, or `None` if everything is committed.
-    // RENAME last_waiting last_batch_responses
-    pub(crate) fn last_waiting(&mut self) -> Option<&mut Vec<PendingResponse<S>>> {
-        self.batches.back_mut().map(|batch| &mut batch.waiting)
+    pub(crate) fn last_batch_responses(&mut self) -> Option<&mut Vec<PendingResponse<S>>> {
+        self.batches
+            .back_mut()
+            .map(|batch| &mut batch.waiting_responses)
     }
 
-    // RENAME first_unwritten first_unwritten_index
-    fn first_unwritten(&self) -> usize {
-        self.batches.partition_point(|batch| batch.end.is_some())
+    fn first_unwritten_index(&self) -> usize {
+        self.batches
+            .partition_point(|batch| batch.end_offset.is_some())
     }
 
-    pub(crate) fn next_unwritten(&self) -> Option<Content<S::Record>> {
-        let batch = self.batches.get(self.first_unwritten())?;
+    pub(crate) fn next_unwritten(&self) -> Option<BatchContent<S::Record>> {
+        let batch = self.batches.get(self.first_unwritten_index())?;
         Some(batch.content.clone())
     }
 
     /// Records the end offset of the batch that [`PendingWrites::next_unwritten`] returned.
     pub(crate) fn mark_written(&mut self, written: AppendedBatch) {
-        let index = self.first_unwritten();
+        let index = self.first_unwritten_index();
         let previous = index.checked_sub(1);
-        let previous = previous.and_then(|previous| self.batches.get(previous)?.end);
+        let previous = previous.and_then(|previous| self.batches.get(previous)?.end_offset);
         assert!(
-            previous.is_none_or(|end| end < written.end),
+            previous.is_none_or(|end| end < written.end_offset),
             "batch end offset {} is not above that of the previous batch",
-            written.end
+            written.end_offset
         );
         if let Some(batch) = self.batches.get_mut(index) {
-            batch.end = Some(written.end);
+            batch.end_offset = Some(written.end_offset);
         }
     }
 
     /// Removes the first unwritten batch after its append has failed.
     pub(crate) fn remove_unwritten(&mut self) -> Option<Batch<S>> {
-        self.batches.remove(self.first_unwritten())
+        self.batches.remove(self.first_unwritten_index())
     }
 
     /// Removes and returns the oldest batch if it ends at or below the high watermark.
     pub(crate) fn pop_committed(&mut self, high_watermark: Offset) -> Option<Batch<S>> {
         self.batches
-            .pop_front_if(|batch| batch.end.is_some_and(|end| end <= high_watermark))
+            .pop_front_if(|batch| batch.end_offset.is_some_and(|end| end <= high_watermark))
     }
 
     /// Returns the batches that have just timed out, with their waiting responses. Each batch is
@@ -114,7 +111,7 @@ impl<S: Shard> PendingWrites<S> {
             batch.deadline = Instant::NEVER;
             Batch {
                 content: batch.content.clone(),
-                waiting: std::mem::take(&mut batch.waiting),
+                waiting_responses: std::mem::take(&mut batch.waiting_responses),
                 ..*batch
             }
         });
@@ -124,7 +121,7 @@ impl<S: Shard> PendingWrites<S> {
     /// Drops all batches after a loss of leadership and returns the waiting responses.
     pub(crate) fn abandon(&mut self) -> Vec<PendingResponse<S>> {
         let batches = std::mem::take(&mut self.batches).into_iter();
-        batches.flat_map(|batch| batch.waiting).collect()
+        batches.flat_map(|batch| batch.waiting_responses).collect()
     }
 
     pub(crate) fn next_deadline(&self) -> Instant {

@@ -37,8 +37,7 @@ impl Groups {
         }
     }
 
-    // RENAME group group_step
-    pub(crate) fn group<'a, 'b>(
+    pub(crate) fn group_step<'a, 'b>(
         &'a mut self,
         id: &GroupId,
         step: &'a mut Step<'b, Self>,
@@ -62,7 +61,7 @@ impl Groups {
             self.groups
                 .insert(id.clone(), Group::new(id.clone(), Some(step.now.wall)));
         }
-        let Some(mut group) = self.group(&id, step) else {
+        let Some(mut group) = self.group_step(&id, step) else {
             return;
         };
         group.join(ticket, request);
@@ -100,7 +99,7 @@ impl Groups {
         if request.group.is_empty() {
             return step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::InvalidGroupId)));
         }
-        match self.group(&request.group, step) {
+        match self.group_step(&request.group, step) {
             Some(mut group) => group.sync(ticket, request),
             None => step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::UnknownMember))),
         }
@@ -110,7 +109,7 @@ impl Groups {
         let outcome = if request.group.is_empty() {
             Err(GroupError::InvalidGroupId)
         } else {
-            let group = self.group(&request.group, step);
+            let group = self.group_step(&request.group, step);
             group.map_or(Err(GroupError::UnknownMember), |mut group| {
                 group.heartbeat(request)
             })
@@ -125,7 +124,7 @@ impl Groups {
                 GroupResponse::Leave(Err(GroupError::InvalidGroupId)),
             );
         }
-        let outcomes = match self.group(&request.group, step) {
+        let outcomes = match self.group_step(&request.group, step) {
             Some(mut group) => group.leave(request),
             None => unknown_group_outcomes(request),
         };
@@ -182,7 +181,7 @@ impl Groups {
             .filter(|_| group.state == GroupState::Stable);
         let members = group.members.values().map(|member| DescribedMember {
             member: member.id.clone(),
-            instance: member.instance.clone(),
+            instance_id: member.instance.clone(),
             client_id: member.client_id.clone(),
             client_host: member.client_host.clone(),
             metadata: protocol
@@ -282,7 +281,7 @@ impl Shard for Groups {
         self.next_expiry_check = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
-            let Some(mut group) = self.group(&id, step) else {
+            let Some(mut group) = self.group_step(&id, step) else {
                 continue;
             };
             let members: Vec<_> = group.group.members.keys().cloned().collect();
@@ -296,16 +295,16 @@ impl Shard for Groups {
     }
 
     fn next_deadline(&self) -> Instant {
-        self.timers.next().min(self.next_expiry_check)
+        self.timers.next_deadline().min(self.next_expiry_check)
     }
 
     /// Runs expired session and rebalance timers, and expires offsets.
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
-        while let Some((at, timer)) = self.timers.pop(now) {
+        while let Some((at, timer)) = self.timers.pop_expired(now) {
             let (Timer::Session(id, _) | Timer::Join(id) | Timer::Sync(id)) = &timer;
             let id = id.clone();
-            if let Some(mut group) = self.group(&id, step) {
+            if let Some(mut group) = self.group_step(&id, step) {
                 group.on_timer(at, timer);
             }
         }
@@ -329,7 +328,7 @@ impl Shard for Groups {
                     group,
                     value: Some(value),
                 } => {
-                    if let Some(mut group) = self.group(group, step) {
+                    if let Some(mut group) = self.group_step(group, step) {
                         group.group.is_durable = true;
                         group.on_committed(value);
                     }
@@ -364,13 +363,13 @@ impl Shard for Groups {
                 }
                 // The group's first record failed, so undo its creation.
                 Some(value) if value.generation == Generation(0) && is_rejected => {
-                    if let Some(mut group) = self.group(id, step) {
+                    if let Some(mut group) = self.group_step(id, step) {
                         group.fail_all_members(failure.into());
                     }
                     self.groups.remove(id);
                 }
                 Some(value) if value.generation > Generation(0) => {
-                    if let Some(mut group) = self.group(id, step) {
+                    if let Some(mut group) = self.group_step(id, step) {
                         group.on_write_failed(value, failure.into());
                     }
                 }
@@ -383,7 +382,7 @@ impl Shard for Groups {
     fn resign(&mut self, step: &mut Step<'_, Self>) {
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
         for id in ids {
-            if let Some(mut group) = self.group(&id, step) {
+            if let Some(mut group) = self.group_step(&id, step) {
                 group.fail_all_members(GroupError::NotCoordinator);
             }
         }

@@ -32,6 +32,6 @@ pub use requests::{
 pub use responses::{
     DescribedGroup, DescribedMember, FetchedOffset, FetchedTopic, GroupError, GroupResponse,
     JoinFailure, JoinSuccess, JoinedMember, LeaveOutcome, ListedGroup, PartitionOutcome,
-    SyncedMember,
+    SyncSuccess,
 };
 pub use settings::GroupSettings;

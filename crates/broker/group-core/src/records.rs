@@ -27,8 +27,7 @@ pub struct CommittedOffset {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct MemberMetadata {
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     pub client_id: Arc<str>,
     /// The address that the member joined from.
     pub client_host: Arc<str>,
@@ -103,13 +102,12 @@ impl GroupRecord {
 /// Appends records, split into batches that stay below the log's size limit.
 pub(crate) fn append_in_batches(records: Vec<GroupRecord>, step: &mut Step<'_, Groups>) {
     /// Maximum batch size, well below any reasonable `max.message.bytes`.
-    // RENAME BATCH_BYTES BATCH_BYTES_MAX
-    const BATCH_BYTES: usize = 256 * 1024;
+    const BATCH_BYTES_MAX: usize = 256 * 1024;
     let mut batch = Vec::new();
     let mut bytes = 0;
     for record in records {
         let size = record.size_estimate();
-        if bytes + size > BATCH_BYTES {
+        if bytes + size > BATCH_BYTES_MAX {
             step.append(std::mem::take(&mut batch));
             bytes = 0;
         }

@@ -22,8 +22,7 @@ pub struct Join {
     pub group: GroupId,
     /// Empty if the member has no ID yet.
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     /// Client ID from the request header, used as the prefix of a new member ID.
     pub client_id: Arc<str>,
     pub client_host: Arc<str>,
@@ -38,8 +37,7 @@ pub struct Join {
     pub requires_known_member_id: bool,
     /// Whether the client can become leader without computing an assignment (KIP-814).
     pub supports_skipping_assignment: bool,
-    // RENAME random member_id_entropy
-    pub random: Uuid,
+    pub member_id_entropy: Uuid,
 }
 
 /// A SyncGroup request. The leader's request carries the assignments of all members.
@@ -47,8 +45,7 @@ pub struct Join {
 pub struct Sync {
     pub group: GroupId,
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     /// The generation from the JoinGroup response.
     pub generation: Generation,
     /// The protocol type that the client expects, if it sent one.
@@ -64,8 +61,7 @@ pub struct Sync {
 pub struct Heartbeat {
     pub group: GroupId,
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     pub generation: Generation,
 }
 
@@ -73,8 +69,7 @@ pub struct Heartbeat {
 pub struct LeavingMember {
     /// Empty if an administrator removes a static member by its instance ID.
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -103,8 +98,7 @@ pub struct Commit {
     pub group: GroupId,
     /// Empty if the client is not a group member.
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     /// [`Generation::NONE`] if the client is not a group member.
     pub generation: Generation,
     /// Retention time of these offsets. Only older clients specify it.

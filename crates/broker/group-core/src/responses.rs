@@ -91,8 +91,7 @@ impl From<WriteFailure> for GroupError {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct JoinedMember {
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     /// The member's metadata for the selected protocol.
     pub metadata: Bytes,
 }
@@ -120,8 +119,7 @@ pub struct JoinFailure {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME SyncedMember SyncSuccess
-pub struct SyncedMember {
+pub struct SyncSuccess {
     /// The group's protocol type, such as `consumer`.
     pub protocol_type: Option<Arc<str>>,
     pub protocol: Option<Arc<str>>,
@@ -133,8 +131,7 @@ pub struct SyncedMember {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct LeaveOutcome {
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     /// `None` if the member was removed.
     pub error: Option<GroupError>,
 }
@@ -166,7 +163,7 @@ pub struct FetchedTopic {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum GroupResponse {
     Join(Result<JoinSuccess, JoinFailure>),
-    Sync(Result<SyncedMember, GroupError>),
+    Sync(Result<SyncSuccess, GroupError>),
     Heartbeat(Result<(), GroupError>),
     Leave(Result<Vec<LeaveOutcome>, GroupError>),
     /// Lists the partitions in request order.
@@ -209,8 +206,7 @@ pub struct ListedGroup {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct DescribedMember {
     pub member: MemberId,
-    // RENAME instance instance_id
-    pub instance: Option<InstanceId>,
+    pub instance_id: Option<InstanceId>,
     pub client_id: Arc<str>,
     /// The address that the member joined from.
     pub client_host: Arc<str>,

@@ -16,8 +16,7 @@ pub enum LeaderRecovery {
 pub struct Assignment {
     /// All replicas, in order of leader preference.
     pub replicas: Vec<BrokerId>,
-    // RENAME adding adding_replicas
-    pub adding: Vec<BrokerId>,
+    pub adding_replicas: Vec<BrokerId>,
     /// Replicas that are temporarily ineligible for leadership because they reported a disk
     /// problem.
     pub withdrawn: Vec<BrokerId>,

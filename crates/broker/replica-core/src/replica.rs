@@ -62,8 +62,7 @@ pub enum EpochCheck {
 /// The replication state of one partition on this broker.
 #[derive(Clone, Debug)]
 pub struct Replica {
-    // RENAME local local_id
-    pub(crate) local: BrokerId,
+    pub(crate) local_id: BrokerId,
     pub(crate) offsets: ReplicaOffsets,
     pub(crate) settings: ReplicaSettings,
     pub(crate) leader_epoch: LeaderEpoch,
@@ -91,7 +90,7 @@ impl Replica {
         offsets.assert_ordered();
         let (leader_epoch, partition_epoch) = (LeaderEpoch::NONE, PartitionEpoch::NONE);
         Self {
-            local,
+            local_id: local,
             offsets,
             settings,
             leader_epoch,
@@ -193,10 +192,10 @@ impl Replica {
         let is_state_known = !new_leadership && assignment.partition_epoch == self.partition_epoch;
         self.leader_epoch = assignment.leader_epoch;
         self.partition_epoch = assignment.partition_epoch;
-        self.is_in_isr = assignment.in_sync.contains(&self.local);
+        self.is_in_isr = assignment.in_sync.contains(&self.local_id);
         self.has_lost_contact &= !new_leadership;
         match assignment.leader {
-            Some(leader) if leader == self.local => {
+            Some(leader) if leader == self.local_id => {
                 self.become_leader(now, assignment, new_leadership, is_state_known)
             }
             Some(leader) => self.become_follower(leader, new_leadership),
@@ -218,12 +217,12 @@ impl Replica {
     ) {
         match &mut self.role {
             Role::Leader(leader) => {
-                leader.apply(now, self.local, assignment, is_new_epoch, is_state_known);
+                leader.apply(now, self.local_id, assignment, is_new_epoch, is_state_known);
             }
             Role::Leaderless | Role::Follower(_) => {
                 self.role = Role::Leader(Leader::new(
                     now,
-                    self.local,
+                    self.local_id,
                     assignment,
                     self.offsets.log_end,
                 ));

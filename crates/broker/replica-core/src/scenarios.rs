@@ -11,8 +11,7 @@ use crate::*;
 
 const LAG_MAX: Duration = Duration::from_secs(10);
 
-// RENAME ids broker_ids
-fn ids(ids: &[i32]) -> Vec<BrokerId> {
+fn broker_ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().map(|&id| BrokerId(id)).collect()
 }
 
@@ -23,8 +22,7 @@ fn at_second(at: u64) -> Instant {
 /// Broker 1's replica of a partition on brokers 1, 2 and 3, whose epochs are 11, 12 and 13.
 struct Fixture {
     replica: Replica,
-    // RENAME alive live_brokers
-    alive: BTreeMap<BrokerId, BrokerEpoch>,
+    live_brokers: BTreeMap<BrokerId, BrokerEpoch>,
     now: Instant,
 }
 
@@ -47,7 +45,7 @@ impl Fixture {
             .collect();
         let mut fixture = Self {
             replica: Replica::new(BrokerId(1), offsets, settings),
-            alive,
+            live_brokers: alive,
             now: at_second(1),
         };
         fixture.assign(in_sync, 1, 5, 20);
@@ -56,21 +54,21 @@ impl Fixture {
 
     fn assign(&mut self, in_sync: &[i32], leader: i32, leader_epoch: i32, partition_epoch: i32) {
         let assignment = Assignment {
-            replicas: ids(&[1, 2, 3]),
-            in_sync: ids(in_sync),
+            replicas: broker_ids(&[1, 2, 3]),
+            in_sync: broker_ids(in_sync),
             leader: Some(BrokerId(leader)),
             leader_epoch: LeaderEpoch(leader_epoch),
             partition_epoch: PartitionEpoch(partition_epoch),
             ..Assignment::default()
         };
-        let alive = self.alive.clone();
+        let alive = self.live_brokers.clone();
         let _ = self
             .replica
             .apply_assignment(self.now, &assignment, &|id| alive.get(&id).copied());
     }
 
     fn append(&mut self, log_end: i64) -> ReplicaEffects {
-        let alive = self.alive.clone();
+        let alive = self.live_brokers.clone();
         self.replica
             .on_appended(self.now, Offset(log_end), &|id| alive.get(&id).copied())
     }
@@ -88,8 +86,12 @@ impl Fixture {
         })
     }
 
-    // RENAME fetch_from fetch_with_log_start
-    fn fetch_from(&mut self, broker: i32, offset: i64, log_start: i64) -> Option<ReplicaEffects> {
+    fn fetch_with_log_start(
+        &mut self,
+        broker: i32,
+        offset: i64,
+        log_start: i64,
+    ) -> Option<ReplicaEffects> {
         self.handle_fetch(&FollowerFetch {
             broker: BrokerId(broker),
             broker_epoch: BrokerEpoch(10 + i64::from(broker)),
@@ -99,7 +101,7 @@ impl Fixture {
     }
 
     fn handle_fetch(&mut self, fetch: &FollowerFetch) -> Option<ReplicaEffects> {
-        let alive = self.alive.clone();
+        let alive = self.live_brokers.clone();
         self.replica
             .on_follower_fetch(self.now, fetch, &|id| alive.get(&id).copied())
     }
@@ -109,7 +111,7 @@ impl Fixture {
         proposal: &IsrProposal,
         outcome: ProposalOutcome,
     ) -> ReplicaEffects {
-        let alive = self.alive.clone();
+        let alive = self.live_brokers.clone();
         self.replica
             .on_proposal_outcome(self.now, proposal, outcome, &|id| alive.get(&id).copied())
     }
@@ -126,13 +128,12 @@ impl Fixture {
     fn change_settings(&mut self, change: impl FnOnce(&mut ReplicaSettings)) {
         let mut settings = self.replica.settings();
         change(&mut settings);
-        let alive = self.alive.clone();
+        let alive = self.live_brokers.clone();
         let view = |id| alive.get(&id).copied();
         let _ = self.replica.apply_settings(self.now, settings, &view);
     }
 
-    // RENAME watermark high_watermark
-    fn watermark(&self) -> i64 {
+    fn high_watermark(&self) -> i64 {
         self.replica.offsets().high_watermark.0
     }
 }
@@ -141,20 +142,20 @@ impl Fixture {
 fn record_commits_when_all_isr_members_have_it() {
     let mut fixture = Fixture::leader(&[1, 2, 3], 0, 2);
     let _ = fixture.append(10);
-    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.high_watermark(), 0);
     let _ = fixture.fetch(2, 10);
-    assert_eq!(fixture.watermark(), 0, "broker 3 has not fetched yet");
+    assert_eq!(fixture.high_watermark(), 0, "broker 3 has not fetched yet");
     let _ = fixture.fetch(3, 7);
-    assert_eq!(fixture.watermark(), 7);
+    assert_eq!(fixture.high_watermark(), 7);
     let _ = fixture.fetch(3, 10);
-    assert_eq!(fixture.watermark(), 10);
+    assert_eq!(fixture.high_watermark(), 10);
 }
 
 #[test]
 fn leader_under_min_isr_commits_nothing() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
     let _ = fixture.append(10);
-    assert_eq!(fixture.watermark(), 0, "not even for acks=1");
+    assert_eq!(fixture.high_watermark(), 0, "not even for acks=1");
     let rejection = AppendRejection::NotEnoughReplicas {
         in_sync: 1,
         required: 2,
@@ -200,14 +201,14 @@ fn follower_joins_isr_only_after_reaching_epoch_start() {
 fn follower_proposed_for_isr_limits_high_watermark() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     let _ = fixture.append(10);
-    assert_eq!(fixture.watermark(), 10);
+    assert_eq!(fixture.high_watermark(), 10);
     let proposal = fixture
         .fetch(2, 10)
         .and_then(|c| c.proposal)
         .expect("caught up");
     let _ = fixture.append(20);
     assert_eq!(
-        fixture.watermark(),
+        fixture.high_watermark(),
         10,
         "broker 2 may already be in the ISR"
     );
@@ -229,11 +230,11 @@ fn isr_shrink_advances_high_watermark_only_after_metadata_update() {
         .proposal
         .expect("broker 2 lags");
     assert_eq!(proposal.members, vec![(BrokerId(1), BrokerEpoch::NONE)]);
-    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.high_watermark(), 0);
     assert_eq!(fixture.commit_proposal(&proposal).high_watermark, None);
     let reported = fixture.replica.partition_epoch().0;
     fixture.assign(&[1], 1, 5, reported);
-    assert_eq!(fixture.watermark(), 10);
+    assert_eq!(fixture.high_watermark(), 10);
 }
 
 /// The controller raised `min.insync.replicas` before it committed the ISR shrink, so broker 2 is
@@ -248,7 +249,7 @@ fn min_isr_raised_during_shrink_blocks_high_watermark() {
     let reported = fixture.replica.partition_epoch().0;
     fixture.change_settings(|settings| settings.min_in_sync = 2);
     fixture.assign(&[1], 1, 5, reported);
-    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.high_watermark(), 0);
 }
 
 #[test]
@@ -280,7 +281,7 @@ fn lag_of_idle_follower_is_measured_from_next_append() {
 fn preferred_read_replica_is_nearby_isr_member_that_has_the_offset() {
     let mut fixture = Fixture::leader(&[1, 2], 10, 1);
     let preferred = |fixture: &Fixture, offset, near: &[i32]| {
-        let near = ids(near);
+        let near = broker_ids(near);
         let reader = fixture
             .replica
             .preferred_read_replica(Offset(offset), &|id| near.contains(&id));
@@ -327,21 +328,21 @@ fn only_one_isr_change_is_pending_at_a_time() {
         .proposal
         .expect("the other joins");
     let members: Vec<_> = next.members.iter().map(|(id, _)| *id).collect();
-    assert_eq!(members, ids(&[1, 2, 3]));
+    assert_eq!(members, broker_ids(&[1, 2, 3]));
 }
 
 #[test]
 fn caught_up_follower_joins_isr_as_soon_as_it_is_unfenced() {
     let mut fixture = Fixture::leader(&[1], 0, 2);
-    let epoch = fixture.alive.remove(&BrokerId(2)).expect("alive");
+    let epoch = fixture.live_brokers.remove(&BrokerId(2)).expect("alive");
     assert_eq!(fixture.fetch(2, 0).and_then(|c| c.proposal), None);
     let join = |fixture: &mut Fixture| {
-        let alive = fixture.alive.clone();
+        let alive = fixture.live_brokers.clone();
         let eligible = |id| alive.get(&id).copied();
         fixture.replica.decide_join(fixture.now, &eligible).proposal
     };
     assert_eq!(join(&mut fixture), None, "still fenced");
-    fixture.alive.insert(BrokerId(2), epoch);
+    fixture.live_brokers.insert(BrokerId(2), epoch);
     let proposal = join(&mut fixture).expect("joins without another fetch");
     let rejected = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
     assert_eq!(rejected.proposal, None);
@@ -360,15 +361,19 @@ fn repeated_metadata_does_not_discard_pending_proposal() {
     let _ = fixture.append(10);
     let first = fixture.fetch(2, 4).and_then(|c| c.proposal).expect("joins");
     let _ = fixture.commit_proposal(&first);
-    assert_eq!(fixture.watermark(), 4);
+    assert_eq!(fixture.high_watermark(), 4);
     let pending = fixture.fetch(3, 4).and_then(|c| c.proposal).expect("joins");
     fixture.assign(&[1, 2], 1, 5, 21);
     let in_sync = fixture.replica.leader().unwrap().in_sync();
     assert_eq!(in_sync.proposal(), Some(&pending));
     let _ = fixture.fetch(2, 10);
-    assert_eq!(fixture.watermark(), 4, "broker 3 may be in sync by now");
+    assert_eq!(
+        fixture.high_watermark(),
+        4,
+        "broker 3 may be in sync by now"
+    );
     let _ = fixture.fetch(3, 10);
-    assert_eq!(fixture.watermark(), 10);
+    assert_eq!(fixture.high_watermark(), 10);
     fixture.assign(&[1, 2, 3], 1, 5, 22);
     let in_sync = fixture.replica.leader().unwrap().in_sync();
     assert_eq!(in_sync.proposal(), None);
@@ -381,9 +386,9 @@ fn follower_joins_isr_only_after_adopting_log_start_offset() {
     let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(12);
     let _ = fixture.replica.advance_log_start(Offset(11));
-    let rejected = fixture.fetch_from(2, 12, 3).expect("counts");
+    let rejected = fixture.fetch_with_log_start(2, 12, 3).expect("counts");
     assert_eq!(rejected.proposal, None);
-    let joins = fixture.fetch_from(2, 12, 11).expect("counts");
+    let joins = fixture.fetch_with_log_start(2, 12, 11).expect("counts");
     assert!(joins.proposal.is_some());
 }
 
@@ -415,9 +420,9 @@ fn delete_records_completes_when_all_isr_members_have_deleted() {
             .ack_outcome(condition, Offset(7), LeaderEpoch(5))
     };
     assert_eq!(outcome(&fixture), AckOutcome::Waiting);
-    let _ = fixture.fetch_from(2, 10, 6);
+    let _ = fixture.fetch_with_log_start(2, 10, 6);
     assert_eq!(outcome(&fixture), AckOutcome::Waiting);
-    let _ = fixture.fetch_from(2, 10, 7);
+    let _ = fixture.fetch_with_log_start(2, 10, 7);
     assert_eq!(
         outcome(&fixture),
         AckOutcome::Done,
@@ -474,13 +479,13 @@ fn fetch_with_stale_broker_epoch_is_ignored() {
     let mut fixture = Fixture::leader(&[1, 2], 0, 1);
     let _ = fixture.append(10);
     assert_eq!(fixture.fetch_with_epoch(2, 10, 3), None, "KIP-903");
-    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.high_watermark(), 0);
 }
 
 #[test]
 fn fenced_or_restarted_broker_is_not_proposed_for_isr() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
-    fixture.alive.remove(&BrokerId(2));
+    fixture.live_brokers.remove(&BrokerId(2));
     assert_eq!(
         fixture.fetch(2, 0).and_then(|c| c.proposal),
         None,
@@ -514,7 +519,7 @@ fn flushed_durability_commits_only_flushed_records() {
     let mut fixture = Fixture::leader(&[1], 0, 1);
     fixture.change_settings(|settings| settings.durability = Durability::Flushed);
     let _ = fixture.append(10);
-    assert_eq!(fixture.watermark(), 0);
+    assert_eq!(fixture.high_watermark(), 0);
     assert_eq!(
         fixture.replica.decide_append(Acks::Leader),
         Ok(AckCondition::Flushed)
@@ -557,7 +562,7 @@ fn commit_delay_limit_never_shrinks_isr_below_min_isr() {
             assert_eq!((committed.proposal, fetched.proposal), (None, None));
             fixture.assign(&[1, 2], 1, 5, 21);
             fixture.fetch(3, 0);
-            assert_eq!(fixture.watermark(), 10);
+            assert_eq!(fixture.high_watermark(), 10);
         }
     }
 }

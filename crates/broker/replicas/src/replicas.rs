@@ -42,20 +42,17 @@ pub struct Replicas {
     /// A handle for each entry of `directories`. A leaf lock, never held during I/O.
     pub(crate) directory_handles: Mutex<Vec<Option<DirectoryHandle>>>,
     file_cache: Option<Arc<FileCache>>,
-    // RENAME offline offline_directories
-    pub offline: OfflineDirectories,
+    pub offline_directories: OfflineDirectories,
     /// Log directories requested for replicas that do not exist yet.
     pub requested_directories: RequestedDirectories,
     pub(crate) directory_assignments: DirectoryAssignments,
     pub(crate) slow_disks: ImpairedDirectories,
     pub(crate) slow_appends: SlowAppends,
     /// Directories in which appends have failed for lack of a file descriptor.
-    // RENAME without_descriptors descriptor_shortages
-    pub(crate) without_descriptors: ImpairedDirectories,
+    pub(crate) descriptor_shortages: ImpairedDirectories,
     /// Directories whose replicas should not lead because a listener rejects all connections. While
     /// any listener is closed, this includes every directory that holds replicas.
-    // RENAME behind_closed_listener closed_listener_impact
-    pub(crate) behind_closed_listener: ImpairedDirectories,
+    pub(crate) closed_listener_impact: ImpairedDirectories,
     /// Whether a thread is blocked on a disk.
     pub hung_disks: HungDisks,
     /// Directories without free space.
@@ -65,8 +62,7 @@ pub struct Replicas {
     pub fetcher: ReplicaFetcher,
     pub throttles: ReplicationThrottles,
     /// Leaders to which the connection has failed.
-    // RENAME unreachable unreachable_leaders
-    pub unreachable: UnreachableLeaders,
+    pub unreachable_leaders: UnreachableLeaders,
     /// Leaders that respond to neither fetches nor probes.
     pub leader_probes: LeaderProbes,
     /// Whether this broker is still in contact with a controller or its followers.
@@ -78,8 +74,7 @@ pub struct Replicas {
     /// How long each partition has had a non-empty ELR.
     pub elr_ages: ElrAges,
     pub(crate) disk_jobs: DiskJobs,
-    // RENAME offloaded offloaded_tasks
-    pub(crate) offloaded: OffloadedTasks,
+    pub(crate) offloaded_tasks: OffloadedTasks,
     pub(crate) scrubber: Scrubber,
     pub(crate) log_cleaner: LogCleaner,
     pub(crate) repairs: Repairs,
@@ -102,27 +97,27 @@ impl Replicas {
             file_cache: directories.first().map(LogDirectory::file_cache),
             directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),
             directories: WatchedLock::new(directories.into_iter().map(Some).collect()),
-            offline: OfflineDirectories::new(offline),
+            offline_directories: OfflineDirectories::new(offline),
             requested_directories: RequestedDirectories::default(),
             directory_assignments: DirectoryAssignments::default(),
             slow_disks: ImpairedDirectories::default(),
             slow_appends: SlowAppends::default(),
-            without_descriptors: ImpairedDirectories::default(),
-            behind_closed_listener: ImpairedDirectories::default(),
+            descriptor_shortages: ImpairedDirectories::default(),
+            closed_listener_impact: ImpairedDirectories::default(),
             hung_disks: HungDisks::default(),
             full_disks: ImpairedDirectories::default(),
             free_space: FreeSpace::default(),
             proposals: Proposals::default(),
             fetcher: ReplicaFetcher::default(),
             throttles: ReplicationThrottles::default(),
-            unreachable: UnreachableLeaders::default(),
+            unreachable_leaders: UnreachableLeaders::default(),
             leader_probes: LeaderProbes::default(),
             leader_isolation: LeaderIsolation::default(),
             losses: Losses::default(),
             log_reports: LogReports::default(),
             elr_ages: ElrAges::default(),
             disk_jobs: DiskJobs::default(),
-            offloaded: OffloadedTasks::default(),
+            offloaded_tasks: OffloadedTasks::default(),
             scrubber: Scrubber::default(),
             log_cleaner: LogCleaner::default(),
             repairs: Repairs::default(),

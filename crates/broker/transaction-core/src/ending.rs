@@ -43,19 +43,16 @@ pub struct MarkerResult {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct CompletionBacklog {
     /// Number of partitions whose markers must be resent.
-    // RENAME partitions marker_retries
-    pub partitions: usize,
+    pub marker_retries: usize,
     /// Number of transactions whose markers are written but whose completion record is not.
-    // RENAME unrecorded record_retries
-    pub unrecorded: usize,
+    pub record_retries: usize,
 }
 
 #[derive(Debug)]
 struct PendingCompletion {
     marker: Marker,
     /// Partitions whose marker has not been written yet.
-    // RENAME remaining unwritten_partitions
-    remaining: BTreeSet<TopicPartition>,
+    unwritten_partitions: BTreeSet<TopicPartition>,
     /// The remaining partitions whose marker must be resent at `retry_at`.
     to_retry: Vec<TopicPartition>,
     retry_at: Instant,
@@ -65,17 +62,13 @@ struct PendingCompletion {
 /// All transactions whose outcome is committed but that are not complete yet.
 #[derive(Debug, Default)]
 pub(crate) struct PendingCompletions {
-    // RENAME open by_id
-    open: BTreeMap<TransactionalId, PendingCompletion>,
+    by_id: BTreeMap<TransactionalId, PendingCompletion>,
     /// Markers that are ready to be sent.
-    // RENAME due due_markers
-    due: Vec<Marker>,
+    due_markers: Vec<Marker>,
     /// Transactions whose completion record could not be appended, with the time of the next
     /// attempt.
-    // RENAME unrecorded record_retry_times
-    unrecorded: BTreeMap<TransactionalId, Instant>,
-    // RENAME next_retry next_retry_at
-    next_retry: Option<Instant>,
+    record_retry_times: BTreeMap<TransactionalId, Instant>,
+    next_retry_at: Option<Instant>,
 }
 
 impl PendingCompletions {
@@ -92,44 +85,44 @@ impl PendingCompletions {
         if marker.partitions.is_empty() {
             return false;
         }
-        self.due.push(marker.clone());
+        self.due_markers.push(marker.clone());
         let completion = PendingCompletion {
             marker,
-            remaining: transaction.partitions.clone(),
+            unwritten_partitions: transaction.partitions.clone(),
             to_retry: Vec::new(),
             retry_at: Instant::NEVER,
             backoff: BACKOFF_MIN,
         };
-        self.open.insert(id.clone(), completion);
+        self.by_id.insert(id.clone(), completion);
         true
     }
 
     pub(crate) fn ids(&self) -> impl Iterator<Item = &TransactionalId> {
-        self.open.keys()
+        self.by_id.keys()
     }
 
     pub(crate) fn backlog(&self) -> CompletionBacklog {
         CompletionBacklog {
-            partitions: self
-                .open
+            marker_retries: self
+                .by_id
                 .values()
                 .map(|completion| completion.to_retry.len())
                 .sum(),
-            unrecorded: self.unrecorded.len(),
+            record_retries: self.record_retry_times.len(),
         }
     }
 
     pub(crate) fn has_due(&self) -> bool {
-        !self.due.is_empty()
+        !self.due_markers.is_empty()
     }
 
     pub(crate) fn take_due(&mut self) -> Vec<Marker> {
-        std::mem::take(&mut self.due)
+        std::mem::take(&mut self.due_markers)
     }
 
     /// Applies a marker result. Returns `true` if all markers of the transaction are now written.
     pub(crate) fn apply_result(&mut self, now: Instant, result: &MarkerResult) -> bool {
-        let Some(completion) = self.open.get_mut(&result.id) else {
+        let Some(completion) = self.by_id.get_mut(&result.id) else {
             return false;
         };
         if completion.marker.producer != result.producer {
@@ -138,7 +131,7 @@ impl PendingCompletions {
         for (partition, outcome) in &result.outcomes {
             match outcome {
                 MarkerOutcome::Written => {
-                    completion.remaining.remove(partition);
+                    completion.unwritten_partitions.remove(partition);
                 }
                 MarkerOutcome::Retry => completion.to_retry.push(partition.clone()),
             }
@@ -147,11 +140,11 @@ impl PendingCompletions {
             let at = now + completion.backoff;
             completion.retry_at = at;
             completion.backoff = (completion.backoff * 2).min(BACKOFF_MAX);
-            self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
+            self.next_retry_at = Some(self.next_retry_at.map_or(at, |next| next.min(at)));
         }
-        let is_complete = completion.remaining.is_empty();
+        let is_complete = completion.unwritten_partitions.is_empty();
         if is_complete {
-            self.open.remove(&result.id);
+            self.by_id.remove(&result.id);
         }
         is_complete
     }
@@ -159,40 +152,40 @@ impl PendingCompletions {
     /// Schedules another attempt to append a transaction's completion record.
     pub(crate) fn schedule_record_retry(&mut self, now: Instant, id: &TransactionalId) {
         let at = now + BACKOFF_MAX;
-        self.unrecorded.insert(id.clone(), at);
-        self.next_retry = Some(self.next_retry.map_or(at, |next| next.min(at)));
+        self.record_retry_times.insert(id.clone(), at);
+        self.next_retry_at = Some(self.next_retry_at.map_or(at, |next| next.min(at)));
     }
 
     /// Requeues markers whose backoff has expired, and returns the transactions whose completion
     /// record is due for a retry.
     pub(crate) fn poll_retries(&mut self, now: Instant) -> Vec<TransactionalId> {
-        if self.next_retry.is_none_or(|next| now < next) {
+        if self.next_retry_at.is_none_or(|next| now < next) {
             return Vec::new();
         }
-        for completion in self.open.values_mut() {
+        for completion in self.by_id.values_mut() {
             if completion.retry_at <= now {
                 completion.retry_at = Instant::NEVER;
-                self.due.push(Marker {
+                self.due_markers.push(Marker {
                     partitions: std::mem::take(&mut completion.to_retry),
                     ..completion.marker.clone()
                 });
             }
         }
         let mut ready = Vec::new();
-        self.unrecorded.retain(|id, at| {
+        self.record_retry_times.retain(|id, at| {
             let waits = *at > now;
             if !waits {
                 ready.push(id.clone());
             }
             waits
         });
-        let marker_retries = self.open.values().map(|completion| completion.retry_at);
-        let all = marker_retries.chain(self.unrecorded.values().copied());
-        self.next_retry = all.min().filter(|next| *next != Instant::NEVER);
+        let marker_retries = self.by_id.values().map(|completion| completion.retry_at);
+        let all = marker_retries.chain(self.record_retry_times.values().copied());
+        self.next_retry_at = all.min().filter(|next| *next != Instant::NEVER);
         ready
     }
 
     pub(crate) fn next_deadline(&self) -> Instant {
-        self.next_retry.unwrap_or(Instant::NEVER)
+        self.next_retry_at.unwrap_or(Instant::NEVER)
     }
 }

@@ -79,11 +79,9 @@ pub struct TransactionVersion(pub i16);
 
 impl TransactionVersion {
     /// Clients add each partition explicitly before writing to it, and keep their epoch.
-    // RENAME FIRST INITIAL
-    pub const FIRST: Self = Self(0);
+    pub const INITIAL: Self = Self(0);
     /// Transaction log records have tagged fields.
-    // RENAME TAGGED TAGGED_FIELDS
-    pub const TAGGED: Self = Self(1);
+    pub const TAGGED_FIELDS: Self = Self(1);
     /// The epoch is bumped after every transaction (KIP-890).
     pub const EPOCH_BUMP: Self = Self(2);
 

@@ -15,9 +15,9 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
     let next = record.value.as_deref();
     let is_valid = match (previous, next) {
         (Some(previous), Some(next)) => {
-            is_valid_state(previous.state, next.state)
-                && is_valid_producer(previous, next)
-                && are_valid_partitions(previous, next)
+            is_valid_state_change(previous.state, next.state)
+                && is_valid_producer_change(previous, next)
+                && is_valid_partition_change(previous, next)
         }
         (None, Some(next)) => next.state == State::Empty && next.partitions.is_empty(),
         (Some(previous), None) => previous.state == State::Empty || previous.state.has_ended(),
@@ -32,8 +32,7 @@ pub(crate) fn assert_transition(previous: Option<&Transaction>, record: &Transac
 
 /// Checks a state transition. Only an open transaction can be committed, and a prepared outcome
 /// never changes.
-// RENAME is_valid_state is_valid_state_change
-fn is_valid_state(previous: State, next: State) -> bool {
+fn is_valid_state_change(previous: State, next: State) -> bool {
     use State::{CompleteAbort, CompleteCommit, Empty, Ongoing, PrepareAbort, PrepareCommit};
     match previous {
         Empty | CompleteCommit | CompleteAbort => matches!(next, Empty | Ongoing | PrepareAbort),
@@ -45,8 +44,7 @@ fn is_valid_state(previous: State, next: State) -> bool {
 
 /// Checks that the epoch never decreases and that the producer ID changes only between
 /// transactions.
-// RENAME is_valid_producer is_valid_producer_change
-fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
+fn is_valid_producer_change(previous: &Transaction, next: &Transaction) -> bool {
     let (old, new) = (previous.producer, next.producer);
     let is_same_id = new.id == old.id && new.epoch >= old.epoch;
     let is_new_id = new.epoch == ProducerEpoch(0);
@@ -55,14 +53,13 @@ fn is_valid_producer(previous: &Transaction, next: &Transaction) -> bool {
         State::PrepareCommit | State::PrepareAbort => is_same_id,
         State::Empty => is_same_id || (is_new_id && old.is_exhausted()),
         State::CompleteCommit | State::CompleteAbort => {
-            new == old || (is_new_id && previous.next_id != ProducerId::NONE)
+            new == old || (is_new_id && previous.next_producer_id != ProducerId::NONE)
         }
     }
 }
 
 /// Checks that every partition stays in the transaction until all markers are written.
-// RENAME are_valid_partitions is_valid_partition_change
-fn are_valid_partitions(previous: &Transaction, next: &Transaction) -> bool {
+fn is_valid_partition_change(previous: &Transaction, next: &Transaction) -> bool {
     match next.state {
         State::Ongoing => next.partitions.is_superset(&previous.partitions),
         State::PrepareCommit | State::PrepareAbort => next.partitions == previous.partitions,

@@ -12,8 +12,7 @@ pub struct InitProducer {
     pub timeout_ms: i32,
     /// The producer's current ID and epoch (KIP-360). The request is fenced if another producer has
     /// initialized since.
-    // RENAME expected expected_producer
-    pub expected: Option<Producer>,
+    pub expected_producer: Option<Producer>,
 }
 
 #[derive(Clone, Debug)]

@@ -10,8 +10,7 @@ pub struct TransactionSuccess {
     /// The producer's new ID and epoch, or [`Producer::NONE`] if they are unchanged.
     pub producer: Producer,
     /// For a verification request, the partitions that are not part of the transaction.
-    // RENAME missing missing_partitions
-    pub missing: Vec<TopicPartition>,
+    pub missing_partitions: Vec<TopicPartition>,
 }
 
 impl TransactionSuccess {
@@ -21,7 +20,7 @@ impl TransactionSuccess {
     pub(crate) const fn with_producer(producer: Producer) -> Self {
         Self {
             producer,
-            missing: Vec::new(),
+            missing_partitions: Vec::new(),
         }
     }
 }

@@ -32,8 +32,7 @@ const UNUSED_STATE_NAMES: [&str; 2] = ["Dead", "PrepareEpochFence"];
 impl State {
     /// Returns the state's code in the log.
     #[must_use]
-    // RENAME number code
-    pub fn number(self) -> i8 {
+    pub fn code(self) -> i8 {
         let mut states = STATES.iter();
         let entry = states.find(|(state, ..)| *state == self);
         entry.map_or(-1, |(_, number, _)| *number)
@@ -41,8 +40,7 @@ impl State {
 
     /// Returns the state for a code from the log.
     #[must_use]
-    // RENAME from_number from_code
-    pub fn from_number(number: i8) -> Option<Self> {
+    pub fn from_code(number: i8) -> Option<Self> {
         let mut states = STATES.iter();
         let entry = states.find(|(_, candidate, _)| *candidate == number);
         entry.map(|(state, ..)| *state)
@@ -65,8 +63,7 @@ impl State {
     }
 
     #[must_use]
-    // RENAME is_name is_known_name
-    pub fn is_name(name: &str) -> bool {
+    pub fn is_known_name(name: &str) -> bool {
         Self::names().any(|candidate| candidate == name)
     }
 

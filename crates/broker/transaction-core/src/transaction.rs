@@ -17,19 +17,15 @@ pub struct Transaction {
     /// the log.
     pub last_epoch: ProducerEpoch,
     /// The producer ID before the last transition.
-    // RENAME previous_id previous_producer_id
-    pub previous_id: ProducerId,
+    pub previous_producer_id: ProducerId,
     /// The producer ID to use after this transaction, if the current ID's epochs are exhausted.
-    // RENAME next_id next_producer_id
-    pub next_id: ProducerId,
+    pub next_producer_id: ProducerId,
     pub timeout_ms: i32,
     pub state: State,
     pub partitions: BTreeSet<TopicPartition>,
-    // RENAME started started_at
-    pub started: Timestamp,
+    pub started_at: Timestamp,
     /// Time of the last transition.
-    // RENAME updated updated_at
-    pub updated: Timestamp,
+    pub updated_at: Timestamp,
     /// Transaction version of the client that caused the last transition.
     pub client_version: TransactionVersion,
 }
@@ -49,38 +45,38 @@ const NO_TIMEOUT: i32 = i32::MAX;
 
 impl Transaction {
     /// Creates the state of a transactional ID that has never been used.
-    // RENAME unused new_unused
-    pub(crate) fn unused(id: ProducerId) -> Self {
+    pub(crate) fn new_unused(id: ProducerId) -> Self {
         Self {
             producer: Producer {
                 id,
                 epoch: ProducerEpoch::NONE,
             },
             last_epoch: ProducerEpoch::NONE,
-            previous_id: ProducerId::NONE,
-            next_id: ProducerId::NONE,
+            previous_producer_id: ProducerId::NONE,
+            next_producer_id: ProducerId::NONE,
             timeout_ms: 0,
             state: State::Empty,
             partitions: BTreeSet::new(),
-            started: Timestamp::NONE,
-            updated: Timestamp::NONE,
-            client_version: TransactionVersion::FIRST,
+            started_at: Timestamp::NONE,
+            updated_at: Timestamp::NONE,
+            client_version: TransactionVersion::INITIAL,
         }
     }
 
     /// Returns a copy in `state`, with the other fields that every transition changes also updated.
     fn transition_to(&self, state: State, now: Timestamp) -> Self {
         Self {
-            previous_id: self.producer.id,
+            previous_producer_id: self.producer.id,
             state,
-            updated: now,
+            updated_at: now,
             ..self.clone()
         }
     }
 
     /// Returns whether a producer that claims this ID and epoch may reinitialize.
     pub(crate) fn accepts_producer(&self, expected: Producer) -> bool {
-        let is_retry_of_last_epoch = expected.id == self.previous_id && expected.is_exhausted();
+        let is_retry_of_last_epoch =
+            expected.id == self.previous_producer_id && expected.is_exhausted();
         self.producer.epoch == ProducerEpoch::NONE
             || expected.id == self.producer.id
             || is_retry_of_last_epoch
@@ -101,7 +97,7 @@ impl Transaction {
         now: Timestamp,
     ) -> Result<Self, TransactionError> {
         let current = self.producer.epoch;
-        let expected = request.expected.map(|expected| expected.epoch);
+        let expected = request.expected_producer.map(|expected| expected.epoch);
         let mut producer = self.producer;
         let mut last_epoch = match expected {
             Some(_) => current,
@@ -127,7 +123,7 @@ impl Transaction {
             last_epoch,
             timeout_ms: request.timeout_ms,
             partitions: BTreeSet::new(),
-            started: Timestamp::NONE,
+            started_at: Timestamp::NONE,
             ..self.transition_to(State::Empty, now)
         })
     }
@@ -142,7 +138,7 @@ impl Transaction {
         next.partitions.extend(added.iter().cloned());
         next.client_version = client_version;
         if self.state != State::Ongoing {
-            next.started = now;
+            next.started_at = now;
         }
         next
     }
@@ -158,14 +154,14 @@ impl Transaction {
     ) -> Self {
         let mut next = self.transition_to(state, now);
         next.client_version = client_version;
-        next.next_id = next_id.unwrap_or(ProducerId::NONE);
+        next.next_producer_id = next_id.unwrap_or(ProducerId::NONE);
         if client_version.bumps_epoch() {
             next.producer.epoch = bump_epoch(self.producer.epoch);
             next.last_epoch = self.producer.epoch;
         }
         if self.state != State::Ongoing {
             // The client aborts a transaction to which it never added a partition.
-            next.started = now;
+            next.started_at = now;
         }
         next
     }
@@ -180,7 +176,7 @@ impl Transaction {
         if version.bumps_epoch() {
             return self.prepared(State::PrepareAbort, version, next_id, now);
         }
-        let mut next = self.prepared(State::PrepareAbort, TransactionVersion::FIRST, None, now);
+        let mut next = self.prepared(State::PrepareAbort, TransactionVersion::INITIAL, None, now);
         next.producer.epoch = bump_epoch(self.producer.epoch);
         next.last_epoch = ProducerEpoch::NONE;
         next
@@ -194,7 +190,7 @@ impl Transaction {
         };
         Self {
             producer: self.producer_after_end(),
-            next_id: ProducerId::NONE,
+            next_producer_id: ProducerId::NONE,
             partitions: BTreeSet::new(),
             ..self.transition_to(state, now)
         }
@@ -202,9 +198,9 @@ impl Transaction {
 
     /// Returns the producer ID and epoch that apply once the prepared transaction completes.
     pub(crate) fn producer_after_end(&self) -> Producer {
-        if self.client_version.bumps_epoch() && self.next_id != ProducerId::NONE {
+        if self.client_version.bumps_epoch() && self.next_producer_id != ProducerId::NONE {
             Producer {
-                id: self.next_id,
+                id: self.next_producer_id,
                 epoch: ProducerEpoch(0),
             }
         } else {
@@ -213,9 +209,8 @@ impl Transaction {
     }
 
     /// Returns whether the transaction is open and has exceeded its timeout.
-    // RENAME is_overdue has_timed_out
-    pub(crate) fn is_overdue(&self, now: Timestamp) -> bool {
-        let deadline = self.started.0.saturating_add(i64::from(self.timeout_ms));
+    pub(crate) fn has_timed_out(&self, now: Timestamp) -> bool {
+        let deadline = self.started_at.0.saturating_add(i64::from(self.timeout_ms));
         self.state == State::Ongoing && self.timeout_ms != NO_TIMEOUT && deadline < now.0
     }
 }

@@ -31,8 +31,7 @@ pub struct Transactions {
     ongoing: BTreeSet<TransactionalId>,
     completions: PendingCompletions,
     parked: ParkedRequests,
-    // RENAME ids producer_ids
-    ids: Box<dyn ProducerIds>,
+    producer_ids: Box<dyn ProducerIds>,
     next_timeout_check: Instant,
     next_expiration_check: Instant,
 }
@@ -43,12 +42,12 @@ impl Transactions {
     pub fn new(settings: TransactionSettings, ids: Box<dyn ProducerIds>) -> Self {
         Self {
             settings,
-            version: TransactionVersion::FIRST,
+            version: TransactionVersion::INITIAL,
             by_id: BTreeMap::new(),
             ongoing: BTreeSet::new(),
             completions: PendingCompletions::default(),
             parked: ParkedRequests::default(),
-            ids,
+            producer_ids: ids,
             next_timeout_check: Instant(0),
             next_expiration_check: Instant(0),
         }
@@ -73,8 +72,7 @@ impl Transactions {
     }
 
     /// Iterates over the transactions that are ongoing or waiting for markers.
-    // RENAME open open_transactions
-    pub fn open(&self) -> impl Iterator<Item = &Transaction> {
+    pub fn open_transactions(&self) -> impl Iterator<Item = &Transaction> {
         let ongoing = self.ongoing.iter().chain(self.completions.ids());
         ongoing.filter_map(|id| self.get(id.as_str()))
     }
@@ -128,11 +126,11 @@ impl Transactions {
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
         let Some(transaction) = self.by_id.get(&request.id).cloned() else {
-            let unused = Transaction::unused(self.take_id()?);
+            let unused = Transaction::new_unused(self.next_producer_id()?);
             return unused.initialized(request, None, now);
         };
         if request
-            .expected
+            .expected_producer
             .is_some_and(|expected| !transaction.accepts_producer(expected))
         {
             return Err(TransactionError::ProducerFenced);
@@ -140,15 +138,15 @@ impl Transactions {
         if transaction.state == State::Ongoing {
             // A fenced producer must not abort the transaction of its successor.
             if request
-                .expected
+                .expected_producer
                 .is_some_and(|it| it != transaction.producer)
             {
                 return Err(TransactionError::ProducerFenced);
             }
-            return self.fence(&transaction, now);
+            return self.fence_producer(&transaction, now);
         }
-        let needs_id = transaction.needs_id_to_initialize(request.expected);
-        let new_id = needs_id.then(|| self.take_id()).transpose()?;
+        let needs_id = transaction.needs_id_to_initialize(request.expected_producer);
+        let new_id = needs_id.then(|| self.next_producer_id()).transpose()?;
         transaction.initialized(request, new_id, now)
     }
 
@@ -224,13 +222,17 @@ impl Transactions {
         let missing = partitions.filter(|partition| !transaction.partitions.contains(partition));
         Ok(TransactionSuccess {
             producer: Producer::NONE,
-            missing: missing.cloned().collect(),
+            missing_partitions: missing.cloned().collect(),
         })
     }
 
     /// Handles EndTxn, responding once the outcome is committed to the log.
-    // RENAME end end_transaction
-    pub fn end(&mut self, ticket: Ticket, request: &EndTransaction, step: &mut Step<'_, Self>) {
+    pub fn end_transaction(
+        &mut self,
+        ticket: Ticket,
+        request: &EndTransaction,
+        step: &mut Step<'_, Self>,
+    ) {
         let decided = match request.version.bumps_epoch() {
             true => self.decide_end(request),
             false => self.decide_end_without_epoch_bump(request),
@@ -288,7 +290,7 @@ impl Transactions {
             return Err(TransactionError::ConcurrentTransactions);
         }
         let (requested, current) = (request.producer, transaction.producer);
-        let is_retry_after_new_id = requested.id == transaction.previous_id
+        let is_retry_after_new_id = requested.id == transaction.previous_producer_id
             && requested.epoch.0 == i16::MAX - 1
             && current.epoch.0 == 0;
         if requested.id != current.id && !is_retry_after_new_id {
@@ -309,7 +311,7 @@ impl Transactions {
             // A client that is unsure whether it has a transaction may abort anyway.
             (State::Ongoing, ..) | (_, false, false) => {
                 let needs_id = current.is_exhausted();
-                let next_id = needs_id.then(|| self.take_id()).transpose()?;
+                let next_id = needs_id.then(|| self.next_producer_id()).transpose()?;
                 Ok(EndAction::Prepare { next_id })
             }
             _ => Err(TransactionError::InvalidState),
@@ -353,11 +355,10 @@ impl Transactions {
             .iter()
             .filter(|result| self.completions.apply_result(now, result));
         let complete: Vec<_> = complete.map(|result| result.id.clone()).collect();
-        self.complete(complete.iter(), step);
+        self.complete_transactions(complete.iter(), step);
     }
 
-    // RENAME complete complete_transactions
-    fn complete<'a>(
+    fn complete_transactions<'a>(
         &self,
         ids: impl Iterator<Item = &'a TransactionalId>,
         step: &mut Step<'_, Self>,
@@ -385,14 +386,13 @@ impl Transactions {
                 without_partitions.push(id);
             }
         }
-        self.complete(without_partitions.into_iter(), step);
+        self.complete_transactions(without_partitions.into_iter(), step);
     }
 
     /// Resumes the first parked request. AddPartitionsToTxn requests for the same transaction,
     /// which come from different partition leaders, are merged into one record; separate records
     /// built in the same step would overwrite each other. All other requests must retry.
-    // RENAME resume resume_parked
-    fn resume(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
+    fn resume_parked(&mut self, id: &TransactionalId, step: &mut Step<'_, Self>) {
         // If the next transaction is already ending, the requests resume when it completes.
         if self.by_id.get(id).is_some_and(|it| it.state.is_ending()) {
             return;
@@ -421,18 +421,17 @@ impl Transactions {
     }
 
     /// Aborts transactions that have exceeded their timeout.
-    // RENAME abort_overdue abort_timed_out
-    fn abort_overdue(&mut self, step: &mut Step<'_, Self>) {
+    fn abort_timed_out(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.wall;
         let ongoing = self.ongoing.iter();
         let overdue = ongoing.filter_map(|id| {
-            let transaction = self.by_id.get(id).filter(|it| it.is_overdue(now))?;
+            let transaction = self.by_id.get(id).filter(|it| it.has_timed_out(now))?;
             Some((id.clone(), Arc::clone(transaction)))
         });
         let overdue: Vec<_> = overdue.collect();
         for (id, transaction) in overdue {
             // If no producer ID is available, try again at the next check.
-            if let Ok(next) = self.fence(&transaction, now) {
+            if let Ok(next) = self.fence_producer(&transaction, now) {
                 // Reject parked requests, which could otherwise resume before the abort is written.
                 reject_parked(self.parked.take(&id).into_iter(), step);
                 // Each abort gets its own batch, because these records list all partitions and can
@@ -442,25 +441,23 @@ impl Transactions {
         }
     }
 
-    // RENAME fence fence_producer
-    fn fence(
+    fn fence_producer(
         &mut self,
         transaction: &Transaction,
         now: Timestamp,
     ) -> Result<Transaction, TransactionError> {
         let needs_id = self.version.bumps_epoch() && transaction.producer.is_exhausted();
-        let next_id = needs_id.then(|| self.take_id()).transpose()?;
+        let next_id = needs_id.then(|| self.next_producer_id()).transpose()?;
         Ok(transaction.fenced(self.version, next_id, now))
     }
 
     /// Deletes transactional IDs that have been unused for `transactional.id.expiration.ms`.
-    // RENAME expire expire_unused_ids
-    fn expire(&mut self, step: &mut Step<'_, Self>) {
+    fn expire_unused_ids(&mut self, step: &mut Step<'_, Self>) {
         let expiration = i64::try_from(self.settings.expiration.as_millis()).unwrap_or(i64::MAX);
         let unused_since = step.now.wall.0.saturating_sub(expiration);
         let is_expired = |transaction: &Transaction| {
             let is_open = transaction.state == State::Ongoing || transaction.state.is_ending();
-            !is_open && transaction.updated.0 <= unused_since
+            !is_open && transaction.updated_at.0 <= unused_since
         };
         let expired = self
             .by_id
@@ -475,9 +472,10 @@ impl Transactions {
         }
     }
 
-    // RENAME take_id next_producer_id
-    fn take_id(&mut self) -> Result<ProducerId, TransactionError> {
-        self.ids.next().ok_or(TransactionError::NoProducerId)
+    fn next_producer_id(&mut self) -> Result<ProducerId, TransactionError> {
+        self.producer_ids
+            .next()
+            .ok_or(TransactionError::NoProducerId)
     }
 
     fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
@@ -536,17 +534,17 @@ impl Shard for Transactions {
     fn tick(&mut self, step: &mut Step<'_, Self>) {
         let now = step.now.instant;
         let unrecorded = self.completions.poll_retries(now);
-        self.complete(unrecorded.iter(), step);
+        self.complete_transactions(unrecorded.iter(), step);
         for ticket in self.parked.expire(now) {
             step.respond_now(ticket, Err(TransactionError::ConcurrentTransactions));
         }
         if self.next_timeout_check <= now {
             self.next_timeout_check = now + self.settings.timeout_check_interval;
-            self.abort_overdue(step);
+            self.abort_timed_out(step);
         }
         if self.next_expiration_check <= now {
             self.next_expiration_check = now + self.settings.expiration_check_interval;
-            self.expire(step);
+            self.expire_unused_ids(step);
         }
     }
 
@@ -557,7 +555,7 @@ impl Shard for Transactions {
         self.queue_markers(ending.map(|record| &record.id), step);
         for record in records {
             if state(record).is_some_and(State::has_ended) {
-                self.resume(&record.id, step);
+                self.resume_parked(&record.id, step);
             }
         }
     }

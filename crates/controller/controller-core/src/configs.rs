@@ -377,7 +377,7 @@ fn check_values(
         let new = values
             .iter()
             .filter_map(|(key, value)| Some((key.as_str(), value.as_deref()?)));
-        settings::validate_topic_all(kept.chain(new)).map_err(AlterConfigError::Invalid)?;
+        settings::validate_topic_overrides(kept.chain(new)).map_err(AlterConfigError::Invalid)?;
     }
     Ok(())
 }

@@ -23,8 +23,8 @@ impl PendingChanges {
     /// Describes `records`, which turn the image `before` into `after`.
     pub(crate) fn new(origin: &Origin, records: &[Record], before: &Image, after: &Image) -> Self {
         let records = records.iter().enumerate();
-        let changes =
-            records.filter_map(|(index, record)| Some((index, describe(record, before, after)?)));
+        let changes = records
+            .filter_map(|(index, record)| Some((index, describe_record(record, before, after)?)));
         Self {
             origin: origin.clone(),
             changes: changes.collect(),
@@ -47,8 +47,7 @@ impl PendingChanges {
 
 /// Returns `None` for bookkeeping records. The match has no wildcard, so a new record type must be
 /// classified here.
-// RENAME describe describe_record
-fn describe(record: &Record, before: &Image, after: &Image) -> Option<Change> {
+fn describe_record(record: &Record, before: &Image, after: &Image) -> Option<Change> {
     let security = before.security_and_quotas();
     Some(match record {
         Record::Topic(record) => {

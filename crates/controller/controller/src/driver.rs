@@ -91,8 +91,7 @@ impl StoreDriver {
 
     /// Decides the queued jobs and commits their records, unless a commit is in flight. Returns the
     /// follow-ups of the jobs that completed without a commit.
-    // RENAME drive process_queue
-    pub(crate) fn drive(
+    pub(crate) fn process_queue(
         &mut self,
         now: Now,
         epoch: ControllerEpoch,

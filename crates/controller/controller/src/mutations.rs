@@ -91,11 +91,12 @@ impl ThrottledTopics {
 
     /// Returns the error code and message for a topic, or `None` if it was not rejected.
     pub(crate) fn error(&self, name: &str) -> Option<(i16, Option<Text>)> {
-        // RENAME WHY QUOTA_MESSAGE
-        const WHY: &str = "The client has used its quota of partitions that it may create and \
+        const QUOTA_MESSAGE: &str = "The client has used its quota of partitions that it may create and \
                            delete (controller_mutation_rate). Try again after the throttle time.";
         let code = ErrorCode::ThrottlingQuotaExceeded.code();
-        self.names.contains(name).then(|| (code, Some(WHY.into())))
+        self.names
+            .contains(name)
+            .then(|| (code, Some(QUOTA_MESSAGE.into())))
     }
 }
 

@@ -161,7 +161,7 @@ impl Controller {
     /// store makes calls never shares listeners.
     #[must_use]
     pub fn owns_call(call: CallId) -> bool {
-        call >= CallId(registration::FIRST_CALL)
+        call >= CallId(registration::FIRST_CALL_ID)
     }
 
     /// Returns whether this node believes that it is the active controller.

@@ -12,8 +12,7 @@ use types::{BrokerId, Instant, Offset};
 use crate::reply::ReplyTo;
 
 /// Maximum number of parked fetches. Further fetches get an immediate empty response.
-// RENAME PARKED_MAX PARKED_FETCHES_MAX
-const PARKED_MAX: usize = 10_000;
+const PARKED_FETCHES_MAX: usize = 10_000;
 
 #[derive(Clone, Debug)]
 pub(crate) struct ParkedFetch {
@@ -75,7 +74,7 @@ impl Publisher {
     }
 
     pub(crate) fn is_full(&self) -> bool {
-        self.parked.len() >= PARKED_MAX
+        self.parked.len() >= PARKED_FETCHES_MAX
     }
 
     pub(crate) fn take_all(&mut self) -> BTreeMap<RequestId, ParkedFetch> {
@@ -86,8 +85,7 @@ impl Publisher {
         self.parked.is_empty()
     }
 
-    // RENAME disconnected on_disconnect
-    pub(crate) fn disconnected(&mut self, connection: ConnectionId) {
+    pub(crate) fn on_disconnect(&mut self, connection: ConnectionId) {
         self.parked
             .retain(|request, _| request.connection != connection);
     }

@@ -35,8 +35,7 @@ const ROUND_BACKOFF: Duration = Duration::from_millis(100);
 /// Maximum number of probe rounds per broker. An inconclusive round can last `PROBE_TIMEOUT`.
 const ROUNDS_MAX: u32 = 10;
 /// First call ID for probes, far above the store's IDs, which start at zero.
-// RENAME FIRST_CALL FIRST_CALL_ID
-const FIRST_CALL: u64 = 1 << 62;
+const FIRST_CALL_ID: u64 = 1 << 62;
 
 #[derive(Clone, Debug)]
 struct Probe {
@@ -128,7 +127,7 @@ impl RefusalProbes {
             if probe.in_flight.is_some() || probe.next_at > now {
                 continue;
             }
-            let id = CallId(FIRST_CALL + self.next_call);
+            let id = CallId(FIRST_CALL_ID + self.next_call);
             let correlation = i32::try_from(self.next_call & 0x7fff_ffff).unwrap_or(0);
             self.next_call += 1;
             let request = ApiVersionsRequest::default();

@@ -39,7 +39,7 @@ impl ReplyTo {
     /// Encodes `message`, inside an Envelope response if the request was forwarded.
     pub(crate) fn reply<M: Message>(&self, message: &M) -> Reply {
         match encode_response(self.api, self.version, self.correlation_id, message) {
-            Ok(frame) => self.wrap(frame, ErrorCode::None),
+            Ok(frame) => self.wrap_in_envelope(frame, ErrorCode::None),
             Err(error) => {
                 tracing::error!(
                     "the response to {} cannot be encoded: {error}. Closing the connection",
@@ -55,8 +55,7 @@ impl ReplyTo {
 
     /// Throttles the client by the response's throttle time. For forwarded requests the broker does
     /// this instead.
-    // RENAME throttled throttled_reply
-    fn throttled(&self, mut frame: Frame) -> Reply {
+    fn throttled_reply(&self, mut frame: Frame) -> Reply {
         match raise_throttle_time(&mut frame, self.api, self.version, 0) {
             ..1 => Reply::Now(frame),
             time => {
@@ -66,10 +65,9 @@ impl ReplyTo {
         }
     }
 
-    // RENAME wrap wrap_in_envelope
-    fn wrap(&self, frame: Frame, error: ErrorCode) -> Reply {
+    fn wrap_in_envelope(&self, frame: Frame, error: ErrorCode) -> Reply {
         let Some(envelope) = self.envelope else {
-            return self.throttled(frame);
+            return self.throttled_reply(frame);
         };
         let Ok(response_data) = frame.into_bytes() else {
             return Reply::Close("the response to a forwarded request cannot be read".to_owned());

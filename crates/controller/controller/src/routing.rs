@@ -106,8 +106,7 @@ mod tests {
         frames.filter_map(Result::ok).collect()
     }
 
-    // RENAME fetch fetch_request
-    fn fetch(topics: &[Uuid]) -> FetchRequest {
+    fn fetch_request(topics: &[Uuid]) -> FetchRequest {
         let topic = |&topic_id: &Uuid| FetchTopic {
             topic_id,
             partitions: vec![FetchPartition::default()],
@@ -121,14 +120,14 @@ mod tests {
 
     #[test]
     fn only_metadata_fetches_go_to_controller() {
-        let is_routed = routing_by_version(&fetch(&[CLUSTER_METADATA_ID]));
+        let is_routed = routing_by_version(&fetch_request(&[CLUSTER_METADATA_ID]));
         assert!(
             is_routed.iter().rev().take(5).all(|is_routed| *is_routed),
             "{is_routed:?}"
         );
         for other in [vec![], vec![Uuid::from_u128(77)]] {
             assert!(
-                routing_by_version(&fetch(&other))
+                routing_by_version(&fetch_request(&other))
                     .iter()
                     .all(|is_routed| !is_routed)
             );

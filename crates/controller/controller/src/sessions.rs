@@ -133,8 +133,7 @@ impl BrokerSessions {
     }
 
     /// Discards all sessions and gives every unfenced broker a full new one.
-    // RENAME begin reset_sessions
-    pub(crate) fn begin(&mut self, image: &Image, now: Instant) {
+    pub(crate) fn reset_sessions(&mut self, image: &Image, now: Instant) {
         self.sessions.clear();
         self.fence_not_before = now;
         for broker in image.brokers().values().filter(|broker| !broker.fenced) {
@@ -143,14 +142,12 @@ impl BrokerSessions {
         }
     }
 
-    // RENAME end clear
-    pub(crate) fn end(&mut self) {
+    pub(crate) fn clear(&mut self) {
         self.sessions.clear();
     }
 
     /// Renews a broker's session when its heartbeat arrives.
-    // RENAME touch renew
-    pub(crate) fn touch(
+    pub(crate) fn renew(
         &mut self,
         broker: BrokerId,
         epoch: BrokerEpoch,
@@ -269,8 +266,7 @@ impl BrokerSessions {
     }
 
     /// Handles a closed connection. Returns the broker whose last heartbeat used it.
-    // RENAME disconnected on_disconnect
-    pub(crate) fn disconnected(&mut self, connection: ConnectionId) -> Option<BrokerId> {
+    pub(crate) fn on_disconnect(&mut self, connection: ConnectionId) -> Option<BrokerId> {
         let mut sessions = self.sessions.iter_mut();
         let (broker, session) =
             sessions.find(|(_, session)| session.connection == Some(connection))?;
@@ -474,7 +470,7 @@ mod tests {
         let mut now = Instant(0);
         for &interval in intervals_ms {
             now = now + Duration::from_millis(interval);
-            sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), now);
+            sessions.renew(BROKER, EPOCH, Offset(0), ConnectionId(1), now);
         }
         sessions.sessions[&BROKER]
             .expires_at(sessions.timeout)
@@ -509,7 +505,7 @@ mod tests {
             sessions.sessions[&BROKER].effective_timeout(timeout),
             timeout / 3
         );
-        sessions.touch(BROKER, EPOCH, Offset(0), ConnectionId(1), begin);
+        sessions.renew(BROKER, EPOCH, Offset(0), ConnectionId(1), begin);
         sessions.set_report(BrokerId(5), report, begin);
         assert_eq!(
             sessions.sessions[&BROKER].effective_timeout(timeout),
@@ -524,16 +520,16 @@ mod tests {
         let process = |sessions: &BrokerSessions| sessions.registered_process(BROKER, begin);
         assert_eq!(process(&sessions), RegisteredProcess::WithoutSession);
         sessions.on_registered(BROKER, EPOCH, begin);
-        sessions.touch(BROKER, EPOCH, Offset(0), connection, begin);
+        sessions.renew(BROKER, EPOCH, Offset(0), connection, begin);
         sessions.on_probe_refused(BROKER, EPOCH);
         assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
-        sessions.disconnected(connection);
+        sessions.on_disconnect(connection);
         assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
         sessions.on_probe_refused(BROKER, BrokerEpoch(8));
         assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
         sessions.on_probe_refused(BROKER, EPOCH);
         assert_eq!(process(&sessions), RegisteredProcess::Exited);
-        sessions.touch(BROKER, EPOCH, Offset(0), connection, begin);
+        sessions.renew(BROKER, EPOCH, Offset(0), connection, begin);
         assert_eq!(process(&sessions), RegisteredProcess::PossiblyRunning);
         sessions.on_shutdown_approved(BROKER);
         assert_eq!(process(&sessions), RegisteredProcess::Exited);

@@ -112,13 +112,12 @@ impl ControllerSettings {
             unclean_leader_election_enabled: false,
             delete_topics: true,
             node: None,
-            seed: u64::from_be_bytes(first_half(incarnation_id)),
+            seed: u64::from_be_bytes(first_eight_bytes(incarnation_id)),
         }
     }
 }
 
-// RENAME first_half first_eight_bytes
-fn first_half(id: IncarnationId) -> [u8; 8] {
+fn first_eight_bytes(id: IncarnationId) -> [u8; 8] {
     let mut half = [0; 8];
     half.copy_from_slice(&id.0[..8]);
     half

@@ -42,8 +42,7 @@ struct Fixture {
     now: Now,
     out: Vec<Output>,
     replies: BTreeMap<u64, Bytes>,
-    // RENAME sent requests_sent
-    sent: u64,
+    requests_sent: u64,
     /// Holds the directory lock.
     _directory: LogDirectory,
 }
@@ -107,7 +106,7 @@ impl Fixture {
             now,
             out,
             replies,
-            sent: 0,
+            requests_sent: 0,
             _directory: directory,
         };
         fixture.controller.tick(fixture.now, &mut fixture.out);
@@ -159,8 +158,8 @@ impl Fixture {
             true,
             "localhost".into(),
         );
-        let sequence = self.sent;
-        self.sent += 1;
+        let sequence = self.requests_sent;
+        self.requests_sent += 1;
         let frame = encode_request(version, 5, Some("test"), request).expect("a request");
         let frame = frame.into_bytes().expect("in memory");
         let id = RequestId {
@@ -523,7 +522,7 @@ fn batched_requests_get_separate_responses() {
         true,
         "localhost".into(),
     );
-    let first = fixture.sent;
+    let first = fixture.requests_sent;
     for name in ["a", "b", "a"] {
         let topic = CreatableTopic {
             name: name.into(),
@@ -538,9 +537,9 @@ fn batched_requests_get_separate_responses() {
         let frame = encode_request(7, 5, None, &request).expect("a request");
         let id = RequestId {
             connection: from.id,
-            sequence: fixture.sent,
+            sequence: fixture.requests_sent,
         };
-        fixture.sent += 1;
+        fixture.requests_sent += 1;
         let frame = frame.into_bytes().expect("in memory");
         let reply = fixture
             .controller

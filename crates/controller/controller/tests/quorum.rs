@@ -16,7 +16,7 @@ fn start_cluster(seed: u64) -> Cluster {
     let mut cluster = Cluster::new(seed);
     cluster.start_all();
     cluster.run_until("topics are created", ms(5_000), |cluster| {
-        cluster.acknowledged() >= 3
+        cluster.acknowledged_count() >= 3
     });
     cluster
 }
@@ -40,9 +40,9 @@ fn acknowledged_topics_survive_controller_failover() {
         cluster.active().is_some_and(|other| other != active)
     });
     assert!(elapsed < ms(150), "after {elapsed:?}");
-    let acknowledged = cluster.acknowledged();
+    let acknowledged = cluster.acknowledged_count();
     cluster.run_until("topics are created again", ms(2_000), |cluster| {
-        cluster.acknowledged() > acknowledged + 3
+        cluster.acknowledged_count() > acknowledged + 3
     });
     assert!(
         broker_ids()
@@ -155,11 +155,11 @@ fn run_random_faults(seed: u64) {
     cluster.simulation.heal();
     cluster.start_all();
     cluster.run_for(ms(3_000));
-    let before = cluster.acknowledged();
+    let before = cluster.acknowledged_count();
     cluster.run_until(
         "topics are created after the faults",
         ms(20_000),
-        |cluster| cluster.acknowledged() > before,
+        |cluster| cluster.acknowledged_count() > before,
     );
     cluster.run_until("all agree", ms(20_000), Cluster::has_converged);
 }

@@ -39,8 +39,7 @@ struct SharedState {
     faults: MemoryFaults,
     random: u64,
     log: Vec<CommittedBatch>,
-    // RENAME end end_offset
-    end: Offset,
+    end_offset: Offset,
     epoch: ControllerEpoch,
     leader: Option<BrokerId>,
     candidates: VecDeque<BrokerId>,
@@ -56,8 +55,7 @@ struct Member {
     polled_at: Instant,
     /// End offset of the batches delivered so far. The member serves fetches only up to this
     /// offset.
-    // RENAME end delivered_offset
-    end: Offset,
+    delivered_offset: Offset,
 }
 
 impl SharedState {
@@ -140,8 +138,8 @@ impl SharedState {
 
     fn append(&mut self, written_at: Timestamp, records: Vec<Record>) -> Offset {
         let count = i64::try_from(records.len()).unwrap_or(i64::MAX);
-        let base_offset = self.end;
-        self.end = base_offset + count;
+        let base_offset = self.end_offset;
+        self.end_offset = base_offset + count;
         let last_offset = base_offset + (count - 1);
         let epoch = self.epoch;
         self.log.push(CommittedBatch {
@@ -170,7 +168,7 @@ impl Memory {
             faults,
             random: seed,
             log: Vec::new(),
-            end: Offset::ZERO,
+            end_offset: Offset::ZERO,
             epoch: ControllerEpoch(0),
             leader: None,
             candidates: VecDeque::new(),
@@ -219,13 +217,13 @@ impl Memory {
         }
     }
 
-    // RENAME deliver deliver_events
-    fn deliver(&self, now: Instant, effects: &mut Effects) {
+    fn deliver_events(&self, now: Instant, effects: &mut Effects) {
         let mut shared = self.lock();
         shared.queue_new_batches(now, self.member);
         // As in a quorum, followers never learn of a commit before the leader does.
         let leader_id = shared.leader.filter(|leader_id| *leader_id != self.member);
-        let leader_end = leader_id.and_then(|leader_id| Some(shared.members.get(&leader_id)?.end));
+        let leader_end =
+            leader_id.and_then(|leader_id| Some(shared.members.get(&leader_id)?.delivered_offset));
         let is_early = |event: &StoreEvent| match event {
             StoreEvent::Batch(batch) => leader_end.is_some_and(|end| batch.last_offset >= end),
             _ => false,
@@ -240,7 +238,7 @@ impl Memory {
             && let Some((_, event)) = member.events.pop_front()
         {
             if let StoreEvent::Batch(batch) = &event {
-                member.end = batch.last_offset.next();
+                member.delivered_offset = batch.last_offset.next();
             }
             effects.events.push(event);
         }
@@ -255,7 +253,7 @@ impl Store for Memory {
         }
         shared.elect(now.instant);
         drop(shared);
-        self.deliver(now.instant, effects);
+        self.deliver_events(now.instant, effects);
     }
 
     fn commit(
@@ -281,7 +279,7 @@ impl Store for Memory {
             }
         }
         records.truncate(kept);
-        let before = shared.end;
+        let before = shared.end_offset;
         let last_offset = match kept {
             0 => Offset(before.0 - 1),
             _ => shared.append(now.wall, records),
@@ -302,7 +300,7 @@ impl Store for Memory {
         };
         shared.queue_event(now.instant, self.member, event);
         drop(shared);
-        self.deliver(now.instant, effects);
+        self.deliver_events(now.instant, effects);
     }
 
     fn resign(&mut self, now: Now, epoch: ControllerEpoch, effects: &mut Effects) {
@@ -313,18 +311,18 @@ impl Store for Memory {
             shared.candidates.retain(|candidate| *candidate != member);
         }
         drop(shared);
-        self.deliver(now.instant, effects);
+        self.deliver_events(now.instant, effects);
     }
 
     fn next_offset(&self) -> Offset {
-        self.lock().end
+        self.lock().end_offset
     }
 
     fn fetch(&mut self, _now: Now, fetch: &LogFetch, _effects: &mut Effects) -> FetchedLog {
         let shared = self.lock();
         let position = fetch.request.log_end;
         let member = shared.members.get(&self.member);
-        let end = member.map_or(Offset::ZERO, |member| member.end);
+        let end = member.map_or(Offset::ZERO, |member| member.delivered_offset);
         let fetch_epoch = ControllerEpoch(fetch.request.leader_epoch.0);
         let plan = if fetch_epoch < shared.epoch {
             FetchPlan::Rejected(QuorumError::Fenced)
@@ -388,7 +386,7 @@ impl Store for Memory {
     }
 
     fn tick(&mut self, now: Now, effects: &mut Effects) {
-        self.deliver(now.instant, effects);
+        self.deliver_events(now.instant, effects);
     }
 
     fn next_deadline(&self) -> Instant {

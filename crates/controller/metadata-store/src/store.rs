@@ -39,7 +39,9 @@ pub enum StoreEvent {
         epoch: ControllerEpoch,
     },
     /// This node is no longer the active controller of `epoch`.
-    LeadershipLost { epoch: ControllerEpoch },
+    LeadershipLost {
+        epoch: ControllerEpoch,
+    },
     /// All records of a commit are committed and have been reported as [`StoreEvent::Batch`].
     Committed {
         ticket: Ticket,
@@ -55,7 +57,9 @@ pub enum StoreEvent {
     },
     /// The outcome of a commit cannot be determined. Treat its records as committed only if they
     /// are reported as [`StoreEvent::Batch`].
-    OutcomeUnknown { ticket: Ticket },
+    OutcomeUnknown {
+        ticket: Ticket,
+    },
     /// A broker's session with the store has started or ended. Only stores that track sessions
     /// report this.
     Session {

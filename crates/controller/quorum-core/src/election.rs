@@ -92,7 +92,7 @@ impl Quorum {
             granted: BTreeSet::from([self.settings.node]),
             rejected: BTreeSet::new(),
             retry_at: BTreeMap::new(),
-            deadline: now + timeout + self.random.below(timeout / 2),
+            deadline: now + timeout + self.random.duration_below(timeout / 2),
             has_timed_out: false,
             follower: None,
         }
@@ -143,8 +143,7 @@ impl Quorum {
         }
     }
 
-    // RENAME vote_failed on_vote_failed
-    pub(crate) fn vote_failed(&mut self, now: Instant, voter: BrokerId, failure: Failure) {
+    pub(crate) fn on_vote_failed(&mut self, now: Instant, voter: BrokerId, failure: Failure) {
         if let Role::Prospective(election) | Role::Candidate(election) = &mut self.role {
             election.has_timed_out |= failure == Failure::TimedOut;
             election
@@ -155,8 +154,7 @@ impl Quorum {
 
     /// Handles a voter of an older release that does not support pre-votes. It counts as granting,
     /// which is safe because pre-votes only avoid needless elections.
-    // RENAME pre_vote_unsupported on_pre_vote_unsupported
-    pub(crate) fn pre_vote_unsupported(
+    pub(crate) fn on_pre_vote_unsupported(
         &mut self,
         now: Instant,
         voter: BrokerId,
@@ -168,7 +166,7 @@ impl Quorum {
                 election.granted.insert(voter);
                 self.count_votes(now, log, out);
             }
-            _ => self.vote_failed(now, voter, Failure::Unsupported),
+            _ => self.on_vote_failed(now, voter, Failure::Unsupported),
         }
     }
 
@@ -211,7 +209,7 @@ impl Quorum {
             Role::Prospective(election) if voters - election.rejected.len() < needed => {
                 self.election_not_before = now
                     + self.settings.retry_backoff
-                    + self.random.below(self.settings.retry_backoff / 2);
+                    + self.random.duration_below(self.settings.retry_backoff / 2);
                 self.end_pre_vote(now);
             }
             Role::Candidate(election) if election.granted.len() >= needed => {
@@ -238,7 +236,7 @@ impl Quorum {
             .min(BACKOFF_DOUBLINGS_MAX);
         let span = self.settings.election_timeout / 2 * 2_u32.pow(doublings);
         let longest = self.settings.election_backoff_max;
-        let pause = RANK_STAGGER * self.rank() + self.random.below(span.min(longest));
+        let pause = RANK_STAGGER * self.rank() + self.random.duration_below(span.min(longest));
         pause.min(longest)
     }
 
@@ -258,7 +256,9 @@ impl Quorum {
                 Role::Follower(follower)
             }
             None => {
-                let spread = self.random.below(self.settings.election_timeout / 4);
+                let spread = self
+                    .random
+                    .duration_below(self.settings.election_timeout / 4);
                 Role::Unattached {
                     election_at: start_at + spread,
                 }

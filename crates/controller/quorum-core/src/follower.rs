@@ -32,7 +32,7 @@ pub(crate) struct Follower {
     /// The leader's high watermark at first contact. A member without voting rights must reach this
     /// offset to gain them.
     catch_up_until: Option<Offset>,
-    download: Option<Download>,
+    download: Option<SnapshotDownload>,
     /// Whether fetching is blocked until the driver has appended to, truncated or replaced the log.
     pub(crate) awaits_log: bool,
     /// Whether fetching is blocked until the fetched records are flushed.
@@ -40,8 +40,7 @@ pub(crate) struct Follower {
 }
 
 #[derive(Clone, Copy, Debug)]
-// RENAME Download SnapshotDownload
-struct Download {
+struct SnapshotDownload {
     snapshot: LogPosition,
     position: u64,
 }
@@ -250,8 +249,7 @@ impl Quorum {
         }
     }
 
-    // RENAME fetch_failed on_fetch_failed
-    pub(crate) fn fetch_failed(
+    pub(crate) fn on_fetch_failed(
         &mut self,
         now: Instant,
         failure: Failure,
@@ -291,7 +289,7 @@ impl Quorum {
                 Some(QuorumError::NotLeader) => Failure::Refused,
                 _ => Failure::TimedOut,
             };
-            return self.fetch_failed(now, failure, log, out);
+            return self.on_fetch_failed(now, failure, log, out);
         }
         if self
             .follower()
@@ -315,7 +313,7 @@ impl Quorum {
             return self.truncate(diverging, log, out);
         }
         if let Some(snapshot) = response.snapshot {
-            follower.download = Some(Download {
+            follower.download = Some(SnapshotDownload {
                 snapshot,
                 position: 0,
             });
@@ -381,16 +379,16 @@ impl Quorum {
         if !is_expected {
             // The snapshot may have been superseded. The next fetch names the current one.
             follower.download = None;
-            return self.fetch_failed(now, Failure::TimedOut, log, out);
+            return self.on_fetch_failed(now, Failure::TimedOut, log, out);
         }
         follower.mark_leader_alive(now);
-        let Download { snapshot, position } = download;
+        let SnapshotDownload { snapshot, position } = download;
         let last = position + chunk.len >= chunk.size;
         if last {
             follower.download = None;
             follower.awaits_log = true;
         } else {
-            follower.download = Some(Download {
+            follower.download = Some(SnapshotDownload {
                 snapshot,
                 position: position + chunk.len,
             });

@@ -36,8 +36,7 @@ struct Progress {
     /// The replica's position counts towards commits only once it reaches this offset. A voter that
     /// fetches with an empty log may have lost records, so it must first reach the leader's log end
     /// offset at the time of that fetch.
-    // RENAME counts_from min_counted_offset
-    counts_from: Offset,
+    min_counted_offset: Offset,
     /// Time of the last fetch, or of the election if there has been none.
     last_contact: Instant,
     last_fetch: Option<Instant>,
@@ -48,7 +47,7 @@ impl Progress {
     fn new(now: Instant) -> Self {
         Self {
             position: None,
-            counts_from: Offset::ZERO,
+            min_counted_offset: Offset::ZERO,
             last_contact: now,
             last_fetch: None,
             last_caught_up: None,
@@ -57,7 +56,7 @@ impl Progress {
 
     fn counted_position(&self) -> Offset {
         self.position
-            .filter(|&at| at >= self.counts_from)
+            .filter(|&at| at >= self.min_counted_offset)
             .unwrap_or(Offset::ZERO)
     }
 
@@ -265,7 +264,7 @@ impl Quorum {
             return;
         }
         if position == Offset::ZERO && progress.position != Some(Offset::ZERO) {
-            progress.counts_from = log.end().offset;
+            progress.min_counted_offset = log.end().offset;
         }
         progress.position = Some(position);
         if position >= log.end().offset {

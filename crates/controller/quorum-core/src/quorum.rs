@@ -139,7 +139,7 @@ impl Quorum {
             election.voted = Some(settings.node);
         }
         let mut random = Random::new(settings.seed);
-        let wait = random.below(RANK_STAGGER / 4);
+        let wait = random.duration_below(RANK_STAGGER / 4);
         let mut quorum = Self {
             role: Role::Unattached { election_at: now },
             high_watermark: None,
@@ -393,10 +393,12 @@ impl Quorum {
     ) {
         match request_kind {
             RequestKind::Vote if failure == Failure::Unsupported => {
-                self.pre_vote_unsupported(now, from, log, out);
+                self.on_pre_vote_unsupported(now, from, log, out);
             }
-            RequestKind::Vote => self.vote_failed(now, from, failure),
-            RequestKind::Fetch | RequestKind::Snapshot => self.fetch_failed(now, failure, log, out),
+            RequestKind::Vote => self.on_vote_failed(now, from, failure),
+            RequestKind::Fetch | RequestKind::Snapshot => {
+                self.on_fetch_failed(now, failure, log, out)
+            }
             // The leader resends BeginQuorumEpoch to voters that do not fetch.
             RequestKind::BeginEpoch | RequestKind::EndEpoch => {}
         }

@@ -20,8 +20,7 @@ impl Random {
     }
 
     /// Returns a duration in `0..limit`.
-    // RENAME below duration_below
-    pub(crate) fn below(&mut self, limit: Duration) -> Duration {
+    pub(crate) fn duration_below(&mut self, limit: Duration) -> Duration {
         let nanos = u64::try_from(limit.as_nanos()).unwrap_or(u64::MAX);
         Duration::from_nanos(if nanos == 0 { 0 } else { self.next() % nanos })
     }

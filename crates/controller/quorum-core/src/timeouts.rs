@@ -53,7 +53,7 @@ impl Quorum {
     /// leader.
     pub(crate) fn next_election_time(&mut self, now: Instant) -> Instant {
         let timeout = self.election_timeout(now);
-        now + timeout + self.random.below(timeout)
+        now + timeout + self.random.duration_below(timeout)
     }
 
     /// Returns how long to wait for the response to a request.
@@ -76,8 +76,7 @@ impl Quorum {
     /// Reports how long this member took to persist its vote or membership. The running timeout is
     /// extended by three times that duration: once for this write, and twice to allow for the
     /// peer's write that follows.
-    // RENAME on_stored on_state_persisted
-    pub fn on_stored(&mut self, store_time: Duration) {
+    pub fn on_state_persisted(&mut self, store_time: Duration) {
         let by = store_time.min(STORE_TIME_MAX) * 3;
         match &mut self.role {
             Role::Unattached {

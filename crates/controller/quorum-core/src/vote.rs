@@ -41,7 +41,7 @@ impl Quorum {
         if !granted {
             self.announce_leader_to_candidate(request.candidate, out);
         } else if request.pre_vote {
-            self.yield_to(now, request.candidate);
+            self.yield_to_candidate(now, request.candidate);
         } else {
             self.grant_vote(now, request.candidate, out);
         }
@@ -112,8 +112,7 @@ impl Quorum {
 
     /// Postpones this member's own election after it has granted a pre-vote, to avoid a split vote.
     /// Of two prospective candidates, the one with the higher ID backs off.
-    // RENAME yield_to yield_to_candidate
-    fn yield_to(&mut self, now: Instant, candidate: BrokerId) {
+    fn yield_to_candidate(&mut self, now: Instant, candidate: BrokerId) {
         let wait = self.settings.election_timeout / 2 + RANK_STAGGER * self.rank();
         let start_at = now + wait;
         match &mut self.role {

@@ -20,8 +20,7 @@ fn ms(ms: u64) -> Duration {
     Duration::from_millis(ms)
 }
 
-// RENAME bootstrapped bootstrapped_quorum
-fn bootstrapped(voters: i32, seed: u64) -> Simulation {
+fn bootstrapped_quorum(voters: i32, seed: u64) -> Simulation {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
     simulation.run_until("a first leader", ms(3_000), |simulation| {
@@ -61,7 +60,7 @@ fn kafka_could_start(simulation: &Simulation) -> bool {
 
 #[test]
 fn leader_persists_its_id_so_kafka_can_start_from_its_files() {
-    let mut simulation = bootstrapped(3, 12);
+    let mut simulation = bootstrapped_quorum(3, 12);
     commit_one_record(&mut simulation, "a commit");
     let leader = simulation.leader().expect("a leader");
     assert_eq!(simulation.members[&leader].election.leader, Some(leader));
@@ -108,7 +107,7 @@ fn bootstrapping_new_quorum_requires_all_voters() {
 
 #[test]
 fn connection_refused_triggers_fast_leader_failover() {
-    let mut simulation = bootstrapped(3, 3);
+    let mut simulation = bootstrapped_quorum(3, 3);
     let leader = simulation.leader().expect("a leader");
     commit_one_record(&mut simulation, "a commit");
     simulation.run_for(ms(300));
@@ -134,7 +133,7 @@ fn connection_refused_triggers_fast_leader_failover() {
 
 #[test]
 fn isolated_leader_is_replaced_and_resigns() {
-    let mut simulation = bootstrapped(3, 4);
+    let mut simulation = bootstrapped_quorum(3, 4);
     let leader = simulation.leader().expect("a leader");
     simulation.isolate(leader);
     simulation.run_until("another leader", ms(2_500), |simulation| {
@@ -149,7 +148,7 @@ fn isolated_leader_is_replaced_and_resigns() {
 
 #[test]
 fn voter_partitioned_from_leader_cannot_force_election() {
-    let mut simulation = bootstrapped(3, 5);
+    let mut simulation = bootstrapped_quorum(3, 5);
     let leader = simulation.leader().expect("a leader");
     let epoch = simulation.members[&leader].established_epoch;
     let other = [A, B, C]
@@ -176,7 +175,7 @@ fn voter_partitioned_from_leader_cannot_force_election() {
 
 #[test]
 fn isolated_leader_never_commits_its_records() {
-    let mut simulation = bootstrapped(3, 6);
+    let mut simulation = bootstrapped_quorum(3, 6);
     let leader = simulation.leader().expect("a leader");
     commit_one_record(&mut simulation, "a commit");
     simulation.isolate(leader);
@@ -202,7 +201,7 @@ fn isolated_leader_never_commits_its_records() {
 
 #[test]
 fn wiped_voter_cannot_vote_until_it_has_caught_up() {
-    let mut simulation = bootstrapped(3, 7);
+    let mut simulation = bootstrapped_quorum(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
     simulation.run_for(ms(500));
@@ -242,26 +241,26 @@ fn wiped_voter_cannot_vote_until_it_has_caught_up() {
 #[test]
 fn voter_with_lost_log_prevents_new_cluster_bootstrap() {
     for with_data in [vec![A, B, C], vec![B], vec![C]] {
-        let mut simulation = bootstrapped(3, 7);
+        let mut simulation = bootstrapped_quorum(3, 7);
         simulation.run_for(ms(500));
         for id in [A, B, C] {
             simulation.crash(id);
             simulation.wipe(id);
         }
-        simulation.with_cluster_data = with_data.iter().copied().collect();
+        simulation.members_with_data = with_data.iter().copied().collect();
         simulation.start_all();
         simulation.run_for(ms(10_000));
         assert_eq!(simulation.leader(), None, "{with_data:?}");
     }
     // If the other voters still have the log, such a node catches up and regains its voting rights.
-    let mut simulation = bootstrapped(3, 7);
+    let mut simulation = bootstrapped_quorum(3, 7);
     let leader = simulation.leader().expect("a leader");
     simulation.append(leader, 20);
     simulation.run_for(ms(500));
     let member = if leader == A { B } else { A };
     simulation.crash(member);
     simulation.wipe(member);
-    simulation.with_cluster_data = BTreeSet::from([member]);
+    simulation.members_with_data = BTreeSet::from([member]);
     simulation.start(member);
     simulation.run_until(
         "the wiped voter regains its voting rights",
@@ -276,7 +275,7 @@ fn voter_with_lost_log_prevents_new_cluster_bootstrap() {
 
 #[test]
 fn lagging_follower_catches_up_from_snapshot() {
-    let mut simulation = bootstrapped(3, 8);
+    let mut simulation = bootstrapped_quorum(3, 8);
     let leader = simulation.leader().expect("a leader");
     let other = [A, B, C]
         .into_iter()
@@ -286,7 +285,7 @@ fn lagging_follower_catches_up_from_snapshot() {
     for _ in 0..5 {
         commit_one_record(&mut simulation, "a commit");
     }
-    simulation.snapshot(leader);
+    simulation.take_snapshot(leader);
     simulation.start(other);
     simulation.run_until("it has caught up", ms(3_000), |simulation| {
         simulation.members[&other].log.entries == simulation.members[&leader].log.entries
@@ -296,7 +295,7 @@ fn lagging_follower_catches_up_from_snapshot() {
 
 #[test]
 fn follower_with_diverging_log_does_not_count_towards_commit() {
-    let mut simulation = bootstrapped(3, 10);
+    let mut simulation = bootstrapped_quorum(3, 10);
     let leader = simulation.leader().expect("a leader");
     simulation.isolate(leader);
     simulation.append(leader, 30);
@@ -311,7 +310,7 @@ fn follower_with_diverging_log_does_not_count_towards_commit() {
         simulation.members[&leader].established_epoch.is_none()
     });
     commit_one_record(&mut simulation, "a commit by the new leader");
-    simulation.snapshot(other);
+    simulation.take_snapshot(other);
     simulation.crash(third.expect("a third"));
     simulation.heal();
     for _ in 0..500 {
@@ -329,7 +328,7 @@ fn follower_with_diverging_log_does_not_count_towards_commit() {
 
 #[test]
 fn vote_request_with_maximum_epoch_is_rejected() {
-    let mut simulation = bootstrapped(3, 11);
+    let mut simulation = bootstrapped_quorum(3, 11);
     let leader = simulation.leader().expect("a leader");
     for pre_vote in [true, false] {
         let response = simulation.send_vote_request(leader, B, i32::MAX, pre_vote);
@@ -340,7 +339,7 @@ fn vote_request_with_maximum_epoch_is_rejected() {
 
 #[test]
 fn resigning_leader_is_replaced_quickly() {
-    let mut simulation = bootstrapped(3, 9);
+    let mut simulation = bootstrapped_quorum(3, 9);
     let leader = simulation.leader().expect("a leader");
     commit_one_record(&mut simulation, "a commit");
     simulation.run_for(ms(100));
@@ -362,11 +361,11 @@ fn resigning_leader_is_replaced_quickly() {
 fn run_history(voters: i32, seed: u64) {
     let mut simulation = Simulation::new(voters, seed);
     simulation.start_all();
-    simulation.delay = ms(1 + simulation.below(20));
+    simulation.delay = ms(1 + simulation.random_below(20));
     for _ in 0..60 {
         let count = u64::try_from(voters).expect("small");
-        let id = BrokerId(1 + i32::try_from(simulation.below(count)).expect("small"));
-        match simulation.below(12) {
+        let id = BrokerId(1 + i32::try_from(simulation.random_below(count)).expect("small"));
+        match simulation.random_below(12) {
             0 | 1 if simulation.members[&id].quorum.is_some() => simulation.crash(id),
             2 if simulation.members[&id].quorum.is_some() => {
                 let others = simulation.members.iter().filter(|(other, _)| **other != id);
@@ -382,16 +381,16 @@ fn run_history(voters: i32, seed: u64) {
             3..=5 if simulation.members[&id].quorum.is_none() => simulation.start(id),
             6 => simulation.isolate(id),
             7 => simulation.broken_links.clear(),
-            8 => simulation.drop_per_mille = simulation.below(200),
-            9 => simulation.snapshot(id),
+            8 => simulation.drop_per_mille = simulation.random_below(200),
+            9 => simulation.take_snapshot(id),
             _ => {
-                let count = 1 + usize::try_from(simulation.below(12)).expect("small");
+                let count = 1 + usize::try_from(simulation.random_below(12)).expect("small");
                 if let Some(leader) = simulation.leader() {
                     simulation.append(leader, count);
                 }
             }
         }
-        let pause = simulation.below(700);
+        let pause = simulation.random_below(700);
         simulation.run_for(ms(pause));
         assert!(kafka_could_start(&simulation), "{}", simulation.describe());
     }

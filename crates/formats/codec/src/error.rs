@@ -17,7 +17,10 @@ pub struct DecodeError {
 #[non_exhaustive]
 pub enum Problem {
     /// The frame ends in the middle of the field.
-    Truncated { needed: u64, remaining: usize },
+    Truncated {
+        needed: u64,
+        remaining: usize,
+    },
     /// A varint has too many bytes or overflows its type.
     Varint,
     /// A non-nullable field is null.
@@ -28,7 +31,10 @@ pub enum Problem {
     StringTooLong(u64),
     Utf8,
     /// An array declares more elements than the remaining bytes can hold.
-    Count { count: u64, remaining: usize },
+    Count {
+        count: u64,
+        remaining: usize,
+    },
     /// The decoded message would exceed the frame's memory budget.
     Budget {
         /// Memory that this array needs, in bytes.

@@ -44,8 +44,7 @@ pub struct FrameReader {
     buffer: BytesMut,
     frame_bytes_max: usize,
     read_bytes: usize,
-    // RENAME small_frames small_frame_count
-    small_frames: u32,
+    small_frame_count: u32,
 }
 
 impl FrameReader {
@@ -56,7 +55,7 @@ impl FrameReader {
             buffer: BytesMut::new(),
             frame_bytes_max,
             read_bytes: READ_BYTES_MIN,
-            small_frames: 0,
+            small_frame_count: 0,
         }
     }
 
@@ -183,12 +182,12 @@ impl FrameReader {
         let target_size = target_size.clamp(READ_BYTES_MIN, READ_BYTES_MAX);
         if target_size >= self.read_bytes {
             self.read_bytes = target_size;
-            self.small_frames = 0;
+            self.small_frame_count = 0;
         } else if target_size <= self.read_bytes / 2 {
-            self.small_frames += 1;
-            if self.small_frames > SMALL_FRAMES_MAX {
+            self.small_frame_count += 1;
+            if self.small_frame_count > SMALL_FRAMES_MAX {
                 self.read_bytes = (self.read_bytes / 2).max(READ_BYTES_MIN);
-                self.small_frames = 0;
+                self.small_frame_count = 0;
             }
         }
     }
@@ -388,8 +387,7 @@ impl FrameWriter {
 mod tests {
     use super::*;
 
-    // RENAME feed feed_in_chunks
-    fn feed(reader: &mut FrameReader, mut bytes: &[u8], step: usize) -> Vec<Bytes> {
+    fn feed_in_chunks(reader: &mut FrameReader, mut bytes: &[u8], step: usize) -> Vec<Bytes> {
         let mut frames = Vec::new();
         while !bytes.is_empty() {
             let mut space = reader.read_buffer(None);
@@ -415,7 +413,7 @@ mod tests {
             ));
         }
         for step in [1 << 30, 100_000, 4097, 1013] {
-            let frames = feed(&mut FrameReader::new(3_000_000), &stream, step);
+            let frames = feed_in_chunks(&mut FrameReader::new(3_000_000), &stream, step);
             assert_eq!(frames.iter().map(Bytes::len).collect::<Vec<_>>(), sizes);
             for (number, frame) in frames.iter().enumerate() {
                 assert!(frame.iter().all(|&b| usize::from(b) == number));
@@ -503,16 +501,16 @@ mod tests {
         let mut reader = FrameReader::new(1 << 20);
         let mut stream = 60_000_u32.to_be_bytes().to_vec();
         stream.resize(60_004, 7);
-        drop(feed(&mut reader, &stream, usize::MAX));
-        drop(feed(&mut reader, &stream, usize::MAX));
+        drop(feed_in_chunks(&mut reader, &stream, usize::MAX));
+        drop(feed_in_chunks(&mut reader, &stream, usize::MAX));
         let address = reader.read_buffer(None).get_mut().as_ptr() as usize;
         for _ in 0..10 {
-            drop(feed(&mut reader, &stream, usize::MAX));
+            drop(feed_in_chunks(&mut reader, &stream, usize::MAX));
             let buffer = reader.take_buffer().expect("the buffer is unused");
             assert_eq!(buffer.as_ptr() as usize, address);
             reader.give_buffer(buffer);
         }
-        let kept = feed(&mut reader, &stream, usize::MAX);
+        let kept = feed_in_chunks(&mut reader, &stream, usize::MAX);
         assert_ne!(
             reader.take_buffer().map(|buffer| buffer.as_ptr() as usize),
             Some(address)

@@ -25,8 +25,7 @@ pub const DECODED_BYTES_BASE: usize = 64 * 1024;
 #[derive(Clone, Debug)]
 pub struct Reader {
     frame: Bytes,
-    // RENAME shared shared_frame
-    shared: Option<Arc<Bytes>>,
+    shared_frame: Option<Arc<Bytes>>,
     position: usize,
     budget: usize,
     charged: usize,
@@ -84,7 +83,7 @@ impl Reader {
     pub fn with_budget(frame: Bytes, budget: usize) -> Self {
         Self {
             frame,
-            shared: None,
+            shared_frame: None,
             position: 0,
             budget,
             charged: 0,
@@ -125,8 +124,7 @@ impl Reader {
     }
 
     #[cold]
-    // RENAME truncated truncated_error
-    pub(crate) fn truncated(&self, field: &'static str, needed: u64) -> DecodeError {
+    pub(crate) fn truncated_error(&self, field: &'static str, needed: u64) -> DecodeError {
         self.error(
             field,
             Problem::Truncated {
@@ -162,7 +160,7 @@ impl Reader {
                 self.position += 16;
                 Ok(value)
             }
-            None => Err(self.truncated(field, 16)),
+            None => Err(self.truncated_error(field, 16)),
         }
     }
 
@@ -194,7 +192,7 @@ impl Reader {
         for index in 0..bytes_max {
             let byte = match self.frame.get(self.position) {
                 Some(&byte) => byte,
-                None => return Err(self.truncated(field, 1)),
+                None => return Err(self.truncated_error(field, 1)),
             };
             self.position += 1;
             // Only one bit of the tenth byte fits into a `u64`.
@@ -212,7 +210,7 @@ impl Reader {
     /// Consumes `len` bytes and returns them as a slice of the frame.
     pub fn take(&mut self, field: &'static str, len: usize) -> Result<Bytes> {
         if len > self.remaining() {
-            return Err(self.truncated(field, len as u64));
+            return Err(self.truncated_error(field, len as u64));
         }
         let bytes = self.frame.slice(self.position..self.position + len);
         self.position += len;
@@ -244,8 +242,7 @@ impl Reader {
     }
 
     #[cold]
-    // RENAME null null_error
-    fn null(&self, field: &'static str) -> DecodeError {
+    fn null_error(&self, field: &'static str) -> DecodeError {
         self.error(field, Problem::Null)
     }
 
@@ -261,10 +258,12 @@ impl Reader {
             return Err(self.error(field, Problem::StringTooLong(len as u64)));
         }
         if len > self.remaining() {
-            return Err(self.truncated(field, len as u64));
+            return Err(self.truncated_error(field, len as u64));
         }
         let frame = &self.frame;
-        let shared = self.shared.get_or_insert_with(|| Arc::new(frame.clone()));
+        let shared = self
+            .shared_frame
+            .get_or_insert_with(|| Arc::new(frame.clone()));
         match Text::slice(shared, self.position, self.position + len) {
             Some(text) => {
                 self.position += len;
@@ -276,7 +275,7 @@ impl Reader {
 
     pub fn text(&mut self, field: &'static str, flexible: bool) -> Result<Text> {
         self.nullable_text(field, flexible)?
-            .ok_or_else(|| self.null(field))
+            .ok_or_else(|| self.null_error(field))
     }
 
     pub fn nullable_bytes(&mut self, field: &'static str, flexible: bool) -> Result<Option<Bytes>> {
@@ -288,7 +287,7 @@ impl Reader {
 
     pub fn bytes(&mut self, field: &'static str, flexible: bool) -> Result<Bytes> {
         self.nullable_bytes(field, flexible)?
-            .ok_or_else(|| self.null(field))
+            .ok_or_else(|| self.null_error(field))
     }
 
     /// Reads a nullable record set as one slice of the frame.
@@ -308,7 +307,7 @@ impl Reader {
 
     pub fn records(&mut self, field: &'static str, flexible: bool) -> Result<Records> {
         self.nullable_records(field, flexible)?
-            .ok_or_else(|| self.null(field))
+            .ok_or_else(|| self.null_error(field))
     }
 
     fn charge(&mut self, field: &'static str, needed: usize) -> Result<()> {
@@ -374,7 +373,7 @@ impl Reader {
         version: i16,
     ) -> Result<Vec<T>> {
         self.nullable_structs(field, flexible, wire_bytes_min, version)?
-            .ok_or_else(|| self.null(field))
+            .ok_or_else(|| self.null_error(field))
     }
 
     /// Reads a nullable array of primitive values.
@@ -394,7 +393,7 @@ impl Reader {
 
     pub fn values<T: Value>(&mut self, field: &'static str, flexible: bool) -> Result<Vec<T>> {
         self.nullable_values(field, flexible)?
-            .ok_or_else(|| self.null(field))
+            .ok_or_else(|| self.null_error(field))
     }
 
     /// Reads a nullable struct that is not a tagged field.

@@ -8,13 +8,10 @@ type Result<T> = std::result::Result<T, DecodeError>;
 #[derive(Debug)]
 pub struct Tags {
     field: &'static str,
-    // RENAME left fields_left
-    left: u32,
+    fields_left: u32,
     next_tag_min: u64,
-    // RENAME current current_tag
-    current: u32,
-    // RENAME announced declared_size
-    announced: u32,
+    current_tag: u32,
+    declared_size: u32,
     start: usize,
 }
 
@@ -24,10 +21,10 @@ impl Tags {
     pub(crate) fn new(field: &'static str, left: u32, position: usize) -> Self {
         Self {
             field,
-            left,
+            fields_left: left,
             next_tag_min: 0,
-            current: 0,
-            announced: 0,
+            current_tag: 0,
+            declared_size: 0,
             start: position,
         }
     }
@@ -39,8 +36,8 @@ impl Tags {
     /// declared size.
     pub fn next(&mut self, reader: &mut Reader) -> Result<Option<u32>> {
         let taken = reader.position() - self.start;
-        if taken != self.announced as usize {
-            let (tag, announced) = (self.current, self.announced);
+        if taken != self.declared_size as usize {
+            let (tag, announced) = (self.current_tag, self.declared_size);
             return Err(reader.error(
                 self.field,
                 Problem::TagSize {
@@ -50,25 +47,27 @@ impl Tags {
                 },
             ));
         }
-        if self.left == 0 {
+        if self.fields_left == 0 {
             return Ok(None);
         }
-        self.left -= 1;
-        self.current = reader.uvarint(self.field)?;
-        if u64::from(self.current) < self.next_tag_min {
-            return Err(reader.error(self.field, Problem::TagOrder(self.current)));
+        self.fields_left -= 1;
+        self.current_tag = reader.uvarint(self.field)?;
+        if u64::from(self.current_tag) < self.next_tag_min {
+            return Err(reader.error(self.field, Problem::TagOrder(self.current_tag)));
         }
-        self.next_tag_min = u64::from(self.current) + 1;
-        self.announced = reader.uvarint(self.field)?;
-        if self.announced as usize > reader.remaining() {
-            return Err(reader.truncated(self.field, u64::from(self.announced)));
+        self.next_tag_min = u64::from(self.current_tag) + 1;
+        self.declared_size = reader.uvarint(self.field)?;
+        if self.declared_size as usize > reader.remaining() {
+            return Err(reader.truncated_error(self.field, u64::from(self.declared_size)));
         }
         self.start = reader.position();
-        Ok(Some(self.current))
+        Ok(Some(self.current_tag))
     }
 
     /// Skips the content of the current field. Used for unknown tags.
     pub fn skip(&mut self, reader: &mut Reader) -> Result<()> {
-        reader.take(self.field, self.announced as usize).map(drop)
+        reader
+            .take(self.field, self.declared_size as usize)
+            .map(drop)
     }
 }

@@ -207,10 +207,9 @@ fn tagged_fields_are_written_with_count_and_length() {
 }
 
 #[derive(Debug)]
-// RENAME Disk FakeFile
-struct Disk;
+struct FakeFile;
 
-impl External for Disk {
+impl External for FakeFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         buffer.fill(position as u8);
         Ok(())
@@ -224,7 +223,7 @@ impl External for Disk {
 fn records_are_written_and_read_without_copying() {
     let memory = Bytes::from(vec![1; 5000]);
     let file = FileRange {
-        source: Arc::new(Disk),
+        source: Arc::new(FakeFile),
         position: 9,
         len: 70_000,
     };
@@ -274,7 +273,7 @@ fn value_too_long_for_length_prefix_is_rejected() {
     assert_eq!(writer.text("f", true, &long), Err(error));
     assert_eq!(writer.text("f", false, &long), Err(error));
     assert_eq!(writer.text("f", false, &long[1..]), Ok(()));
-    let source = Arc::new(Disk);
+    let source = Arc::new(FakeFile);
     let huge = FileRange {
         source,
         position: 0,

@@ -12,6 +12,5 @@ pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 pub const TRANSACTION_STATE: &str = "__transaction_state";
 
 /// Internal topics that only brokers may write to.
-// RENAME WRITTEN_BY_BROKERS BROKER_WRITTEN_TOPICS
-pub const WRITTEN_BY_BROKERS: [&str; 3] =
+pub const BROKER_WRITTEN_TOPICS: [&str; 3] =
     [CONSUMER_OFFSETS, TRANSACTION_STATE, "__share_group_state"];

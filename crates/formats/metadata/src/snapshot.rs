@@ -30,7 +30,7 @@ impl Image {
             .chain(others)
             .map(|(name, &feature_level)| {
                 FeatureLevelRecord {
-                    name: text(name),
+                    name: to_text(name),
                     feature_level,
                 }
                 .into()
@@ -68,7 +68,7 @@ impl Image {
 
     fn topic_records(&self) -> impl Iterator<Item = Record> {
         self.topics.iter().flat_map(|topic| {
-            let name = text(topic.name.as_str());
+            let name = to_text(topic.name.as_str());
             let topic_record = TopicRecord {
                 name,
                 topic_id: topic.id,
@@ -85,9 +85,9 @@ impl Image {
             config.iter().map(|(name, value)| {
                 ConfigRecord {
                     resource_type: resource.resource_type.0,
-                    resource_name: text(&resource.name),
-                    name: text(name),
-                    value: Some(text(value)),
+                    resource_name: to_text(&resource.name),
+                    name: to_text(name),
+                    value: Some(to_text(value)),
                 }
                 .into()
             })
@@ -100,12 +100,12 @@ impl Image {
             .iter()
             .map(|((entity, key), &value)| {
                 let entity = entity.iter().map(|(kind, name)| EntityData {
-                    entity_type: text(kind),
-                    entity_name: name.as_deref().map(text),
+                    entity_type: to_text(kind),
+                    entity_name: name.as_deref().map(to_text),
                 });
                 ClientQuotaRecord {
                     entity: entity.collect(),
-                    key: text(key),
+                    key: to_text(key),
                     value,
                     remove: false,
                 }
@@ -147,13 +147,13 @@ impl BrokerRegistration {
     #[must_use]
     pub fn to_record(&self) -> RegisterBrokerRecord {
         let end_points = self.endpoints.iter().map(|endpoint| BrokerEndpoint {
-            name: text(&endpoint.name),
-            host: text(&endpoint.host),
+            name: to_text(&endpoint.name),
+            host: to_text(&endpoint.host),
             port: endpoint.port,
             security_protocol: endpoint.security_protocol.0,
         });
         let features = self.features.iter().map(|(name, range)| BrokerFeature {
-            name: text(name),
+            name: to_text(name),
             min_supported_version: range.min,
             max_supported_version: range.max,
         });
@@ -164,7 +164,7 @@ impl BrokerRegistration {
             broker_epoch: self.epoch.0,
             end_points: end_points.collect(),
             features: features.collect(),
-            rack: self.rack.as_deref().map(text),
+            rack: self.rack.as_deref().map(to_text),
             fenced: self.fenced,
             in_controlled_shutdown: self.in_controlled_shutdown,
             log_dirs: self.log_dirs.clone(),
@@ -178,13 +178,13 @@ impl ControllerRegistration {
     #[must_use]
     pub fn to_record(&self) -> RegisterControllerRecord {
         let end_points = self.endpoints.iter().map(|endpoint| ControllerEndpoint {
-            name: text(&endpoint.name),
-            host: text(&endpoint.host),
+            name: to_text(&endpoint.name),
+            host: to_text(&endpoint.host),
             port: endpoint.port,
             security_protocol: endpoint.security_protocol.0,
         });
         let features = self.features.iter().map(|(name, range)| ControllerFeature {
-            name: text(name),
+            name: to_text(name),
             min_supported_version: range.min,
             max_supported_version: range.max,
         });
@@ -232,8 +232,7 @@ impl LeaderRecoveryState {
     }
 }
 
-// RENAME text to_text
-fn text(text: &str) -> Text {
+fn to_text(text: &str) -> Text {
     Text::from(text)
 }
 

@@ -93,8 +93,7 @@ mod tests {
     use crate::records::FeatureLevelRecord;
     use crate::replay;
 
-    // RENAME message mismatch_message
-    fn message(finalized: &[(&str, i16)], node: &[(&str, i16, i16)]) -> Option<String> {
+    fn mismatch_message(finalized: &[(&str, i16)], node: &[(&str, i16, i16)]) -> Option<String> {
         let records = finalized.iter().map(|&(name, feature_level)| {
             let name = name.into();
             FeatureLevelRecord {
@@ -121,7 +120,7 @@ mod tests {
         ];
         let node = (METADATA_VERSION, 7, 33);
         assert_eq!(
-            message(&cluster, &[node, ("group.version", 0, 0)]).as_deref(),
+            mismatch_message(&cluster, &[node, ("group.version", 0, 0)]).as_deref(),
             Some(
                 "the cluster uses group.version=1, share.version=2, which this broker does not \
                  support. Run `kafka-features.sh --bootstrap-server HOST:PORT downgrade --feature \
@@ -129,9 +128,9 @@ mod tests {
             )
         );
         let supports = [node, ("group.version", 0, 1), ("share.version", 0, 2)];
-        assert_eq!(message(&cluster, &supports), None);
+        assert_eq!(mismatch_message(&cluster, &supports), None);
         let needs = [node, ("group.version", 2, 2), ("share.version", 0, 2)];
-        let raise = message(&cluster, &needs).expect("a level that is too low");
+        let raise = mismatch_message(&cluster, &needs).expect("a level that is too low");
         assert!(
             raise.contains("upgrade --feature group.version=2"),
             "{raise}"
@@ -141,13 +140,16 @@ mod tests {
     #[test]
     fn newer_metadata_version_requires_newer_broker() {
         let cluster = [(METADATA_VERSION, 33)];
-        let text = message(&cluster, &[(METADATA_VERSION, 7, 30)]).expect("30 is too low");
+        let text = mismatch_message(&cluster, &[(METADATA_VERSION, 7, 30)]).expect("30 is too low");
         assert!(
             text.contains("metadata.version 7 to 30: use a newer release"),
             "{text}"
         );
         assert!(!text.contains("Run"), "{text}");
-        assert!(message(&cluster, &[]).is_some(), "without any feature");
-        assert_eq!(message(&[], &[(METADATA_VERSION, 7, 30)]), None);
+        assert!(
+            mismatch_message(&cluster, &[]).is_some(),
+            "without any feature"
+        );
+        assert_eq!(mismatch_message(&[], &[(METADATA_VERSION, 7, 30)]), None);
     }
 }

@@ -4,20 +4,18 @@ use bytes::Bytes;
 use metadata::{Image, Position, Record, replay};
 use types::{BrokerId, ControllerEpoch, Offset};
 
-// RENAME WRITTEN_BY_KAFKA KAFKA_LOG_FIXTURE
-const WRITTEN_BY_KAFKA: &str = include_str!("kafka/metadata-log-4.3.1.txt");
+const KAFKA_LOG_FIXTURE: &str = include_str!("kafka/metadata-log-4.3.1.txt");
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
 /// Exclusive end offset of Kafka's snapshot.
 const SNAPSHOT_END: Offset = Offset(48);
 
 /// Returns the offset and value of each fixture line that starts with `kind`.
-// RENAME lines fixture_entries
-fn lines(kind: &str) -> impl Iterator<Item = (Offset, Bytes)> {
+fn fixture_entries(kind: &str) -> impl Iterator<Item = (Offset, Bytes)> {
     let byte = |digits: &[u8]| {
         let digits = std::str::from_utf8(digits).expect("ASCII");
         u8::from_str_radix(digits, 16).expect("hexadecimal")
     };
-    WRITTEN_BY_KAFKA.lines().filter_map(move |line| {
+    KAFKA_LOG_FIXTURE.lines().filter_map(move |line| {
         let (offset, value) = line.strip_prefix(kind)?.trim().split_once(' ')?;
         let offset = Offset(offset.parse().expect("a number"));
         Some((offset, value.as_bytes().chunks(2).map(byte).collect()))
@@ -25,15 +23,14 @@ fn lines(kind: &str) -> impl Iterator<Item = (Offset, Bytes)> {
 }
 
 fn replayed_until(end: Offset) -> Image {
-    lines("log").filter(|(offset, _)| *offset < end).fold(
-        Image::empty(),
-        |image, (offset, value)| {
+    fixture_entries("log")
+        .filter(|(offset, _)| *offset < end)
+        .fold(Image::empty(), |image, (offset, value)| {
             let record = Record::decode(value).expect("a record");
             replay(&image, offset, EPOCH, &[record])
                 .expect("replay succeeds")
                 .0
-        },
-    )
+        })
 }
 
 #[test]
@@ -71,7 +68,8 @@ fn snapshot_has_same_records_as_kafka_snapshot() {
     let image = replayed_until(SNAPSHOT_END);
     let encoded = |record: &Record| record.encode().expect("short");
     let ours: Vec<_> = image.records().map(|record| encoded(&record)).collect();
-    let records = lines("snapshot").map(|(_, value)| Record::decode(value).expect("a record"));
+    let records =
+        fixture_entries("snapshot").map(|(_, value)| Record::decode(value).expect("a record"));
     let theirs: Vec<_> = records
         .map(|record| encoded(&with_sorted_features(record)))
         .collect();
@@ -83,7 +81,10 @@ fn snapshot_has_same_records_as_kafka_snapshot() {
     assert_eq!(sorted(&ours), sorted(&theirs));
     // Kafka orders topics and features by hash, so only the order of record types is compared.
     let kinds = |values: &[Bytes]| {
-        let mut kinds: Vec<_> = values.iter().map(|value| kind(value.clone())).collect();
+        let mut kinds: Vec<_> = values
+            .iter()
+            .map(|value| record_type_name(value.clone()))
+            .collect();
         kinds.dedup();
         kinds
     };
@@ -128,8 +129,7 @@ fn with_sorted_features(mut record: Record) -> Record {
     record
 }
 
-// RENAME kind record_type_name
-fn kind(value: Bytes) -> &'static str {
+fn record_type_name(value: Bytes) -> &'static str {
     Record::decode(value)
         .as_ref()
         .map(Record::name)

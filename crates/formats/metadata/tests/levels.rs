@@ -5,8 +5,7 @@ use metadata::{MetadataVersion, Record};
 
 const GOLDEN: &str = include_str!("golden.txt");
 
-// RENAME records golden_records
-fn records() -> impl Iterator<Item = Record> {
+fn golden_records() -> impl Iterator<Item = Record> {
     GOLDEN.lines().filter_map(|line| {
         let mut words = line.split(' ');
         let (name, version) = (words.next()?, words.next()?.parse().ok()?);
@@ -50,7 +49,7 @@ fn kafka_record_version(record: &Record, level: i16) -> Option<i16> {
 #[test]
 fn record_version_never_exceeds_what_metadata_version_allows() {
     let mut written = 0;
-    for record in records() {
+    for record in golden_records() {
         for level in MetadataVersion::OLDEST.0..=MetadataVersion::LATEST.0 {
             let highest = kafka_record_version(&record, level);
             let Some(allowed) = MetadataVersion(level).restrict(record.clone()) else {
@@ -68,7 +67,7 @@ fn record_version_never_exceeds_what_metadata_version_allows() {
 
 #[test]
 fn latest_metadata_version_allows_all_records() {
-    for record in records() {
+    for record in golden_records() {
         assert_eq!(
             MetadataVersion::LATEST.restrict(record.clone()),
             Some(record)

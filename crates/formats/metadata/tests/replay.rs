@@ -46,14 +46,14 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
                 EndTransactionRecord::default().into(),
                 NoOpRecord::default().into(),
             ],
-            _ => vec![config(rng), config(rng)],
+            _ => vec![random_config(rng), random_config(rng)],
         };
     }
     match rng.below(14) {
-        0 | 1 => vec![register(rng)],
-        2 => change_broker(rng, image),
-        3 | 4 => new_topic(rng, image),
-        5..8 => change_partition(rng, image),
+        0 | 1 => vec![random_registration(rng)],
+        2 => random_broker_change(rng, image),
+        3 | 4 => random_topic(rng, image),
+        5..8 => random_partition_change(rng, image),
         8 => {
             let topics: Vec<_> = image.topics().iter().map(|topic| topic.id).collect();
             let victim = if topics.len() > 4 {
@@ -66,8 +66,8 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
                 .into_iter()
                 .collect()
         }
-        9 => vec![config(rng)],
-        10 => vec![BeginTransactionRecord::default().into(), config(rng)],
+        9 => vec![random_config(rng)],
+        10 => vec![BeginTransactionRecord::default().into(), random_config(rng)],
         11 => {
             let next_producer_id = image.next_producer_id().0 + 1_000;
             vec![
@@ -110,8 +110,7 @@ fn random_batch(rng: &mut Rng, image: &Image) -> Vec<Record> {
     }
 }
 
-// RENAME register random_registration
-fn register(rng: &mut Rng) -> Record {
+fn random_registration(rng: &mut Rng) -> Record {
     RegisterBrokerRecord {
         broker_id: rng.broker(),
         broker_epoch: i64::try_from(rng.below(1_000)).expect("small"),
@@ -123,8 +122,7 @@ fn register(rng: &mut Rng) -> Record {
     .into()
 }
 
-// RENAME change_broker random_broker_change
-fn change_broker(rng: &mut Rng, image: &Image) -> Vec<Record> {
+fn random_broker_change(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let Some(broker) = image.broker(BrokerId(rng.broker())) else {
         return Vec::new();
     };
@@ -152,8 +150,7 @@ fn change_broker(rng: &mut Rng, image: &Image) -> Vec<Record> {
     }]
 }
 
-// RENAME new_topic random_topic
-fn new_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
+fn random_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let name = format!("t{}", rng.below(40));
     if image.topic(&name).is_some() {
         return Vec::new();
@@ -188,8 +185,7 @@ fn new_topic(rng: &mut Rng, image: &Image) -> Vec<Record> {
     records
 }
 
-// RENAME change_partition random_partition_change
-fn change_partition(rng: &mut Rng, image: &Image) -> Vec<Record> {
+fn random_partition_change(rng: &mut Rng, image: &Image) -> Vec<Record> {
     let topics: Vec<_> = image.topics().iter().collect();
     if topics.is_empty() {
         return Vec::new();
@@ -228,8 +224,7 @@ fn change_partition(rng: &mut Rng, image: &Image) -> Vec<Record> {
     vec![change.into()]
 }
 
-// RENAME config random_config
-fn config(rng: &mut Rng) -> Record {
+fn random_config(rng: &mut Rng) -> Record {
     ConfigRecord {
         resource_type: 4,
         resource_name: rng.broker().to_string().into(),
@@ -261,8 +256,7 @@ fn random_log(seed: u64, batches: usize) -> Vec<(Offset, Vec<Record>, Image)> {
 
 /// Compares images by their records. The images themselves may differ, because a snapshot does not
 /// preserve the offsets at which brokers registered.
-// RENAME assert_same assert_same_records
-fn assert_same(left: &Image, right: &Image, context: &str) {
+fn assert_same_records(left: &Image, right: &Image, context: &str) {
     assert_eq!(left.to_records(), right.to_records(), "{context}");
     assert_eq!(left.position(), right.position(), "{context}");
     assert_eq!(
@@ -295,7 +289,7 @@ fn snapshot_plus_remaining_log_equals_full_replay() {
                 restored = replay(&restored, Offset(offset), EPOCH, &unseen)
                     .expect("replay succeeds")
                     .0;
-                assert_same(
+                assert_same_records(
                     &restored,
                     expected,
                     &format!("seed {seed}, snapshot {index}, offset {offset}"),

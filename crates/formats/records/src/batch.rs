@@ -5,7 +5,8 @@ use types::{LeaderEpoch, Offset, Timestamp};
 
 use crate::error::BatchError;
 use crate::header::{
-    ATTRIBUTES_AT, BATCH_PREFIX, BatchHeader, CRC_START, HEADER_LEN, LOG_APPEND_TIME, TimestampType,
+    ATTRIBUTES_POSITION, BATCH_PREFIX, BatchHeader, CRC_START, HEADER_LEN, LOG_APPEND_TIME,
+    TimestampType,
 };
 use crate::old_format::{self, OldRecords};
 use crate::record::RecordIter;
@@ -40,7 +41,7 @@ impl Batch {
     /// Like [`Batch::parse_first`], but also accepts a v0 or v1 message, which Kafka wrote to logs
     /// before 0.11. Such a message gets an equivalent batch header.
     pub fn parse_stored(records: &Bytes) -> Result<Self, BatchError> {
-        if !old_format::is_old(records) {
+        if !old_format::starts_with_old_message(records) {
             return Self::parse_first(records);
         }
         let (header, bytes) = old_format::parse_first(records)?;
@@ -50,7 +51,7 @@ impl Batch {
     /// Returns whether this is a v0 or v1 message.
     #[must_use]
     pub fn is_old_format(&self) -> bool {
-        old_format::is_old(&self.bytes)
+        old_format::starts_with_old_message(&self.bytes)
     }
 
     /// Iterates over the batches of a produce request. A trailing partial batch is an error.
@@ -158,8 +159,8 @@ impl Batch {
         };
         // CRCs are linear, so the checksum can be updated from the XOR of the old and new header
         // CRCs, without reading the records.
-        let old = crc32c::crc32c(&self.header.to_bytes()[ATTRIBUTES_AT..]);
-        let new = crc32c::crc32c(&header.to_bytes()[ATTRIBUTES_AT..]);
+        let old = crc32c::crc32c(&self.header.to_bytes()[ATTRIBUTES_POSITION..]);
+        let new = crc32c::crc32c(&header.to_bytes()[ATTRIBUTES_POSITION..]);
         let records = self.bytes.len() - HEADER_LEN;
         header.crc = crc32c::crc32c_combine(old ^ new, self.header.crc, records);
         header
@@ -193,7 +194,7 @@ impl Batch {
             bytes_max: i32::MAX as usize,
         })?;
         bytes[..HEADER_LEN].copy_from_slice(&header.to_bytes());
-        header.crc = crc32c::crc32c(&bytes[ATTRIBUTES_AT..]);
+        header.crc = crc32c::crc32c(&bytes[ATTRIBUTES_POSITION..]);
         bytes[..HEADER_LEN].copy_from_slice(&header.to_bytes());
         Ok(Self {
             header,

@@ -5,8 +5,8 @@ use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::compression::Compression;
 use crate::header::{
-    ATTRIBUTES_AT, BATCH_PREFIX, BatchHeader, CONTROL, HEADER_LEN, LOG_APPEND_TIME, NO_SEQUENCE,
-    TRANSACTIONAL, TimestampType,
+    ATTRIBUTES_POSITION, BATCH_PREFIX, BatchHeader, CONTROL, HEADER_LEN, LOG_APPEND_TIME,
+    NO_SEQUENCE, TRANSACTIONAL, TimestampType,
 };
 use crate::varint::{put_varint, put_varlong, varlong_len};
 
@@ -194,7 +194,7 @@ impl BatchBuilder {
         };
         self.header.length = length;
         out[..HEADER_LEN].copy_from_slice(&self.header.to_bytes());
-        self.header.crc = crc32c::crc32c(&out[ATTRIBUTES_AT..]);
+        self.header.crc = crc32c::crc32c(&out[ATTRIBUTES_POSITION..]);
         out[..HEADER_LEN].copy_from_slice(&self.header.to_bytes());
         out.into()
     }

@@ -15,14 +15,10 @@ pub const NO_SEQUENCE: i32 = -1;
 const OLD_LENGTH_MIN: i32 = 14;
 /// Start of the checksummed bytes, after the base offset, length, leader epoch, magic and checksum.
 pub(crate) const CRC_START: usize = 21;
-// RENAME CRC_AT CRC_POSITION
-pub(crate) const CRC_AT: usize = 17;
-// RENAME LEADER_EPOCH_AT LEADER_EPOCH_POSITION
-pub(crate) const LEADER_EPOCH_AT: usize = 12;
-// RENAME ATTRIBUTES_AT ATTRIBUTES_POSITION
-pub(crate) const ATTRIBUTES_AT: usize = 21;
-// RENAME MAX_TIMESTAMP_AT MAX_TIMESTAMP_POSITION
-pub(crate) const MAX_TIMESTAMP_AT: usize = 35;
+pub(crate) const CRC_POSITION: usize = 17;
+pub(crate) const LEADER_EPOCH_POSITION: usize = 12;
+pub(crate) const ATTRIBUTES_POSITION: usize = 21;
+pub(crate) const MAX_TIMESTAMP_POSITION: usize = 35;
 
 pub(crate) const MAGIC: i8 = 2;
 pub(crate) const COMPRESSION_MASK: i16 = 0x07;
@@ -104,12 +100,18 @@ impl BatchHeader {
             Ok(Self {
                 base_offset: Offset(i64::from_be_bytes(read_array(header, 0))),
                 length,
-                leader_epoch: LeaderEpoch(i32::from_be_bytes(read_array(header, LEADER_EPOCH_AT))),
-                crc: u32::from_be_bytes(read_array(header, CRC_AT)),
-                attributes: i16::from_be_bytes(read_array(header, ATTRIBUTES_AT)),
+                leader_epoch: LeaderEpoch(i32::from_be_bytes(read_array(
+                    header,
+                    LEADER_EPOCH_POSITION,
+                ))),
+                crc: u32::from_be_bytes(read_array(header, CRC_POSITION)),
+                attributes: i16::from_be_bytes(read_array(header, ATTRIBUTES_POSITION)),
                 last_offset_delta: i32::from_be_bytes(read_array(header, 23)),
                 base_timestamp: Timestamp(i64::from_be_bytes(read_array(header, 27))),
-                max_timestamp: Timestamp(i64::from_be_bytes(read_array(header, MAX_TIMESTAMP_AT))),
+                max_timestamp: Timestamp(i64::from_be_bytes(read_array(
+                    header,
+                    MAX_TIMESTAMP_POSITION,
+                ))),
                 producer_id: ProducerId(i64::from_be_bytes(read_array(header, 43))),
                 producer_epoch: ProducerEpoch(i16::from_be_bytes(read_array(header, 51))),
                 base_sequence: i32::from_be_bytes(read_array(header, 53)),
@@ -127,13 +129,13 @@ impl BatchHeader {
         let mut put = |at: usize, bytes: &[u8]| out[at..at + bytes.len()].copy_from_slice(bytes);
         put(0, &self.base_offset.0.to_be_bytes());
         put(8, &self.length.to_be_bytes());
-        put(LEADER_EPOCH_AT, &self.leader_epoch.0.to_be_bytes());
+        put(LEADER_EPOCH_POSITION, &self.leader_epoch.0.to_be_bytes());
         put(16, &MAGIC.to_be_bytes());
-        put(CRC_AT, &self.crc.to_be_bytes());
-        put(ATTRIBUTES_AT, &self.attributes.to_be_bytes());
+        put(CRC_POSITION, &self.crc.to_be_bytes());
+        put(ATTRIBUTES_POSITION, &self.attributes.to_be_bytes());
         put(23, &self.last_offset_delta.to_be_bytes());
         put(27, &self.base_timestamp.0.to_be_bytes());
-        put(MAX_TIMESTAMP_AT, &self.max_timestamp.0.to_be_bytes());
+        put(MAX_TIMESTAMP_POSITION, &self.max_timestamp.0.to_be_bytes());
         put(43, &self.producer_id.0.to_be_bytes());
         put(51, &self.producer_epoch.0.to_be_bytes());
         put(53, &self.base_sequence.to_be_bytes());

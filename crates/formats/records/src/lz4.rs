@@ -27,7 +27,7 @@ pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
         return reject("it does not begin with an LZ4 frame of version 1");
     }
     let &[flags, _block_size] = take(&mut rest, 2)? else {
-        return Err(truncated());
+        return Err(truncated_error());
     };
     if flags & VERSION_MASK != VERSION || flags & RESERVED_OR_DICTIONARY != 0 {
         return reject("the frame has a dictionary, or is of an unknown version");
@@ -56,18 +56,17 @@ pub(crate) fn check_frame(bytes: &[u8]) -> io::Result<()> {
 }
 
 fn read_u32(rest: &mut &[u8]) -> io::Result<u32> {
-    let bytes = take(rest, 4)?.first_chunk().ok_or_else(truncated)?;
+    let bytes = take(rest, 4)?.first_chunk().ok_or_else(truncated_error)?;
     Ok(u32::from_le_bytes(*bytes))
 }
 
 fn take<'a>(rest: &mut &'a [u8], len: usize) -> io::Result<&'a [u8]> {
-    let (taken, left) = rest.split_at_checked(len).ok_or_else(truncated)?;
+    let (taken, left) = rest.split_at_checked(len).ok_or_else(truncated_error)?;
     *rest = left;
     Ok(taken)
 }
 
-// RENAME truncated truncated_error
-fn truncated() -> io::Error {
+fn truncated_error() -> io::Error {
     io::Error::new(
         io::ErrorKind::UnexpectedEof,
         "the frame ends before its end mark",

@@ -36,7 +36,7 @@ struct Message {
 /// Consumes the first `N` bytes.
 fn take<const N: usize>(rest: &mut Bytes) -> Result<[u8; N], BatchError> {
     let Some(field) = rest.first_chunk::<N>().copied() else {
-        return Err(malformed("it is truncated"));
+        return Err(malformed_error("it is truncated"));
     };
     *rest = rest.slice(N..);
     Ok(field)
@@ -47,13 +47,12 @@ fn take_nullable(rest: &mut Bytes) -> Result<Option<Bytes>, BatchError> {
         return Ok(None);
     };
     if len > rest.len() {
-        return Err(malformed("it is truncated"));
+        return Err(malformed_error("it is truncated"));
     }
     Ok(Some(rest.split_to(len)))
 }
 
-// RENAME malformed malformed_error
-fn malformed(reason: &'static str) -> BatchError {
+fn malformed_error(reason: &'static str) -> BatchError {
     BatchError::BadRecord { index: 0, reason }
 }
 
@@ -82,7 +81,7 @@ impl Message {
         };
         let (key, value) = (take_nullable(&mut rest)?, take_nullable(&mut rest)?);
         if !rest.is_empty() {
-            return Err(malformed(
+            return Err(malformed_error(
                 "its fields take fewer bytes than its length says",
             ));
         }
@@ -118,14 +117,16 @@ impl InnerOffsets {
         while !source.is_at_end()? {
             let mut prefix = [0; BATCH_PREFIX];
             for byte in &mut prefix {
-                *byte = source.byte()?.ok_or_else(|| malformed("it is truncated"))?;
+                *byte = source
+                    .byte()?
+                    .ok_or_else(|| malformed_error("it is truncated"))?;
             }
             let [o0, o1, o2, o3, o4, o5, o6, o7, length @ ..] = prefix;
             let offset = i64::from_be_bytes([o0, o1, o2, o3, o4, o5, o6, o7]);
             let length = i32::from_be_bytes(length);
             let len = usize::try_from(length).map_err(|_| BatchError::BadLength(length))?;
             if !source.skip(len)? {
-                return Err(malformed("it is truncated"));
+                return Err(malformed_error("it is truncated"));
             }
             let inner = offsets.get_or_insert(Self {
                 first: offset,
@@ -135,7 +136,7 @@ impl InnerOffsets {
             inner.last = offset;
             inner.count = inner.count.saturating_add(1);
         }
-        offsets.ok_or_else(|| malformed("the compressed message set is empty"))
+        offsets.ok_or_else(|| malformed_error("the compressed message set is empty"))
     }
 
     /// Returns the difference between the last and first offsets, or `None` if it is negative or
@@ -147,8 +148,7 @@ impl InnerOffsets {
 }
 
 /// Returns whether `bytes` start with a v0 or v1 message.
-// RENAME is_old starts_with_old_message
-pub(crate) fn is_old(bytes: &[u8]) -> bool {
+pub(crate) fn starts_with_old_message(bytes: &[u8]) -> bool {
     matches!(bytes.get(CRC_START), Some(0 | 1))
 }
 

@@ -37,7 +37,7 @@ impl Batch {
             reader: current_codec
                 .reader(self.body_slice())
                 .map_err(|error| current_codec.inflate_error(&error))?,
-            left: inflated_bytes_max,
+            bytes_left: inflated_bytes_max,
             is_at_end: false,
             exceeded_limit: false,
         };
@@ -84,8 +84,7 @@ fn compress(
 /// Reads decompressed records up to a size limit.
 struct LimitedReader<'a> {
     reader: Box<dyn Read + 'a>,
-    // RENAME left bytes_left
-    left: u64,
+    bytes_left: u64,
     /// Whether the decoder has reached its end. It must not be read again, because it could treat
     /// trailing bytes as more data.
     is_at_end: bool,
@@ -99,8 +98,8 @@ impl Read for LimitedReader<'_> {
         }
         let len = self.reader.read(buffer)?;
         self.is_at_end = len == 0;
-        match self.left.checked_sub(len as u64) {
-            Some(left) => self.left = left,
+        match self.bytes_left.checked_sub(len as u64) {
+            Some(left) => self.bytes_left = left,
             None => {
                 self.exceeded_limit = true;
                 return Err(io::Error::other("the records inflate to too many bytes"));

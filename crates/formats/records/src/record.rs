@@ -35,8 +35,7 @@ pub struct RecordIter {
     rest: Bytes,
     index: i32,
     /// Set for a v0 or v1 message, in which case the other fields are unused.
-    // RENAME old old_format_records
-    old: Option<OldRecords>,
+    old_format_records: Option<OldRecords>,
 }
 
 impl RecordIter {
@@ -45,13 +44,13 @@ impl RecordIter {
             header,
             rest: records,
             index: 0,
-            old: None,
+            old_format_records: None,
         }
     }
 
     pub(crate) fn from_old_format(header: BatchHeader, records: OldRecords) -> Self {
         Self {
-            old: Some(records),
+            old_format_records: Some(records),
             ..Self::new(header, Bytes::new())
         }
     }
@@ -68,13 +67,13 @@ impl RecordIter {
         let _attributes = fields.take(1);
         fields.varlong();
         fields.varlong();
-        let key = fields.nullable();
-        let value = fields.nullable();
+        let key = fields.read_nullable();
+        let value = fields.read_nullable();
         let count = usize::try_from(fields.varlong()).unwrap_or(0);
         let headers = (0..count)
             .map(|_| RecordHeader {
-                key: fields.nullable().unwrap_or_default(),
-                value: fields.nullable(),
+                key: fields.read_nullable().unwrap_or_default(),
+                value: fields.read_nullable(),
             })
             .collect();
         let timestamp = match self.header.timestamp_type() {
@@ -121,8 +120,7 @@ impl FieldReader {
         unzigzag(bits)
     }
 
-    // RENAME nullable read_nullable
-    fn nullable(&mut self) -> Option<Bytes> {
+    fn read_nullable(&mut self) -> Option<Bytes> {
         let len = usize::try_from(self.varlong()).ok()?;
         Some(self.take(len))
     }
@@ -132,7 +130,7 @@ impl Iterator for RecordIter {
     type Item = Result<Record, BatchError>;
 
     fn next(&mut self) -> Option<Self::Item> {
-        if let Some(old) = &mut self.old {
+        if let Some(old) = &mut self.old_format_records {
             return old.next();
         }
         let done = self.index >= self.header.record_count;

@@ -44,8 +44,7 @@ pub enum Retained {
     Nothing,
 }
 
-// RENAME MALFORMED MALFORMED_REASON
-const MALFORMED: &str = "its fields do not fit into its length";
+const MALFORMED_REASON: &str = "its fields do not fit into its length";
 
 /// A record and its byte ranges within the batch body.
 struct LocatedRecord<'a> {
@@ -58,8 +57,7 @@ struct LocatedRecord<'a> {
     key: RecordKey<'a>,
 }
 
-// RENAME varint read_varint
-fn varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
+fn read_varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
     let mut bits = 0_u64;
     for shift in (0..64).step_by(7) {
         let byte = *bytes.get(*at)?;
@@ -74,9 +72,8 @@ fn varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
 
 /// Reads a length-prefixed field. A negative length means null. The outer `None` indicates
 /// malformed data.
-// RENAME nullable read_nullable
-fn nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
-    let Ok(len) = usize::try_from(varint(bytes, at)?) else {
+fn read_nullable<'a>(bytes: &'a [u8], at: &mut usize) -> Option<Option<&'a [u8]>> {
+    let Ok(len) = usize::try_from(read_varint(bytes, at)?) else {
         return Some(None);
     };
     let end = at.checked_add(len)?;
@@ -91,16 +88,16 @@ fn locate_record<'a>(
     header: &BatchHeader,
 ) -> Option<LocatedRecord<'a>> {
     let mut at = start;
-    let length = usize::try_from(varint(records, &mut at)?).ok()?;
+    let length = usize::try_from(read_varint(records, &mut at)?).ok()?;
     let end = at.checked_add(length)?;
     let record = records.get(..end)?;
     let attributes = *record.get(at)?;
     at += 1;
-    let timestamp_delta = varint(record, &mut at)?;
+    let timestamp_delta = read_varint(record, &mut at)?;
     let rest = at..end;
-    let offset_delta = varint(record, &mut at)?;
-    let key = nullable(record, &mut at)?;
-    let value = nullable(record, &mut at)?;
+    let offset_delta = read_varint(record, &mut at)?;
+    let key = read_nullable(record, &mut at)?;
+    let value = read_nullable(record, &mut at)?;
     Some(LocatedRecord {
         bytes: start..end,
         rest,
@@ -115,8 +112,7 @@ fn locate_record<'a>(
 }
 
 /// Calls `visit` for each record until it returns `Break`.
-// RENAME walk for_each_record
-fn walk<'a>(
+fn for_each_record<'a>(
     header: &BatchHeader,
     records: &'a [u8],
     mut visit: impl FnMut(LocatedRecord<'a>) -> ControlFlow<()>,
@@ -126,7 +122,7 @@ fn walk<'a>(
         let Some(record) = locate_record(records, at, header) else {
             return Err(BatchError::BadRecord {
                 index,
-                reason: MALFORMED,
+                reason: MALFORMED_REASON,
             });
         };
         at = record.bytes.end;
@@ -205,7 +201,7 @@ impl Batch {
             return Ok(());
         }
         let records = self.inflated(inflated_bytes_max)?;
-        walk(self.header(), &records, |record| visit(record.key))
+        for_each_record(self.header(), &records, |record| visit(record.key))
     }
 
     /// Keeps the records for which `keep` returns true. A v0 or v1 message is converted to v2.
@@ -229,7 +225,7 @@ impl Batch {
         let header = self.header();
         let records = self.inflated(options.inflated_bytes_max)?;
         let mut kept = RetainedRecords::default();
-        walk(header, &records, |record| {
+        for_each_record(header, &records, |record| {
             if keep(record.key) {
                 kept.add(&record, timestamp_of(header, record.timestamp_delta));
             }
@@ -325,7 +321,7 @@ fn with_base_timestamp(
     let records = batch.get(HEADER_LEN..).unwrap_or_default();
     let mut out = Vec::with_capacity(batch.len() + 8);
     out.resize(HEADER_LEN, 0);
-    walk(header, records, |record| {
+    for_each_record(header, records, |record| {
         let timestamp = timestamp_of(header, record.timestamp_delta);
         let delta = timestamp.0.wrapping_sub(base.0);
         let length = 1 + varlong_len(delta) + record.rest.len();

@@ -5,8 +5,7 @@ use std::io::{self, Read, Write};
 
 /// The stream header is these eight bytes followed by two version numbers.
 const MAGIC: [u8; 8] = [0x82, b'S', b'N', b'A', b'P', b'P', b'Y', 0];
-// RENAME STREAM_HEADER STREAM_HEADER_LEN
-const STREAM_HEADER: usize = 16;
+const STREAM_HEADER_LEN: usize = 16;
 /// Uncompressed size of the blocks that are written. This is snappy-java's default.
 const BLOCK_BYTES: usize = 32 * 1024;
 /// Upper bound on Snappy's compression ratio. A block that declares more output is corrupt.
@@ -47,9 +46,9 @@ pub(crate) struct Reader<'a> {
 
 impl<'a> Reader<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        let framed = bytes.starts_with(&MAGIC) && bytes.len() >= STREAM_HEADER;
+        let framed = bytes.starts_with(&MAGIC) && bytes.len() >= STREAM_HEADER_LEN;
         let rest = if framed {
-            bytes.get(STREAM_HEADER..).unwrap_or_default()
+            bytes.get(STREAM_HEADER_LEN..).unwrap_or_default()
         } else {
             bytes
         };
@@ -66,7 +65,10 @@ impl<'a> Reader<'a> {
     fn next_block(&mut self) -> io::Result<Option<&'a [u8]>> {
         // Concatenated streams repeat the header between blocks.
         while self.framed && self.rest.starts_with(&MAGIC) {
-            self.rest = self.rest.get(STREAM_HEADER..).ok_or_else(truncated)?;
+            self.rest = self
+                .rest
+                .get(STREAM_HEADER_LEN..)
+                .ok_or_else(truncated_error)?;
         }
         if self.rest.is_empty() {
             return Ok(None);
@@ -74,10 +76,13 @@ impl<'a> Reader<'a> {
         if !self.framed {
             return Ok(Some(std::mem::take(&mut self.rest)));
         }
-        let (len, rest) = self.rest.split_first_chunk::<4>().ok_or_else(truncated)?;
+        let (len, rest) = self
+            .rest
+            .split_first_chunk::<4>()
+            .ok_or_else(truncated_error)?;
         let len = usize::try_from(i32::from_be_bytes(*len))
             .map_err(|_| io::Error::other("a block has a negative length"))?;
-        let (block, rest) = rest.split_at_checked(len).ok_or_else(truncated)?;
+        let (block, rest) = rest.split_at_checked(len).ok_or_else(truncated_error)?;
         self.rest = rest;
         Ok(Some(block))
     }
@@ -98,8 +103,7 @@ impl<'a> Reader<'a> {
     }
 }
 
-// RENAME truncated truncated_error
-fn truncated() -> io::Error {
+fn truncated_error() -> io::Error {
     io::Error::new(io::ErrorKind::UnexpectedEof, "the stream ends too early")
 }
 

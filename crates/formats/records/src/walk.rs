@@ -17,8 +17,7 @@ pub(crate) struct RecordSummary {
     pub(crate) bytes: u32,
 }
 
-// RENAME ENDS_EARLY TRUNCATED_REASON
-const ENDS_EARLY: &str = "it is truncated";
+const TRUNCATED_REASON: &str = "it is truncated";
 const BAD_VARINT: &str = "a variable-length integer is longer than its type";
 
 /// Consumes the next record. `index` is its position in the batch, for error messages.
@@ -27,20 +26,19 @@ pub(crate) fn walk_record<S: Source>(
     source: &mut S,
     index: i32,
 ) -> Result<RecordSummary, BatchError> {
-    match walk_window(source.window()?) {
+    match walk_record_fast(source.window()?) {
         Some((summary, len)) => {
             source.skip(len)?;
             Ok(summary)
         }
-        None => walk_bytes(source, index),
+        None => walk_record_slow(source, index),
     }
 }
 
 /// The fast path. Returns the record at the start of `window` and its total size, or `None` if it
 /// is incomplete or malformed.
 #[inline(always)]
-// RENAME walk_window walk_record_fast
-fn walk_window(window: &[u8]) -> Option<(RecordSummary, usize)> {
+fn walk_record_fast(window: &[u8]) -> Option<(RecordSummary, usize)> {
     let mut at = 0;
     let length = usize::try_from(window_varint(window, &mut at)?).ok()?;
     let end = at.checked_add(length)?;
@@ -48,11 +46,11 @@ fn walk_window(window: &[u8]) -> Option<(RecordSummary, usize)> {
     at += 1;
     let timestamp_delta = window_varint(record, &mut at)?;
     let offset_delta = i32::try_from(window_varint(record, &mut at)?).ok()?;
-    let has_key = window_skip(record, &mut at)?;
-    window_skip(record, &mut at)?;
+    let has_key = skip_in_window(record, &mut at)?;
+    skip_in_window(record, &mut at)?;
     for _ in 0..u32::try_from(window_varint(record, &mut at)?).ok()? {
-        window_skip(record, &mut at)?.then_some(())?;
-        window_skip(record, &mut at)?;
+        skip_in_window(record, &mut at)?.then_some(())?;
+        skip_in_window(record, &mut at)?;
     }
     (at == end).then_some((
         RecordSummary {
@@ -88,8 +86,7 @@ fn window_varint(bytes: &[u8], at: &mut usize) -> Option<i64> {
 
 /// Skips a length-prefixed field. Returns false if it is null.
 #[inline(always)]
-// RENAME window_skip skip_in_window
-fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
+fn skip_in_window(bytes: &[u8], at: &mut usize) -> Option<bool> {
     let length = i32::try_from(window_varint(bytes, at)?).ok()?;
     let Ok(length) = usize::try_from(length) else {
         return Some(false);
@@ -100,20 +97,19 @@ fn window_skip(bytes: &[u8], at: &mut usize) -> Option<bool> {
 
 /// The slow path of [`walk_record`].
 #[cold]
-// RENAME walk_bytes walk_record_slow
-fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, BatchError> {
+fn walk_record_slow<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, BatchError> {
     let malformed = |reason| BatchError::BadRecord { index, reason };
-    let length = varint(source, index)?;
+    let length = read_varint(source, index)?;
     if length < 0 {
         return Err(malformed("its length is negative"));
     }
     let start = source.position();
-    source.byte()?.ok_or_else(|| malformed(ENDS_EARLY))?;
-    let timestamp_delta = varlong(source, index)?;
-    let offset_delta = varint(source, index)?;
+    source.byte()?.ok_or_else(|| malformed(TRUNCATED_REASON))?;
+    let timestamp_delta = read_varlong(source, index)?;
+    let offset_delta = read_varint(source, index)?;
     let has_key = skip_nullable(source, index)?;
     skip_nullable(source, index)?;
-    let headers = varint(source, index)?;
+    let headers = read_varint(source, index)?;
     if headers < 0 {
         return Err(malformed("its number of headers is negative"));
     }
@@ -140,7 +136,7 @@ fn walk_bytes<S: Source>(source: &mut S, index: i32) -> Result<RecordSummary, Ba
 /// length means null.
 #[inline]
 fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchError> {
-    let Ok(length) = usize::try_from(varint(source, index)?) else {
+    let Ok(length) = usize::try_from(read_varint(source, index)?) else {
         return Ok(false);
     };
     if source.skip(length)? {
@@ -148,14 +144,13 @@ fn skip_nullable<S: Source>(source: &mut S, index: i32) -> Result<bool, BatchErr
     } else {
         Err(BatchError::BadRecord {
             index,
-            reason: ENDS_EARLY,
+            reason: TRUNCATED_REASON,
         })
     }
 }
 
 #[inline]
-// RENAME varint read_varint
-fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
+fn read_varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
     let bits = read_uvarint(source, index, 5)?;
     let bits = u32::try_from(bits).map_err(|_| BatchError::BadRecord {
         index,
@@ -166,8 +161,7 @@ fn varint<S: Source>(source: &mut S, index: i32) -> Result<i32, BatchError> {
 }
 
 #[inline]
-// RENAME varlong read_varlong
-fn varlong<S: Source>(source: &mut S, index: i32) -> Result<i64, BatchError> {
+fn read_varlong<S: Source>(source: &mut S, index: i32) -> Result<i64, BatchError> {
     Ok(unzigzag(read_uvarint(source, index, 10)?))
 }
 
@@ -178,7 +172,7 @@ fn read_uvarint<S: Source>(source: &mut S, index: i32, bytes_max: u32) -> Result
         let Some(byte) = source.byte()? else {
             return Err(BatchError::BadRecord {
                 index,
-                reason: ENDS_EARLY,
+                reason: TRUNCATED_REASON,
             });
         };
         bits |= u64::from(byte & 0x7f) << (7 * byte_index);

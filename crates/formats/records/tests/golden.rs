@@ -8,11 +8,9 @@ use records::{
 };
 use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 
-// RENAME TIME BASE_TIMESTAMP
-const TIME: i64 = 1_700_000_000_000;
+const BASE_TIMESTAMP: i64 = 1_700_000_000_000;
 
-// RENAME golden read_golden_file
-fn golden(name: &str) -> Bytes {
+fn read_golden_file(name: &str) -> Bytes {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("tests/golden")
         .join(name);
@@ -30,8 +28,7 @@ fn single_batch(records: &Bytes) -> Batch {
 }
 
 /// Appends the same records as the Java program.
-// RENAME fill append_sample_records
-fn fill(builder: &mut BatchBuilder, count: usize) {
+fn append_sample_records(builder: &mut BatchBuilder, count: usize) {
     for n in 0..count {
         let key = format!("key-{n}");
         let value = format!("value {n} ").repeat(1 + n % 20);
@@ -40,7 +37,7 @@ fn fill(builder: &mut BatchBuilder, count: usize) {
             (b"header-0", Some(header_value.as_bytes())),
             (b"header-1", None),
         ];
-        let time = TIME + (i64::try_from(n).expect("small") * 7919) % 1000 - 500;
+        let time = BASE_TIMESTAMP + (i64::try_from(n).expect("small") * 7919) % 1000 - 500;
         builder.append(
             Timestamp(time),
             (n % 3 != 0).then_some(key.as_bytes()),
@@ -61,9 +58,10 @@ fn builder(compression: Compression) -> BatchBuilder {
 fn kafka_batches_decode_to_expected_records_for_every_codec() {
     for codec in Compression::ALL {
         for count in [1, 200] {
-            let kafka_batch = single_batch(&golden(&format!("{}-{count}.bin", codec.name())));
+            let kafka_batch =
+                single_batch(&read_golden_file(&format!("{}-{count}.bin", codec.name())));
             let mut ours = builder(codec);
-            fill(&mut ours, count);
+            append_sample_records(&mut ours, count);
             let ours = single_batch(&ours.build());
             let header = kafka_batch.header();
             assert_eq!(header.compression(), Ok(codec));
@@ -90,7 +88,8 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
                     .bytes()
                     .clone(),
             );
-            let validated = from_client.validate_for_append(&AppendLimits::at(Timestamp(TIME)));
+            let validated =
+                from_client.validate_for_append(&AppendLimits::at(Timestamp(BASE_TIMESTAMP)));
             assert_eq!(
                 validated.expect("valid").max_timestamp,
                 header.max_timestamp
@@ -101,26 +100,29 @@ fn kafka_batches_decode_to_expected_records_for_every_codec() {
 
 #[test]
 fn log_append_time_batch_matches_kafka_byte_for_byte() {
-    let kafka_batch = single_batch(&golden("append-time-4.bin"));
+    let kafka_batch = single_batch(&read_golden_file("append-time-4.bin"));
     assert_eq!(
         kafka_batch.header().timestamp_type(),
         TimestampType::LogAppendTime
     );
     for record in kafka_batch.records(1 << 20).expect("plain") {
-        assert_eq!(record.expect("whole").timestamp, Timestamp(TIME + 9));
+        assert_eq!(
+            record.expect("whole").timestamp,
+            Timestamp(BASE_TIMESTAMP + 9)
+        );
     }
     let header = kafka_batch.header_with_timestamp(
         Offset(42),
         LeaderEpoch(5),
         TimestampType::CreateTime,
-        Timestamp(TIME),
+        Timestamp(BASE_TIMESTAMP),
     );
     let created = single_batch(kafka_batch.with_header(header).bytes());
     let header = created.header_with_timestamp(
         Offset(42),
         LeaderEpoch(5),
         TimestampType::LogAppendTime,
-        Timestamp(TIME + 9),
+        Timestamp(BASE_TIMESTAMP + 9),
     );
     assert_eq!(created.with_header(header).bytes(), kafka_batch.bytes());
     assert_eq!(created.header().timestamp_type(), TimestampType::CreateTime);
@@ -134,7 +136,7 @@ fn transaction_markers_match_kafka_byte_for_byte() {
             committed,
             coordinator_epoch,
         };
-        let kafka_batch = single_batch(&golden(name));
+        let kafka_batch = single_batch(&read_golden_file(name));
         assert!(kafka_batch.header().is_control() && kafka_batch.header().is_transactional());
         let record = kafka_batch
             .records(1000)
@@ -146,7 +148,7 @@ fn transaction_markers_match_kafka_byte_for_byte() {
         assert_eq!(EndTransactionMarker::parse(&key, &value), Some(marker));
         let ours = marker.to_batch(
             Offset(42),
-            Timestamp(TIME),
+            Timestamp(BASE_TIMESTAMP),
             ProducerId(4000),
             ProducerEpoch(3),
         );

@@ -28,7 +28,7 @@ pub(crate) fn run(
         AclCommand::List {
             principal,
             resource,
-        } => list(principal.as_deref(), resource.as_ref(), cluster, output),
+        } => list_acls(principal.as_deref(), resource.as_ref(), cluster, output),
         AclCommand::Add(arguments) => {
             let entries = build_acl_entries(arguments)?;
             cluster.create_acls(&entries)?;
@@ -212,8 +212,7 @@ fn describe_acl(entry: &AccessControlEntryRecord) -> String {
     }
 }
 
-// RENAME list list_acls
-fn list(
+fn list_acls(
     principal_filter: Option<&str>,
     resource: Option<&ResourceName>,
     cluster: &mut Cluster,

@@ -39,8 +39,7 @@ pub(super) fn apply_stored_id(properties: &mut Properties) {
 
 /// Sets `node.id` to a placeholder if ZooKeeper would generate the ID at startup, and returns
 /// whether it did. No real broker has the placeholder ID.
-// RENAME add_placeholder add_placeholder_id
-pub(super) fn add_placeholder(properties: &mut Properties) -> bool {
+pub(super) fn add_placeholder_id(properties: &mut Properties) -> bool {
     apply_stored_id(properties);
     let config = config_without_id(properties).and_then(|config| config.zookeeper);
     let is_generated = config.is_some_and(|zookeeper| zookeeper.generates_ids);

@@ -18,17 +18,16 @@ type ErrorMessage = String;
 
 /// The client's security settings. The default is plaintext without authentication.
 #[derive(Debug, Default)]
-// RENAME Security ClientSecurity
-pub(super) struct Security {
+pub(super) struct ClientSecurity {
     pub(super) encryption: Option<Arc<ClientConfig>>,
     pub(super) login: Option<Credentials>,
 }
 
-pub(super) fn read(path: &Path) -> Result<Security, Failure> {
+pub(super) fn read(path: &Path) -> Result<ClientSecurity, Failure> {
     let read = environment_os::read_text(path).map_err(|error| error.to_string());
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
-        .and_then(|properties| resolve(&properties))
+        .and_then(|properties| resolve_references(&properties))
         .and_then(|properties| parse_security(&properties))
         .map_err(|reason| {
             Failure::new(
@@ -40,22 +39,20 @@ pub(super) fn read(path: &Path) -> Result<Security, Failure> {
         })
 }
 
-// RENAME resolve resolve_references
-fn resolve(properties: &Properties) -> Result<Properties, ErrorMessage> {
+fn resolve_references(properties: &Properties) -> Result<Properties, ErrorMessage> {
     settings::resolve_client(properties, &OsHostEnvironment).map_err(|errors| {
         let errors: Vec<String> = errors.iter().map(ToString::to_string).collect();
         errors.join("\n       ")
     })
 }
 
-// RENAME non_empty non_empty_value
-fn non_empty<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
+fn non_empty_value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str> {
     let text = properties.get(key).map(str::trim);
     text.filter(|text| !text.is_empty())
 }
 
-fn parse_security(properties: &Properties) -> Result<Security, ErrorMessage> {
-    let name = non_empty(properties, "security.protocol").unwrap_or("PLAINTEXT");
+fn parse_security(properties: &Properties) -> Result<ClientSecurity, ErrorMessage> {
+    let name = non_empty_value(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
         format!(
             "security.protocol={name} is not supported. Use PLAINTEXT, SSL, SASL_PLAINTEXT or \
@@ -63,7 +60,7 @@ fn parse_security(properties: &Properties) -> Result<Security, ErrorMessage> {
         )
     })?;
     let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
-    Ok(Security {
+    Ok(ClientSecurity {
         encryption: has_tls.then(|| build_tls_config(properties)).transpose()?,
         login: has_sasl
             .then(|| parse_credentials(properties))
@@ -72,7 +69,7 @@ fn parse_security(properties: &Properties) -> Result<Security, ErrorMessage> {
 }
 
 fn parse_credentials(properties: &Properties) -> Result<Credentials, ErrorMessage> {
-    let name = non_empty(properties, "sasl.mechanism").unwrap_or("GSSAPI");
+    let name = non_empty_value(properties, "sasl.mechanism").unwrap_or("GSSAPI");
     let mechanism = Mechanism::from_name(name)
         .filter(|it| Mechanism::WITH_PASSWORD.contains(it))
         .ok_or_else(|| {
@@ -80,7 +77,7 @@ fn parse_credentials(properties: &Properties) -> Result<Credentials, ErrorMessag
             format!("sasl.mechanism={name} is not supported. Use {supported}")
         })?;
     LoginModule::check_allowed(mechanism, |key| properties.get(key))?;
-    let text = non_empty(properties, "sasl.jaas.config").ok_or(
+    let text = non_empty_value(properties, "sasl.jaas.config").ok_or(
         "sasl.jaas.config is missing. Set it to a login module with username and password, or \
          specify a JAAS file with a KafkaClient section in \
          KAFKA_OPTS=-Djava.security.auth.login.config=PATH",
@@ -107,7 +104,7 @@ fn parse_credentials(properties: &Properties) -> Result<Credentials, ErrorMessag
 }
 
 fn build_tls_config(properties: &Properties) -> Result<Arc<ClientConfig>, ErrorMessage> {
-    let setting = |key: &str| non_empty(properties, key);
+    let setting = |key: &str| non_empty_value(properties, key);
     let file = |key: &str| {
         let path = setting(key)?;
         let read = std::fs::read(path);

@@ -26,7 +26,7 @@ pub(crate) fn run(
                 return Err(Failure::usage(format!("unexpected {}", rest.join(" "))));
             }
             let detail = DescribeOptions {
-                defaults: *all,
+                include_defaults: *all,
                 documentation: *explain,
             };
             describe(&resource, detail, cluster, output)
@@ -41,7 +41,7 @@ pub(crate) fn run(
                 None => Err(Failure::usage(format!("{pair} is not KEY=VALUE"))),
             };
             let changes = rest.iter().map(change).collect::<Result<Vec<_>, _>>()?;
-            self::change(&resource, &changes, change_mode(*dry_run), cluster, output)
+            self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
         ConfigCommand::Delete {
             whose_and_what,
@@ -49,7 +49,7 @@ pub(crate) fn run(
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
-            self::change(&resource, &changes, change_mode(*dry_run), cluster, output)
+            self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
     }
 }
@@ -76,8 +76,7 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
 /// The optional parts of `config describe` output.
 #[derive(Clone, Copy)]
 pub(crate) struct DescribeOptions {
-    // RENAME defaults include_defaults
-    pub(crate) defaults: bool,
+    pub(crate) include_defaults: bool,
     pub(crate) documentation: bool,
 }
 
@@ -89,7 +88,7 @@ pub(crate) fn describe(
 ) -> Result<(), Failure> {
     let mut entries = cluster.describe_configs(resource)?;
     let hidden = entries.len();
-    entries.retain(|entry| detail.defaults || entry.source != "default");
+    entries.retain(|entry| detail.include_defaults || entry.source != "default");
     let hidden = hidden - entries.len();
     let mut columns = vec!["key", "value", "source", "change"];
     if detail.documentation {
@@ -151,8 +150,7 @@ pub(crate) fn change_mode(dry_run: bool) -> ChangeMode {
     }
 }
 
-// RENAME change alter_settings
-pub(crate) fn change(
+pub(crate) fn alter_settings(
     resource: &Resource,
     changes: &[ConfigChange],
     mode: ChangeMode,

@@ -98,7 +98,7 @@ impl Consumer<'_> {
     fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
         cluster.find_topic(&self.command.topic)?;
         let mut membership = Membership::join(cluster, group, &self.command.topic)?;
-        let mut fetcher = self.resume(cluster, group, &membership)?;
+        let mut fetcher = self.resume_fetcher(cluster, group, &membership)?;
         let mut printed = fetcher.positions();
         let mut last_commit = Instant::now();
         let outcome = loop {
@@ -118,7 +118,7 @@ impl Consumer<'_> {
                 let _ = membership.commit(cluster, &printed);
                 self.printer.discard_pending();
                 membership.rejoin(cluster)?;
-                fetcher = self.resume(cluster, group, &membership)?;
+                fetcher = self.resume_fetcher(cluster, group, &membership)?;
                 printed = fetcher.positions();
             }
         };
@@ -132,8 +132,7 @@ impl Consumer<'_> {
     }
 
     /// Creates a fetcher for the assigned partitions, starting at the committed offsets.
-    // RENAME resume resume_fetcher
-    fn resume(
+    fn resume_fetcher(
         &self,
         cluster: &mut Cluster,
         group: &str,
@@ -173,7 +172,7 @@ impl Consumer<'_> {
     fn is_finished(&self, fetcher: &Fetcher) -> bool {
         let timeout = self.command.timeout.map(Duration::from_secs_f64);
         let is_done = || {
-            self.printer.is_full()
+            self.printer.is_limit_reached()
                 || (self.command.exit_at_end && fetcher.is_at_end())
                 || timeout.is_some_and(|timeout| self.last_record.elapsed() >= timeout)
         };

@@ -53,8 +53,7 @@ const SECRET_FILES: [(&str, &str); 5] = [
 
 /// Defaults for a container without any settings: a single node that serves clients on the
 /// container's host.
-// RENAME SINGLE_NODE SINGLE_NODE_DEFAULTS
-const SINGLE_NODE: [(&str, &str); 6] = [
+const SINGLE_NODE_DEFAULTS: [(&str, &str); 6] = [
     ("process.roles", "broker,controller"),
     ("node.id", "1"),
     ("controller.quorum.voters", "1@localhost:9093"),
@@ -78,7 +77,7 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
             Properties::default()
         }
     };
-    let mut properties = merge(file, variables());
+    let mut properties = merge_variables(file, variables());
     let variable = |name: &str| std::env::var(name).ok();
     add_secrets(&mut properties, Path::new(SECRETS_DIRECTORY), variable)?;
     for (key, value) in &command.overrides {
@@ -100,8 +99,7 @@ fn variables() -> impl Iterator<Item = (String, String)> {
     std::env::vars_os().filter_map(text)
 }
 
-// RENAME merge merge_variables
-fn merge(
+fn merge_variables(
     mut properties: Properties,
     variables: impl Iterator<Item = (String, String)>,
 ) -> Properties {
@@ -112,7 +110,7 @@ fn merge(
     }
     if properties.iter().next().is_none() {
         tracing::info!("no configuration given; starting a single-node cluster");
-        for (key, value) in SINGLE_NODE {
+        for (key, value) in SINGLE_NODE_DEFAULTS {
             properties.set(key, value);
         }
     }
@@ -253,12 +251,11 @@ fn is_missing_or_empty(directory: &Path) -> bool {
 mod tests {
     use super::*;
 
-    // RENAME merged merged_lines
-    fn merged(file: &str, variables: &[(&str, &str)]) -> Vec<String> {
+    fn merged_lines(file: &str, variables: &[(&str, &str)]) -> Vec<String> {
         let file = Properties::parse(file).expect("well formed");
         let variables = variables.iter();
         let variables = variables.map(|(name, value)| ((*name).to_owned(), (*value).to_owned()));
-        let merged = merge(file, variables);
+        let merged = merge_variables(file, variables);
         merged
             .iter()
             .map(|(key, value)| format!("{key}={value}"))
@@ -356,7 +353,7 @@ mod tests {
 
     #[test]
     fn container_without_settings_runs_single_node_cluster() {
-        let properties = merged("", &[("KAFKA_HEAP_OPTS", "-Xmx1G"), ("PATH", "/bin")]);
+        let properties = merged_lines("", &[("KAFKA_HEAP_OPTS", "-Xmx1G"), ("PATH", "/bin")]);
         let config = config(&properties);
         assert!(config.roles.broker && config.roles.controller);
         assert_eq!(config.quorum.voters.len(), 1);
@@ -368,17 +365,20 @@ mod tests {
     fn variables_override_file_and_disable_single_node_defaults() {
         let variables = [("KAFKA_NODE_ID", "7"), ("KAFKA_LOG_DIRS", "/data")];
         assert_eq!(
-            merged("node.id=1\nbroker.rack=a\n", &variables),
+            merged_lines("node.id=1\nbroker.rack=a\n", &variables),
             ["broker.rack=a", "log.dirs=/data", "node.id=7"]
         );
-        assert_eq!(merged("", &variables), ["log.dirs=/data", "node.id=7"]);
+        assert_eq!(
+            merged_lines("", &variables),
+            ["log.dirs=/data", "node.id=7"]
+        );
     }
 
     #[test]
     fn listeners_default_to_advertised_ports() {
         let value = "A://host:9092,B://[::1]:19092";
         let variables = [("KAFKA_ADVERTISED_LISTENERS", value)];
-        let merged = |file| merged(file, &variables).join("\n");
+        let merged = |file| merged_lines(file, &variables).join("\n");
         assert!(merged("").contains("\nlisteners=A://:9092,B://:19092\n"));
         assert!(merged("listeners=A://:1").contains("\nlisteners=A://:1\n"));
     }

@@ -56,7 +56,7 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
             .flat_map(|directory| directory.blockers.clone()),
     );
     let Some(plan) = maybe_plan.filter(|_| blockers.is_empty()) else {
-        return Err(import_rejected(&blockers));
+        return Err(import_blocked_error(&blockers));
     };
     if !command.dry_run {
         for writes in plan.writes.clone() {
@@ -106,8 +106,7 @@ fn common_zookeeper_config(
     Ok(first)
 }
 
-// RENAME import_rejected import_blocked_error
-fn import_rejected(blockers: &[ImportBlocker]) -> Failure {
+fn import_blocked_error(blockers: &[ImportBlocker]) -> Failure {
     let lines: Vec<String> = blockers.iter().map(ToString::to_string).collect();
     let message = format!(
         "the cluster cannot be imported, and nothing was changed:\n       {}",
@@ -123,8 +122,7 @@ struct DirectoryReport {
     is_clean: bool,
     partitions: usize,
     /// Partitions that ZooKeeper does not assign to this broker.
-    // RENAME strays stray_partitions
-    strays: Vec<String>,
+    stray_partitions: Vec<String>,
     blockers: Vec<ImportBlocker>,
 }
 
@@ -135,7 +133,7 @@ impl DirectoryReport {
             broker,
             is_clean: path.join(".kafka_cleanshutdown").is_file(),
             partitions: 0,
-            strays: Vec::new(),
+            stray_partitions: Vec::new(),
             blockers: Vec::new(),
         };
         directory.check_identity(plan);
@@ -227,7 +225,7 @@ impl DirectoryReport {
                 (Some(topic), Some(partition)) if partition.replicas.contains(&self.broker) => {
                     self.check_topic_id(&name, topic);
                 }
-                _ => self.strays.push(name),
+                _ => self.stray_partitions.push(name),
             }
         }
     }
@@ -412,11 +410,11 @@ fn collect_notes(
                  start, and others lead before it"
             ));
         }
-        if !directory.strays.is_empty() {
+        if !directory.stray_partitions.is_empty() {
             notes.push(format!(
                 "{path} has logs that the tree does not have on broker {broker}: {}; they move to \
                  -stray directories and are kept for 7 days",
-                directory.strays.join(", ")
+                directory.stray_partitions.join(", ")
             ));
         }
     }

@@ -43,7 +43,7 @@ pub(crate) fn start(level: &str) -> FlushGuard {
     let is_journal = is_journal();
     let subscriber = tracing_subscriber::fmt()
         .with_max_level(LevelFilter::TRACE)
-        .with_writer(Writer {
+        .with_writer(LineWriterFactory {
             lines: Arc::clone(&lines),
             is_journal,
         })
@@ -163,7 +163,7 @@ impl LineQueue {
         let mut lost = 0;
         loop {
             let (line, newly_lost) = self.next();
-            lost = write(out, &line, lost + newly_lost);
+            lost = write_line(out, &line, lost + newly_lost);
         }
     }
 
@@ -178,8 +178,7 @@ impl LineQueue {
 
 /// Writes a line, preceded by a notice if `lost` earlier lines were dropped. Returns the number of
 /// dropped lines that still have to be reported.
-// RENAME write write_line
-fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
+fn write_line(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
     if lost > 0 && writeln!(out, "({lost} log lines could not be written)").is_err() {
         return lost + 1;
     }
@@ -190,8 +189,7 @@ fn write(out: &mut dyn Write, line: &[u8], lost: u64) -> u64 {
 }
 
 /// Creates a [`LineWriter`] for each log event.
-// RENAME Writer LineWriterFactory
-struct Writer {
+struct LineWriterFactory {
     lines: Arc<LineQueue>,
     is_journal: bool,
 }
@@ -205,7 +203,7 @@ struct LineWriter<'a> {
     is_audit: bool,
 }
 
-impl<'a> MakeWriter<'a> for Writer {
+impl<'a> MakeWriter<'a> for LineWriterFactory {
     type Writer = LineWriter<'a>;
 
     fn make_writer(&'a self) -> Self::Writer {
@@ -257,13 +255,12 @@ mod tests {
     use super::*;
 
     /// A fake volume with `space` free bytes.
-    // RENAME Volume FakeVolume
-    struct Volume {
+    struct FakeVolume {
         text: Vec<u8>,
         space: usize,
     }
 
-    impl Write for Volume {
+    impl Write for FakeVolume {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             let accepted = bytes.len().min(self.space);
             if accepted == 0 {
@@ -281,16 +278,16 @@ mod tests {
 
     #[test]
     fn lines_dropped_while_disk_is_full_are_reported_later() {
-        let mut volume = Volume {
+        let mut volume = FakeVolume {
             text: Vec::new(),
             space: 4,
         };
-        let mut lost = write(&mut volume, b"one\n", 0);
-        lost = write(&mut volume, b"two\n", lost);
-        lost = write(&mut volume, b"three\n", lost);
+        let mut lost = write_line(&mut volume, b"one\n", 0);
+        lost = write_line(&mut volume, b"two\n", lost);
+        lost = write_line(&mut volume, b"three\n", lost);
         assert_eq!(lost, 2);
         volume.space = 1000;
-        assert_eq!(write(&mut volume, b"four\n", lost), 0);
+        assert_eq!(write_line(&mut volume, b"four\n", lost), 0);
         assert_eq!(
             String::from_utf8_lossy(&volume.text),
             "one\n(2 log lines could not be written)\nfour\n"

@@ -39,7 +39,7 @@ use client::{Cluster, Options};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};
-use command_config::Security;
+use command_config::ClientSecurity;
 pub(crate) use failure::Failure;
 use output::Output;
 
@@ -95,12 +95,12 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
 fn connect(arguments: &Arguments) -> Result<Cluster, Failure> {
     let file = arguments.command_config.as_deref();
     let security = file.map(command_config::read).transpose()?;
-    let Security { encryption, login } = security.unwrap_or_default();
+    let ClientSecurity { encryption, login } = security.unwrap_or_default();
     Ok(Cluster::connect(Options {
         bootstrap: arguments.bootstrap_server.clone(),
         client_id: "highwater".to_owned(),
         timeout: std::time::Duration::from_secs_f64(arguments.request_timeout),
-        encryption,
-        login,
+        tls_config: encryption,
+        sasl_credentials: login,
     })?)
 }

@@ -46,11 +46,10 @@ impl Output {
 /// Prints text unchanged. A closed pipe is not an error, so the command continues and its exit code
 /// reflects its own result.
 pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
-    write(&mut io::stdout().lock(), text)
+    write_text(&mut io::stdout().lock(), text)
 }
 
-// RENAME write write_text
-fn write(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {
+fn write_text(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Err(error) if error.kind() != io::ErrorKind::BrokenPipe => Err(write_failure(&error)),
         _ => Ok(()),
@@ -131,7 +130,7 @@ mod tests {
 
     #[test]
     fn write_errors_other_than_broken_pipe_fail_the_command() {
-        let written = |kind| write(&mut FailingWriter(kind), "text");
+        let written = |kind| write_text(&mut FailingWriter(kind), "text");
         assert!(written(io::ErrorKind::BrokenPipe).is_ok());
         let failure = written(io::ErrorKind::StorageFull).expect_err("nothing was written");
         assert!(failure.to_string().contains("standard output"));

@@ -18,7 +18,7 @@ pub(crate) fn partitions(
     let mut resolved = BTreeSet::new();
     for argument in arguments {
         if let Some(topic) = topics.iter().find(|topic| topic.name == *argument) {
-            resolved.extend(all(topic));
+            resolved.extend(all_partitions(topic));
         } else {
             resolved.insert(partition(argument, topics)?);
         }
@@ -26,8 +26,7 @@ pub(crate) fn partitions(
     Ok(resolved)
 }
 
-// RENAME all all_partitions
-pub(crate) fn all(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
+pub(crate) fn all_partitions(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
     topic.partitions.iter().map(|partition| PartitionName {
         topic: topic.name.clone(),
         index: partition.index,
@@ -43,7 +42,7 @@ pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<Partiti
             "`highwater topic list` shows the topics.",
         )
     };
-    let Some(name) = split(argument) else {
+    let Some(name) = parse_partition_name(argument) else {
         return Err(unknown(argument));
     };
     let Some(topic) = topics.iter().find(|topic| topic.name == name.topic) else {
@@ -72,8 +71,7 @@ pub(crate) fn unknown_partition_error(topic: &str, index: impl Display, count: u
 }
 
 /// Parses `TOPIC-PARTITION` or `TOPIC:PARTITION`.
-// RENAME split parse_partition_name
-pub(crate) fn split(argument: &str) -> Option<PartitionName> {
+pub(crate) fn parse_partition_name(argument: &str) -> Option<PartitionName> {
     let (topic, index) = argument.rsplit_once(['-', ':'])?;
     let index: i32 = index.parse().ok().filter(|index| *index >= 0)?;
     Some(PartitionName {

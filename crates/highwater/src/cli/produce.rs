@@ -19,8 +19,7 @@ use super::progress::Progress;
 /// Time to wait for more input before flushing.
 const LINGER: Duration = Duration::from_millis(5);
 /// Maximum number of lines per chunk from the reader thread.
-// RENAME LINES_MAX CHUNK_LINES_MAX
-const LINES_MAX: usize = 4096;
+const CHUNK_LINES_MAX: usize = 4096;
 
 pub(crate) fn run(
     command: &ProduceCommand,
@@ -128,7 +127,8 @@ fn read_lines() -> Receiver<io::Result<Vec<Vec<u8>>>> {
                     return;
                 }
             };
-            let is_complete = !has_more || input.buffer().is_empty() || chunk.len() >= LINES_MAX;
+            let is_complete =
+                !has_more || input.buffer().is_empty() || chunk.len() >= CHUNK_LINES_MAX;
             if is_complete && sender.send(Ok(std::mem::take(&mut chunk))).is_err() {
                 return;
             }

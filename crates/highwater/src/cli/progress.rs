@@ -37,7 +37,7 @@ impl Progress {
             self.next_update = now + UPDATE_INTERVAL;
             self.shown = true;
             // A failure to show progress must not fail the command.
-            let _ = write!(io::stderr(), "\r{}\x1b[K", self.line(records, bytes));
+            let _ = write!(io::stderr(), "\r{}\x1b[K", self.format_line(records, bytes));
         }
     }
 
@@ -45,7 +45,11 @@ impl Progress {
     pub(crate) fn finish(&self, records: u64, bytes: u64) {
         if self.is_enabled {
             let start = if self.shown { "\r" } else { "" };
-            let _ = writeln!(io::stderr(), "{start}{}\x1b[K", self.line(records, bytes));
+            let _ = writeln!(
+                io::stderr(),
+                "{start}{}\x1b[K",
+                self.format_line(records, bytes)
+            );
         }
     }
 
@@ -53,8 +57,7 @@ impl Progress {
         clippy::cast_precision_loss,
         reason = "displayed with one decimal place"
     )]
-    // RENAME line format_line
-    fn line(&self, records: u64, bytes: u64) -> String {
+    fn format_line(&self, records: u64, bytes: u64) -> String {
         let seconds = self.started_at.elapsed().as_secs_f64().max(0.001);
         let megabytes = bytes as f64 / 1e6;
         format!(

@@ -29,13 +29,13 @@ pub(crate) fn run(
     let topics = cluster.describe_topics(None)?;
     let selected = partition_names::partitions(&command.partitions, &topics)?;
     if command.list {
-        return list(&selected, cluster, &topics, output);
+        return list_reassignments(&selected, cluster, &topics, output);
     }
     if command.cancel {
         return cancel(&selected, cluster, output);
     }
     let current = current_assignment(&topics);
-    let plan = plan(command, &selected, &current, cluster)?;
+    let plan = target_assignment(command, &selected, &current, cluster)?;
     let moves: Plan = plan
         .into_iter()
         .filter(|(name, replicas)| current.get(name) != Some(replicas))
@@ -47,7 +47,7 @@ pub(crate) fn run(
         );
     }
     if command.dry_run {
-        return dry_run(&moves, &current, output);
+        return print_plan(&moves, &current, output);
     }
     start_reassignment(command, &moves, &current, cluster, output)
 }
@@ -56,14 +56,15 @@ pub(crate) fn run(
 fn current_assignment(topics: &[TopicState]) -> Plan {
     let assignment_of = |topic: &TopicState| -> Vec<(PartitionName, Vec<i32>)> {
         let replicas = topic.partitions.iter().map(|it| it.replicas.clone());
-        partition_names::all(topic).zip(replicas).collect()
+        partition_names::all_partitions(topic)
+            .zip(replicas)
+            .collect()
     };
     topics.iter().flat_map(assignment_of).collect()
 }
 
 /// Returns the target assignment, from the plan file or from the options.
-// RENAME plan target_assignment
-fn plan(
+fn target_assignment(
     command: &ReassignCommand,
     selected: &BTreeSet<PartitionName>,
     current: &Plan,
@@ -136,8 +137,7 @@ fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBr
     distinct.into_iter().map(to_target).collect()
 }
 
-// RENAME rows change_rows
-fn rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {
+fn change_rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {
     let row = |(name, replicas): (&PartitionName, &Vec<i32>)| {
         let before = current.get(name).cloned().unwrap_or_default();
         let difference = |these: &[i32], those: &[i32]| -> Vec<i32> {
@@ -170,11 +170,10 @@ const COLUMNS: [&str; 6] = [
 
 /// Prints the plan in `--plan` format to standard output. If standard error is a terminal, also
 /// prints a table of the changes there.
-// RENAME dry_run print_plan
-fn dry_run(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure> {
+fn print_plan(moves: &Plan, current: &Plan, output: &Output) -> Result<(), Failure> {
     if !output.is_json() && io::stderr().is_terminal() {
         // The table is optional, so a write error is ignored.
-        let table = super::output::format_table(&COLUMNS, &rows(moves, current));
+        let table = super::output::format_table(&COLUMNS, &change_rows(moves, current));
         let _ = writeln!(io::stderr(), "{table}");
     }
     output.print_json(&plan::to_json(moves))
@@ -303,8 +302,7 @@ fn cancel(
     Failure::combine(done.len(), failures)
 }
 
-// RENAME list list_reassignments
-fn list(
+fn list_reassignments(
     selected: &BTreeSet<PartitionName>,
     cluster: &mut Cluster,
     topics: &[TopicState],

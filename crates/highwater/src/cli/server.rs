@@ -109,12 +109,11 @@ fn report_problems(applied: AppliedJvmOptions, origin: &str) -> Result<Propertie
     }
     match applied.errors.is_empty() {
         true => Ok(applied.properties),
-        false => Err(invalid_config(origin, &applied.errors)),
+        false => Err(invalid_config_error(origin, &applied.errors)),
     }
 }
 
-// RENAME invalid_config invalid_config_error
-fn invalid_config(origin: &str, errors: &[ConfigError]) -> Failure {
+fn invalid_config_error(origin: &str, errors: &[ConfigError]) -> Failure {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     let message = format!(
         "{origin} cannot be used:\n       {}",
@@ -157,7 +156,7 @@ pub(super) fn parse_config(properties: &Properties, origin: &str) -> Result<Brok
     for warning in warnings {
         tracing::warn!("{warning}");
     }
-    config.ok_or_else(|| invalid_config(origin, &errors))
+    config.ok_or_else(|| invalid_config_error(origin, &errors))
 }
 
 /// Validates the properties. A node ID or voters that are missing from the file are read from the

@@ -58,7 +58,7 @@ pub(crate) fn run(
             let resource = Resource::Topic(name.clone());
             if set.is_empty() && delete.is_empty() {
                 let detail = config::DescribeOptions {
-                    defaults: *all,
+                    include_defaults: *all,
                     documentation: false,
                 };
                 return config::describe(&resource, detail, cluster, output);
@@ -68,7 +68,7 @@ pub(crate) fn run(
                 .map(|(key, value)| ConfigChange::Set(key.clone(), value.clone()));
             let delete = delete.iter().map(|key| ConfigChange::Delete(key.clone()));
             let changes: Vec<ConfigChange> = set.chain(delete).collect();
-            config::change(&resource, &changes, ChangeMode::Apply, cluster, output)
+            config::alter_settings(&resource, &changes, ChangeMode::Apply, cluster, output)
         }
     }
 }

@@ -25,7 +25,7 @@ pub(crate) fn run(
                 vec![
                     transaction.id.as_str().into(),
                     transaction.state.as_str().into(),
-                    open_seconds(transaction).into(),
+                    open_duration_seconds(transaction).into(),
                     transaction.partitions.len().into(),
                     transaction.coordinator.into(),
                 ]
@@ -51,8 +51,7 @@ pub(crate) fn run(
 }
 
 /// Returns the age of the open transaction in seconds, or `None` if there is none.
-// RENAME open_seconds open_duration_seconds
-fn open_seconds(transaction: &TransactionState) -> Option<i64> {
+fn open_duration_seconds(transaction: &TransactionState) -> Option<i64> {
     let now = SystemTime::now().duration_since(UNIX_EPOCH);
     let now = now.map_or(0, |now| i64::try_from(now.as_millis()).unwrap_or(i64::MAX));
     let started = transaction.started_ms?;
@@ -91,7 +90,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
         return output.print_json(&json!({
             "transaction": name,
             "state": transaction.state,
-            "open_seconds": open_seconds(&transaction),
+            "open_seconds": open_duration_seconds(&transaction),
             "timeout_ms": transaction.timeout_ms,
             "producer_id": transaction.producer_id,
             "producer_epoch": transaction.producer_epoch,
@@ -99,7 +98,7 @@ fn describe(name: &str, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
             "partitions": output::rows_to_objects(&columns, rows),
         }));
     }
-    let open = match open_seconds(&transaction) {
+    let open = match open_duration_seconds(&transaction) {
         Some(seconds) => format!(
             " for {seconds} s (timeout {} s)",
             transaction.timeout_ms / 1000

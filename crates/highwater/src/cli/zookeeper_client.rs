@@ -15,8 +15,7 @@ use types::Now;
 
 const IN_FLIGHT_MAX: usize = 500;
 
-// RENAME Outcome OperationResult
-type Outcome = Result<OperationResponse, ZookeeperError>;
+type OperationResult = Result<OperationResponse, ZookeeperError>;
 
 /// Returns the error message for a failed operation.
 fn error_message(error: Option<&ZookeeperError>) -> String {
@@ -30,10 +29,9 @@ fn error_message(error: Option<&ZookeeperError>) -> String {
 #[derive(Default)]
 struct SessionStatus {
     /// The negotiated session timeout, or `None` while disconnected.
-    // RENAME connected negotiated_timeout
-    connected: Option<Duration>,
+    negotiated_timeout: Option<Duration>,
     failure: Option<String>,
-    results: BTreeMap<u64, Outcome>,
+    results: BTreeMap<u64, OperationResult>,
 }
 
 /// Stores events and wakes the waiting thread.
@@ -93,8 +91,10 @@ impl Node for EventCollector {
         let mut status = self.lock();
         match event {
             Event::Zookeeper(ZookeeperEvent::Session(_, state)) => match state {
-                SessionState::Connected { timeout, .. } => status.connected = Some(timeout),
-                SessionState::Disconnected { .. } => status.connected = None,
+                SessionState::Connected { timeout, .. } => {
+                    status.negotiated_timeout = Some(timeout)
+                }
+                SessionState::Disconnected { .. } => status.negotiated_timeout = None,
                 SessionState::Expired => {
                     status.failure = Some("the session has expired".to_owned())
                 }
@@ -115,8 +115,7 @@ impl Node for EventCollector {
 /// An open ZooKeeper session.
 pub(crate) struct ZookeeperClient {
     driver: Driver,
-    // RENAME listener collector
-    listener: Arc<EventCollector>,
+    collector: Arc<EventCollector>,
     chroot: String,
     session_timeout: Duration,
     request_timeout: Duration,
@@ -145,11 +144,11 @@ impl ZookeeperClient {
             ZookeeperRequest::Open(SessionNumber(1), node::zookeeper_client_settings(config));
         driver.execute(0, vec![Output::Zookeeper(open)]);
         let connected = listener
-            .wait(timeout, |status| status.connected.is_some())?
-            .connected;
+            .wait(timeout, |status| status.negotiated_timeout.is_some())?
+            .negotiated_timeout;
         Ok(Self {
             driver,
-            listener,
+            collector: listener,
             chroot: config.chroot.clone(),
             session_timeout: connected.unwrap_or(config.session_timeout),
             request_timeout: timeout,
@@ -162,7 +161,7 @@ impl ZookeeperClient {
     }
 
     /// Runs the operations with pipelining, and returns their results in order.
-    fn execute(&mut self, operations: Vec<Operation>) -> Result<Vec<Outcome>, String> {
+    fn execute(&mut self, operations: Vec<Operation>) -> Result<Vec<OperationResult>, String> {
         let mut outcomes = Vec::with_capacity(operations.len());
         let mut operations = operations.into_iter().peekable();
         while operations.peek().is_some() {
@@ -178,7 +177,7 @@ impl ZookeeperClient {
             let count = requests.len();
             self.driver.execute(0, requests);
             let mut status = self
-                .listener
+                .collector
                 .wait(self.request_timeout, |status| status.results.len() >= count)?;
             let done = std::mem::take(&mut status.results);
             outcomes.extend(

@@ -78,8 +78,7 @@ pub(crate) fn flush() {
 }
 
 /// Returns a line with the current time and the given JSON fields.
-// RENAME timestamped timestamped_line
-fn timestamped(fields: &[u8]) -> Vec<u8> {
+fn timestamped_line(fields: &[u8]) -> Vec<u8> {
     let time = SystemTime::now().duration_since(UNIX_EPOCH);
     let time = format!("{{\"time_ms\":{},", time.map_or(0, |time| time.as_millis()));
     [time.as_bytes(), fields, b"}\n"].concat()
@@ -105,7 +104,7 @@ impl Queue {
             true => QUEUED_BYTES_MAX,
             false => UNRESERVED_BYTES_MAX,
         };
-        let line = timestamped(fields);
+        let line = timestamped_line(fields);
         let size = line.len();
         let queued = self.bytes.fetch_add(size, Ordering::Relaxed) + size;
         if queued > limit || self.lines.send(line).is_err() {
@@ -121,7 +120,7 @@ impl Queue {
         let lost = self.lost.swap(0, Ordering::Relaxed);
         if lost > 0 {
             let fields = format!("\"event\":\"lost\",\"lines\":{lost}");
-            append(&timestamped(fields.as_bytes()));
+            append(&timestamped_line(fields.as_bytes()));
         }
         self.bytes.fetch_sub(line.len(), Ordering::Relaxed);
     }

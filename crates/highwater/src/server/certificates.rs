@@ -18,8 +18,7 @@ mod rules;
 mod stores;
 
 /// Returns the error that would prevent the node from loading its keys and certificates, if any.
-// RENAME check find_load_error
-pub(crate) fn check(config: &BrokerConfig) -> Option<String> {
+pub(crate) fn find_load_error(config: &BrokerConfig) -> Option<String> {
     Certificates::open(config).err()
 }
 

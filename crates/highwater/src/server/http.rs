@@ -28,8 +28,7 @@ use crate::server::wiring::bind_error_message;
 const HEAD_BYTES_MAX: usize = 8 << 10;
 const CONNECTION_TIMEOUT: Duration = Duration::from_secs(5);
 const CONNECTIONS_MAX: usize = 32;
-// RENAME PATH METRICS_PATH
-const PATH: &str = "/metrics";
+const METRICS_PATH: &str = "/metrics";
 
 /// The components that provide metrics.
 pub(crate) struct MetricSources {
@@ -126,7 +125,7 @@ async fn serve_connection(
 ) -> io::Result<()> {
     let mut head = Vec::new();
     let mut part = [0; 1024];
-    while !is_complete(&head) && head.len() <= HEAD_BYTES_MAX {
+    while !is_head_complete(&head) && head.len() <= HEAD_BYTES_MAX {
         match stream.read(&mut part).await? {
             0 => return Ok(()),
             read => head.extend_from_slice(part.get(..read).unwrap_or_default()),
@@ -137,8 +136,7 @@ async fn serve_connection(
     stream.shutdown().await
 }
 
-// RENAME is_complete is_head_complete
-fn is_complete(head: &[u8]) -> bool {
+fn is_head_complete(head: &[u8]) -> bool {
     head.windows(4).any(|four| four == b"\r\n\r\n")
 }
 
@@ -151,7 +149,7 @@ fn handle_request(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
         [method, target, version] if version.starts_with("HTTP/1.") => (*method, *target),
         _ => return response("400 Bad Request", "This is not an HTTP/1.1 request.\n"),
     };
-    if !is_complete(head) {
+    if !is_head_complete(head) {
         let status = "431 Request Header Fields Too Large";
         return response(status, "The request headers exceed 8 KB.\n");
     }
@@ -161,7 +159,7 @@ fn handle_request(head: &[u8], metrics: impl FnOnce() -> String) -> Vec<u8> {
         _ => return response("405 Method Not Allowed", "Only GET and HEAD are allowed.\n"),
     };
     match target.split('?').next() {
-        Some(PATH) => response("200 OK", &metrics()),
+        Some(METRICS_PATH) => response("200 OK", &metrics()),
         Some("/") => response("200 OK", "Metrics are at /metrics.\n"),
         _ => response("404 Not Found", "Metrics are at /metrics.\n"),
     }

@@ -17,7 +17,7 @@ pub(crate) fn on_start(config: &BrokerConfig) {
     if let Some(path) = config.static_value("highwater.audit.log") {
         audit::start(path);
     }
-    info!("Node {} is a {}", config.node_id.0, roles(config));
+    info!("Node {} is a {}", config.node_id.0, describe_roles(config));
 }
 
 /// Logs a bound listener, which does not accept connections yet.
@@ -100,8 +100,7 @@ pub(crate) fn on_stopped(is_clean: bool) {
     }
 }
 
-// RENAME roles describe_roles
-fn roles(config: &BrokerConfig) -> &'static str {
+fn describe_roles(config: &BrokerConfig) -> &'static str {
     match (config.roles.broker, config.roles.controller) {
         (true, true) => "broker and controller",
         (true, false) => "broker",

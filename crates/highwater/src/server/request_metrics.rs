@@ -22,8 +22,7 @@ use software::{ClientSoftware, ConnectionCounts};
 /// Upper bound for API keys.
 const API_KEYS_MAX: usize = 128;
 /// Number of shards in the connection table, to reduce lock contention.
-// RENAME SHARDS SHARD_COUNT
-const SHARDS: u64 = 64;
+const SHARD_COUNT: u64 = 64;
 /// Maximum number of pending requests tracked per connection.
 const PENDING_MAX: u64 = 1000;
 /// Interval between snapshots. Rates and quantiles cover the last one to two intervals.
@@ -149,8 +148,7 @@ pub(crate) struct RequestMetrics {
     /// Number of request handler threads.
     threads: usize,
     connections: Vec<Mutex<Connections>>,
-    // RENAME times latencies_by_api
-    times: Vec<OnceLock<Box<Latencies>>>,
+    latencies_by_api: Vec<OnceLock<Box<Latencies>>>,
     /// Total time spent in request handlers, in nanoseconds.
     busy_nanos: Counter,
     snapshots: Mutex<[Snapshot; 2]>,
@@ -163,8 +161,7 @@ struct Snapshot {
     /// Opened and closed connections, by listener.
     connection_counts: BTreeMap<String, [u64; 2]>,
     /// The histograms of [`Latencies`], by API key.
-    // RENAME times latencies_by_api
-    times: BTreeMap<usize, [HistogramSnapshot; 3]>,
+    latencies_by_api: BTreeMap<usize, [HistogramSnapshot; 3]>,
 }
 
 impl RequestMetrics {
@@ -173,7 +170,7 @@ impl RequestMetrics {
             at: Instant::now(),
             busy_nanos: 0,
             connection_counts: BTreeMap::new(),
-            times: BTreeMap::new(),
+            latencies_by_api: BTreeMap::new(),
         };
         let listeners = listeners.into_iter();
         Self {
@@ -181,15 +178,15 @@ impl RequestMetrics {
                 .map(|name| (name, ListenerCounters::default()))
                 .collect(),
             threads,
-            connections: (0..SHARDS).map(|_| Mutex::default()).collect(),
-            times: (0..API_KEYS_MAX).map(|_| OnceLock::new()).collect(),
+            connections: (0..SHARD_COUNT).map(|_| Mutex::default()).collect(),
+            latencies_by_api: (0..API_KEYS_MAX).map(|_| OnceLock::new()).collect(),
             busy_nanos: Counter::default(),
             snapshots: Mutex::new([start.clone(), start]),
         }
     }
 
     fn lock_shard(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
-        let index = usize::try_from(id.0 % SHARDS).unwrap_or(0);
+        let index = usize::try_from(id.0 % SHARD_COUNT).unwrap_or(0);
         self.connections.get(index).map(lock)
     }
 
@@ -239,7 +236,7 @@ impl RequestMetrics {
     fn record_latency(&self, api_key: i16, local_time: Duration, wait_time: Duration) {
         let times = usize::try_from(api_key)
             .ok()
-            .and_then(|it| self.times.get(it));
+            .and_then(|it| self.latencies_by_api.get(it));
         if let Some(times) = times {
             let times = times.get_or_init(Box::default);
             times.total.add(local_time + wait_time);
@@ -330,7 +327,7 @@ impl RequestMetrics {
     }
 
     fn snapshot(&self) -> Snapshot {
-        let times = self.times.iter().enumerate();
+        let times = self.latencies_by_api.iter().enumerate();
         let times = times.filter_map(|(api_key, times)| {
             let Latencies {
                 total,
@@ -350,7 +347,7 @@ impl RequestMetrics {
             at: Instant::now(),
             busy_nanos: self.busy_nanos.sum(),
             connection_counts: counters.collect(),
-            times: times.collect(),
+            latencies_by_api: times.collect(),
         }
     }
 }
@@ -372,13 +369,13 @@ fn expose_connection_rates(text: &mut Exposition, from: &Snapshot, to: &Snapshot
 /// Writes the latency quantiles of the requests between two snapshots.
 fn expose_latencies(text: &mut Exposition, from: &Snapshot, to: &Snapshot) {
     let mut quantiles = |metric, select: fn(&[HistogramSnapshot; 3]) -> &HistogramSnapshot| {
-        for (api_key, counted) in &to.times {
+        for (api_key, counted) in &to.latencies_by_api {
             let name = i16::try_from(*api_key).ok().and_then(ApiKey::from_code);
             let Some(name) = name.map(ApiKey::name) else {
                 continue;
             };
             let before = from
-                .times
+                .latencies_by_api
                 .get(api_key)
                 .map(select)
                 .cloned()
@@ -483,7 +480,7 @@ mod tests {
         assert!(!before.contains("Fetch"), "{before}");
         node.tick(NOW, &mut out);
         assert_eq!(out.len(), 3);
-        let fetches = metrics.times[1].get();
+        let fetches = metrics.latencies_by_api[1].get();
         let fetches = fetches.map(|times| times.waiting.snapshot().count());
         assert_eq!(fetches, Some(3));
         assert!(scrape(&metrics).contains("{request=\"Fetch\",quantile=\"0.99\"} "));
@@ -525,7 +522,7 @@ mod tests {
             at: Instant::now(),
             busy_nanos: 5,
             connection_counts: BTreeMap::new(),
-            times: BTreeMap::new(),
+            latencies_by_api: BTreeMap::new(),
         };
         let to = Snapshot {
             at: from.at + Duration::from_secs(10),

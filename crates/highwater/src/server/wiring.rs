@@ -57,7 +57,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     lifecycle::on_start(&config);
     let clock = OsClock::new();
     let RestoredSettings { saved, warnings } = dynamic_security::restore(&mut config)?;
-    saved.log_use();
+    saved.log_if_present();
     validate_config(&config, &warnings)?;
     limit_open_logs(&mut config, raise_open_files_limit());
     let certificates = Arc::new(Certificates::open(&config)?);
@@ -193,7 +193,7 @@ fn bind(config: &mut BrokerConfig, certificates: &Certificates) -> Result<BoundL
             privileged,
             tls: certificates.server_config(&listener.name),
             has_sasl: listener.protocol.has_sasl(),
-            names: tls.map(|tls| tls.names.clone()).unwrap_or_default().into(),
+            name_rules: tls.map(|tls| tls.names.clone()).unwrap_or_default().into(),
         };
         let address = listener.to_string();
         let mut bound = BoundListener::bind(spec)

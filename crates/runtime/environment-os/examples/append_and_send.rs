@@ -74,7 +74,7 @@ fn main() -> std::io::Result<()> {
         privileged: false,
         tls: None,
         has_sasl: false,
-        names: Arc::default(),
+        name_rules: Arc::default(),
     })?;
     println!("{}", bound.address().port());
     let node = Arc::new(Appender {

@@ -8,8 +8,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 /// The descriptor limit is divided by this number to get the number of descriptors reserved for log
 /// files and inter-node connections.
 const RESERVE_DIVISOR: u64 = 8;
-// RENAME RESERVED_MAX RESERVED_DESCRIPTORS_MAX
-const RESERVED_MAX: u64 = 512;
+const RESERVED_DESCRIPTORS_MAX: u64 = 512;
 
 /// Raises the soft limit on open files to the hard limit, as the JVM does at startup. Returns the
 /// limit in effect.
@@ -45,7 +44,7 @@ pub(crate) fn is_reserved(connection: &impl AsFd, privileged: bool) -> bool {
 
 /// Returns the lowest reserved descriptor. Privileged listeners may use half of the reserve.
 fn first_reserved(limit: u64, privileged: bool) -> u64 {
-    let reserved = (limit / RESERVE_DIVISOR).min(RESERVED_MAX);
+    let reserved = (limit / RESERVE_DIVISOR).min(RESERVED_DESCRIPTORS_MAX);
     limit - if privileged { reserved / 2 } else { reserved }
 }
 

@@ -130,7 +130,7 @@ impl Disk for OsDisk {
     }
 
     fn boot_and_mount_id(&self, path: &Path) -> io::Result<String> {
-        mount_id::read(path)
+        mount_id::read_boot_and_mount_id(path)
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {

@@ -19,7 +19,7 @@ use crate::locks::{find_lock_holder, lock_held_error};
 /// for it or the volume is full.
 #[derive(Debug, Default)]
 pub struct DryRunDisk {
-    changes: Mutex<BTreeMap<PathBuf, Change>>,
+    changes: Mutex<BTreeMap<PathBuf, OverlayEntry>>,
     ignores_locks: bool,
     /// IDs of the processes whose locks were ignored.
     lock_holders: Mutex<BTreeSet<u32>>,
@@ -27,8 +27,7 @@ pub struct DryRunDisk {
 
 /// The overlay's entry for a path.
 #[derive(Clone, Debug)]
-// RENAME Change OverlayEntry
-enum Change {
+enum OverlayEntry {
     Removed,
     Directory,
     File(Arc<DryRunFile>),
@@ -48,28 +47,28 @@ impl DryRunDisk {
         lock(&self.lock_holders).clone()
     }
 
-    fn changes(&self) -> MutexGuard<'_, BTreeMap<PathBuf, Change>> {
+    fn changes(&self) -> MutexGuard<'_, BTreeMap<PathBuf, OverlayEntry>> {
         lock(&self.changes)
     }
 
-    fn record_change(&self, path: &Path, change: Change) {
+    fn record_change(&self, path: &Path, change: OverlayEntry) {
         self.changes().insert(path.to_owned(), change);
     }
 
     /// Returns the overlay's entry for `path`, or `None` if the path is unchanged.
-    fn change_at(&self, path: &Path) -> Option<Change> {
+    fn change_at(&self, path: &Path) -> Option<OverlayEntry> {
         let changes = self.changes();
-        let is_removed = |parent| matches!(changes.get(parent), Some(Change::Removed));
+        let is_removed = |parent| matches!(changes.get(parent), Some(OverlayEntry::Removed));
         let change = changes.get(path).cloned();
         change.or_else(|| {
             let mut parents = path.ancestors().skip(1);
-            parents.any(is_removed).then_some(Change::Removed)
+            parents.any(is_removed).then_some(OverlayEntry::Removed)
         })
     }
 
     fn is_dir(&self, path: &Path) -> bool {
         match self.change_at(path) {
-            Some(change) => matches!(change, Change::Directory),
+            Some(change) => matches!(change, OverlayEntry::Directory),
             None => or_current_dir(path).is_dir(),
         }
     }
@@ -79,9 +78,9 @@ impl DryRunDisk {
     fn check_writable(&self, path: &Path) -> io::Result<()> {
         let directory = path.parent().unwrap_or(path);
         match self.change_at(directory) {
-            Some(Change::Directory) => return Ok(()),
-            Some(Change::Removed) => return Err(io::ErrorKind::NotFound.into()),
-            Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
+            Some(OverlayEntry::Directory) => return Ok(()),
+            Some(OverlayEntry::Removed) => return Err(io::ErrorKind::NotFound.into()),
+            Some(OverlayEntry::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
             None => {}
         }
         check_access(
@@ -125,8 +124,8 @@ impl Disk for DryRunDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let creates = matches!(mode, OpenMode::Create | OpenMode::Truncate);
         let file = match self.change_at(path) {
-            Some(Change::File(file)) => file,
-            Some(Change::Directory) => return Err(io::ErrorKind::IsADirectory.into()),
+            Some(OverlayEntry::File(file)) => file,
+            Some(OverlayEntry::Directory) => return Err(io::ErrorKind::IsADirectory.into()),
             None if path.exists() => {
                 let file = OsDisk.open(path, OpenMode::Read)?;
                 if mode == OpenMode::Read {
@@ -145,15 +144,15 @@ impl Disk for DryRunDisk {
         if mode == OpenMode::Truncate {
             file.set_len(0)?;
         }
-        self.record_change(path, Change::File(Arc::clone(&file)));
+        self.record_change(path, OverlayEntry::File(Arc::clone(&file)));
         Ok(file)
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
         let stored = match self.change_at(path) {
-            Some(Change::Removed) => return Err(io::ErrorKind::NotFound.into()),
-            Some(Change::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
-            Some(Change::Directory) => Vec::new(),
+            Some(OverlayEntry::Removed) => return Err(io::ErrorKind::NotFound.into()),
+            Some(OverlayEntry::File(_)) => return Err(io::ErrorKind::NotADirectory.into()),
+            Some(OverlayEntry::Directory) => Vec::new(),
             None => OsDisk.list(path)?,
         };
         let by_name = |entry: Entry| (entry.name.clone(), entry);
@@ -167,12 +166,12 @@ impl Disk for DryRunDisk {
             };
             let name = name.to_string_lossy().into_owned();
             let (is_dir, len) = match change {
-                Change::Removed => {
+                OverlayEntry::Removed => {
                     entries.remove(&name);
                     continue;
                 }
-                Change::Directory => (true, 0),
-                Change::File(file) => (false, file.len()?),
+                OverlayEntry::Directory => (true, 0),
+                OverlayEntry::File(file) => (false, file.len()?),
             };
             let entry = Entry {
                 name: name.clone(),
@@ -197,7 +196,7 @@ impl Disk for DryRunDisk {
         }
         for directory in missing.into_iter().rev() {
             self.check_writable(directory)?;
-            self.record_change(directory, Change::Directory);
+            self.record_change(directory, OverlayEntry::Directory);
         }
         Ok(())
     }
@@ -211,7 +210,7 @@ impl Disk for DryRunDisk {
         self.check_writable(from)?;
         self.check_writable(to)?;
         let mut changes = self.changes();
-        if let Some(file) = changes.insert(from.to_owned(), Change::Removed) {
+        if let Some(file) = changes.insert(from.to_owned(), OverlayEntry::Removed) {
             changes.insert(to.to_owned(), file);
         }
         Ok(())
@@ -222,7 +221,7 @@ impl Disk for DryRunDisk {
             return Err(io::ErrorKind::NotFound.into());
         }
         self.check_writable(path)?;
-        self.record_change(path, Change::Removed);
+        self.record_change(path, OverlayEntry::Removed);
         Ok(())
     }
 
@@ -235,7 +234,7 @@ impl Disk for DryRunDisk {
 
     fn exists(&self, path: &Path) -> bool {
         match self.change_at(path) {
-            Some(change) => !matches!(change, Change::Removed),
+            Some(change) => !matches!(change, OverlayEntry::Removed),
             None => path.exists(),
         }
     }

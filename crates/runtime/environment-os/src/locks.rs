@@ -19,11 +19,10 @@ type FileId = (u64, u64);
 
 /// The files that this process has locked. They must not be opened again, because closing any
 /// descriptor of a file releases the process's `fcntl` lock on it.
-// RENAME LOCKED LOCKED_FILES
-static LOCKED: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
+static LOCKED_FILES: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
 
 fn locked_files() -> MutexGuard<'static, BTreeSet<FileId>> {
-    LOCKED.lock().unwrap_or_else(PoisonError::into_inner)
+    LOCKED_FILES.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn file_id(file: &Metadata) -> FileId {

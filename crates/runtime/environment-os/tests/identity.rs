@@ -30,7 +30,7 @@ impl Node for PrincipalEcho {
         _: Bytes,
         _: &mut Vec<Output>,
     ) -> Reply {
-        let text = format!("{} {:?}", from.principal, from.login);
+        let text = format!("{} {:?}", from.principal, from.authentication);
         Reply::Now(Frame::from(Bytes::from(text)))
     }
 
@@ -45,8 +45,7 @@ impl Node for PrincipalEcho {
 
 type Ca = CertifiedIssuer<'static, KeyPair>;
 
-// RENAME ca generate_ca
-fn ca() -> Ca {
+fn generate_ca() -> Ca {
     let mut params = CertificateParams::new(Vec::new()).expect("parameters");
     params.is_ca = IsCa::Ca(BasicConstraints::Unconstrained);
     CertifiedIssuer::self_signed(params, KeyPair::generate().expect("a key")).expect("signed")
@@ -81,14 +80,14 @@ fn listener(tls: Option<ServerTls>) -> BoundListener {
         privileged: false,
         tls: tls.map(|tls| ReloadableTls::new(server_config(tls).expect("rules"))),
         has_sasl: false,
-        names: Arc::default(),
+        name_rules: Arc::default(),
     };
     BoundListener::bind(spec).expect("bound")
 }
 
 #[test]
 fn principal_comes_from_client_certificate_or_is_anonymous() {
-    let ca = ca();
+    let ca = generate_ca();
     let trusted: Vec<CertificateDer<'static>> = vec![ca.der().clone()];
     let plain = listener(None);
     let encrypted = listener(Some(ServerTls {

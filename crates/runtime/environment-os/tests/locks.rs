@@ -17,13 +17,12 @@ const LOCK_KIND_VAR: &str = "HIGHWATER_TEST_LOCK_KIND";
 const LOCK_PATH_VAR: &str = "HIGHWATER_TEST_LOCK_PATH";
 
 /// A child process that tries to take a lock, and holds it until dropped.
-// RENAME Contender LockContender
-struct Contender {
+struct LockContender {
     child: Child,
     has_lock: bool,
 }
 
-impl Contender {
+impl LockContender {
     fn start(kind: &str, path: &Path) -> Self {
         let mut child = Command::new(env::current_exe().unwrap())
             .args(["--exact", TEST_NAME, "--nocapture"])
@@ -53,7 +52,7 @@ impl Contender {
     }
 }
 
-impl Drop for Contender {
+impl Drop for LockContender {
     fn drop(&mut self) {
         // Waiting closes the standard input of the child, which then exits.
         self.child.wait().unwrap();
@@ -64,12 +63,12 @@ impl Drop for Contender {
 #[test]
 fn lock_excludes_fcntl_and_flock_in_both_directions() {
     if let Ok(kind) = env::var(LOCK_KIND_VAR) {
-        return Contender::run(&kind);
+        return LockContender::run(&kind);
     }
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join(".lock");
     for kind in ["flock", "fcntl"] {
-        let other = Contender::start(kind, &path);
+        let other = LockContender::start(kind, &path);
         assert!(other.has_lock, "{kind}");
         for disk in [&OsDisk as &dyn Disk, &DryRunDisk::default()] {
             let error = disk.lock(&path).err().expect(kind);
@@ -79,12 +78,12 @@ fn lock_excludes_fcntl_and_flock_in_both_directions() {
         drop(other);
 
         let guard = OsDisk.lock(&path).unwrap();
-        assert!(!Contender::start(kind, &path).has_lock, "{kind}");
+        assert!(!LockContender::start(kind, &path).has_lock, "{kind}");
         // Closing any descriptor of the file would release this process's `fcntl` lock.
         assert!(OsDisk.lock(&path).is_err());
         assert!(DryRunDisk::default().lock(&path).is_err());
-        assert!(!Contender::start(kind, &path).has_lock, "{kind}");
+        assert!(!LockContender::start(kind, &path).has_lock, "{kind}");
         drop(guard);
-        assert!(Contender::start(kind, &path).has_lock, "{kind}");
+        assert!(LockContender::start(kind, &path).has_lock, "{kind}");
     }
 }

@@ -11,11 +11,9 @@ use environment_os::OsDisk;
 use rustix::fs::{AtFlags, CWD, StatxFlags};
 
 /// Set in the child process that runs in its own mount namespace.
-// RENAME IN_NAMESPACE IN_NAMESPACE_VAR
-const IN_NAMESPACE: &str = "HIGHWATER_TEST_IN_MOUNT_NAMESPACE";
+const IN_NAMESPACE_VAR: &str = "HIGHWATER_TEST_IN_MOUNT_NAMESPACE";
 
-// RENAME id mount_id_of
-fn id(path: &Path) -> String {
+fn mount_id_of(path: &Path) -> String {
     OsDisk.boot_and_mount_id(path).unwrap()
 }
 
@@ -23,8 +21,7 @@ fn run(command: &mut Command) {
     assert!(command.status().unwrap().success(), "{command:?}");
 }
 
-// RENAME unshare unshare_command
-fn unshare() -> Command {
+fn unshare_command() -> Command {
     let mut command = Command::new("unshare");
     command.args(["--user", "--map-root-user", "--mount"]);
     command
@@ -33,11 +30,11 @@ fn unshare() -> Command {
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]
 fn remounted_volume_has_a_new_id() {
-    if env::var_os(IN_NAMESPACE).is_none() {
-        run(unshare()
+    if env::var_os(IN_NAMESPACE_VAR).is_none() {
+        run(unshare_command()
             .arg(env::current_exe().unwrap())
             .args(["--ignored", "--exact", "remounted_volume_has_a_new_id"])
-            .env(IN_NAMESPACE, "1"));
+            .env(IN_NAMESPACE_VAR, "1"));
         return;
     }
     let (disk, volume) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
@@ -46,7 +43,7 @@ fn remounted_volume_has_a_new_id() {
         run(Command::new("mount")
             .arg("--bind")
             .args([disk.path(), volume.path()]));
-        let mounted = id(volume.path());
+        let mounted = mount_id_of(volume.path());
         run(Command::new("umount").arg(volume.path()));
         assert!(!ids.contains(&mounted), "{mounted} was reused");
         ids.push(mounted);
@@ -60,7 +57,7 @@ fn mount_id_never_matches_format_of_earlier_releases() {
     let stat =
         rustix::fs::statx(CWD, directory.path(), AtFlags::empty(), StatxFlags::MNT_ID).unwrap();
     let (mount, major, minor) = (stat.stx_mnt_id, stat.stx_dev_major, stat.stx_dev_minor);
-    let id = id(directory.path());
+    let id = mount_id_of(directory.path());
     assert_ne!(id, format!("{} {mount} {major}:{minor}", boot.trim()));
     assert_eq!(id.split(' ').next(), Some(boot.trim()));
 }
@@ -70,8 +67,8 @@ fn directory_replaced_by_a_copy_has_a_new_id() {
     let parent = tempfile::tempdir().unwrap();
     let path = parent.path().join("logs");
     fs::create_dir(&path).unwrap();
-    let original = id(&path);
+    let original = mount_id_of(&path);
     fs::rename(&path, parent.path().join("original")).unwrap();
     fs::create_dir(&path).unwrap();
-    assert_ne!(id(&path), original);
+    assert_ne!(mount_id_of(&path), original);
 }

@@ -53,8 +53,7 @@ fn in_memory_endpoint() -> Endpoint {
     }
 }
 
-// RENAME start start_driver
-fn start() -> (Driver, Receiver<String>) {
+fn start_driver() -> (Driver, Receiver<String>) {
     let (sender, threads) = channel();
     let hosted = HostedNodeSpec {
         name: "reporter",
@@ -74,7 +73,7 @@ fn start() -> (Driver, Receiver<String>) {
 
 #[test]
 fn only_control_lanes_use_the_control_thread() {
-    let (driver, threads) = start();
+    let (driver, threads) = start_driver();
     for (lane, expected) in [
         (Lane::Control, "control"),
         (Lane::ControllerRegistration, "control"),
@@ -105,7 +104,7 @@ fn only_control_lanes_use_the_control_thread() {
 
 #[test]
 fn deferred_work_resumes_on_the_background_thread() {
-    let (driver, threads) = start();
+    let (driver, threads) = start_driver();
     driver.execute(0, vec![Output::Defer(JobId(0))]);
     let thread = threads.recv_timeout(TIMEOUT).expect("a completion");
     assert_eq!(thread, "background");

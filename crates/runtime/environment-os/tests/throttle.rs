@@ -57,7 +57,7 @@ fn throttled_client_is_served_again() {
         privileged: false,
         tls: None,
         has_sasl: false,
-        names: Arc::default(),
+        name_rules: Arc::default(),
     };
     let bound = BoundListener::bind(spec).expect("bound");
     let address = bound.address();

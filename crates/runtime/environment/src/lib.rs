@@ -16,8 +16,8 @@ pub use call::{Call, CallError, CallId, Endpoint, OutgoingRequest, Response, Rol
 pub use disk::{Disk, DiskUsage, Entry, File, Job, OpenMode, is_out_of_descriptors};
 pub use lane::Lane;
 pub use node::{
-    AuthenticationState, ConnectionId, ConnectionInfo, ConnectionRates, Connections, Event, JobId,
-    Node, Output, Reply, RequestId,
+    AuthenticationState, ConnectionId, ConnectionInfo, ConnectionRates, ConnectionSelector, Event,
+    JobId, Node, Output, Reply, RequestId,
 };
 pub use zookeeper::{
     AclPolicy, Change, Operation, OperationId, OperationResponse, SessionNumber, SessionState,

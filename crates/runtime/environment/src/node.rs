@@ -39,8 +39,7 @@ pub struct ConnectionInfo {
     /// The client's address, without the port.
     pub host: Arc<str>,
     pub principal: Arc<Principal>,
-    // RENAME login authentication
-    pub login: AuthenticationState,
+    pub authentication: AuthenticationState,
 }
 
 impl ConnectionInfo {
@@ -58,7 +57,7 @@ impl ConnectionInfo {
             privileged,
             host,
             principal: Arc::new(Principal::anonymous()),
-            login: AuthenticationState::NotNeeded,
+            authentication: AuthenticationState::NotNeeded,
         }
     }
 
@@ -66,7 +65,7 @@ impl ConnectionInfo {
     /// with SASL or a certificate, and not with a token.
     #[must_use]
     pub fn may_request_tokens(&self) -> bool {
-        let is_identified = match self.login {
+        let is_identified = match self.authentication {
             AuthenticationState::Authenticated { .. } => true,
             AuthenticationState::NotNeeded => *self.principal != Principal::anonymous(),
             AuthenticationState::OwnProcess | AuthenticationState::Pending => false,
@@ -132,28 +131,25 @@ pub struct ConnectionRates {
     /// `quota.window.size.seconds`: the length of each window.
     pub window: Duration,
     /// `max.connection.creation.rate`, across all listeners.
-    // RENAME all node_rate
-    pub all: Option<f64>,
+    pub node_rate: Option<f64>,
     /// `max.connection.creation.rate` overrides, by listener name.
     pub by_listener: BTreeMap<String, f64>,
     /// `connection_creation_rate` quotas for specific addresses.
     pub by_address: BTreeMap<IpAddr, f64>,
     /// The default `connection_creation_rate` for every other address.
-    // RENAME per_address address_default
-    pub per_address: Option<f64>,
+    pub address_default: Option<f64>,
 }
 
 /// Selects a set of outgoing connections to one peer, regardless of endpoint.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Connections ConnectionSelector
-pub struct Connections {
+pub struct ConnectionSelector {
     pub peer: BrokerId,
     pub role: Role,
     /// The lane, or `None` for all lanes.
     pub lane: Option<Lane>,
 }
 
-impl Connections {
+impl ConnectionSelector {
     /// Returns whether the given connection is selected.
     #[must_use]
     pub fn contains(self, peer: BrokerId, role: Role, lane: Lane) -> bool {
@@ -171,7 +167,7 @@ pub enum Output {
     Call(Call),
     /// Close outgoing connections. Their calls end with [`CallError::Disconnected`], and later
     /// calls open new connections.
-    Disconnect(Connections),
+    Disconnect(ConnectionSelector),
     /// Look up a host name in the background, so that a later call does not depend on a name
     /// server.
     Resolve(String),

@@ -36,11 +36,9 @@ pub enum AclPolicy {
     /// unauthenticated session cannot create znodes.
     Secure {
         /// Paths that anyone can modify.
-        // RENAME open open_paths
-        open: Vec<String>,
+        open_paths: Vec<String>,
         /// Path prefixes of znodes that only the creator can read.
-        // RENAME secret secret_prefixes
-        secret: Vec<String>,
+        secret_prefixes: Vec<String>,
     },
 }
 
@@ -60,10 +58,13 @@ impl AclPolicy {
     pub fn acl_for(&self, path: &str) -> ZnodeAcl {
         match self {
             Self::Open => ZnodeAcl::Open,
-            Self::Secure { open, .. } if open.iter().any(|it| it == path) => ZnodeAcl::Open,
-            Self::Secure { secret, .. } if secret.iter().any(|it| path.starts_with(it)) => {
-                ZnodeAcl::CreatorOnly
-            }
+            Self::Secure {
+                open_paths: open, ..
+            } if open.iter().any(|it| it == path) => ZnodeAcl::Open,
+            Self::Secure {
+                secret_prefixes: secret,
+                ..
+            } if secret.iter().any(|it| path.starts_with(it)) => ZnodeAcl::CreatorOnly,
             Self::Secure { .. } => ZnodeAcl::WorldReadable,
         }
     }
@@ -97,11 +98,9 @@ pub struct ZookeeperClientTls {
     /// match its host name.
     pub verifies_host: bool,
     /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.2.
-    // RENAME allows_1_2 allows_tls_1_2
-    pub allows_1_2: bool,
+    pub allows_tls_1_2: bool,
     /// Whether `zookeeper.ssl.enabled.protocols` includes TLS 1.3.
-    // RENAME allows_1_3 allows_tls_1_3
-    pub allows_1_3: bool,
+    pub allows_tls_1_3: bool,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -115,8 +114,7 @@ pub struct ZookeeperClientSettings {
     /// servers.
     pub connection_timeout: Duration,
     /// `zookeeper.set.acl`.
-    // RENAME access acl_policy
-    pub access: AclPolicy,
+    pub acl_policy: AclPolicy,
     /// Credentials for SASL DIGEST-MD5, or `None` for an unauthenticated session.
     pub login: Option<ZookeeperCredentials>,
     /// `None` for plaintext connections.
@@ -135,7 +133,7 @@ impl ZookeeperClientSettings {
             servers,
             session_timeout,
             connection_timeout,
-            access: AclPolicy::Open,
+            acl_policy: AclPolicy::Open,
             login: None,
             tls: None,
         }
@@ -242,18 +240,14 @@ impl Write {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub struct Stat {
     /// The zxid of the transaction that created the znode.
-    // RENAME created created_zxid
-    pub created: i64,
+    pub created_zxid: i64,
     /// The zxid of the last transaction that changed its data.
-    // RENAME modified modified_zxid
-    pub modified: i64,
+    pub modified_zxid: i64,
     /// Number of changes to its data.
     pub version: i32,
     /// The session ID of an ephemeral znode's owner; zero for a persistent znode.
-    // RENAME owner ephemeral_owner
-    pub owner: i64,
-    // RENAME children child_count
-    pub children: i32,
+    pub ephemeral_owner: i64,
+    pub child_count: i32,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -58,8 +58,7 @@ pub struct PeerKey {
 
 impl PeerKey {
     #[must_use]
-    // RENAME of for_call
-    pub fn of(call: &Call) -> Self {
+    pub fn for_call(call: &Call) -> Self {
         Self {
             peer: call.peer,
             endpoint: call.endpoint.clone(),
@@ -105,8 +104,7 @@ struct PendingCall {
 }
 
 #[derive(Debug)]
-// RENAME InFlight InFlightRequest
-struct InFlight {
+struct InFlightRequest {
     kind: RequestKind,
     version: i16,
     correlation_id: i32,
@@ -172,13 +170,12 @@ pub struct Peer {
     /// Calls that are waiting for the connection, for authentication, or for the peer's versions.
     queued: VecDeque<PendingCall>,
     /// Requests that have been passed to the writer, in order.
-    in_flight: VecDeque<InFlight>,
+    in_flight: VecDeque<InFlightRequest>,
     outcomes: VecDeque<(CallId, Result<Response, CallError>)>,
     dial_not_before: Instant,
     last_used: Instant,
     /// Bytes transferred since the timeouts were last restarted.
-    // RENAME transferred transferred_bytes
-    transferred: u64,
+    transferred_bytes: u64,
 }
 
 impl Peer {
@@ -209,7 +206,7 @@ impl Peer {
             outcomes: VecDeque::new(),
             dial_not_before: now,
             last_used: now,
-            transferred: 0,
+            transferred_bytes: 0,
         }
     }
 
@@ -255,7 +252,7 @@ impl Peer {
         }
         match &self.peer_versions {
             Some(supported) => supported
-                .choose(api, &versions)
+                .choose_version(api, &versions)
                 .map_or(VersionChoice::Unsupported, VersionChoice::Version),
             None => guaranteed.map_or(VersionChoice::Unknown, VersionChoice::Version),
         }
@@ -281,7 +278,7 @@ impl Peer {
     ) {
         let is_sent = frame.is_some_and(|frame| self.writer.push(frame).is_ok());
         assert!(is_sent, "a connection's own requests are short");
-        self.in_flight.push_back(InFlight {
+        self.in_flight.push_back(InFlightRequest {
             kind,
             version: 0,
             correlation_id,
@@ -301,7 +298,7 @@ impl Peer {
         };
         let sent = read_correlation_id(&frame).filter(|_| self.writer.push(frame).is_ok());
         match sent {
-            Some(correlation_id) => self.in_flight.push_back(InFlight {
+            Some(correlation_id) => self.in_flight.push_back(InFlightRequest {
                 version,
                 correlation_id,
                 deadline: now + call.timeout,
@@ -322,7 +319,7 @@ impl Peer {
         let supported = self
             .version_cache
             .insert(&self.endpoint, SupportedVersions::read(response));
-        let is_unsupported = |sent: &InFlight| {
+        let is_unsupported = |sent: &InFlightRequest| {
             let call = sent.kind.call();
             call.is_some_and(|call| !supported.supports(call.request.api_key(), sent.version))
         };
@@ -331,7 +328,7 @@ impl Peer {
                 .into_iter()
                 .partition(is_unsupported);
             self.in_flight = others;
-            let unsupported: VecDeque<InFlight> = unsupported;
+            let unsupported: VecDeque<InFlightRequest> = unsupported;
             let unsupported = unsupported.into_iter().rev();
             for call in unsupported.filter_map(|sent| sent.kind.into_call()) {
                 self.queued.push_front(call);
@@ -433,8 +430,9 @@ impl Peer {
                     // Responses arrive in request order. After a mismatch, the rest of the stream
                     // cannot be trusted.
                     let is_next =
-                        |first: &mut InFlight| Some(first.correlation_id) == correlation_id;
-                    let Some(InFlight { kind, version, .. }) = self.in_flight.pop_front_if(is_next)
+                        |first: &mut InFlightRequest| Some(first.correlation_id) == correlation_id;
+                    let Some(InFlightRequest { kind, version, .. }) =
+                        self.in_flight.pop_front_if(is_next)
                     else {
                         break;
                     };

@@ -60,8 +60,7 @@ impl SupportedVersions {
     }
 
     /// Returns the highest version that both nodes support.
-    // RENAME choose choose_version
-    pub(crate) fn choose(&self, api: i16, versions: &Versions) -> Option<i16> {
+    pub(crate) fn choose_version(&self, api: i16, versions: &Versions) -> Option<i16> {
         match (versions, self.range(api)) {
             (Versions::Exactly(version), _) => Some(*version),
             (Versions::Between { unlisted, .. }, None) => *unlisted,

@@ -13,28 +13,26 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Mutex, PoisonError};
 use std::task::Waker;
 
-use crate::traffic::Traffic;
+use crate::traffic::TrafficClass;
 
 /// Number of bytes that a connection may hold even when the budget is exhausted.
-// RENAME SMALL_BYTES_MAX SMALL_REQUEST_BYTES_MAX
-pub const SMALL_BYTES_MAX: usize = 16 << 10;
+pub const SMALL_REQUEST_BYTES_MAX: usize = 16 << 10;
 
 /// Permission to read one request although the budget is exhausted.
 #[derive(Debug)]
 pub(crate) struct Overdraft {
-    traffic: Traffic,
+    traffic: TrafficClass,
     bytes: u64,
 }
 
 /// A pool of overdrafts. It grants them while their total size is below `bytes_max`.
 #[derive(Debug)]
-// RENAME Reserve OverdraftPool
-struct Reserve {
+struct OverdraftPool {
     bytes_max: u64,
     granted_bytes: AtomicU64,
 }
 
-impl Reserve {
+impl OverdraftPool {
     fn new(bytes_max: u64) -> Self {
         Self {
             bytes_max: bytes_max.max(1),
@@ -48,8 +46,8 @@ impl Reserve {
 pub struct Budget {
     bytes_max: u64,
     used_bytes: AtomicU64,
-    client_reserve: Reserve,
-    cluster_reserve: Reserve,
+    client_reserve: OverdraftPool,
+    cluster_reserve: OverdraftPool,
     has_waiters: AtomicBool,
     waiting: Mutex<Vec<Waker>>,
 }
@@ -61,8 +59,8 @@ impl Budget {
             bytes_max,
             used_bytes: AtomicU64::new(0),
             // A one-byte pool grants only one client overdraft at a time.
-            client_reserve: Reserve::new(1),
-            cluster_reserve: Reserve::new(bytes_max / 4),
+            client_reserve: OverdraftPool::new(1),
+            cluster_reserve: OverdraftPool::new(bytes_max / 4),
             has_waiters: AtomicBool::new(false),
             waiting: Mutex::new(Vec::new()),
         }
@@ -88,26 +86,25 @@ impl Budget {
         let before = self.used_bytes.fetch_sub(bytes as u64, Ordering::SeqCst);
         debug_assert!(before >= bytes as u64, "more was released than charged");
         if before - (bytes as u64) < self.bytes_max {
-            self.wake();
+            self.wake_waiters();
         }
     }
 
-    // RENAME reserve overdraft_pool
-    fn reserve(&self, traffic: Traffic) -> &Reserve {
+    fn overdraft_pool(&self, traffic: TrafficClass) -> &OverdraftPool {
         match traffic {
-            Traffic::Client => &self.client_reserve,
-            Traffic::Cluster => &self.cluster_reserve,
+            TrafficClass::Client => &self.client_reserve,
+            TrafficClass::Cluster => &self.cluster_reserve,
         }
     }
 
-    pub(crate) fn has_overdraft(&self, traffic: Traffic) -> bool {
-        let reserve = self.reserve(traffic);
+    pub(crate) fn has_overdraft(&self, traffic: TrafficClass) -> bool {
+        let reserve = self.overdraft_pool(traffic);
         reserve.granted_bytes.load(Ordering::SeqCst) < reserve.bytes_max
     }
 
     /// Grants an overdraft for a request of `bytes`, if one is available.
-    pub(crate) fn take_overdraft(&self, traffic: Traffic, bytes: usize) -> Option<Overdraft> {
-        let (reserve, bytes) = (self.reserve(traffic), bytes as u64);
+    pub(crate) fn take_overdraft(&self, traffic: TrafficClass, bytes: usize) -> Option<Overdraft> {
+        let (reserve, bytes) = (self.overdraft_pool(traffic), bytes as u64);
         let grant = |granted| (granted < reserve.bytes_max).then_some(granted + bytes);
         let granted = &reserve.granted_bytes;
         granted
@@ -117,9 +114,9 @@ impl Budget {
     }
 
     pub(crate) fn return_overdraft(&self, Overdraft { traffic, bytes }: Overdraft) {
-        let granted = &self.reserve(traffic).granted_bytes;
+        let granted = &self.overdraft_pool(traffic).granted_bytes;
         granted.fetch_sub(bytes, Ordering::SeqCst);
-        self.wake();
+        self.wake_waiters();
     }
 
     /// Wakes `waker` once when memory may be available again. To avoid a lost wakeup, check for
@@ -132,8 +129,7 @@ impl Budget {
         self.has_waiters.store(true, Ordering::SeqCst);
     }
 
-    // RENAME wake wake_waiters
-    fn wake(&self) {
+    fn wake_waiters(&self) {
         if self.has_waiters.swap(false, Ordering::SeqCst) {
             let waiting =
                 std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));

@@ -13,7 +13,7 @@ use types::Instant;
 
 use crate::budget::Overdraft;
 use crate::pipelining::{Concurrency, Pipeline};
-use crate::{Budget, ForeignProtocol, SMALL_BYTES_MAX};
+use crate::{Budget, ForeignProtocol, SMALL_REQUEST_BYTES_MAX};
 
 /// How long a large, partly received request may stall while the budget is exhausted.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -120,8 +120,7 @@ impl fmt::Display for CloseReason {
 
 /// A request that has started but whose response has not been written yet.
 #[derive(Debug)]
-// RENAME Slot RequestSlot
-struct Slot {
+struct RequestSlot {
     charged_bytes: usize,
     concurrency: Concurrency,
     /// `None` until the request completes.
@@ -154,10 +153,9 @@ pub struct Connection {
     budget: Arc<Budget>,
     reader: FrameReader,
     writer: FrameWriter,
-    slots: VecDeque<Slot>,
+    slots: VecDeque<RequestSlot>,
     pipeline: Pipeline,
-    // RENAME blocked blocked_request
-    blocked: Option<BlockedRequest>,
+    blocked_request: Option<BlockedRequest>,
     /// Whether the first bytes have been checked and do not belong to another protocol.
     speaks_kafka: bool,
     /// Sequence number of the first slot.
@@ -177,8 +175,7 @@ pub struct Connection {
     throttle_time: Duration,
     /// The connection is muted until this time.
     throttled_until: Instant,
-    // RENAME closing close_reason
-    closing: Option<CloseReason>,
+    close_reason: Option<CloseReason>,
 }
 
 impl Connection {
@@ -197,7 +194,7 @@ impl Connection {
             writer: FrameWriter::default(),
             slots: VecDeque::new(),
             pipeline: Pipeline::default(),
-            blocked: None,
+            blocked_request: None,
             speaks_kafka: false,
             first_sequence: 0,
             pending_request_bytes: 0,
@@ -209,7 +206,7 @@ impl Connection {
             throttle_time: Duration::ZERO,
             throttled_until: Instant::default(),
             failed_authentication: None,
-            closing: None,
+            close_reason: None,
         };
         connection.apply_authentication_limits();
         connection
@@ -228,7 +225,7 @@ impl Connection {
 
     /// Applies the size limit and deadline for the current authentication state.
     fn apply_authentication_limits(&mut self) {
-        let is_unauthenticated = self.info.login == AuthenticationState::Pending;
+        let is_unauthenticated = self.info.authentication == AuthenticationState::Pending;
         let (bytes, until) = match is_unauthenticated {
             true => (
                 self.limits.unauthenticated_bytes_max,
@@ -245,25 +242,25 @@ impl Connection {
     /// then, but the contents of [`Connection::writer`] may still be sent if that does not block.
     #[must_use]
     pub fn closing(&self) -> Option<&CloseReason> {
-        self.closing.as_ref()
+        self.close_reason.as_ref()
     }
 
     /// Marks the connection for closing. The first reason wins.
     pub fn close(&mut self, reason: CloseReason) {
-        self.closing.get_or_insert(reason);
+        self.close_reason.get_or_insert(reason);
     }
 
     /// Returns whether reading is paused because the connection is muted or a request is waiting
     /// for earlier ones.
     #[must_use]
     pub fn is_paused(&self) -> bool {
-        self.blocked.is_some() || self.is_muted()
+        self.blocked_request.is_some() || self.is_muted()
     }
 
     /// Returns whether no more requests may be read or started, because of backpressure, throttling
     /// or a pending close.
     fn is_muted(&self) -> bool {
-        self.closing.is_some()
+        self.close_reason.is_some()
             || self.failed_authentication.is_some()
             || self.is_throttled()
             || self.slots.len() >= self.limits.pipelined_requests_max
@@ -298,10 +295,13 @@ impl Connection {
         if self.is_muted() {
             return None;
         }
-        let request = self.blocked.take().or_else(|| self.split_request())?;
-        let concurrency = Concurrency::of(&request.frame);
+        let request = self
+            .blocked_request
+            .take()
+            .or_else(|| self.split_request())?;
+        let concurrency = Concurrency::of_request(&request.frame);
         if !self.pipeline.try_start(concurrency) {
-            self.blocked = Some(request);
+            self.blocked_request = Some(request);
             return None;
         }
         let BlockedRequest {
@@ -309,7 +309,7 @@ impl Connection {
             frame,
         } = request;
         let sequence = self.first_sequence + self.slots.len() as u64;
-        self.slots.push_back(Slot {
+        self.slots.push_back(RequestSlot {
             charged_bytes: charged,
             concurrency,
             reply: None,
@@ -344,7 +344,7 @@ impl Connection {
                 })
             }
             Err(error) => {
-                self.close(match self.info.login {
+                self.close(match self.info.authentication {
                     AuthenticationState::Pending => CloseReason::FrameBeforeAuthentication(error),
                     _ => CloseReason::Frame(error),
                 });
@@ -380,17 +380,17 @@ impl Connection {
         slot.reply = Some(reply);
         self.pipeline.finish(slot.concurrency);
         if let Some(identity) = identity {
-            (self.info.principal, self.info.login) = identity;
+            (self.info.principal, self.info.authentication) = identity;
             self.apply_authentication_limits();
         }
         let is_next_complete =
             |it: &Self| it.slots.front().is_some_and(|slot| slot.reply.is_some());
-        while self.closing.is_none()
+        while self.close_reason.is_none()
             && self.failed_authentication.is_none()
             && is_next_complete(self)
         {
             self.reduce_charge(0, 0);
-            let Some(Slot { reply, .. }) = self.slots.pop_front() else {
+            let Some(RequestSlot { reply, .. }) = self.slots.pop_front() else {
                 return;
             };
             self.first_sequence += 1;
@@ -440,11 +440,11 @@ impl Connection {
     /// Returns whether all received requests have completed and their responses have been sent.
     #[must_use]
     pub fn is_drained(&self) -> bool {
-        self.slots.is_empty() && self.blocked.is_none() && self.writer.is_empty()
+        self.slots.is_empty() && self.blocked_request.is_none() && self.writer.is_empty()
     }
 
     fn has_large_partial_request(&self) -> bool {
-        self.reader.buffered() > SMALL_BYTES_MAX
+        self.reader.buffered() > SMALL_REQUEST_BYTES_MAX
     }
 
     /// Returns when [`Connection::on_deadline`] must next be called. Reads and writes postpone the

@@ -12,8 +12,7 @@ pub enum ForeignProtocol {
 }
 
 /// First bytes of HTTP requests: the methods, and the preface of HTTP/2.
-// RENAME HTTP HTTP_PREFIXES
-const HTTP: [&[u8; 4]; 10] = [
+const HTTP_PREFIXES: [&[u8; 4]; 10] = [
     b"GET ", b"HEAD", b"POST", b"PUT ", b"DELE", b"OPTI", b"PATC", b"CONN", b"TRAC", b"PRI ",
 ];
 
@@ -26,7 +25,7 @@ impl ForeignProtocol {
             [0x16, 3, 0..=4, _] => Some(Self::Tls),
             // Version 1 is text, version 2 begins with two empty lines.
             b"PROX" | b"\r\n\r\n" => Some(Self::Proxy),
-            method if HTTP.contains(&method) => Some(Self::Http),
+            method if HTTP_PREFIXES.contains(&method) => Some(Self::Http),
             _ => None,
         }
     }

@@ -15,6 +15,6 @@ mod foreign;
 mod pipelining;
 mod traffic;
 
-pub use budget::{Budget, SMALL_BYTES_MAX};
+pub use budget::{Budget, SMALL_REQUEST_BYTES_MAX};
 pub use connection::{CloseReason, Connection, Limits};
 pub use foreign::ForeignProtocol;

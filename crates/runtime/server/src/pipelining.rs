@@ -21,8 +21,7 @@ pub(crate) enum Concurrency {
 
 impl Concurrency {
     /// Classifies a request by the API key at the start of its header.
-    // RENAME of of_request
-    pub(crate) fn of(request: &[u8]) -> Self {
+    pub(crate) fn of_request(request: &[u8]) -> Self {
         let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));
         match key.and_then(ApiKey::from_code) {
             Some(api @ (ApiKey::Produce | ApiKey::Fetch)) => Self::SameApi(api),
@@ -69,7 +68,7 @@ mod tests {
     use super::*;
 
     fn concurrency_of(api: ApiKey) -> Concurrency {
-        Concurrency::of(&api.code().to_be_bytes())
+        Concurrency::of_request(&api.code().to_be_bytes())
     }
 
     #[test]
@@ -105,9 +104,9 @@ mod tests {
 
     #[test]
     fn request_with_unknown_api_key_is_exclusive() {
-        assert_eq!(Concurrency::of(&[0]), Concurrency::Exclusive);
+        assert_eq!(Concurrency::of_request(&[0]), Concurrency::Exclusive);
         assert_eq!(
-            Concurrency::of(&i16::MAX.to_be_bytes()),
+            Concurrency::of_request(&i16::MAX.to_be_bytes()),
             Concurrency::Exclusive
         );
     }

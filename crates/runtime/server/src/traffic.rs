@@ -6,21 +6,19 @@ use protocol::{ApiKey, Listener};
 /// The class of a request, which determines the memory pool that it uses once the
 /// [`Budget`](crate::Budget) is exhausted.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Traffic TrafficClass
-pub(crate) enum Traffic {
+pub(crate) enum TrafficClass {
     /// Requests of clients, including forwarded ones.
     Client,
     /// Replication and control requests. Client requests cannot complete without them.
     Cluster,
 }
 
-impl Traffic {
+impl TrafficClass {
     /// Classifies a request by its listener and API key. The replica ID comes at the end of a Fetch
     /// request and is not available yet, so consumers on the inter-broker listener are treated as
     /// followers.
-    // RENAME of of_request
-    pub(crate) fn of(from: &ConnectionInfo, request: &[u8]) -> Self {
-        if !from.privileged || from.login == AuthenticationState::Pending {
+    pub(crate) fn of_request(from: &ConnectionInfo, request: &[u8]) -> Self {
+        if !from.privileged || from.authentication == AuthenticationState::Pending {
             return Self::Client;
         }
         let key = request.first_chunk().map(|key| i16::from_be_bytes(*key));

@@ -70,7 +70,7 @@ impl SaslClient {
     pub fn initial_response(&self) -> Vec<u8> {
         match &self.state {
             State::Plain { user, password } => plain::encode_message(user, &password.0),
-            State::Scram(client) => client.first(),
+            State::Scram(client) => client.first_message(),
             State::Oauth(token) => oauth::encode_message(&token.0),
         }
     }

@@ -37,7 +37,7 @@ impl<T: Display> Display for ClientText<T> {
 }
 
 const RUST_ESCAPES: Escaping = Escaping {
-    size: |character| {
+    escaped_len: |character| {
         if is_unsafe_in_log(character) {
             character.escape_default().len()
         } else {

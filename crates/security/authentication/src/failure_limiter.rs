@@ -23,8 +23,7 @@ struct State {
     window_end: Instant,
     lines: u32,
     lines_by_host: BTreeMap<Arc<str>, u32>,
-    // RENAME suppressed suppressed_count
-    suppressed: u64,
+    suppressed_count: u64,
 }
 
 impl FailureLimiter {
@@ -35,29 +34,29 @@ impl FailureLimiter {
         if now >= state.window_end {
             *state = State {
                 window_end: now + WINDOW,
-                suppressed: state.suppressed,
+                suppressed_count: state.suppressed_count,
                 ..State::default()
             };
         }
         if state.lines >= LINES_MAX || state.lines_by_host.get(host) == Some(&HOST_LINES_MAX) {
-            state.suppressed += 1;
+            state.suppressed_count += 1;
             return None;
         }
         state.lines += 1;
         *state.lines_by_host.entry(Arc::clone(host)).or_default() += 1;
-        Some(std::mem::take(&mut state.suppressed))
+        Some(std::mem::take(&mut state.suppressed_count))
     }
 
     /// Returns the end of the current window if failures were suppressed since the last line.
     pub fn summary_due(&self) -> Option<Instant> {
         let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        (state.suppressed > 0).then_some(state.window_end)
+        (state.suppressed_count > 0).then_some(state.window_end)
     }
 
     /// Returns the number of failures suppressed since the last line, and resets it.
     pub fn take_suppressed(&self) -> u64 {
         let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        std::mem::take(&mut state.suppressed)
+        std::mem::take(&mut state.suppressed_count)
     }
 }
 

@@ -67,10 +67,9 @@ mod tests {
     use super::*;
     use crate::{Hash, Mechanism, SaslServer, ScramKeys};
 
-    // RENAME Alice SingleUserStore
-    struct Alice;
+    struct SingleUserStore;
 
-    impl CredentialStore for Alice {
+    impl CredentialStore for SingleUserStore {
         fn has_password(&self, user: &str, password: &str) -> bool {
             user == "alice" && password == "secret"
         }
@@ -91,7 +90,7 @@ mod tests {
     #[test]
     fn plain_accepts_only_correct_password() {
         let login = |message: &[u8]| match SaslServer::new(Mechanism::Plain, String::new())
-            .evaluate_response(message, &Alice)
+            .evaluate_response(message, &SingleUserStore)
         {
             Step::Done(response, identity) if response.is_empty() => {
                 Ok(identity.principal.to_string())

@@ -14,8 +14,7 @@ pub struct Denied;
 pub struct Access<'a> {
     entries: &'a AccessControl,
     /// `None` if the requester needs no permissions.
-    // RENAME checked check_context
-    checked: Option<(Authorizer<'a>, &'a CheckedRequest)>,
+    check_context: Option<(Authorizer<'a>, &'a CheckedRequest)>,
 }
 
 impl<'a> Access<'a> {
@@ -23,7 +22,10 @@ impl<'a> Access<'a> {
     #[must_use]
     pub fn trusted(entries: &'a AccessControl) -> Self {
         let checked = None;
-        Self { entries, checked }
+        Self {
+            entries,
+            check_context: checked,
+        }
     }
 
     /// Creates the `Access` of `requester`.
@@ -41,13 +43,16 @@ impl<'a> Access<'a> {
             (Requester::Client(request), Some(authorizer)) => Some((authorizer, request)),
             (Requester::Client(_), None) => panic!("a client is checked without an authorizer"),
         };
-        Self { entries, checked }
+        Self {
+            entries,
+            check_context: checked,
+        }
     }
 
     /// Authorizes an operation that the client requested. A denial is recorded once per request and
     /// resource.
     pub fn check(self, operation: Operation, resource: Resource<'_>) -> Result<(), Denied> {
-        let Some((authorizer, request)) = self.checked else {
+        let Some((authorizer, request)) = self.check_context else {
             return Ok(());
         };
         let origin = &request.origin;
@@ -68,7 +73,7 @@ impl<'a> Access<'a> {
     /// request, use [`Access::check`].
     #[must_use]
     pub fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.checked.is_none_or(|(authorizer, request)| {
+        self.check_context.is_none_or(|(authorizer, request)| {
             let client = &request.origin.client;
             let decision = authorizer.decide(self.entries, client, operation, resource);
             decision.is_allowed
@@ -78,7 +83,7 @@ impl<'a> Access<'a> {
     /// Returns whether `operation` is allowed on at least one resource of a type.
     #[must_use]
     pub fn may_any(self, operation: Operation, resource_type: ResourceType) -> bool {
-        self.checked.is_none_or(|(authorizer, request)| {
+        self.check_context.is_none_or(|(authorizer, request)| {
             authorizer.allows_any(
                 self.entries,
                 &request.origin.client,

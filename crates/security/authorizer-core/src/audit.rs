@@ -45,7 +45,7 @@ impl Display for Escaped<'_> {
 }
 
 const JSON_ESCAPES: Escaping = Escaping {
-    size: char::len_utf8,
+    escaped_len: char::len_utf8,
     write: |out, character| match character {
         '"' | '\\' => write!(out, "\\{character}"),
         _ if is_unsafe_in_log(character) => write!(out, "\\u{:04x}", u32::from(character)),

@@ -7,11 +7,9 @@ use metadata::records::AccessControlEntryRecord;
 use crate::resource::{Operation, PatternType, Permission, ResourceType};
 
 /// Kafka's code for `ANY` in filters.
-// RENAME ANY ANY_CODE
-const ANY: i8 = 1;
+const ANY_CODE: i8 = 1;
 /// Kafka's code for the pattern type `MATCH`.
-// RENAME MATCH MATCH_CODE
-const MATCH: i8 = 2;
+const MATCH_CODE: i8 = 2;
 
 /// A filter contains an unknown code.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -60,13 +58,13 @@ impl<'a> AclFilter<'a> {
             unknown: UnknownFilter,
         ) -> Result<Option<T>, UnknownFilter> {
             match number {
-                ANY => Ok(None),
+                ANY_CODE => Ok(None),
                 number => from(number).map(Some).ok_or(unknown),
             }
         }
         let pattern_type = match pattern_type {
-            ANY => PatternFilter::Any,
-            MATCH => PatternFilter::Match,
+            ANY_CODE => PatternFilter::Any,
+            MATCH_CODE => PatternFilter::Match,
             number => PatternType::from_number(number)
                 .map(PatternFilter::Exactly)
                 .ok_or(UnknownFilter::Pattern)?,
@@ -164,23 +162,24 @@ mod tests {
             entry(Prefixed, "x"),
         ];
         let matching = |pattern: i8, name: Option<&'static str>| {
-            let filter = AclFilter::from_numbers((ANY, pattern), (ANY, ANY)).expect("known");
+            let filter =
+                AclFilter::from_numbers((ANY_CODE, pattern), (ANY_CODE, ANY_CODE)).expect("known");
             let filter = AclFilter { name, ..filter };
             let matching = entries.iter().filter(|entry| filter.matches(entry));
             matching
                 .map(|entry| entry.resource_name.to_string())
                 .collect::<Vec<_>>()
         };
-        assert_eq!(matching(ANY, None).len(), 4);
-        assert_eq!(matching(MATCH, Some("orders")), ["orders", "*", "ord"]);
-        assert_eq!(matching(ANY, Some("orders")), ["orders"]);
+        assert_eq!(matching(ANY_CODE, None).len(), 4);
+        assert_eq!(matching(MATCH_CODE, Some("orders")), ["orders", "*", "ord"]);
+        assert_eq!(matching(ANY_CODE, Some("orders")), ["orders"]);
         assert_eq!(matching(4, None), ["ord", "x"]);
         assert_eq!(matching(3, Some("*")), ["*"]);
-        let other = AclFilter::from_numbers((2, ANY), (4, ANY)).expect("known");
+        let other = AclFilter::from_numbers((2, ANY_CODE), (4, ANY_CODE)).expect("known");
         assert!(!other.matches(&entries[0]));
-        let unknown = AclFilter::from_numbers((99, ANY), (ANY, ANY));
+        let unknown = AclFilter::from_numbers((99, ANY_CODE), (ANY_CODE, ANY_CODE));
         assert_eq!(unknown, Err(UnknownFilter::Pattern));
-        let unknown = AclFilter::from_numbers((ANY, ANY), (0, ANY));
+        let unknown = AclFilter::from_numbers((ANY_CODE, ANY_CODE), (0, ANY_CODE));
         assert_eq!(unknown, Err(UnknownFilter::Entry));
     }
 }

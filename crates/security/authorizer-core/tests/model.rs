@@ -18,8 +18,7 @@ fn super_users() -> BTreeSet<Principal> {
 struct Rng(u64);
 
 impl Rng {
-    // RENAME below next_below
-    fn below(&mut self, sides: usize) -> usize {
+    fn next_below(&mut self, sides: usize) -> usize {
         self.0 = self
             .0
             .wrapping_mul(6_364_136_223_846_793_005)
@@ -28,27 +27,26 @@ impl Rng {
     }
 
     fn pick<T: Copy>(&mut self, all: &[T]) -> T {
-        all[self.below(all.len())]
+        all[self.next_below(all.len())]
     }
 }
 
 const NAMES: [&str; 9] = ["*", "a", "ab", "abc", "b", "abd", "ba", "é", "éa"];
 const PRINCIPALS: [&str; 4] = ["User:a", "User:b", "User:*", "Group:a"];
 const HOSTS: [&str; 5] = ["*", "10.0.0.1", "10.0.0.0/8", "10.0.0.2", "::1"];
-// RENAME TYPES RESOURCE_TYPES
-const TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
+const RESOURCE_TYPES: [ResourceType; 2] = [ResourceType::Topic, ResourceType::Group];
 
 fn entry(rng: &mut Rng, id: u128) -> AccessControlEntryRecord {
     AccessControlEntryRecord {
         id: Uuid(id.to_be_bytes()),
-        resource_type: rng.pick(&TYPES).number(),
+        resource_type: rng.pick(&RESOURCE_TYPES).number(),
         resource_name: rng.pick(&NAMES).into(),
         pattern_type: rng.pick(PatternType::ALL).number(),
         principal: rng.pick(&PRINCIPALS).into(),
         host: rng.pick(&HOSTS).into(),
         operation: rng.pick(&Operation::ALL[..9]).number(),
         // Make DENY entries rare, so that some requests are allowed.
-        permission_type: if rng.below(4) == 0 { 2 } else { 3 },
+        permission_type: if rng.next_below(4) == 0 { 2 } else { 3 },
     }
 }
 
@@ -114,17 +112,17 @@ fn indexed_authorizer_agrees_with_linear_scan() {
             *image = written.expect("replayed").0;
             offset += 1;
         };
-        for id in 1..=1 + rng.below(25) as u128 {
+        for id in 1..=1 + rng.next_below(25) as u128 {
             let entry = entry(&mut rng, id);
             write(&mut image, entry.clone().into());
             entries.push(entry);
-            if rng.below(4) == 0 {
-                let removed = entries.swap_remove(rng.below(entries.len()));
+            if rng.next_below(4) == 0 {
+                let removed = entries.swap_remove(rng.next_below(entries.len()));
                 let id = removed.id;
                 write(&mut image, RemoveAccessControlEntryRecord { id }.into());
             }
         }
-        let by_default = rng.below(2) == 0;
+        let by_default = rng.next_below(2) == 0;
         let super_users = super_users();
         let authorizer = Authorizer::new(&super_users, by_default);
         let access = &image.security_and_quotas().access_control;
@@ -138,7 +136,7 @@ fn indexed_authorizer_agrees_with_linear_scan() {
                 host: rng.pick(&["10.0.0.1", "10.0.0.3", "::1"]).into(),
             };
             let resource = Resource {
-                resource_type: rng.pick(&TYPES),
+                resource_type: rng.pick(&RESOURCE_TYPES),
                 name: rng.pick(&["a", "ab", "abc", "abcd", "b", "éab", "x"]),
             };
             let operation = rng.pick(&Operation::ALL[1..9]);
@@ -162,8 +160,7 @@ fn indexed_authorizer_agrees_with_linear_scan() {
     }
 }
 
-// RENAME rule acl_record
-fn rule(principal: &str, operation: Operation, permission: Permission, name: &str) -> Record {
+fn acl_record(principal: &str, operation: Operation, permission: Permission, name: &str) -> Record {
     AccessControlEntryRecord {
         id: Uuid([u8::try_from(name.len()).expect("short") + operation.number() as u8; 16]),
         resource_type: ResourceType::Topic.number(),
@@ -179,7 +176,7 @@ fn rule(principal: &str, operation: Operation, permission: Permission, name: &st
 
 #[test]
 fn super_users_bypass_deny_acls() {
-    let denied = rule("User:*", Operation::All, Permission::Deny, "*");
+    let denied = acl_record("User:*", Operation::All, Permission::Deny, "*");
     let (image, _) =
         replay(&Image::empty(), Offset(0), ControllerEpoch(1), &[denied]).expect("replayed");
     let access = &image.security_and_quotas().access_control;
@@ -221,9 +218,9 @@ fn allows_any_requires_allowed_topic_that_is_not_denied() {
             ResourceType::Topic,
         )
     };
-    let allowed = rule("User:a", Operation::Write, Permission::Allow, "abc");
+    let allowed = acl_record("User:a", Operation::Write, Permission::Allow, "abc");
     assert!(allows_any(std::slice::from_ref(&allowed)));
-    assert!(!allows_any(&[rule(
+    assert!(!allows_any(&[acl_record(
         "User:a",
         Operation::Read,
         Permission::Allow,
@@ -231,10 +228,10 @@ fn allows_any_requires_allowed_topic_that_is_not_denied() {
     )]));
     assert!(!allows_any(&[
         allowed.clone(),
-        rule("User:*", Operation::All, Permission::Deny, "abc")
+        acl_record("User:*", Operation::All, Permission::Deny, "abc")
     ]));
     assert!(allows_any(&[
         allowed,
-        rule("User:*", Operation::All, Permission::Deny, "ab")
+        acl_record("User:*", Operation::All, Permission::Deny, "ab")
     ]));
 }

@@ -67,7 +67,7 @@ impl Authenticator {
     /// Returns the request if it is allowed in the connection's authentication state. Otherwise
     /// returns a SASL response, or a reply that closes the connection.
     pub(crate) fn admit(&self, context: &AuthContext<'_>, request: Bytes) -> Result<Bytes, Reply> {
-        match context.from.login {
+        match context.from.authentication {
             AuthenticationState::NotNeeded | AuthenticationState::OwnProcess => Ok(request),
             AuthenticationState::Authenticated { .. }
                 if api_key(&request) == Some(ApiKey::SaslHandshake) =>

@@ -29,8 +29,7 @@ pub(crate) struct SaslExchange {
     /// sent raw.
     is_wrapped: bool,
     /// The previous principal and mechanism, during re-authentication.
-    // RENAME previous previous_login
-    previous: Option<(Arc<Principal>, &'static str)>,
+    previous_login: Option<(Arc<Principal>, &'static str)>,
 }
 
 impl SaslExchange {
@@ -75,7 +74,7 @@ impl SaslExchange {
             context.report_failure(requested, &AuthenticationFailure::public(&reason));
             return (Reply::AuthenticationFailed(frame, reason), None);
         };
-        let (principal, previous_login) = match context.from.login {
+        let (principal, previous_login) = match context.from.authentication {
             AuthenticationState::Authenticated { mechanism, .. } => {
                 let principal = Arc::clone(&context.from.principal);
                 (Some(Arc::clone(&principal)), Some((principal, mechanism)))
@@ -87,7 +86,7 @@ impl SaslExchange {
             settings,
             mechanism,
             is_wrapped: header.api_version > 0,
-            previous: previous_login,
+            previous_login,
         };
         // A re-authenticating client may send no other requests until it is done.
         let reply = match principal {
@@ -110,7 +109,7 @@ impl SaslExchange {
             Err(error) => return close_on_decode_error(&error),
         };
         let mut response = SaslAuthenticateResponse::default();
-        match self.step(context, &message) {
+        match self.evaluate_and_report(context, &message) {
             Step::Continue(bytes) => {
                 response.auth_bytes = bytes.into();
                 encode(&header, &response).map_or_else(|reply| reply, Reply::Now)
@@ -143,7 +142,7 @@ impl SaslExchange {
 
     fn handle_raw_message(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Reply {
         let frame = |bytes: Vec<u8>| Frame::from(Bytes::from(bytes));
-        match self.step(context, message) {
+        match self.evaluate_and_report(context, message) {
             Step::Continue(bytes) => Reply::Now(frame(bytes)),
             Step::Done(bytes, identity) => {
                 let valid_for = self.session_lifetime(context, &identity);
@@ -154,8 +153,7 @@ impl SaslExchange {
     }
 
     /// Evaluates a message, and reports a rejection as soon as it is decided.
-    // RENAME step evaluate_and_report
-    fn step(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
+    fn evaluate_and_report(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
         let is_reported = self.exchange.pending_failure().is_some();
         let step = self.evaluate(context, message);
         let failure = match &step {
@@ -171,7 +169,7 @@ impl SaslExchange {
     fn evaluate(&mut self, context: &AuthContext<'_>, message: &[u8]) -> Step {
         let reject =
             |error_message: String| Step::Failed(AuthenticationFailure::public(&error_message));
-        let (mechanism, previous_login) = (self.mechanism.name(), &self.previous);
+        let (mechanism, previous_login) = (self.mechanism.name(), &self.previous_login);
         if let Some((_, earlier)) = previous_login.as_ref().filter(|(_, it)| *it != mechanism) {
             return reject(format!(
                 "SASL mechanism '{mechanism}' requested by client is not supported for \
@@ -197,7 +195,7 @@ impl SaslExchange {
     /// Returns the error message for the client, which is the same for an unknown user and a wrong
     /// password.
     fn client_message(&self, failure: &AuthenticationFailure) -> String {
-        let phase = match self.previous {
+        let phase = match self.previous_login {
             Some(_) => "re-authentication",
             None => "authentication",
         };

@@ -66,12 +66,11 @@ impl FailureReporter {
         if self.limiter.summary_due().is_some_and(|due| due <= now) {
             self.flush(source);
         }
-        self.schedule(out);
+        self.schedule_tick(out);
     }
 
     /// Schedules a tick for the end of the window if failures were suppressed.
-    // RENAME schedule schedule_tick
-    pub(crate) fn schedule(&self, out: &mut Vec<Output>) {
+    pub(crate) fn schedule_tick(&self, out: &mut Vec<Output>) {
         out.extend(self.limiter.summary_due().map(Output::WakeAt));
     }
 

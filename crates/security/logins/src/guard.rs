@@ -118,11 +118,11 @@ impl SaslGuard {
         id: RequestId,
         request: Bytes,
     ) -> Result<Bytes, Reply> {
-        if let AuthenticationState::Authenticated { .. } = from.login {
+        if let AuthenticationState::Authenticated { .. } = from.authentication {
             match self.provisional.admit(from, id, &request) {
                 Admission::Allowed => {}
                 Admission::Held => return Err(Reply::Later),
-                Admission::Verify(login) => self.verify(now, from, &login)?,
+                Admission::Verify(login) => self.verify_provisional_login(now, from, &login)?,
             }
         }
         self.authenticator.admit(&self.context(now, from), request)
@@ -130,8 +130,7 @@ impl SaslGuard {
 
     /// Checks a provisional authentication against the current metadata. Returns a reply that
     /// closes the connection if the credential has changed.
-    // RENAME verify verify_provisional_login
-    fn verify(
+    fn verify_provisional_login(
         &self,
         now: Now,
         from: &ConnectionInfo,
@@ -143,7 +142,7 @@ impl SaslGuard {
         }
         let reason = "its credentials were changed or removed after the snapshot from which this \
                    controller started";
-        if let AuthenticationState::Authenticated { mechanism, .. } = from.login {
+        if let AuthenticationState::Authenticated { mechanism, .. } = from.authentication {
             let context = self.context(now, from);
             context.report_failure(mechanism, &AuthenticationFailure::public(reason));
         }
@@ -151,8 +150,7 @@ impl SaslGuard {
     }
 
     /// Handles a request that was deferred until the node was ready or had caught up.
-    // RENAME resume resume_request
-    fn resume(&self, now: Now, (from, id, request): HeldRequest, out: &mut Vec<Output>) {
+    fn resume_request(&self, now: Now, (from, id, request): HeldRequest, out: &mut Vec<Output>) {
         let reply = match self.admit(now, &from, id, request) {
             Ok(request) => self.node.handle(now, &from, id, request, out),
             Err(reply) => reply,
@@ -198,13 +196,13 @@ impl SaslGuard {
                 std::mem::take(&mut *early)
             };
             for held in early {
-                self.resume(now, held, out);
+                self.resume_request(now, held, out);
             }
         }
         if !self.provisional.is_caught_up() && self.source.is_caught_up() {
-            for (login, held) in self.provisional.release() {
-                match self.verify(now, &held.0, &login) {
-                    Ok(()) => self.resume(now, held, out),
+            for (login, held) in self.provisional.release_held_requests() {
+                match self.verify_provisional_login(now, &held.0, &login) {
+                    Ok(()) => self.resume_request(now, held, out),
                     Err(reply) => out.push(Output::Reply(held.1, reply)),
                 }
             }
@@ -222,7 +220,7 @@ impl Node for SaslGuard {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        let request = match from.login {
+        let request = match from.authentication {
             AuthenticationState::NotNeeded | AuthenticationState::OwnProcess => request,
             AuthenticationState::Pending | AuthenticationState::Authenticated { .. } => {
                 let Some(request) = self.hold_until_ready(from, id, request) else {
@@ -231,7 +229,7 @@ impl Node for SaslGuard {
                 match self.admit(now, from, id, request) {
                     Ok(request) => request,
                     Err(reply) => {
-                        self.failures.schedule(out);
+                        self.failures.schedule_tick(out);
                         return reply;
                     }
                 }

@@ -94,8 +94,7 @@ pub(crate) struct ProvisionalLogins {
     is_caught_up: AtomicBool,
     connections: Mutex<BTreeMap<ConnectionId, Connection>>,
     /// False if the node was already caught up at startup. Requests then skip the lock.
-    // RENAME is_used is_enabled
-    is_used: bool,
+    is_enabled: bool,
 }
 
 impl ProvisionalLogins {
@@ -103,7 +102,7 @@ impl ProvisionalLogins {
         Self {
             is_caught_up: AtomicBool::new(is_caught_up),
             connections: Mutex::default(),
-            is_used: !is_caught_up,
+            is_enabled: !is_caught_up,
         }
     }
 
@@ -131,7 +130,7 @@ impl ProvisionalLogins {
     }
 
     pub(crate) fn admit(&self, from: &ConnectionInfo, id: RequestId, request: &Bytes) -> Admission {
-        if !self.is_used {
+        if !self.is_enabled {
             return Admission::Allowed;
         }
         match self.lock().get_mut(&from.id) {
@@ -145,8 +144,7 @@ impl ProvisionalLogins {
     }
 
     /// Marks the controller as caught up, and returns the held requests with their credentials.
-    // RENAME release release_held_requests
-    pub(crate) fn release(&self) -> Vec<(ProvisionalLogin, HeldRequest)> {
+    pub(crate) fn release_held_requests(&self) -> Vec<(ProvisionalLogin, HeldRequest)> {
         let mut connections = self.lock();
         self.is_caught_up.store(true, Ordering::Release);
         let mut released = Vec::new();

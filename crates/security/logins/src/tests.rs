@@ -182,7 +182,7 @@ impl Fixture {
         };
         let entropy = Arc::new(CountingEntropy(Mutex::new(0)));
         let from = ConnectionInfo {
-            login: AuthenticationState::Pending,
+            authentication: AuthenticationState::Pending,
             ..ConnectionInfo::anonymous(ConnectionId(1), "CLIENTS".into(), false, "h".into())
         };
         Self {
@@ -210,7 +210,7 @@ impl Fixture {
         match reply {
             Reply::Now(frame) => Outcome::Response(bytes(frame)),
             Reply::Authenticated(frame, principal, login) => {
-                (self.from.principal, self.from.login) = (principal, login);
+                (self.from.principal, self.from.authentication) = (principal, login);
                 Outcome::Response(bytes(frame))
             }
             Reply::AuthenticationFailed(frame, reason) => Outcome::Rejected(bytes(frame), reason),
@@ -234,7 +234,7 @@ impl Fixture {
     }
 
     fn call<R: Request>(&mut self, version: i16, request: &R) -> Outcome {
-        self.send(encoded(version, request))
+        self.send(encode_request_frame(version, request))
     }
 
     fn handshake(&mut self, version: i16, mechanism: &str) -> SaslHandshakeResponse {
@@ -297,8 +297,7 @@ impl Fixture {
     }
 }
 
-// RENAME encoded encode_request_frame
-fn encoded<R: Request>(version: i16, request: &R) -> Bytes {
+fn encode_request_frame<R: Request>(version: i16, request: &R) -> Bytes {
     let frame = encode_request(version, 7, Some("test"), request).expect("a request");
     frame.into_bytes().expect("in memory")
 }
@@ -547,7 +546,7 @@ fn authentication_waits_until_broker_is_ready() {
         sequence: 0,
     };
     let mut out = Vec::new();
-    let frame = encoded(1, &request);
+    let frame = encode_request_frame(1, &request);
     let reply = fixture
         .guard
         .handle(fixture.now, &fixture.from, id, frame, &mut out);

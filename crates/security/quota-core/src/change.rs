@@ -111,7 +111,7 @@ fn alteration_records(
         }
         let current = quotas.get(&(entity.clone(), key.clone()));
         if current != value.as_ref() {
-            records.push(record(entity, key, *value));
+            records.push(quota_record(entity, key, *value));
         }
     }
     Ok(records)
@@ -158,8 +158,7 @@ fn check_value(key: &Arc<str>, value: f64, is_for_addresses: bool) -> Result<(),
     }
 }
 
-// RENAME record quota_record
-fn record(entity: &QuotaEntity, key: &Arc<str>, value: Option<f64>) -> Record {
+fn quota_record(entity: &QuotaEntity, key: &Arc<str>, value: Option<f64>) -> Record {
     let entity = entity.iter().map(|(kind, name)| EntityData {
         entity_type: (&**kind).into(),
         entity_name: name.as_deref().map(Into::into),

@@ -26,8 +26,7 @@ pub struct ConnectionLimits {
 pub struct ConnectionQuota {
     windows: Windows,
     limits: ConnectionLimits,
-    // RENAME all total_rate
-    all: Rate,
+    total_rate: Rate,
     listeners: BTreeMap<String, Rate>,
     addresses: BTreeMap<IpAddr, Rate>,
     next_cleanup: Instant,
@@ -46,7 +45,7 @@ impl ConnectionQuota {
         self.record_connections(listener, is_inter_broker, 1.0, now);
         let windows = self.windows;
         let node_delay = self.limits.all.filter(|_| !is_inter_broker);
-        let node_delay = node_delay.map(|limit| self.all.throttle_time(windows, limit, now));
+        let node_delay = node_delay.map(|limit| self.total_rate.throttle_time(windows, limit, now));
         let limit = self.limits.listeners.get(listener);
         let listener_delay = limit.and_then(|limit| {
             let rate = self.listeners.get_mut(listener)?;
@@ -66,7 +65,7 @@ impl ConnectionQuota {
         now: Instant,
     ) {
         if !is_inter_broker && self.limits.all.is_some() {
-            self.all.record(self.windows, value, now);
+            self.total_rate.record(self.windows, value, now);
         }
         if self.limits.listeners.contains_key(listener) {
             let rate = self.listeners.entry(listener.to_owned()).or_default();

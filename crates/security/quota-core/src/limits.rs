@@ -28,13 +28,12 @@ pub struct Limit<'a> {
 
 /// Values by name, with a default for all other names.
 #[derive(Clone, PartialEq, Debug)]
-// RENAME ByName NameMap
-struct ByName<T> {
+struct NameMap<T> {
     names: BTreeMap<Arc<str>, T>,
     default: Option<T>,
 }
 
-impl<T> Default for ByName<T> {
+impl<T> Default for NameMap<T> {
     fn default() -> Self {
         Self {
             names: BTreeMap::new(),
@@ -43,13 +42,13 @@ impl<T> Default for ByName<T> {
     }
 }
 
-impl<T> ByName<T> {
+impl<T> NameMap<T> {
     fn find(&self, name: &str) -> Option<&T> {
         self.names.get(name).or(self.default.as_ref())
     }
 }
 
-impl<T: Default> ByName<T> {
+impl<T: Default> NameMap<T> {
     fn entry(&mut self, name: Option<&Arc<str>>) -> &mut T {
         match name {
             Some(name) => self.names.entry(name.clone()).or_default(),
@@ -62,14 +61,14 @@ impl<T: Default> ByName<T> {
 #[derive(Clone, PartialEq, Debug, Default)]
 struct UserLimits {
     all_clients: Option<f64>,
-    clients: ByName<f64>,
+    clients: NameMap<f64>,
 }
 
 /// The user and client ID quotas of one type, indexed for lookup on every request.
 #[derive(Clone, PartialEq, Debug, Default)]
 pub struct ClientLimits {
-    users: ByName<UserLimits>,
-    clients: ByName<f64>,
+    users: NameMap<UserLimits>,
+    clients: NameMap<f64>,
 }
 
 impl ClientLimits {

@@ -8,8 +8,7 @@ use std::time::Duration;
 
 use types::Instant;
 
-// RENAME TIME_MIN MEASUREMENT_PERIOD_MIN
-const TIME_MIN: Duration = Duration::from_millis(1);
+const MEASUREMENT_PERIOD_MIN: Duration = Duration::from_millis(1);
 
 /// The sampling windows of a rate.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -118,7 +117,7 @@ impl Rate {
         let full_windows = u32::try_from(full_windows).unwrap_or(u32::MAX);
         let missing = windows.count.saturating_sub(1).saturating_sub(full_windows);
         let measured = elapsed.saturating_add(windows.span.saturating_mul(missing));
-        measured.max(TIME_MIN)
+        measured.max(MEASUREMENT_PERIOD_MIN)
     }
 
     /// Returns how long usage must pause for the rate to fall to `limit`. Zero if it is within the
@@ -146,7 +145,10 @@ impl Rate {
         }
         let seconds = self.sum() / limit - self.elapsed(now).as_secs_f64();
         // Waiting longer than all windows is pointless, because all usage has expired by then.
-        round_to_milliseconds(seconds).clamp(TIME_MIN, windows.total().max(TIME_MIN))
+        round_to_milliseconds(seconds).clamp(
+            MEASUREMENT_PERIOD_MIN,
+            windows.total().max(MEASUREMENT_PERIOD_MIN),
+        )
     }
 }
 

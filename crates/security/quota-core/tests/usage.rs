@@ -27,8 +27,7 @@ fn client<'a>(user: &'a str, client_id: &'a str) -> ClientName<'a> {
     ClientName { user, client_id }
 }
 
-// RENAME at at_seconds
-fn at(seconds: f64) -> Instant {
+fn at_seconds(seconds: f64) -> Instant {
     Instant(3_600_000_000_000) + Duration::from_secs_f64(seconds)
 }
 
@@ -85,16 +84,16 @@ fn address_uses_own_quota_or_default() {
 #[test]
 fn rate_covers_only_recent_windows() {
     let (windows, mut rate) = (Windows::default(), Rate::default());
-    rate.record(windows, 1000.0, at(0.0));
+    rate.record(windows, 1000.0, at_seconds(0.0));
     // Even the first sample is averaged over ten full windows.
-    assert_eq!(rate.per_second(windows, at(0.0)), 100.0);
-    assert_eq!(rate.simple_rate(windows, at(0.0)), 1000.0);
-    rate.record(windows, 1000.0, at(5.0));
-    assert_eq!(rate.per_second(windows, at(5.0)), 200.0);
-    assert_eq!(rate.simple_rate(windows, at(5.0)), 400.0);
+    assert_eq!(rate.per_second(windows, at_seconds(0.0)), 100.0);
+    assert_eq!(rate.simple_rate(windows, at_seconds(0.0)), 1000.0);
+    rate.record(windows, 1000.0, at_seconds(5.0));
+    assert_eq!(rate.per_second(windows, at_seconds(5.0)), 200.0);
+    assert_eq!(rate.simple_rate(windows, at_seconds(5.0)), 400.0);
     // The first window is older than 11 s.
-    assert_eq!(rate.per_second(windows, at(11.0)), 1000.0 / 10.0);
-    assert_eq!(rate.per_second(windows, at(16.0)), 0.0);
+    assert_eq!(rate.per_second(windows, at_seconds(11.0)), 1000.0 / 10.0);
+    assert_eq!(rate.per_second(windows, at_seconds(16.0)), 0.0);
 }
 
 #[test]
@@ -104,16 +103,19 @@ fn client_over_quota_is_throttled_until_rate_meets_limit() {
     quota.set_limits(ClientLimits::from_metadata(&quotas, QuotaType::Produce));
     let (alice, bob) = (client("alice", "app"), client("bob", "app"));
     assert_eq!(quota.value_max(alice), Some(1000.0));
-    assert_eq!(quota.record(alice, 1000.0, at(0.0)), Duration::ZERO);
+    assert_eq!(quota.record(alice, 1000.0, at_seconds(0.0)), Duration::ZERO);
     // At the limit, 1500 bytes take 15 s. The rate is averaged over 10 s, so the throttle time is 5
     // s.
-    assert_eq!(quota.record(alice, 500.0, at(0.0)), Duration::from_secs(5));
-    assert_eq!(quota.record(bob, 1000.0, at(0.0)), Duration::ZERO);
-    quota.unrecord(alice, 500.0, at(0.0));
-    assert_eq!(quota.record(alice, 0.0, at(0.0)), Duration::ZERO);
+    assert_eq!(
+        quota.record(alice, 500.0, at_seconds(0.0)),
+        Duration::from_secs(5)
+    );
+    assert_eq!(quota.record(bob, 1000.0, at_seconds(0.0)), Duration::ZERO);
+    quota.unrecord(alice, 500.0, at_seconds(0.0));
+    assert_eq!(quota.record(alice, 0.0, at_seconds(0.0)), Duration::ZERO);
     // A user's other client IDs share its quota.
-    assert!(quota.record(client("alice", "other"), 1.0, at(0.0)) > Duration::ZERO);
-    let usage = quota.usage(at(0.0));
+    assert!(quota.record(client("alice", "other"), 1.0, at_seconds(0.0)) > Duration::ZERO);
+    let usage = quota.usage(at_seconds(0.0));
     let usage: Vec<_> = usage
         .map(|it| (it.shared_by, it.rate, it.throttle_time))
         .collect();
@@ -133,7 +135,7 @@ fn client_that_honors_throttle_time_achieves_its_quota() {
     let (mut seconds, mut sent, mut sent_at_half) = (0.0, 0.0, 0.0);
     while seconds < 60.0 {
         sent += 16_384.0;
-        let wait = quota.record(client("alice", "app"), 16_384.0, at(seconds));
+        let wait = quota.record(client("alice", "app"), 16_384.0, at_seconds(seconds));
         seconds += 0.001 + wait.as_secs_f64();
         if seconds < 30.0 {
             sent_at_half = sent;
@@ -156,19 +158,27 @@ fn mutations_over_quota_are_rejected_only_in_strict_mode() {
     ));
     let alice = client("alice", "");
 
-    let mut strict = quota.allowance(alice, Enforcement::Strict, at(0.0));
+    let mut strict = quota.allowance(alice, Enforcement::Strict, at_seconds(0.0));
     // The bucket holds 22 tokens, and the last allowed change may overdraw it.
     assert!(strict.take(20) && strict.take(12) && !strict.take(1));
     assert_eq!(strict.throttle_time(), Duration::from_secs(5));
-    quota.take(alice, strict.taken(), at(0.0));
-    assert!(!quota.allowance(alice, Enforcement::Strict, at(4.9)).take(1));
-    assert!(quota.allowance(alice, Enforcement::Strict, at(5.0)).take(1));
+    quota.take(alice, strict.taken(), at_seconds(0.0));
+    assert!(
+        !quota
+            .allowance(alice, Enforcement::Strict, at_seconds(4.9))
+            .take(1)
+    );
+    assert!(
+        quota
+            .allowance(alice, Enforcement::Strict, at_seconds(5.0))
+            .take(1)
+    );
 
-    let mut permissive = quota.allowance(alice, Enforcement::Permissive, at(5.0));
+    let mut permissive = quota.allowance(alice, Enforcement::Permissive, at_seconds(5.0));
     assert!(permissive.take(1) && permissive.take(3));
     assert_eq!(permissive.throttle_time(), Duration::from_secs(2));
 
-    let mut unlimited = quota.allowance(client("bob", ""), Enforcement::Strict, at(0.0));
+    let mut unlimited = quota.allowance(client("bob", ""), Enforcement::Strict, at_seconds(0.0));
     assert!(unlimited.take(1_000_000));
     assert_eq!(unlimited.throttle_time(), Duration::ZERO);
 }
@@ -180,9 +190,13 @@ fn idle_clients_are_evicted() {
     quota.set_limits(ClientLimits::from_metadata(&quotas, QuotaType::Produce));
     for number in 0..1000 {
         let client_id = number.to_string();
-        let _ = quota.record(client("alice", &client_id), 1.0, at(f64::from(number)));
+        let _ = quota.record(
+            client("alice", &client_id),
+            1.0,
+            at_seconds(f64::from(number)),
+        );
     }
-    assert!(quota.usage(at(1000.0)).count() < 30);
+    assert!(quota.usage(at_seconds(1000.0)).count() < 30);
 }
 
 #[test]
@@ -194,7 +208,7 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     };
     quota.set_limits(windows, limits.clone());
     let delays: Vec<_> = (0..22)
-        .map(|_| quota.delay("PLAINTEXT", false, at(0.0)))
+        .map(|_| quota.delay("PLAINTEXT", false, at_seconds(0.0)))
         .collect();
     // The rate is averaged over 10 s, so the first 20 connections are not delayed.
     assert!(delays[..20].iter().all(Duration::is_zero));
@@ -202,7 +216,10 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
         delays[20..],
         [Duration::from_millis(500), Duration::from_secs(1)]
     );
-    assert_eq!(quota.delay("INTERNAL", true, at(0.0)), Duration::ZERO);
+    assert_eq!(
+        quota.delay("INTERNAL", true, at_seconds(0.0)),
+        Duration::ZERO
+    );
 
     let mut limits = ConnectionLimits {
         listeners: [("PLAINTEXT".to_owned(), 1.0)].into(),
@@ -210,9 +227,17 @@ fn listener_quota_delays_connections_and_ip_quota_closes_them() {
     };
     limits.addresses.default = Some(0.1);
     quota.set_limits(windows, limits);
-    assert_eq!(quota.delay("PLAINTEXT", false, at(20.0)), Duration::ZERO);
+    assert_eq!(
+        quota.delay("PLAINTEXT", false, at_seconds(20.0)),
+        Duration::ZERO
+    );
     let close_delay = |quota: &mut ConnectionQuota, last| {
-        quota.check_address("PLAINTEXT", false, [10, 0, 0, last].into(), at(20.0))
+        quota.check_address(
+            "PLAINTEXT",
+            false,
+            [10, 0, 0, last].into(),
+            at_seconds(20.0),
+        )
     };
     assert_eq!(close_delay(&mut quota, 1), None);
     assert_eq!(close_delay(&mut quota, 1), Some(Duration::from_secs(1)));
@@ -235,12 +260,15 @@ fn throttled_replicas_share_one_quota_per_broker() {
     quota.set(Windows::default(), 1000.0, throttled.into());
     assert!(quota.is_throttled(topic, PartitionIndex(1)));
     assert!(!quota.is_throttled(topic, PartitionIndex(0)));
-    quota.record(1000, at(0.0));
-    assert_eq!(quota.throttle_time(at(0.0)), Duration::ZERO);
-    quota.record(3000, at(0.0));
-    assert_eq!(quota.throttle_time(at(0.0)), Duration::from_secs(4));
-    assert_eq!(quota.throttle_time(at(3.0)), Duration::from_secs(1));
-    assert_eq!(quota.throttle_time(at(4.0)), Duration::ZERO);
-    quota.record(1_000_000, at(4.0));
-    assert_eq!(quota.throttle_time(at(4.0)), Duration::from_secs(11));
+    quota.record(1000, at_seconds(0.0));
+    assert_eq!(quota.throttle_time(at_seconds(0.0)), Duration::ZERO);
+    quota.record(3000, at_seconds(0.0));
+    assert_eq!(quota.throttle_time(at_seconds(0.0)), Duration::from_secs(4));
+    assert_eq!(quota.throttle_time(at_seconds(3.0)), Duration::from_secs(1));
+    assert_eq!(quota.throttle_time(at_seconds(4.0)), Duration::ZERO);
+    quota.record(1_000_000, at_seconds(4.0));
+    assert_eq!(
+        quota.throttle_time(at_seconds(4.0)),
+        Duration::from_secs(11)
+    );
 }

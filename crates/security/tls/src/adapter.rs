@@ -20,13 +20,11 @@ use x509_parser::prelude::X509Certificate;
 
 use crate::certificate::{self, SignedData};
 
-// RENAME VERSION VERSION_TAG
-const VERSION: Tag = Tag::ContextSpecific {
+const VERSION_TAG: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(0),
 };
-// RENAME EXTENSIONS EXTENSIONS_TAG
-const EXTENSIONS: Tag = Tag::ContextSpecific {
+const EXTENSIONS_TAG: Tag = Tag::ContextSpecific {
     constructed: true,
     number: TagNumber(3),
 };
@@ -46,8 +44,7 @@ pub(crate) struct PeerCertificate<'a> {
     pub(crate) certificate: X509Certificate<'a>,
     pub(crate) signed: SignedData,
     /// The copy for `webpki`.
-    // RENAME adapted adapted_der
-    pub(crate) adapted: CertificateDer<'static>,
+    pub(crate) adapted_der: CertificateDer<'static>,
     adapted_content: Vec<u8>,
 }
 
@@ -70,7 +67,7 @@ impl<'a> PeerCertificate<'a> {
         Some(Self {
             certificate: certificate::parse(der)?,
             signed,
-            adapted: adapted.ok()?.into(),
+            adapted_der: adapted.ok()?.into(),
             adapted_content,
         })
     }
@@ -78,12 +75,14 @@ impl<'a> PeerCertificate<'a> {
 
 fn adapt_content(content: &[u8], is_end_entity: bool) -> der::Result<Any> {
     let mut is_version_3 = false;
-    let mut adapted = vec![Any::new(VERSION, VERSION_3)?];
+    let mut adapted = vec![Any::new(VERSION_TAG, VERSION_3)?];
     for field in Vec::<Any>::from_der(content)? {
         match field.tag() {
-            VERSION => is_version_3 = field.value() == VERSION_3,
-            EXTENSIONS if is_version_3 => adapted.push(adapt_extensions(&field, is_end_entity)?),
-            EXTENSIONS => return Err(EXTENSIONS.value_error().into()),
+            VERSION_TAG => is_version_3 = field.value() == VERSION_3,
+            EXTENSIONS_TAG if is_version_3 => {
+                adapted.push(adapt_extensions(&field, is_end_entity)?)
+            }
+            EXTENSIONS_TAG => return Err(EXTENSIONS_TAG.value_error().into()),
             Tag::ContextSpecific { .. } => {}
             _ => adapted.push(field),
         }
@@ -99,7 +98,7 @@ fn adapt_extensions(field: &Any, is_end_entity: bool) -> der::Result<Any> {
         let oid = extension.first().and_then(|oid| oid.decode_as().ok());
         !oid.is_some_and(is_removed)
     });
-    Any::new(EXTENSIONS, extensions.to_der()?)
+    Any::new(EXTENSIONS_TAG, extensions.to_der()?)
 }
 
 /// Verifies the signature of an adapted certificate against the original content.

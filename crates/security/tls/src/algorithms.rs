@@ -47,8 +47,7 @@ static ECDSA_SCHEMES: [(SignatureScheme, &[Algorithm]); 3] = [
 ];
 
 /// Returns the algorithms for certificates, and the handshake schemes in order of preference.
-// RENAME supported supported_algorithms
-pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
+pub(crate) fn supported_algorithms() -> WebPkiSupportedAlgorithms {
     fn ring_algorithms() -> WebPkiSupportedAlgorithms {
         rustls::crypto::ring::default_provider().signature_verification_algorithms
     }
@@ -62,20 +61,20 @@ pub(crate) fn supported() -> WebPkiSupportedAlgorithms {
         ];
         [ring_algorithms().all, &added].concat()
     });
-    // RENAME MAPPING SCHEME_ALGORITHMS
-    static MAPPING: LazyLock<Vec<(SignatureScheme, &[Algorithm])>> = LazyLock::new(|| {
-        let mut others = ring_algorithms().mapping.to_vec();
-        others.retain(|(scheme, _)| ECDSA_SCHEMES.iter().all(|(ecdsa, _)| ecdsa != scheme));
-        [&ECDSA_SCHEMES[..], &others].concat()
-    });
+    static SCHEME_ALGORITHMS: LazyLock<Vec<(SignatureScheme, &[Algorithm])>> =
+        LazyLock::new(|| {
+            let mut others = ring_algorithms().mapping.to_vec();
+            others.retain(|(scheme, _)| ECDSA_SCHEMES.iter().all(|(ecdsa, _)| ecdsa != scheme));
+            [&ECDSA_SCHEMES[..], &others].concat()
+        });
     WebPkiSupportedAlgorithms {
         all: &ALL,
-        mapping: &MAPPING,
+        mapping: &SCHEME_ALGORITHMS,
     }
 }
 
 fn candidates(signed: &SignedData) -> impl Iterator<Item = Algorithm> {
-    let all = supported().all.iter().copied();
+    let all = supported_algorithms().all.iter().copied();
     all.filter(|algorithm| *algorithm.signature_alg_id() == *signed.algorithm.value())
 }
 

@@ -40,7 +40,7 @@ pub fn client_config(tls: ClientTls) -> Result<Arc<ClientConfig>, String> {
         .dangerous()
         .with_custom_certificate_verifier(Arc::new(verifier));
     let mut config = match tls.identity {
-        Some(identity) => builder.with_client_cert_resolver(keys::resolver(identity)?),
+        Some(identity) => builder.with_client_cert_resolver(keys::certificate_resolver(identity)?),
         None => builder.with_no_client_auth(),
     };
     // A resumed session skips certificate verification, so it could be used after a revocation list

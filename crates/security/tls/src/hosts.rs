@@ -106,8 +106,7 @@ uU88V3gMI/nea2oICTmgKiqoQG9PgY5xjO3bI5OFggIhAJyVBUcx2u8iqYWaT8O+
 /l+zRb5BkMV6jA4IVZTayQyc
 -----END CERTIFICATE-----";
     /// The common name *.example, and no alternative names.
-    // RENAME WILDCARD WILDCARD_CERT
-    const WILDCARD: &str = "\
+    const WILDCARD_CERT: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBKTCB0KADAgECAhQPwY8/BYofWc8DN+n2cIElyp33/TAKBggqhkjOPQQDAjAU
 MRIwEAYDVQQDDAkqLmV4YW1wbGUwIBcNMjYxMjE4MDQwOTM5WhgPMjEyNjExMjQw
@@ -118,8 +117,7 @@ gD6SgT2RhKkbL804a2H2ceMiMmlalGMbAngCIQDL7EVlYLCzzJnWA7aPpslANZbB
 CjW8YSkbJ2klVJ4NkA==
 -----END CERTIFICATE-----";
     /// The common name zk1.example, and the alternative name zk2.example.
-    // RENAME ALTERNATIVE ALT_NAME_CERT
-    const ALTERNATIVE: &str = "\
+    const ALT_NAME_CERT: &str = "\
 -----BEGIN CERTIFICATE-----
 MIIBSjCB8KADAgECAhRJflizLaHnNn1Jyh7RJHgXSbovTDAKBggqhkjOPQQDAjAW
 MRQwEgYDVQQDDAt6azEuZXhhbXBsZTAgFw0yNjEyMTgwNDA5MzlaGA8yMTI2MTEy
@@ -137,11 +135,11 @@ kBxr86hOwx/iEBkCIQDHhmuWepkfenA5SKFm0YYM6i8V/i8LJjyHTmu6RNY4eQ==
             (COMMON_NAME_ONLY, "ZK1.example", true),
             (COMMON_NAME_ONLY, "zk2.example", false),
             (COMMON_NAME_ONLY, "127.0.0.1", false),
-            (WILDCARD, "zk7.example", true),
-            (WILDCARD, "example", false),
-            (WILDCARD, "a.zk7.example", false),
-            (ALTERNATIVE, "zk2.example", true),
-            (ALTERNATIVE, "zk1.example", false),
+            (WILDCARD_CERT, "zk7.example", true),
+            (WILDCARD_CERT, "example", false),
+            (WILDCARD_CERT, "a.zk7.example", false),
+            (ALT_NAME_CERT, "zk2.example", true),
+            (ALT_NAME_CERT, "zk1.example", false),
         ];
         for (certificate, host, accepted) in cases {
             let der = CertificateDer::from_pem_slice(certificate.as_bytes()).expect("PEM");

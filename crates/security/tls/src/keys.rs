@@ -13,8 +13,7 @@ use crate::{Identity, algorithms, certificate};
 
 /// Pairs the private key with its certificate chain. The rustls constructor is not used, because it
 /// accepts only certificates that `webpki` can parse.
-// RENAME resolver certificate_resolver
-pub(crate) fn resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
+pub(crate) fn certificate_resolver(identity: Identity) -> Result<Arc<SingleCertAndKey>, String> {
     let leaf = identity
         .chain
         .first()

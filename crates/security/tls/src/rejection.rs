@@ -91,11 +91,10 @@ impl From<Rejection> for rustls::Error {
 
 /// Rejects a weak or unsupported public key.
 pub(crate) fn check_key(certificate: &X509Certificate<'_>) -> Result<(), Rejection> {
-    algorithms::check_key(certificate).map_err(|problem| invalid(certificate, &problem))
+    algorithms::check_key(certificate).map_err(|problem| invalid_certificate(certificate, &problem))
 }
 
-// RENAME invalid invalid_certificate
-fn invalid(certificate: &X509Certificate<'_>, problem: &str) -> Rejection {
+fn invalid_certificate(certificate: &X509Certificate<'_>, problem: &str) -> Rejection {
     Rejection::Invalid(format!("{} {problem}", quote_name(certificate.subject())))
 }
 
@@ -161,7 +160,7 @@ fn unsupported_extension(certificate: &X509Certificate<'_>) -> Option<Rejection>
         "has the critical extension {oid:.64}, which is not supported. Issue it without that \
          extension"
     );
-    Some(invalid(certificate, &problem))
+    Some(invalid_certificate(certificate, &problem))
 }
 
 /// Examines the issuers named in the chain to find the cause of a validation failure.
@@ -187,7 +186,7 @@ fn check_issuers(chain: &[PeerCertificate<'_>], trust: &TrustStore) -> Result<()
     {
         let is_root = index > 0 && is_self_issued(certificate);
         if !is_root && !algorithms::is_supported(signed) {
-            return Err(invalid(
+            return Err(invalid_certificate(
                 certificate,
                 &algorithms::describe_signature(&certificate.signature_algorithm),
             ));

@@ -48,7 +48,7 @@ pub fn server_config(tls: ServerTls) -> Result<Arc<ServerConfig>, String> {
             tls.requires_certificate,
         )))
     };
-    let mut config = builder.with_cert_resolver(keys::resolver(tls.identity)?);
+    let mut config = builder.with_cert_resolver(keys::certificate_resolver(tls.identity)?);
     // A resumed session skips certificate verification, so it could be used after a revocation list
     // has expired.
     if checks_revocation {

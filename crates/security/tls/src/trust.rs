@@ -164,7 +164,7 @@ impl TrustStore {
         role: Role,
         now: UnixTime,
     ) -> Result<(), Rejection> {
-        let supported = algorithms::supported().all.iter();
+        let supported = algorithms::supported_algorithms().all.iter();
         let wrapped: Vec<_> = supported
             .map(|&algorithm| OriginalContentVerifier { algorithm, chain })
             .collect();
@@ -172,7 +172,7 @@ impl TrustStore {
             wrapped.iter().map(|it| it as _).collect();
         let intermediates: Vec<_> = chain[1..]
             .iter()
-            .map(|it| CertificateDer::from(&*it.adapted))
+            .map(|it| CertificateDer::from(&*it.adapted_der))
             .collect();
         // The callback can only return a `webpki` error, after which `webpki` tries other paths, so
         // save the real reason here.
@@ -183,7 +183,7 @@ impl TrustStore {
                 webpki::Error::UnknownIssuer
             })
         };
-        let result = EndEntityCert::try_from(&chain[0].adapted).and_then(|leaf| {
+        let result = EndEntityCert::try_from(&chain[0].adapted_der).and_then(|leaf| {
             let anchors = &self.anchors;
             let path = leaf.verify_for_usage(
                 &algorithms,
@@ -218,7 +218,7 @@ impl TrustStore {
         let anchor = anchor.ok_or_else(Rejection::malformed)?;
         let mut certificates = vec![&chain[0].certificate];
         for intermediate in path.intermediate_certificates() {
-            let presented = chain.iter().find(|it| it.adapted == intermediate.der());
+            let presented = chain.iter().find(|it| it.adapted_der == intermediate.der());
             let certificate = &presented.ok_or_else(Rejection::malformed)?.certificate;
             if !is_ca(certificate) {
                 return Err(Rejection::not_a_ca(certificate));
@@ -296,8 +296,7 @@ impl ExtendedKeyUsageValidator for Role {
         reason = "its replacement cannot be constructed outside of webpki"
     )]
     fn validate(&self, purposes: KeyPurposeIdIter<'_, '_>) -> Result<(), webpki::Error> {
-        // RENAME ANY ANY_PURPOSE
-        const ANY: &[u8] = &[0x55, 0x1d, 0x25, 0];
+        const ANY_PURPOSE: &[u8] = &[0x55, 0x1d, 0x25, 0];
         const SERVER_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 1];
         const CLIENT_AUTH: &[u8] = &[0x2b, 6, 1, 5, 5, 7, 3, 2];
         let required = match self {
@@ -306,7 +305,7 @@ impl ExtendedKeyUsageValidator for Role {
         };
         let purposes = purposes.collect::<Result<Vec<_>, _>>()?;
         let allows = |oid| purposes.contains(&KeyPurposeId::new(oid));
-        match purposes.is_empty() || allows(required) || allows(ANY) {
+        match purposes.is_empty() || allows(required) || allows(ANY_PURPOSE) {
             true => Ok(()),
             false => Err(webpki::Error::RequiredEkuNotFound),
         }

@@ -59,7 +59,7 @@ impl ServerCertVerifier for ServerVerifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        algorithms::supported().supported_schemes()
+        algorithms::supported_algorithms().supported_schemes()
     }
 }
 
@@ -130,7 +130,7 @@ impl ClientCertVerifier for ClientVerifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        algorithms::supported().supported_schemes()
+        algorithms::supported_algorithms().supported_schemes()
     }
 }
 
@@ -141,7 +141,7 @@ fn verify_tls12_signature(
     signed: &DigitallySignedStruct,
 ) -> Result<HandshakeSignatureValid, Error> {
     let certificate = parse(certificate).ok_or_else(Rejection::malformed)?;
-    let schemes = algorithms::supported()
+    let schemes = algorithms::supported_algorithms()
         .mapping
         .iter()
         .filter(|(scheme, _)| *scheme == signed.scheme);
@@ -164,6 +164,6 @@ fn verify_tls13_signature(
 ) -> Result<HandshakeSignatureValid, Error> {
     let certificate = parse(certificate).ok_or_else(Rejection::malformed)?;
     let key = certificate.public_key().raw.into();
-    verify_tls13_signature_with_raw_key(message, &key, signed, &algorithms::supported())
+    verify_tls13_signature_with_raw_key(message, &key, signed, &algorithms::supported_algorithms())
         .map_err(|_| CertificateError::BadSignature.into())
 }

@@ -11,26 +11,24 @@ use tls::{EnabledProtocols, RevocationLists};
 const NO_LIST: &str = "has no revocation list";
 const REVOKED: &str = "revokes it";
 
-// RENAME contents concatenated_files
-fn contents(names: &[&str]) -> Vec<u8> {
+fn concatenated_files(names: &[&str]) -> Vec<u8> {
     names
         .iter()
         .flat_map(|name| file(&format!("{name}.crl")))
         .collect()
 }
 
-// RENAME lists parse_lists
-fn lists(names: &[&str]) -> Arc<RevocationLists> {
-    Arc::new(RevocationLists::parse(&contents(names)).expect("revocation lists"))
+fn parse_lists(names: &[&str]) -> Arc<RevocationLists> {
+    Arc::new(RevocationLists::parse(&concatenated_files(names)).expect("revocation lists"))
 }
 
 /// Checks the outcome for `peer` both as a client and as a server.
 fn assert_outcome(peer: &str, trusted: &[&str], names: &[&str], expected: Result<(), &str>) {
     let trusted: Vec<_> = trusted.iter().map(|name| chain(name).remove(0)).collect();
     let mut checking_server = server(identity("plain"), trusted.clone());
-    checking_server.revocation_lists = Some(lists(names));
+    checking_server.revocation_lists = Some(parse_lists(names));
     let mut checking_client = client(identity("plain"), trusted);
-    checking_client.revocation_lists = Some(lists(names));
+    checking_client.revocation_lists = Some(parse_lists(names));
     for pair in [
         Pair::new(client(identity(peer), chain("root")), checking_server),
         Pair::new(checking_client, server(identity(peer), chain("root"))),
@@ -95,7 +93,7 @@ fn peer_cannot_hide_a_revoked_ca_by_omitting_its_chain() {
     let mut peer = identity("by-issuing");
     peer.chain.truncate(1);
     let mut server = server(identity("plain"), chain("issuing"));
-    server.revocation_lists = Some(lists(&["root-revokes", "intermediate", "issuing"]));
+    server.revocation_lists = Some(parse_lists(&["root-revokes", "intermediate", "issuing"]));
     let pair = Pair::new(client(peer, chain("root")), server);
     let message = pair.connect("host").expect_err(REVOKED);
     assert!(message.contains(REVOKED), "{message}");
@@ -124,11 +122,11 @@ fn expired_list_rejects_the_certificates_of_its_ca() {
     assert_outcome("plain", &["root"], &["root-expired"], Err("expired on"));
     assert_outcome("plain", &["root"], &["root-expired", "root"], Ok(()));
     assert_eq!(
-        lists(&["root-expired", "intermediate"]).expired_issuers(NOW),
+        parse_lists(&["root-expired", "intermediate"]).expired_issuers(NOW),
         ["\"CN=root\""]
     );
     assert!(
-        lists(&["root-expired", "root"])
+        parse_lists(&["root-expired", "root"])
             .expired_issuers(NOW)
             .is_empty()
     );
@@ -150,7 +148,7 @@ fn partial_crl_applies_only_to_certificates_in_its_scope() {
 #[test]
 fn invalid_revocation_list_file_is_rejected() {
     let truncated = |names| {
-        let mut bytes = contents(names);
+        let mut bytes = concatenated_files(names);
         bytes.truncate(bytes.len() - 40);
         bytes
     };
@@ -163,7 +161,7 @@ fn invalid_revocation_list_file_is_rejected() {
             truncated(&["root-revokes-der", "root-revokes-der"]),
             "corrupt",
         ),
-        (contents(&["root", "root-delta"]), "delta"),
+        (concatenated_files(&["root", "root-delta"]), "delta"),
     ] {
         let message = RevocationLists::parse(&bytes).expect_err(reason);
         assert!(message.contains(reason), "{message}");
@@ -183,7 +181,7 @@ fn session_cannot_be_resumed_after_server_configuration_changes() {
             Pair::new(client(identity("plain"), chain("root")), server)
         };
         for (next, reason) in [
-            (pair("root", Some(lists(&["root-revokes"]))), REVOKED),
+            (pair("root", Some(parse_lists(&["root-revokes"]))), REVOKED),
             (pair("v1-root", None), "issuer is unknown"),
         ] {
             let mut pair = pair("root", None);
@@ -202,8 +200,8 @@ fn sessions_are_not_resumed_while_revocation_is_checked() {
         let mut client = client(identity("plain"), chain("root"));
         let mut server = server(identity("plain"), chain("root"));
         match on_server {
-            true => server.revocation_lists = Some(lists(&["root"])),
-            false => client.revocation_lists = Some(lists(&["root"])),
+            true => server.revocation_lists = Some(parse_lists(&["root"])),
+            false => client.revocation_lists = Some(parse_lists(&["root"])),
         }
         let pair = Pair::new(client, server);
         for _ in 0..2 {

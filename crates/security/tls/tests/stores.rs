@@ -9,15 +9,14 @@ use tls::{
 
 const PASSWORD: Option<&str> = Some("secret");
 
-// RENAME read read_fixture
-fn read(name: &str) -> Vec<u8> {
+fn read_fixture(name: &str) -> Vec<u8> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/data");
     std::fs::read(dir.join(name)).expect("a store")
 }
 
 /// Returns the chain in every test key store: the node's certificate, then its issuer's.
 fn expected_chain() -> Vec<Vec<u8>> {
-    let loaded = trusted(&read("node.pem"), None).expect("certificates");
+    let loaded = trusted(&read_fixture("node.pem"), None).expect("certificates");
     loaded.iter().map(|der| der.to_vec()).collect()
 }
 
@@ -27,7 +26,7 @@ fn chain_of(identity: &Identity) -> Vec<Vec<u8>> {
 
 #[test]
 fn all_key_store_formats_yield_same_key_and_chain() {
-    let expected = identity(&read("node.pem"), None, None).expect("an identity");
+    let expected = identity(&read_fixture("node.pem"), None, None).expect("an identity");
     assert_eq!(chain_of(&expected), expected_chain());
     assert_eq!(expected.chain.len(), 2);
     let stores = [
@@ -38,38 +37,42 @@ fn all_key_store_formats_yield_same_key_and_chain() {
         ("own-key-password.jks", Some("other-secret")),
     ];
     for (name, key_password) in stores {
-        let loaded = identity(&read(name), PASSWORD, key_password);
+        let loaded = identity(&read_fixture(name), PASSWORD, key_password);
         let loaded = loaded.unwrap_or_else(|error| panic!("{name}: {error}"));
         assert_eq!(chain_of(&loaded), expected_chain(), "{name}");
         assert_eq!(loaded.key.secret_der(), expected.key.secret_der(), "{name}");
     }
-    let encrypted = identity(&read("node-encrypted.pem"), None, PASSWORD).expect("an identity");
+    let encrypted =
+        identity(&read_fixture("node-encrypted.pem"), None, PASSWORD).expect("an identity");
     assert_eq!(encrypted.key.secret_der(), expected.key.secret_der());
     // The SEC1 file has the same certificates but encodes the key differently.
-    let older = identity(&read("node-sec1.pem"), None, None).expect("an identity");
+    let older = identity(&read_fixture("node-sec1.pem"), None, None).expect("an identity");
     assert_eq!(chain_of(&older), expected_chain());
 }
 
 #[test]
 fn all_trust_store_formats_yield_same_certificate() {
-    let expected = trusted(&read("ca.pem"), None).expect("a certificate");
+    let expected = trusted(&read_fixture("ca.pem"), None).expect("a certificate");
     assert_eq!(expected.len(), 1);
     for name in ["openssl-trust.p12", "java-trust.p12", "java-trust.jks"] {
         assert_eq!(
-            trusted(&read(name), PASSWORD),
+            trusted(&read_fixture(name), PASSWORD),
             Ok(expected.clone()),
             "{name}"
         );
     }
     // As in Java, a JKS file can be read without a password, which skips the integrity check.
-    assert_eq!(trusted(&read("java-trust.jks"), None), Ok(expected.clone()));
+    assert_eq!(
+        trusted(&read_fixture("java-trust.jks"), None),
+        Ok(expected.clone())
+    );
 }
 
 #[test]
 fn key_store_used_as_trust_store_trusts_only_its_leaf() {
     let leaf = expected_chain().into_iter().take(1).collect::<Vec<_>>();
     for name in ["openssl.p12", "java.p12", "java.jks"] {
-        let loaded = trusted(&read(name), PASSWORD).expect("certificates");
+        let loaded = trusted(&read_fixture(name), PASSWORD).expect("certificates");
         let loaded: Vec<_> = loaded.iter().map(|der| der.to_vec()).collect();
         assert_eq!(loaded, leaf, "{name}");
     }
@@ -77,7 +80,7 @@ fn key_store_used_as_trust_store_trusts_only_its_leaf() {
 
 #[test]
 fn pem_without_line_breaks_is_accepted() {
-    let text = String::from_utf8(read("node.pem")).expect("text");
+    let text = String::from_utf8(read_fixture("node.pem")).expect("text");
     let joined = text.replace('\n', " ");
     let loaded = identity_from_pem(&joined, &joined, None).expect("an identity");
     assert_eq!(chain_of(&loaded), expected_chain());
@@ -87,12 +90,12 @@ fn pem_without_line_breaks_is_accepted() {
 fn unusable_store_reports_specific_error() {
     let error_for = |bytes: &[u8], store, key| identity(bytes, store, key).expect_err("refused");
     for name in ["openssl.p12", "java.p12", "java-8.p12", "java.jks"] {
-        let wrong = error_for(&read(name), Some("wrong"), None);
+        let wrong = error_for(&read_fixture(name), Some("wrong"), None);
         assert_eq!(wrong, StoreError::PasswordWrong, "{name}");
-        let missing = error_for(&read(name), None, None);
+        let missing = error_for(&read_fixture(name), None, None);
         assert_eq!(missing, StoreError::PasswordMissing, "{name}");
     }
-    let encrypted = read("node-encrypted.pem");
+    let encrypted = read_fixture("node-encrypted.pem");
     assert_eq!(
         error_for(&encrypted, None, None),
         StoreError::PasswordMissing
@@ -101,20 +104,23 @@ fn unusable_store_reports_specific_error() {
         error_for(&encrypted, None, Some("wrong")),
         StoreError::PasswordWrong
     );
-    let other_key = error_for(&read("own-key-password.jks"), PASSWORD, None);
+    let other_key = error_for(&read_fixture("own-key-password.jks"), PASSWORD, None);
     assert_eq!(other_key, StoreError::PasswordWrong);
     assert_eq!(error_for(b"", None, None), StoreError::Empty);
     assert_eq!(
         error_for(b"node.id=1", None, None),
         StoreError::UnknownFormat
     );
-    assert_eq!(error_for(&read("ca.pem"), None, None), StoreError::NoKey);
     assert_eq!(
-        error_for(&read("java-trust.jks"), PASSWORD, None),
+        error_for(&read_fixture("ca.pem"), None, None),
         StoreError::NoKey
     );
     assert_eq!(
-        error_for(&read("java-trust.p12"), PASSWORD, None),
+        error_for(&read_fixture("java-trust.jks"), PASSWORD, None),
+        StoreError::NoKey
+    );
+    assert_eq!(
+        error_for(&read_fixture("java-trust.p12"), PASSWORD, None),
         StoreError::NoKey
     );
 }
@@ -123,7 +129,7 @@ fn unusable_store_reports_specific_error() {
 #[test]
 fn corrupt_stores_are_rejected_without_panic() {
     for name in ["java.jks", "java-trust.jks", "openssl.p12", "node.pem"] {
-        let content = read(name);
+        let content = read_fixture(name);
         for position in (0..content.len()).step_by(7) {
             let _ = trusted(&content[..position], None);
             let mut changed = content.clone();
@@ -138,7 +144,7 @@ fn corrupt_stores_are_rejected_without_panic() {
 #[test]
 fn requiring_client_certificates_needs_trust_store() {
     let config = server_config(ServerTls {
-        identity: identity(&read("node.pem"), None, None).expect("an identity"),
+        identity: identity(&read_fixture("node.pem"), None, None).expect("an identity"),
         trusted: Vec::new(),
         revocation_lists: None,
         requires_certificate: true,

@@ -52,8 +52,7 @@ impl AbortedTransaction {
 /// Decodes a whole index. Returns `None` if it is malformed: it has a partial entry, an entry of
 /// another version, or offsets that are out of order.
 #[must_use]
-// RENAME decode_aborted decode_transaction_index
-pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
+pub fn decode_transaction_index(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
     let chunks = content.chunks(ABORTED_TRANSACTION_LEN);
     let entries = chunks.map(|chunk| {
         let entry = AbortedTransaction::decode(chunk.first_chunk()?).ok()?;
@@ -65,8 +64,7 @@ pub fn decode_aborted(content: &[u8]) -> Option<Vec<AbortedTransaction>> {
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-// RENAME AbortedSearch AbortedSearchResult
-pub struct AbortedSearch {
+pub struct AbortedSearchResult {
     /// Aborted transactions that overlap the offset range.
     pub transactions: Vec<AbortedTransaction>,
     /// Whether the search can stop without reading the indexes of later segments.
@@ -78,8 +76,8 @@ pub fn search_aborted(
     entries: impl IntoIterator<Item = AbortedTransaction>,
     fetch_offset: Offset,
     end_offset: Offset,
-) -> AbortedSearch {
-    let mut search = AbortedSearch::default();
+) -> AbortedSearchResult {
+    let mut search = AbortedSearchResult::default();
     for entry in entries {
         if entry.last_offset >= fetch_offset && entry.first_offset < end_offset {
             search.transactions.push(entry);

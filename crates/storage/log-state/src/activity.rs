@@ -6,29 +6,27 @@
 use types::Timestamp;
 
 /// Minimum time to keep a producer loaded from a snapshot, so that it can retry after a restart.
-// RENAME LOADED_GRACE_MS SNAPSHOT_LOAD_GRACE_MS
-const LOADED_GRACE_MS: i64 = 60 * 60 * 1000;
+const SNAPSHOT_LOAD_GRACE_MS: i64 = 60 * 60 * 1000;
 
 /// The activity of one producer. It is kept in memory only.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Activity {
     /// The time of the first expiration check since the last write or since loading.
     idle_since: Option<Timestamp>,
-    // RENAME is_loaded is_from_snapshot
-    is_loaded: bool,
+    is_from_snapshot: bool,
 }
 
 impl Activity {
     /// The producer has just written a batch or a marker.
     pub(crate) const WRITTEN: Self = Self {
         idle_since: None,
-        is_loaded: false,
+        is_from_snapshot: false,
     };
 
     /// The producer was loaded from a snapshot, which does not record when it last wrote.
     pub(crate) const LOADED: Self = Self {
         idle_since: None,
-        is_loaded: true,
+        is_from_snapshot: true,
     };
 
     /// Runs an expiration check, and returns whether the producer has expired.
@@ -42,7 +40,9 @@ impl Activity {
         let idle_ms = age(*self.idle_since.get_or_insert(now));
         // A restart resets the idle time, so loaded producers also expire by record timestamp.
         idle_ms >= expiration_ms
-            || self.is_loaded && idle_ms >= LOADED_GRACE_MS && age(last_record) >= expiration_ms
+            || self.is_from_snapshot
+                && idle_ms >= SNAPSHOT_LOAD_GRACE_MS
+                && age(last_record) >= expiration_ms
     }
 }
 

@@ -17,7 +17,8 @@ mod verification;
 mod window;
 
 pub use aborted::{
-    ABORTED_TRANSACTION_LEN, AbortedSearch, AbortedTransaction, decode_aborted, search_aborted,
+    ABORTED_TRANSACTION_LEN, AbortedSearchResult, AbortedTransaction, decode_transaction_index,
+    search_aborted,
 };
 pub use leader_epochs::{EpochEnd, EpochStart, LeaderEpochs};
 pub use producer_entry::ProducerView;

@@ -69,8 +69,7 @@ impl ProducerEntry {
             .map_or(NO_SEQUENCE, |batch| batch.last_sequence)
     }
 
-    // RENAME check check_append
-    pub(crate) fn check(
+    pub(crate) fn check_append(
         &self,
         append: &ProducerAppend,
         origin: AppendOrigin,

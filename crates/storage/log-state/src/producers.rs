@@ -84,7 +84,7 @@ impl Producers {
     ) -> Result<SequenceOutcome, SequenceError> {
         match self.entries.get(&append.producer_id) {
             None => Ok(SequenceOutcome::New),
-            Some(entry) => entry.check(append, origin),
+            Some(entry) => entry.check_append(append, origin),
         }
     }
 
@@ -116,8 +116,7 @@ impl Producers {
 
     /// Returns whether the log has no batch from the producer's current epoch.
     #[must_use]
-    // RENAME has_no_batch_of has_no_batch_in_current_epoch
-    pub fn has_no_batch_of(&self, producer_id: ProducerId) -> bool {
+    pub fn has_no_batch_in_current_epoch(&self, producer_id: ProducerId) -> bool {
         let entry = self.entries.get(&producer_id);
         entry.is_none_or(|entry| entry.batches.is_empty())
     }

@@ -113,7 +113,7 @@ impl Verifications {
         let Some(pending) = self.pending.get(&append.producer_id) else {
             return Ok(());
         };
-        let is_new = producers.has_no_batch_of(append.producer_id);
+        let is_new = producers.has_no_batch_in_current_epoch(append.producer_id);
         let skips_sequence_zero =
             pending.policy == EpochPolicy::Bump && is_new && append.base_sequence != 0;
         if skips_sequence_zero || append.base_sequence > pending.lowest_sequence {
@@ -127,8 +127,7 @@ impl Verifications {
     }
 
     /// Invalidates the pending verification after the producer has appended a batch.
-    // RENAME end invalidate
-    pub fn end(&mut self, producer_id: ProducerId) {
+    pub fn invalidate(&mut self, producer_id: ProducerId) {
         self.pending.remove(&producer_id);
     }
 
@@ -139,7 +138,7 @@ impl Verifications {
         let is_for_next_transaction =
             pending.is_some_and(|it| it.policy == EpochPolicy::Bump && it.epoch >= marker_epoch);
         if !is_for_next_transaction {
-            self.end(producer_id);
+            self.invalidate(producer_id);
         }
     }
 

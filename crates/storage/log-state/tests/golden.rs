@@ -6,8 +6,7 @@ use std::path::Path;
 use log_state::{AbortedTransaction, Producers, StateFileError, search_aborted};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-// RENAME TIME TIMESTAMP_MS
-const TIME: i64 = 1_700_000_000_000;
+const TIMESTAMP_MS: i64 = 1_700_000_000_000;
 
 fn read_golden_file(name: &str) -> Vec<u8> {
     let path = Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -29,7 +28,7 @@ fn kafka_producer_snapshot_round_trips_byte_for_byte() {
     let idle = producers.get(ProducerId(4001)).expect("known producer");
     assert_eq!(
         (idle.last_sequence, idle.last_timestamp),
-        (-1, Timestamp(TIME + 2))
+        (-1, Timestamp(TIMESTAMP_MS + 2))
     );
     assert_eq!(producers.len(), 3);
 }

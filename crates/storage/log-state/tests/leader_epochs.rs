@@ -93,8 +93,7 @@ proptest! {
     }
 }
 
-// RENAME starts epoch_starts
-fn starts(pairs: &[(i32, i64)]) -> Vec<EpochStart> {
+fn epoch_starts(pairs: &[(i32, i64)]) -> Vec<EpochStart> {
     let start = |&(epoch, offset)| EpochStart {
         epoch: LeaderEpoch(epoch),
         start_offset: Offset(offset),
@@ -112,12 +111,12 @@ fn epoch_without_records_is_removed_from_cache() {
         "replaces epoch 2, which has no record"
     );
     assert!(!epochs.assign(LeaderEpoch(4), Offset(12)));
-    assert_eq!(epochs.entries(), starts(&[(1, 0), (4, 10)]));
+    assert_eq!(epochs.entries(), epoch_starts(&[(1, 0), (4, 10)]));
     assert!(
         epochs.truncate_from_end(Offset(10)),
         "also at the very end of the log"
     );
-    assert_eq!(epochs.entries(), starts(&[(1, 0)]));
+    assert_eq!(epochs.entries(), epoch_starts(&[(1, 0)]));
     assert!(!epochs.truncate_from_end(Offset(10)));
 }
 

@@ -25,16 +25,14 @@ fn append(id: i64, epoch: i16, base_sequence: i32, count: i32) -> ProducerAppend
     }
 }
 
-// RENAME transactional transactional_batch
-fn transactional(id: i64, base_sequence: i32) -> ProducerAppend {
+fn transactional_batch(id: i64, base_sequence: i32) -> ProducerAppend {
     ProducerAppend {
         transactional: true,
         ..append(id, 0, base_sequence, 1)
     }
 }
 
-// RENAME end transaction_marker
-fn end(id: i64, coordinator_epoch: i32, committed: bool) -> TransactionEnd {
+fn transaction_marker(id: i64, coordinator_epoch: i32, committed: bool) -> TransactionEnd {
     TransactionEnd {
         producer_id: ProducerId(id),
         producer_epoch: ProducerEpoch(0),
@@ -192,16 +190,16 @@ fn coordinator_batches_skip_sequence_check() {
 #[test]
 fn open_and_unreplicated_transactions_limit_last_stable_offset() {
     let mut producers = Producers::new();
-    producers.replay(&transactional(1, 0), Offset(10));
-    producers.replay(&transactional(2, 0), Offset(20));
-    producers.replay(&transactional(1, 1), Offset(21));
+    producers.replay(&transactional_batch(1, 0), Offset(10));
+    producers.replay(&transactional_batch(2, 0), Offset(20));
+    producers.replay(&transactional_batch(1, 1), Offset(21));
     assert_eq!(producers.last_stable_offset(Offset(22)), Offset(10));
     assert_eq!(
         producers.oldest_transaction(),
         Some((Offset(10), Timestamp(100)))
     );
     let aborted = producers
-        .replay_marker(&end(1, 5, false), Offset(22))
+        .replay_marker(&transaction_marker(1, 5, false), Offset(22))
         .expect("it has records");
     assert_eq!(
         (aborted.first_offset, aborted.last_offset),
@@ -221,13 +219,13 @@ fn open_and_unreplicated_transactions_limit_last_stable_offset() {
     producers.on_high_watermark(Offset(23));
     assert_eq!(producers.last_stable_offset(Offset(23)), Offset(20));
     let committed = producers
-        .replay_marker(&end(2, 5, true), Offset(23))
+        .replay_marker(&transaction_marker(2, 5, true), Offset(23))
         .expect("it has records");
     assert_eq!(committed.last_stable_offset, Offset(24));
     producers.on_high_watermark(Offset(24));
     assert_eq!(producers.first_unstable_offset(), None);
     assert_eq!(
-        producers.replay_marker(&end(2, 5, true), Offset(24)),
+        producers.replay_marker(&transaction_marker(2, 5, true), Offset(24)),
         None,
         "nothing was open"
     );
@@ -236,9 +234,9 @@ fn open_and_unreplicated_transactions_limit_last_stable_offset() {
 #[test]
 fn transaction_below_log_start_does_not_limit_last_stable_offset() {
     let mut producers = Producers::new();
-    producers.replay(&transactional(1, 0), Offset(10));
-    producers.replay(&transactional(2, 0), Offset(20));
-    producers.replay(&transactional(1, 1), Offset(30));
+    producers.replay(&transactional_batch(1, 0), Offset(10));
+    producers.replay(&transactional_batch(2, 0), Offset(20));
+    producers.replay(&transactional_batch(1, 1), Offset(30));
     producers.on_log_start(Offset(30));
     assert_eq!(
         producers.first_unstable_offset(),
@@ -251,10 +249,10 @@ fn transaction_below_log_start_does_not_limit_last_stable_offset() {
     assert_eq!(producers.first_unstable_offset(), None);
 
     // The transaction now starts at the producer's next record.
-    producers.replay(&transactional(1, 2), Offset(40));
+    producers.replay(&transactional_batch(1, 2), Offset(40));
     assert_eq!(producers.first_unstable_offset(), Some(Offset(40)));
     let aborted = producers
-        .replay_marker(&end(1, 5, false), Offset(41))
+        .replay_marker(&transaction_marker(1, 5, false), Offset(41))
         .expect("it has a record");
     assert_eq!(aborted.first_offset, Offset(40));
 }
@@ -262,7 +260,7 @@ fn transaction_below_log_start_does_not_limit_last_stable_offset() {
 #[test]
 fn fenced_coordinator_and_non_transactional_batch_are_rejected() {
     let mut producers = Producers::new();
-    producers.replay(&transactional(1, 0), Offset(0));
+    producers.replay(&transactional_batch(1, 0), Offset(0));
     let plain = check(&producers, &append(1, 0, 1, 1));
     assert_eq!(
         plain,
@@ -270,14 +268,14 @@ fn fenced_coordinator_and_non_transactional_batch_are_rejected() {
             producer_id: ProducerId(1)
         })
     );
-    producers.replay_marker(&end(1, 5, true), Offset(1));
+    producers.replay_marker(&transaction_marker(1, 5, true), Offset(1));
     assert!(
         producers
-            .check_marker(&end(1, 5, true), EpochPolicy::Reuse)
+            .check_marker(&transaction_marker(1, 5, true), EpochPolicy::Reuse)
             .is_ok()
     );
     let error = producers
-        .check_marker(&end(1, 4, true), EpochPolicy::Reuse)
+        .check_marker(&transaction_marker(1, 4, true), EpochPolicy::Reuse)
         .expect_err("older");
     assert!(matches!(
         error,
@@ -289,7 +287,7 @@ fn fenced_coordinator_and_non_transactional_batch_are_rejected() {
 fn idle_producer_expires_unless_its_transaction_is_open() {
     let mut producers = Producers::new();
     producers.replay(&append(1, 0, 0, 1), Offset(0));
-    producers.replay(&transactional(2, 0), Offset(1));
+    producers.replay(&transactional_batch(2, 0), Offset(1));
     assert_eq!(producers.expire(Timestamp(100), 1000), 0);
     assert_eq!(producers.expire(Timestamp(1099), 1000), 0);
     assert_eq!(producers.expire(Timestamp(1100), 1000), 1);

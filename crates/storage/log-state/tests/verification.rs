@@ -17,8 +17,7 @@ fn first_batch(epoch: i16, base_sequence: i32) -> FirstBatch {
     }
 }
 
-// RENAME append producer_append
-fn append(epoch: i16, base_sequence: i32) -> ProducerAppend {
+fn producer_append(epoch: i16, base_sequence: i32) -> ProducerAppend {
     ProducerAppend {
         producer_id: PRODUCER,
         producer_epoch: ProducerEpoch(epoch),
@@ -30,10 +29,9 @@ fn append(epoch: i16, base_sequence: i32) -> ProducerAppend {
     }
 }
 
-// RENAME known_producer state_with_one_producer
-fn known_producer() -> Producers {
+fn state_with_one_producer() -> Producers {
     let mut producers = Producers::new();
-    producers.replay(&append(0, 0), Offset(0));
+    producers.replay(&producer_append(0, 0), Offset(0));
     producers
 }
 
@@ -81,7 +79,7 @@ fn stale_verification_guard_cannot_open_transaction() {
         verifications.check(PRODUCER, Verification::Verified(stale_guard)),
         Ok(())
     );
-    verifications.end(PRODUCER);
+    verifications.invalidate(PRODUCER);
     let rejected = Err(SequenceError::NotVerified {
         producer_id: PRODUCER,
     });
@@ -117,16 +115,16 @@ fn batch_cannot_overtake_earlier_batch_under_verification() {
     verifications.begin(&first_batch(0, 11), Reuse, Timestamp(0));
     assert!(
         verifications
-            .check_sequence(&append(0, 11), &known_producer())
+            .check_sequence(&producer_append(0, 11), &state_with_one_producer())
             .is_err()
     );
     assert!(
         verifications
-            .check_sequence(&append(0, 10), &known_producer())
+            .check_sequence(&producer_append(0, 10), &state_with_one_producer())
             .is_ok()
     );
     verifications.begin(&first_batch(1, 30), Reuse, Timestamp(0));
-    let follows = verifications.check_sequence(&append(1, 30), &known_producer());
+    let follows = verifications.check_sequence(&producer_append(1, 30), &state_with_one_producer());
     assert!(follows.is_ok(), "a new epoch begins again");
 }
 
@@ -142,9 +140,9 @@ fn new_producer_must_start_at_sequence_zero_with_transaction_v2() {
         let producers = if is_new {
             Producers::new()
         } else {
-            known_producer()
+            state_with_one_producer()
         };
-        let outcome = verifications.check_sequence(&append(0, 5), &producers);
+        let outcome = verifications.check_sequence(&producer_append(0, 5), &producers);
         assert_eq!(outcome.is_ok(), accepted, "{policy:?} {is_new}");
     }
 }
@@ -171,7 +169,7 @@ fn unused_verification_expires() {
 #[test]
 fn retried_marker_does_not_end_next_transaction() {
     let mut producers = Producers::new();
-    producers.replay(&append(0, 0), Offset(0));
+    producers.replay(&producer_append(0, 0), Offset(0));
     assert!(producers.check_marker(&commit_marker(0), Bump).is_err());
     assert!(
         producers.check_marker(&commit_marker(0), Reuse).is_ok(),
@@ -183,7 +181,7 @@ fn retried_marker_does_not_end_next_transaction() {
         producers.check_marker(&commit_marker(1), Bump).is_ok(),
         "again"
     );
-    producers.replay(&append(1, 0), Offset(2));
+    producers.replay(&producer_append(1, 0), Offset(2));
     assert!(
         producers.check_marker(&commit_marker(1), Bump).is_err(),
         "late"

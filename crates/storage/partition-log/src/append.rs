@@ -7,7 +7,7 @@ use types::{LeaderEpoch, Now, Offset, Timestamp};
 
 use crate::environment::{LogState, RECOVERY_POINTS};
 use crate::error::{IoContext, LogError};
-use crate::log::{PartitionLog, Writer};
+use crate::log::{AppendState, PartitionLog};
 use crate::names::FileKind;
 use crate::segment::Segment;
 use crate::state::{parse_marker, update_epochs, update_producers};
@@ -49,8 +49,7 @@ pub struct AppendInfo {
 struct PreparedBatch<'a> {
     header: BatchHeader,
     /// The encoded header, if it replaces the received one.
-    // RENAME patched patched_header
-    patched: Option<[u8; HEADER_LEN]>,
+    patched_header: Option<[u8; HEADER_LEN]>,
     batch: &'a Batch,
 }
 
@@ -77,7 +76,7 @@ impl PartitionLog {
             next = header.next_offset();
             prepared.push(PreparedBatch {
                 header,
-                patched: Some(header.to_bytes()),
+                patched_header: Some(header.to_bytes()),
                 batch,
             });
         }
@@ -136,7 +135,7 @@ impl PartitionLog {
             .iter()
             .map(|batch| PreparedBatch {
                 header: *batch.header(),
-                patched: None,
+                patched_header: None,
                 batch,
             })
             .collect();
@@ -192,14 +191,16 @@ impl PartitionLog {
                 Ok(()) => rest.split_at(self.count_fitting_batches(rest)),
                 Err(error) => return self.roll_back_append(before, now, error),
             };
-            if let Err(error) = self.write(group.0) {
+            if let Err(error) = self.write_batches(group.0) {
                 return self.roll_back_append(before, now, error);
             }
             self.apply_appended(group.0, now)?;
             rest = group.1;
         }
         appended.rolled = segments_before > 0 && self.segments.len() > segments_before;
-        self.flush.oldest_unflushed_at.get_or_insert(now.instant);
+        self.flush_state
+            .oldest_unflushed_at
+            .get_or_insert(now.instant);
         assert_eq!(
             self.log_end,
             appended.last_offset.next(),
@@ -274,8 +275,7 @@ impl PartitionLog {
         count
     }
 
-    // RENAME write write_batches
-    fn write(&mut self, batches: &[PreparedBatch<'_>]) -> Result<(), LogError> {
+    fn write_batches(&mut self, batches: &[PreparedBatch<'_>]) -> Result<(), LogError> {
         let index = self.segments.len().saturating_sub(1);
         let Some(segment) = self.segments.get(index) else {
             return Err(LogError::InvalidBatch(
@@ -287,7 +287,7 @@ impl PartitionLog {
         let mut parts: Vec<&[u8]> = Vec::with_capacity(2 * batches.len());
         for prepared in batches {
             let bytes: &[u8] = prepared.batch.bytes();
-            match &prepared.patched {
+            match &prepared.patched_header {
                 Some(header) => parts.extend([
                     header.as_slice(),
                     bytes.get(HEADER_LEN..).unwrap_or_default(),
@@ -296,7 +296,7 @@ impl PartitionLog {
             }
         }
         let bytes: usize = parts.iter().map(|part| part.len()).sum();
-        self.reserve(&*file, size + bytes as u64);
+        self.preallocate(&*file, size + bytes as u64);
         if let Err(error) = file.write_all_at(&parts, size) {
             let error = LogError::storage(format!("writing {}", self.segment_name(index)), error);
             if matches!(error, LogError::DiskFull { .. }) {
@@ -306,7 +306,7 @@ impl PartitionLog {
                 // Remove the partial write, so that it cannot be mistaken for a batch.
                 file.set_len(size)
                     .context(|| format!("truncating {}", self.segment_name(index)))?;
-                self.writer = Some(Writer::default());
+                self.writer = Some(AppendState::default());
             }
             return Err(error);
         }
@@ -325,9 +325,10 @@ impl PartitionLog {
             segment.index_batch(header, &config);
             segment.last_append_time = now.wall;
             let (base, size) = (segment.base, segment.size);
-            self.positions.insert(header.base_offset, base, position);
+            self.position_cache
+                .insert(header.base_offset, base, position);
             self.log_end = header.next_offset();
-            self.positions.insert(self.log_end, base, size);
+            self.position_cache.insert(self.log_end, base, size);
             if header.leader_epoch >= LeaderEpoch(0)
                 && let Some(epochs) = &mut self.epochs
                 && update_epochs(epochs, header)
@@ -343,7 +344,7 @@ impl PartitionLog {
                     None
                 };
                 if let Some(aborted) = update_producers(producers, header, marker) {
-                    self.write_aborted(&aborted)?;
+                    self.append_aborted_transaction(&aborted)?;
                 }
             }
         }
@@ -379,9 +380,9 @@ impl PartitionLog {
             file.set_len(0).context(|| "truncating a segment".into())?;
         }
         self.segments.push(Segment::new(base, now.wall));
-        self.writer = Some(Writer::default());
+        self.writer = Some(AppendState::default());
         self.must_roll = false;
-        self.flush.directory_changed = true;
+        self.flush_state.directory_changed = true;
         self.publish_state(LogState::Open);
         Ok(())
     }

@@ -8,7 +8,7 @@ use types::Offset;
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
-use crate::names::CORRUPT_RANGES;
+use crate::names::CORRUPT_RANGES_FILE;
 
 /// A range of offsets that cannot be read, and its location on disk.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -70,7 +70,7 @@ impl PartitionLog {
     /// position.
     pub(crate) fn save_corrupt_ranges(&self) -> Result<(), LogError> {
         if self.corrupt_ranges.is_empty() {
-            return self.files.remove(CORRUPT_RANGES);
+            return self.files.remove(CORRUPT_RANGES_FILE);
         }
         let mut text = String::from("0\n");
         for CorruptRange {
@@ -85,13 +85,13 @@ impl PartitionLog {
             );
             text.push_str(&line);
         }
-        let path = self.files.path(CORRUPT_RANGES);
+        let path = self.files.path(CORRUPT_RANGES_FILE);
         let written = self.files.disk().write_atomically(&path, text.as_bytes());
         written.context(|| format!("writing {}", path.display()))
     }
 
     pub(crate) fn load_corrupt_ranges(&mut self) -> Result<(), LogError> {
-        let content = read_if_present(self.files.disk(), &self.files.path(CORRUPT_RANGES))?
+        let content = read_if_present(self.files.disk(), &self.files.path(CORRUPT_RANGES_FILE))?
             .unwrap_or_default();
         let content = String::from_utf8_lossy(&content);
         self.corrupt_ranges = content

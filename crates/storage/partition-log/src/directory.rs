@@ -23,7 +23,7 @@ use types::{
     TopicPartition,
 };
 
-pub use checkpointing::Checkpoint;
+pub use checkpointing::CheckpointJob;
 pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};
@@ -41,10 +41,10 @@ use crate::names::{
     DirectoryKind, PARTITION_METADATA, marked_directory_name, parse_directory_name,
 };
 use crate::text_files;
-use expected_ends::ExpectedEnds;
+use expected_ends::ExpectedEndOffsets;
 use identity::Identity;
 use new_logs::NewLogs;
-use strays::Strays;
+use strays::StrayDirectories;
 
 /// A partition directory that was found at startup.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,9 +60,8 @@ pub struct LogDirectory {
     directory_id: DirectoryId,
     restart: Restart,
     pending_registration: Option<String>,
-    // RENAME listed listed_directories
-    listed: Vec<ListedDirectory>,
-    expected_ends: ExpectedEnds,
+    listed_directories: Vec<ListedDirectory>,
+    expected_ends: ExpectedEndOffsets,
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
     boot_id: Option<String>,
@@ -81,8 +80,7 @@ impl fmt::Debug for LogDirectory {
     }
 }
 
-// RENAME LOCK LOCK_FILE
-const LOCK: &str = ".lock";
+const LOCK_FILE: &str = ".lock";
 
 impl LogDirectory {
     /// Locks the directory, formats it if it is new, and determines how the previous run ended.
@@ -98,7 +96,7 @@ impl LogDirectory {
         let disk = Arc::clone(files.disk());
         create_dir_durably(&*disk, path).context(|| format!("creating {}", path.display()))?;
         let lock = disk
-            .lock(&path.join(LOCK))
+            .lock(&path.join(LOCK_FILE))
             .map_err(|error| lock_error(path, error))?;
         let mut warnings = Vec::new();
         let entries = disk
@@ -122,10 +120,10 @@ impl LogDirectory {
         let (recovery_points, log_starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
         let (high_watermarks, cleaner_offsets) =
             (offsets(HIGH_WATERMARKS)?, offsets(CLEANER_OFFSETS)?);
-        let expected_ends = ExpectedEnds::new(restart, [&recovery_points, &high_watermarks]);
+        let expected_ends = ExpectedEndOffsets::new(restart, [&recovery_points, &high_watermarks]);
         let directory_id = identity.directory_id;
         let path = path.to_owned();
-        let strays = Strays::load(&*disk, &path, &listed)?;
+        let strays = StrayDirectories::load(&*disk, &path, &listed)?;
         let checkpoints = Checkpoints::new(recovery_points, log_starts, high_watermarks);
         let cleaner_offsets = CheckpointFile::new(CLEANER_OFFSETS, cleaner_offsets);
         let mut environment =
@@ -151,7 +149,7 @@ impl LogDirectory {
             directory_id,
             restart,
             pending_registration: registration,
-            listed,
+            listed_directories: listed,
             expected_ends,
             warnings,
             boot_id: boot,
@@ -169,7 +167,7 @@ impl LogDirectory {
     /// Returns the file cache, which all log directories share.
     #[must_use]
     pub fn file_cache(&self) -> Arc<FileCache> {
-        Arc::clone(&self.environment.files)
+        Arc::clone(&self.environment.file_cache)
     }
 
     #[must_use]
@@ -205,9 +203,9 @@ impl LogDirectory {
     /// Call this again after opening the logs. After an unclean shutdown, the running marker allows
     /// a warm restart only if it was written after all logs were recovered.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
-        let is_unclean = self.restart == Restart::Unclean && !self.all_recovered();
+        let is_unclean = self.restart == Restart::Unclean && !self.are_all_logs_recovered();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
-        let written = restart::write_running(self.disk(), self.path(), boot, broker_epoch);
+        let written = restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch);
         pending_registration::remove(self.disk(), self.path());
         written
     }
@@ -230,28 +228,26 @@ impl LogDirectory {
     }
 
     /// Returns whether every log that existed at startup has been opened.
-    // RENAME all_recovered are_all_logs_recovered
-    fn all_recovered(&self) -> bool {
+    fn are_all_logs_recovered(&self) -> bool {
         let recovered = |listed: &ListedDirectory| self.environment.is_opened(&listed.partition);
-        let mut listed = self.listed.iter();
+        let mut listed = self.listed_directories.iter();
         listed.all(|listed| listed.kind != DirectoryKind::Log || recovered(listed))
     }
 
     /// Returns the partition directories found at startup, sorted by partition. Those marked for
     /// deletion are already scheduled for removal.
     #[must_use]
-    // RENAME listed listed_directories
-    pub fn listed(&self) -> &[ListedDirectory] {
-        &self.listed
+    pub fn listed_directories(&self) -> &[ListedDirectory] {
+        &self.listed_directories
     }
 
     /// Returns whether the partition had a log here at startup.
     #[must_use]
     pub fn had_log(&self, partition: &TopicPartition) -> bool {
         let first = self
-            .listed
+            .listed_directories
             .partition_point(|listed| listed.partition < *partition);
-        let mut candidates = self.listed.iter().skip(first);
+        let mut candidates = self.listed_directories.iter().skip(first);
         candidates
             .by_ref()
             .take_while(|listed| listed.partition == *partition)
@@ -373,7 +369,7 @@ impl LogDirectory {
         }
         let lost_end = log.log_end_offset()..self.expected_ends.take(partition);
         if !lost_end.is_empty() {
-            recovery.missing = Some(lost_end);
+            recovery.missing_offsets = Some(lost_end);
             log.record_lost_files()?;
         }
         Ok((log, recovery))
@@ -414,14 +410,15 @@ impl LogDirectory {
         self.environment.checkpoints.end_periodic_writes();
         self.write_checkpoints()?;
         let was_clean = matches!(self.restart, Restart::New | Restart::Clean { .. });
-        let clean = (was_clean || self.all_recovered()) && !self.environment.any_open();
+        let clean =
+            (was_clean || self.are_all_logs_recovered()) && !self.environment.has_open_logs();
         if clean {
             // If the broker never registered in this run, keep the previous epoch.
             let epoch = match broker_epoch {
                 BrokerEpoch::NONE => self.restart.broker_epoch(),
                 epoch => epoch,
             };
-            restart::write_clean(self.disk(), self.path(), epoch)?;
+            restart::write_clean_shutdown_marker(self.disk(), self.path(), epoch)?;
         }
         Ok(clean)
     }
@@ -429,11 +426,11 @@ impl LogDirectory {
     /// Releases a directory whose disk has failed. Tries to remove the running marker, so that the
     /// next start does not count as a warm restart: the state of the files is unknown.
     pub fn abandon(self) {
-        restart::remove_running(self.disk(), self.path());
+        restart::remove_running_marker(self.disk(), self.path());
     }
 
     fn disk(&self) -> &dyn Disk {
-        &**self.environment.files.disk()
+        &**self.environment.file_cache.disk()
     }
 }
 
@@ -470,7 +467,7 @@ fn lock_error(path: &Path, error: std::io::Error) -> LogError {
             holder.unwrap_or_else(|| "another process".to_owned())
         ))
     } else {
-        LogError::storage(format!("locking {}", path.join(LOCK).display()), error)
+        LogError::storage(format!("locking {}", path.join(LOCK_FILE).display()), error)
     }
 }
 
@@ -512,7 +509,7 @@ pub(crate) fn mark_stray(
     wall: Timestamp,
 ) -> Result<(), LogError> {
     let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Stray)?;
-    let disk = &**environment.files.disk();
+    let disk = &**environment.file_cache.disk();
     environment.strays.add(disk, &path, partition, wall)
 }
 
@@ -523,7 +520,7 @@ pub(crate) fn rename_partition_directory(
     topic_id: TopicId,
     kind: DirectoryKind,
 ) -> Result<std::path::PathBuf, LogError> {
-    let disk = &**environment.files.disk();
+    let disk = &**environment.file_cache.disk();
     let from = environment.path.join(partition.to_string());
     let mut number = u128::from_be_bytes(topic_id.0);
     let to = loop {
@@ -536,6 +533,6 @@ pub(crate) fn rename_partition_directory(
     };
     disk.rename(&from, &to)
         .context(|| format!("renaming {}", from.display()))?;
-    environment.forget(partition);
+    environment.forget_log(partition);
     Ok(to)
 }

@@ -19,7 +19,7 @@ pub(crate) use checkpoints::{
 
 use crate::directory::identity::Identity;
 use crate::directory::new_logs::NewLogs;
-use crate::directory::strays::Strays;
+use crate::directory::strays::StrayDirectories;
 use crate::error::{IoContext, LogError};
 use crate::file_cache::FileCache;
 
@@ -27,26 +27,21 @@ use crate::file_cache::FileCache;
 /// locks in this struct.
 #[derive(Debug)]
 pub(crate) struct DirectoryState {
-    // RENAME files file_cache
-    pub(crate) files: Arc<FileCache>,
+    pub(crate) file_cache: Arc<FileCache>,
     pub(crate) path: PathBuf,
     identity: Mutex<Identity>,
     pub(crate) checkpoints: Checkpoints,
-    // RENAME removals pending_removals
-    removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
+    pending_removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
-    pub(crate) strays: Strays,
+    pub(crate) strays: StrayDirectories,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
     pub(crate) cleaner_offsets: CheckpointFile,
     /// Serializes writes to the list of lost records.
-    // RENAME loss_writer loss_file_lock
-    pub(crate) loss_writer: Mutex<()>,
-    // RENAME space free_space
-    space: FreeSpace,
+    pub(crate) loss_file_lock: Mutex<()>,
+    free_space: FreeSpace,
     /// Total bytes that all logs have preallocated beyond their ends.
-    // RENAME reserved preallocated_bytes
-    pub(crate) reserved: Arc<AtomicU64>,
+    pub(crate) preallocated_bytes: Arc<AtomicU64>,
     /// The metadata partition. Its log is exempt from the free-space reserve, and may still be open
     /// at a clean shutdown because the controller closes it later.
     metadata_partition: Mutex<Option<TopicPartition>>,
@@ -67,18 +62,18 @@ impl DirectoryState {
         cleaner_offsets: CheckpointFile,
     ) -> Self {
         Self {
-            files,
+            file_cache: files,
             path,
             identity: Mutex::new(identity),
             checkpoints,
-            removals: Mutex::default(),
+            pending_removals: Mutex::default(),
             clock: Mutex::default(),
-            strays: Strays::default(),
+            strays: StrayDirectories::default(),
             new_logs: NewLogs::default(),
             cleaner_offsets,
-            loss_writer: Mutex::default(),
-            space: FreeSpace::default(),
-            reserved: Arc::default(),
+            loss_file_lock: Mutex::default(),
+            free_space: FreeSpace::default(),
+            preallocated_bytes: Arc::default(),
             metadata_partition: Mutex::default(),
             closed: AtomicBool::new(false),
         }
@@ -86,42 +81,46 @@ impl DirectoryState {
 
     /// Stores the cluster ID in `meta.properties`.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
-        lock(&self.identity).set_cluster_id(&**self.files.disk(), &self.path, cluster_id)
+        lock(&self.identity).set_cluster_id(&**self.file_cache.disk(), &self.path, cluster_id)
     }
 
     /// Sets the disk reserve: free space that appends must leave unused, capped at 2% of the
     /// volume.
     pub(crate) fn set_reserve(&self, bytes: u64) {
-        self.space.reserve.store(bytes, Ordering::Relaxed);
+        self.free_space
+            .reserve_bytes
+            .store(bytes, Ordering::Relaxed);
         // Make the first append check the free space.
-        self.space.is_low.store(true, Ordering::Relaxed);
+        self.free_space.is_low.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether an append of `bytes` is allowed. It must leave the reserved disk space free,
     /// unless it is for the metadata partition. The volume is checked each time a quarter of the
     /// reserve (at most 16 MiB) has been appended, and on every call while space is low.
     pub(crate) fn has_space(&self, partition: &TopicPartition, bytes: u64) -> bool {
-        let reserve = self.space.reserve.load(Ordering::Relaxed);
+        let reserve = self.free_space.reserve_bytes.load(Ordering::Relaxed);
         if reserve == 0 {
             return true;
         }
         let since = self
-            .space
+            .free_space
             .appended_since_check
             .fetch_add(bytes, Ordering::Relaxed)
             + bytes;
         let step = (reserve / 4).clamp(1, FreeSpace::CHECK_INTERVAL_BYTES_MAX);
-        if since < step && !self.space.is_low.load(Ordering::Relaxed) {
+        if since < step && !self.free_space.is_low.load(Ordering::Relaxed) {
             return true;
         }
-        self.space.appended_since_check.store(0, Ordering::Relaxed);
+        self.free_space
+            .appended_since_check
+            .store(0, Ordering::Relaxed);
         // If the free space is unknown, let the write itself fail.
-        let usage = self.files.disk().usage(&self.path).ok();
+        let usage = self.file_cache.disk().usage(&self.path).ok();
         let is_low = usage.is_some_and(|usage| {
             usage.available.saturating_sub(bytes)
                 < reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         });
-        self.space.is_low.store(is_low, Ordering::Relaxed);
+        self.free_space.is_low.store(is_low, Ordering::Relaxed);
         let has_space = !is_low || lock(&self.metadata_partition).as_ref() == Some(partition);
         if !has_space {
             self.record_rejected_append(bytes);
@@ -132,9 +131,9 @@ impl DirectoryState {
     /// Like `has_space`, but for background work: always checks the volume, and does not record a
     /// failure as a rejected append.
     pub(crate) fn has_spare_space(&self, bytes: u64) -> bool {
-        let reserve = self.space.reserve.load(Ordering::Relaxed);
+        let reserve = self.free_space.reserve_bytes.load(Ordering::Relaxed);
         // If the free space is unknown, let the write itself fail.
-        let usage = self.files.disk().usage(&self.path).ok();
+        let usage = self.file_cache.disk().usage(&self.path).ok();
         usage.is_none_or(|usage| {
             usage.available.saturating_sub(bytes)
                 >= reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
@@ -143,7 +142,7 @@ impl DirectoryState {
 
     /// Records that an append of `bytes` was rejected for lack of space.
     pub(crate) fn record_rejected_append(&self, bytes: u64) {
-        self.space
+        self.free_space
             .rejected_bytes
             .store(bytes.max(1), Ordering::Relaxed);
     }
@@ -151,18 +150,18 @@ impl DirectoryState {
     /// Returns whether the volume is full. It counts as full from the time an append is rejected
     /// until there is room for an append of that size plus a margin, which prevents flapping.
     pub(crate) fn is_full(&self) -> bool {
-        let rejected_bytes = self.space.rejected_bytes.load(Ordering::Relaxed);
+        let rejected_bytes = self.free_space.rejected_bytes.load(Ordering::Relaxed);
         if rejected_bytes == 0 {
             return false;
         }
-        let Ok(usage) = self.files.disk().usage(&self.path) else {
+        let Ok(usage) = self.file_cache.disk().usage(&self.path) else {
             return true;
         };
-        let reserve = self.space.reserve.load(Ordering::Relaxed);
+        let reserve = self.free_space.reserve_bytes.load(Ordering::Relaxed);
         let reserve = reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR);
         let is_full = usage.available < rejected_bytes + reserve + reserve / 4;
         if !is_full {
-            self.space.rejected_bytes.store(0, Ordering::Relaxed);
+            self.free_space.rejected_bytes.store(0, Ordering::Relaxed);
         }
         is_full
     }
@@ -183,18 +182,20 @@ impl DirectoryState {
     }
 
     pub(crate) fn schedule_removal(&self, path: PathBuf, due: Instant) {
-        lock(&self.removals).insert((due, path));
+        lock(&self.pending_removals).insert((due, path));
     }
 
     /// Removes the directories that are due, and returns the next deadline.
     pub(crate) fn remove_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
         let later = (now + std::time::Duration::from_nanos(1), PathBuf::new());
-        let due: Vec<_> = lock(&self.removals).extract_if(..later, |_| true).collect();
+        let due: Vec<_> = lock(&self.pending_removals)
+            .extract_if(..later, |_| true)
+            .collect();
         for (_, path) in due {
-            crate::files::allow_missing(self.files.disk().remove_dir_all(&path))
+            crate::files::allow_missing(self.file_cache.disk().remove_dir_all(&path))
                 .context(|| format!("removing {}", path.display()))?;
         }
-        Ok(lock(&self.removals).first().map(|(at, _)| *at))
+        Ok(lock(&self.pending_removals).first().map(|(at, _)| *at))
     }
 
     /// Returns the wall-clock time for retention, with jumps filtered out by [`WallClock`].
@@ -207,8 +208,7 @@ impl DirectoryState {
 #[derive(Debug, Default)]
 struct FreeSpace {
     /// Size of the reserve in bytes, or zero if it is disabled.
-    // RENAME reserve reserve_bytes
-    reserve: AtomicU64,
+    reserve_bytes: AtomicU64,
     appended_since_check: AtomicU64,
     is_low: AtomicBool,
     /// Size of the last rejected append, or zero if there is enough space again.
@@ -230,8 +230,7 @@ impl FreeSpace {
 /// used, because a jump backwards may be the correction of a wrong clock.
 #[derive(Debug, Default)]
 struct WallClock {
-    // RENAME base trusted_reading
-    base: Option<Now>,
+    trusted_reading: Option<Now>,
     /// The first reading after a jump that is not accepted yet.
     pending_jump: Option<Now>,
 }
@@ -241,13 +240,13 @@ impl WallClock {
     const ACCEPT_JUMP_AFTER: Duration = Duration::from_secs(3600);
 
     fn read(&mut self, now: Now) -> Timestamp {
-        let Some(base) = self.base else {
-            self.base = Some(now);
+        let Some(base) = self.trusted_reading else {
+            self.trusted_reading = Some(now);
             return now.wall;
         };
         let expected = expected_wall_time(base, now.instant);
         if is_near(now.wall, expected) {
-            self.base = Some(now);
+            self.trusted_reading = Some(now);
             self.pending_jump = None;
             return now.wall;
         }
@@ -256,7 +255,7 @@ impl WallClock {
             _ => now,
         };
         if now.instant.since(stepped.instant) >= Self::ACCEPT_JUMP_AFTER {
-            self.base = Some(now);
+            self.trusted_reading = Some(now);
             self.pending_jump = None;
             return now.wall;
         }
@@ -278,8 +277,7 @@ fn is_near(a: Timestamp, b: Timestamp) -> bool {
 mod tests {
     use super::*;
 
-    // RENAME at clock_reading
-    fn at(seconds: u64, wall: i64) -> Now {
+    fn clock_reading(seconds: u64, wall: i64) -> Now {
         let instant = Instant(0) + Duration::from_secs(seconds);
         Now {
             instant,
@@ -290,27 +288,34 @@ mod tests {
     #[test]
     fn wall_clock_jump_is_accepted_only_after_one_hour() {
         let mut clock = WallClock::default();
-        assert_eq!(clock.read(at(0, 1_000)).0, 1_000_000);
+        assert_eq!(clock.read(clock_reading(0, 1_000)).0, 1_000_000);
         assert_eq!(
-            clock.read(at(10, 1_012)).0,
+            clock.read(clock_reading(10, 1_012)).0,
             1_012_000,
             "small steps are followed"
         );
         assert_eq!(
-            clock.read(at(20, 200_000_000)).0,
+            clock.read(clock_reading(20, 200_000_000)).0,
             1_022_000,
             "a jump is not"
         );
-        assert_eq!(clock.read(at(30, 1_032)).0, 1_032_000, "and back");
-        assert_eq!(clock.read(at(40, 200_000_000)).0, 1_042_000);
         assert_eq!(
-            clock.read(at(3_639, 200_003_599)).0,
+            clock.read(clock_reading(30, 1_032)).0,
+            1_032_000,
+            "and back"
+        );
+        assert_eq!(clock.read(clock_reading(40, 200_000_000)).0, 1_042_000);
+        assert_eq!(
+            clock.read(clock_reading(3_639, 200_003_599)).0,
             4_641_000,
             "for an hour"
         );
-        assert_eq!(clock.read(at(3_640, 200_003_600)).0, 200_003_600_000);
         assert_eq!(
-            clock.read(at(3_650, 4_650)).0,
+            clock.read(clock_reading(3_640, 200_003_600)).0,
+            200_003_600_000
+        );
+        assert_eq!(
+            clock.read(clock_reading(3_650, 4_650)).0,
             4_650_000,
             "a step back drops nothing"
         );

@@ -9,8 +9,7 @@ use crate::log::PartitionLog;
 
 /// Statistics of the batches that overlap an offset range.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Extent RangeStats
-pub struct Extent {
+pub struct RangeStats {
     /// Total size of the batches.
     pub bytes: u64,
     /// Number of offsets in these batches that lie within the range.
@@ -24,9 +23,8 @@ pub struct Extent {
 impl PartitionLog {
     /// Reads the batch headers in `range` from disk and summarizes them. Fails on corruption that
     /// was not known before.
-    // RENAME extent range_stats
-    pub fn extent(&mut self, range: Range<Offset>) -> Result<Extent, LogError> {
-        let mut extent = Extent {
+    pub fn range_stats(&mut self, range: Range<Offset>) -> Result<RangeStats, LogError> {
+        let mut extent = RangeStats {
             bytes: 0,
             records: 0,
             first_timestamp: Timestamp::NONE,

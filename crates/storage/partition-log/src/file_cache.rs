@@ -16,8 +16,7 @@ use evicting_disk::EvictingDisk;
 /// Identifies a file while its log is open, even if the log's directory is renamed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) struct FileKey {
-    // RENAME log log_id
-    pub(crate) log: u64,
+    pub(crate) log_id: u64,
     pub(crate) base: Offset,
     pub(crate) kind: FileKind,
 }
@@ -31,8 +30,7 @@ pub(crate) struct FileKey {
 pub struct FileCache {
     disk: Arc<dyn Disk>,
     capacity: usize,
-    // RENAME cached entries
-    cached: Arc<SharedEntries>,
+    entries: Arc<SharedEntries>,
 }
 
 /// The cache entries. No other lock is taken while this one is held.
@@ -45,13 +43,12 @@ impl SharedEntries {
     }
 
     /// Evicts the older half of the files. Returns `false` if the cache is empty.
-    // RENAME close_half evict_older_half
-    fn close_half(&self) -> bool {
+    fn evict_older_half(&self) -> bool {
         let mut entries = self.lock();
         let evict_count = entries.files.len().div_ceil(2);
         let mut closed = Vec::with_capacity(evict_count);
         while closed.len() < evict_count
-            && let Some(oldest) = entries.order.pop_front()
+            && let Some(oldest) = entries.eviction_queue.pop_front()
         {
             closed.extend(entries.files.remove(&oldest));
         }
@@ -66,12 +63,10 @@ impl SharedEntries {
 struct CacheEntries {
     files: HashMap<FileKey, Slot>,
     /// Eviction queue. Contains every key of `files`, and possibly stale keys.
-    // RENAME order eviction_queue
-    order: VecDeque<FileKey>,
+    eviction_queue: VecDeque<FileKey>,
     /// Files that were in use when they were evicted. Some may be closed by now.
     evicted: Vec<Weak<dyn File>>,
-    // RENAME next_log next_log_id
-    next_log: u64,
+    next_log_id: u64,
 }
 
 impl CacheEntries {
@@ -92,8 +87,7 @@ impl CacheEntries {
 #[derive(Debug)]
 struct Slot {
     file: Arc<dyn File>,
-    // RENAME used recently_used
-    used: bool,
+    recently_used: bool,
 }
 
 impl FileCache {
@@ -104,10 +98,10 @@ impl FileCache {
         Self {
             disk: Arc::new(EvictingDisk {
                 disk,
-                cached: Arc::clone(&cached),
+                cache_entries: Arc::clone(&cached),
             }),
             capacity: capacity.max(1),
-            cached,
+            entries: cached,
         }
     }
 
@@ -132,14 +126,14 @@ impl FileCache {
     }
 
     fn lock(&self) -> MutexGuard<'_, CacheEntries> {
-        self.cached.lock()
+        self.entries.lock()
     }
 
     /// Returns a new log ID that is unique within the process.
     pub(crate) fn register_log(&self) -> u64 {
         let mut entries = self.lock();
-        entries.next_log += 1;
-        entries.next_log
+        entries.next_log_id += 1;
+        entries.next_log_id
     }
 
     /// Returns the file for `key`, opening it on a cache miss.
@@ -150,7 +144,7 @@ impl FileCache {
         mode: OpenMode,
     ) -> io::Result<Arc<dyn File>> {
         if let Some(slot) = self.lock().files.get_mut(&key) {
-            slot.used = true;
+            slot.recently_used = true;
             return Ok(Arc::clone(&slot.file));
         }
         let file = self.disk.open(&path(), mode)?;
@@ -169,26 +163,36 @@ impl FileCache {
         let mut entries = self.lock();
         if entries
             .files
-            .insert(key, Slot { file, used: true })
+            .insert(
+                key,
+                Slot {
+                    file,
+                    recently_used: true,
+                },
+            )
             .is_none()
         {
-            entries.order.push_back(key);
+            entries.eviction_queue.push_back(key);
         }
         // The loop terminates: a key is requeued only once per use, and the lock prevents new uses.
         while entries.files.len() > self.capacity
-            && let Some(oldest) = entries.order.pop_front()
+            && let Some(oldest) = entries.eviction_queue.pop_front()
         {
             let Some(slot) = entries.files.get_mut(&oldest) else {
                 continue;
             };
-            if std::mem::take(&mut slot.used) {
-                entries.order.push_back(oldest);
+            if std::mem::take(&mut slot.recently_used) {
+                entries.eviction_queue.push_back(oldest);
             } else {
                 closed.extend(entries.files.remove(&oldest));
             }
         }
         entries.track_evicted(&closed);
-        let CacheEntries { files, order, .. } = &mut *entries;
+        let CacheEntries {
+            files,
+            eviction_queue: order,
+            ..
+        } = &mut *entries;
         if order.len() > 2 * files.len() + 64 {
             let mut seen = HashSet::with_capacity(files.len());
             order.retain(|key| files.contains_key(key) && seen.insert(*key));

@@ -17,22 +17,21 @@ use crate::names::{FileKind, file_name};
 pub(crate) struct LogFiles {
     pub(crate) environment: Arc<DirectoryState>,
     pub(crate) partition: TopicPartition,
-    // RENAME log log_id
-    log: u64,
+    log_id: u64,
 }
 
 impl LogFiles {
     pub(crate) fn new(environment: Arc<DirectoryState>, partition: TopicPartition) -> Self {
-        let log = environment.files.register_log();
+        let log = environment.file_cache.register_log();
         Self {
             environment,
             partition,
-            log,
+            log_id: log,
         }
     }
 
     pub(crate) fn disk(&self) -> &dyn Disk {
-        &**self.environment.files.disk()
+        &**self.environment.file_cache.disk()
     }
 
     pub(crate) fn directory(&self) -> PathBuf {
@@ -47,7 +46,7 @@ impl LogFiles {
 
     fn key(&self, base: Offset, kind: FileKind) -> FileKey {
         FileKey {
-            log: self.log,
+            log_id: self.log_id,
             base,
             kind,
         }
@@ -70,7 +69,7 @@ impl LogFiles {
     ) -> Result<Arc<dyn File>, LogError> {
         let path = || self.path(&file_name(base, kind));
         self.environment
-            .files
+            .file_cache
             .get(self.key(base, kind), path, mode)
             .context(|| format!("opening {}", path().display()))
     }
@@ -78,7 +77,7 @@ impl LogFiles {
     /// Removes a file from the cache, because it is about to be renamed or deleted or will not be
     /// needed soon.
     pub(crate) fn release(&self, base: Offset, kind: FileKind) {
-        self.environment.files.remove(self.key(base, kind));
+        self.environment.file_cache.remove(self.key(base, kind));
     }
 
     /// Adds the `.deleted` suffix to the given files of a segment. Missing files are skipped.
@@ -87,7 +86,7 @@ impl LogFiles {
             self.release(base, *kind);
             let name = file_name(base, *kind);
             let path = self.path(&name);
-            let deleted = self.path(&format!("{name}{}", crate::names::DELETED));
+            let deleted = self.path(&format!("{name}{}", crate::names::DELETED_SUFFIX));
             allow_missing(self.disk().rename(&path, &deleted))
                 .context(|| format!("renaming {}", path.display()))?;
         }
@@ -124,7 +123,7 @@ impl LogFiles {
     /// Removes all files of a segment that was marked as deleted.
     pub(crate) fn remove_deleted(&self, base: Offset) -> Result<(), LogError> {
         for kind in FileKind::ALL {
-            let name = format!("{}{}", file_name(base, kind), crate::names::DELETED);
+            let name = format!("{}{}", file_name(base, kind), crate::names::DELETED_SUFFIX);
             self.remove(&name)?;
         }
         Ok(())

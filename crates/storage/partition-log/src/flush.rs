@@ -15,7 +15,7 @@ use types::{Instant, Offset};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::log::{Flush, FlushScope, FlushState, PartitionLog};
-use crate::names::{FileKind, LEADER_EPOCHS, PARTITION_METADATA, file_name};
+use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
 
 /// Adapts a directory to the `File` trait, so that it can be flushed along with files.
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl PartitionLog {
     /// rolled segment. Returns `None` while a flush is in flight.
     #[must_use]
     pub fn flush_due(&self, now: Instant) -> Option<FlushScope> {
-        if self.flush.in_flight.is_some() || self.log_end <= self.recovery_point {
+        if self.flush_state.in_flight.is_some() || self.log_end <= self.recovery_point {
             return None;
         }
         let unflushed = u64::try_from(self.log_end - self.recovery_point).unwrap_or(0);
@@ -89,7 +89,7 @@ impl PartitionLog {
     /// Returns the time at which `flush.ms` requires a flush.
     #[must_use]
     pub fn flush_deadline(&self) -> Option<Instant> {
-        Some(self.flush.oldest_unflushed_at? + self.config.flush_ms?)
+        Some(self.flush_state.oldest_unflushed_at? + self.config.flush_ms?)
     }
 
     fn sealed_end(&self) -> Offset {
@@ -109,13 +109,13 @@ impl PartitionLog {
             FlushScope::All => self.log_end,
             FlushScope::Sealed => self.sealed_end(),
         };
-        if self.flush.in_flight.is_some() || up_to <= self.recovery_point {
+        if self.flush_state.in_flight.is_some() || up_to <= self.recovery_point {
             return Ok(None);
         }
         let files = self.files_to_flush(up_to)?;
-        self.flush.in_flight = Some(up_to);
+        self.flush_state.in_flight = Some(up_to);
         if up_to == self.log_end {
-            self.flush.oldest_unflushed_at = None;
+            self.flush_state.oldest_unflushed_at = None;
         }
         Ok(Some(Flush { files, up_to }))
     }
@@ -136,44 +136,44 @@ impl PartitionLog {
                 // Flush the indexes of sealed segments, because recovery does not rebuild indexes
                 // below the recovery point unless they turn out to be invalid.
                 segment.save_indexes(&self.files)?;
-                if segment.offsets.len() > 0 {
+                if segment.offset_index.len() > 0 {
                     files.push(self.files.open(segment.base, FileKind::OffsetIndex)?);
                 }
-                if segment.times.len() > 0 {
+                if segment.time_index.len() > 0 {
                     files.push(self.files.open(segment.base, FileKind::TimeIndex)?);
                 }
             }
             // Always flush the transaction index. The next roll may leave this whole segment below
             // the recovery point, where recovery would not notice a missing entry.
-            if segment.has_unflushed_aborted {
+            if segment.has_unflushed_aborts {
                 files.push(self.files.open(segment.base, FileKind::TransactionIndex)?);
             }
             next = index + 1;
         }
         self.save_epochs()?;
-        if self.flush.epochs_unflushed {
-            let path = self.files.path(LEADER_EPOCHS);
+        if self.flush_state.epochs_unflushed {
+            let path = self.files.path(LEADER_EPOCHS_FILE);
             let file = self
                 .files
                 .disk()
                 .open(&path, environment::OpenMode::ReadWrite);
             files.push(file.context(|| format!("opening {}", path.display()))?);
-            self.flush.epochs_unflushed = false;
+            self.flush_state.epochs_unflushed = false;
         }
         for segment in self.segments.iter_mut().take(next).skip(first) {
-            segment.has_unflushed_aborted = false;
+            segment.has_unflushed_aborts = false;
         }
-        if std::mem::take(&mut self.flush.topic_id_unflushed) {
+        if std::mem::take(&mut self.flush_state.topic_id_unflushed) {
             let path = self.files.path(PARTITION_METADATA);
             let file = self
                 .files
                 .disk()
                 .open(&path, environment::OpenMode::ReadWrite);
             files.push(file.context(|| format!("opening {}", path.display()))?);
-            self.flush.directory_changed = true;
+            self.flush_state.directory_changed = true;
         }
-        let changed = std::mem::take(&mut self.flush.directory_changed);
-        let parent = std::mem::take(&mut self.flush.parent_changed);
+        let changed = std::mem::take(&mut self.flush_state.directory_changed);
+        let parent = std::mem::take(&mut self.flush_state.parent_changed);
         if changed {
             files.push(self.directory_file(self.files.directory()));
         }
@@ -185,7 +185,7 @@ impl PartitionLog {
 
     fn directory_file(&self, path: PathBuf) -> Arc<dyn File> {
         Arc::new(DirectoryFile {
-            disk: Arc::clone(self.files.environment.files.disk()),
+            disk: Arc::clone(self.files.environment.file_cache.disk()),
             path,
         })
     }
@@ -194,7 +194,7 @@ impl PartitionLog {
     /// but not past a concurrent truncation. Do not call this after a failed flush; the directory
     /// goes offline instead.
     pub fn finish_flush(&mut self, up_to: Offset) {
-        let Some(in_flight) = self.flush.in_flight.take() else {
+        let Some(in_flight) = self.flush_state.in_flight.take() else {
             return;
         };
         let flushed = in_flight.min(up_to);
@@ -223,7 +223,7 @@ impl PartitionLog {
             if self.epochs_unsaved && self.epochs.is_some() {
                 // Remove the old file first, because ext4 flushes a file that is renamed over
                 // another. After a crash in between, the epochs are rebuilt from the batches.
-                self.files.remove(LEADER_EPOCHS)?;
+                self.files.remove(LEADER_EPOCHS_FILE)?;
             }
             self.write_in_memory_state()?;
             self.release_files();
@@ -237,8 +237,8 @@ impl PartitionLog {
             return;
         }
         self.recovery_point = self.log_end;
-        self.flush = FlushState {
-            startup_end_offset: self.flush.startup_end_offset,
+        self.flush_state = FlushState {
+            startup_end_offset: self.flush_state.startup_end_offset,
             ..FlushState::default()
         };
         self.release_files();
@@ -248,8 +248,9 @@ impl PartitionLog {
 
     /// Returns whether any data or state may not be durable yet.
     fn has_unflushed_state(&self) -> bool {
-        let has_unflushed_metadata =
-            self.epochs_unsaved || self.flush.epochs_unflushed || self.flush.topic_id_unflushed;
+        let has_unflushed_metadata = self.epochs_unsaved
+            || self.flush_state.epochs_unflushed
+            || self.flush_state.topic_id_unflushed;
         self.writer.is_some() || self.log_end > self.recovery_point || has_unflushed_metadata
     }
 
@@ -266,7 +267,7 @@ impl PartitionLog {
                 let base = self.active_segment_base();
                 files.push(self.files.create(base, kind)?);
             }
-            self.flush.directory_changed = true;
+            self.flush_state.directory_changed = true;
         }
         self.save_epochs()?;
         Ok(files)
@@ -318,7 +319,7 @@ impl PartitionLog {
         if !self.epochs_unsaved {
             self.epochs = None;
         }
-        self.positions.clear();
+        self.position_cache.clear();
         self.segments.shrink_to_fit();
     }
 }

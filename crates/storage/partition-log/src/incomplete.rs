@@ -5,15 +5,15 @@ use types::{Now, Offset};
 
 use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
-use crate::names::{INCOMPLETE, LOST_FILES, START_ADVANCED};
+use crate::names::{INCOMPLETE_MARKER, LOST_FILES_MARKER, START_ADVANCED_MARKER};
 
 impl PartitionLog {
     /// Sets the log's flags from the marker files in `entries`.
     pub(crate) fn load_markers(&mut self, entries: &[Entry]) {
         let exists = |name: &str| entries.iter().any(|entry| entry.name == name);
-        self.is_incomplete = exists(INCOMPLETE);
-        self.has_lost_files = exists(LOST_FILES);
-        self.was_start_advanced = exists(START_ADVANCED);
+        self.is_incomplete = exists(INCOMPLETE_MARKER);
+        self.has_lost_files = exists(LOST_FILES_MARKER);
+        self.was_start_advanced = exists(START_ADVANCED_MARKER);
         self.load_previous_segments(entries);
     }
 
@@ -22,7 +22,7 @@ impl PartitionLog {
     /// to [`PartitionLog::read_previous`].
     pub fn begin_copy(&mut self, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
-        self.write_marker(INCOMPLETE)?;
+        self.write_marker(INCOMPLETE_MARKER)?;
         self.is_incomplete = true;
         let keep_below = self.begin_keeping_segments()?;
         self.reset_log(Offset::ZERO, keep_below, now)
@@ -30,7 +30,7 @@ impl PartitionLog {
 
     /// Records that the log has all committed records again.
     pub fn finish_copy(&mut self) -> Result<(), LogError> {
-        self.files.remove(INCOMPLETE)?;
+        self.files.remove(INCOMPLETE_MARKER)?;
         self.is_incomplete = false;
         Ok(())
     }
@@ -52,7 +52,7 @@ impl PartitionLog {
     pub(crate) fn record_lost_files(&mut self) -> Result<(), LogError> {
         self.has_lost_files = true;
         let written = self.ensure_directory();
-        match written.and_then(|()| self.write_marker(LOST_FILES)) {
+        match written.and_then(|()| self.write_marker(LOST_FILES_MARKER)) {
             // Operators often delete files because the disk is full. The log must still open.
             Err(LogError::DiskFull { .. }) => Ok(()),
             written => written,
@@ -62,7 +62,7 @@ impl PartitionLog {
     /// Records that the lost records were restored, or that no other replica can supply them.
     pub fn clear_lost_files(&mut self) -> Result<(), LogError> {
         match std::mem::take(&mut self.has_lost_files) {
-            true => self.files.remove(LOST_FILES),
+            true => self.files.remove(LOST_FILES_MARKER),
             false => Ok(()),
         }
     }
@@ -91,7 +91,7 @@ impl PartitionLog {
     /// Only the file's existence matters, and its directory is flushed before the new start offset
     /// is checkpointed.
     fn create_start_marker(&self) -> Result<(), LogError> {
-        let path = self.files.path(START_ADVANCED);
+        let path = self.files.path(START_ADVANCED_MARKER);
         let opened = self.files.disk().open(&path, OpenMode::Truncate);
         let file = opened.context(|| format!("creating {}", path.display()))?;
         let environment = &self.files.environment;

@@ -19,8 +19,7 @@ pub(crate) trait Entry: Copy + std::fmt::Debug {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct OffsetEntry {
     /// Last offset of the batch, relative to the segment's base offset.
-    // RENAME relative relative_offset
-    pub(crate) relative: u32,
+    pub(crate) relative_offset: u32,
     /// Byte position at which the batch starts.
     pub(crate) position: u32,
 }
@@ -30,8 +29,7 @@ pub(crate) struct OffsetEntry {
 pub(crate) struct TimeEntry {
     pub(crate) timestamp: i64,
     /// Last offset of the batch with that timestamp, relative to the segment's base offset.
-    // RENAME relative relative_offset
-    pub(crate) relative: u32,
+    pub(crate) relative_offset: u32,
 }
 
 fn read_u32(bytes: &[u8]) -> u32 {
@@ -44,14 +42,14 @@ impl Entry for OffsetEntry {
     const SIZE: u64 = 8;
 
     fn encode(self, out: &mut Vec<u8>) {
-        out.extend_from_slice(&self.relative.to_be_bytes());
+        out.extend_from_slice(&self.relative_offset.to_be_bytes());
         out.extend_from_slice(&self.position.to_be_bytes());
     }
 
     fn decode(bytes: &[u8]) -> Self {
         let (relative, position) = bytes.split_at(4);
         Self {
-            relative: read_u32(relative),
+            relative_offset: read_u32(relative),
             position: read_u32(position),
         }
     }
@@ -62,7 +60,7 @@ impl Entry for TimeEntry {
 
     fn encode(self, out: &mut Vec<u8>) {
         out.extend_from_slice(&self.timestamp.to_be_bytes());
-        out.extend_from_slice(&self.relative.to_be_bytes());
+        out.extend_from_slice(&self.relative_offset.to_be_bytes());
     }
 
     fn decode(bytes: &[u8]) -> Self {
@@ -72,7 +70,7 @@ impl Entry for TimeEntry {
             .map_or(0, |bytes| i64::from_be_bytes(*bytes));
         Self {
             timestamp,
-            relative: read_u32(relative),
+            relative_offset: read_u32(relative),
         }
     }
 }
@@ -83,8 +81,7 @@ impl Entry for TimeEntry {
 /// segment.
 #[derive(Clone, Debug)]
 pub(crate) struct Index<E> {
-    // RENAME on_disk entries_on_disk
-    on_disk: u32,
+    entries_on_disk: u32,
     tail: Vec<E>,
     /// Cached copy of the last entry.
     last: Option<E>,
@@ -93,7 +90,7 @@ pub(crate) struct Index<E> {
 impl<E> Default for Index<E> {
     fn default() -> Self {
         Self {
-            on_disk: 0,
+            entries_on_disk: 0,
             tail: Vec::new(),
             last: None,
         }
@@ -108,14 +105,14 @@ impl<E: Entry> Index<E> {
     pub(crate) fn from_file_size(bytes: u64) -> Self {
         let on_disk = u32::try_from(bytes / E::SIZE).unwrap_or(u32::MAX);
         Self {
-            on_disk,
+            entries_on_disk: on_disk,
             tail: Vec::new(),
             last: None,
         }
     }
 
     pub(crate) fn len(&self) -> u64 {
-        u64::from(self.on_disk) + self.tail.len() as u64
+        u64::from(self.entries_on_disk) + self.tail.len() as u64
     }
 
     /// Returns the size of the index in bytes, including the tail.
@@ -129,8 +126,7 @@ impl<E: Entry> Index<E> {
     }
 
     /// Returns the number of entries that are not written yet.
-    // RENAME unsaved unsaved_count
-    pub(crate) fn unsaved(&self) -> usize {
+    pub(crate) fn unsaved_count(&self) -> usize {
         self.tail.len()
     }
 
@@ -144,9 +140,9 @@ impl<E: Entry> Index<E> {
         &mut self,
         file: impl FnOnce() -> Result<Arc<dyn File>, LogError>,
     ) -> Result<Option<E>, LogError> {
-        if self.last.is_none() && self.on_disk > 0 {
+        if self.last.is_none() && self.entries_on_disk > 0 {
             debug_assert!(self.tail.is_empty(), "a tail without a last entry");
-            self.last = Some(read_entry(&*file()?, self.on_disk - 1)?);
+            self.last = Some(read_entry(&*file()?, self.entries_on_disk - 1)?);
         }
         Ok(self.last)
     }
@@ -161,14 +157,14 @@ impl<E: Entry> Index<E> {
         let in_tail = self.tail.partition_point(&predicate);
         if in_tail > 0 {
             return Ok((
-                u64::from(self.on_disk) + in_tail as u64,
+                u64::from(self.entries_on_disk) + in_tail as u64,
                 self.tail.get(in_tail - 1).copied(),
             ));
         }
-        if self.on_disk == 0 {
+        if self.entries_on_disk == 0 {
             return Ok((0, None));
         }
-        search(&*file()?, self.on_disk, predicate)
+        search(&*file()?, self.entries_on_disk, predicate)
     }
 
     /// Appends the in-memory tail to the file.
@@ -184,10 +180,10 @@ impl<E: Entry> Index<E> {
         for entry in &self.tail {
             entry.encode(&mut bytes);
         }
-        let position = u64::from(self.on_disk) * E::SIZE;
+        let position = u64::from(self.entries_on_disk) * E::SIZE;
         file.write_all_at(&[&bytes], position)
             .context(|| "writing an index".into())?;
-        self.on_disk += u32::try_from(self.tail.len()).unwrap_or(u32::MAX);
+        self.entries_on_disk += u32::try_from(self.tail.len()).unwrap_or(u32::MAX);
         self.tail = Vec::new();
         Ok(())
     }
@@ -201,14 +197,14 @@ impl<E: Entry> Index<E> {
         if entries >= self.len() {
             return Ok(());
         }
-        if entries < u64::from(self.on_disk) {
+        if entries < u64::from(self.entries_on_disk) {
             file()?
                 .set_len(entries * E::SIZE)
                 .context(|| "truncating an index".into())?;
-            self.on_disk = u32::try_from(entries).unwrap_or(u32::MAX);
+            self.entries_on_disk = u32::try_from(entries).unwrap_or(u32::MAX);
             self.tail = Vec::new();
         } else {
-            let kept = entries - u64::from(self.on_disk);
+            let kept = entries - u64::from(self.entries_on_disk);
             self.tail
                 .truncate(usize::try_from(kept).unwrap_or(usize::MAX));
         }

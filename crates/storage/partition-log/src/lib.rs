@@ -54,21 +54,21 @@ mod transaction_index;
 mod truncation;
 
 pub use append::{AppendInfo, LeaderBatch};
-pub use compaction::{Cleanable, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
+pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::{
-    Checkpoint, ClusterIdentity, DirectoryHandle, ListedDirectory, LogDirectory, OfflineDirectory,
-    OpenedDirectories, Restart,
+    CheckpointJob, ClusterIdentity, DirectoryHandle, ListedDirectory, LogDirectory,
+    OfflineDirectory, OpenedDirectories, Restart,
 };
 pub use error::LogError;
-pub use extent::Extent;
+pub use extent::RangeStats;
 pub use file_cache::FileCache;
 pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
     TimestampAndOffset,
 };
 pub use names::DirectoryKind;
-pub use removal::Removal;
+pub use removal::SegmentRemoval;
 pub use repair::Repair;
-pub use scrub::{Scrub, ScrubOutcome, ScrubPosition};
+pub use scrub::{ScrubJob, ScrubOutcome, ScrubPosition};

@@ -41,8 +41,7 @@ pub struct Recovery {
     pub corrupt_ranges: Vec<Range<Offset>>,
     /// Offsets that were lost because segment files at the start or end of the log have
     /// disappeared.
-    // RENAME missing missing_offsets
-    pub missing: Option<Range<Offset>>,
+    pub missing_offsets: Option<Range<Offset>>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -122,7 +121,7 @@ pub struct PartitionLog {
     /// Whether the next append must roll a new segment.
     pub(crate) must_roll: bool,
     /// Present once the end of the active segment has been verified for appending.
-    pub(crate) writer: Option<Writer>,
+    pub(crate) writer: Option<AppendState>,
     pub(crate) epochs: Option<Box<LeaderEpochs>>,
     /// Whether `epochs` has changes that are not in the leader epoch checkpoint.
     pub(crate) epochs_unsaved: bool,
@@ -138,10 +137,8 @@ pub struct PartitionLog {
     pub(crate) segments_pending_removal: VecDeque<(Instant, Offset)>,
     /// Deletions that `take_deletions` has not returned yet.
     pub(crate) deletions: Vec<Deletion>,
-    // RENAME positions position_cache
-    pub(crate) positions: PositionCache,
-    // RENAME flush flush_state
-    pub(crate) flush: FlushState,
+    pub(crate) position_cache: PositionCache,
+    pub(crate) flush_state: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncation_count: u64,
     /// Counts segment replacements by compaction, which invalidate file positions.
@@ -152,8 +149,7 @@ pub struct PartitionLog {
     /// Offset below which compaction has removed records since the log was opened.
     pub(crate) cleaned_end: Offset,
     /// The claim of the compaction that is in progress, if any.
-    // RENAME cleaning cleaner_claim
-    pub(crate) cleaning: ClaimSlot,
+    pub(crate) cleaner_claim: ClaimSlot,
     /// The earliest expiry time of a tombstone or transaction marker in the cleaned segments. Zero
     /// until the cleaner has read those segments.
     pub(crate) next_delete_horizon: Option<Timestamp>,
@@ -170,8 +166,7 @@ pub struct PartitionLog {
 
 /// State for appending to the active segment.
 #[derive(Debug, Default)]
-// RENAME Writer AppendState
-pub(crate) struct Writer {
+pub(crate) struct AppendState {
     /// Disk space preallocated beyond the end of the segment.
     pub(crate) reservation: Option<Reservation>,
 }
@@ -312,13 +307,13 @@ impl PartitionLog {
                         file.write_all_at(&[&text_files::write_partition_metadata(topic_id)], 0)
                     })
                     .context(|| format!("writing {}", path.display()))?;
-                self.flush.topic_id_unflushed = true;
+                self.flush_state.topic_id_unflushed = true;
             }
             None => self.write_topic_id()?,
         }
         self.exists = true;
-        self.flush.directory_changed = true;
-        self.flush.parent_changed = true;
+        self.flush_state.directory_changed = true;
+        self.flush_state.parent_changed = true;
         self.publish_state(LogState::Open);
         Ok(())
     }
@@ -431,13 +426,13 @@ impl PartitionLog {
             open_transaction_cache: Vec::new(),
             segments_pending_removal: VecDeque::new(),
             deletions: Vec::new(),
-            positions: PositionCache::default(),
-            flush: FlushState::default(),
+            position_cache: PositionCache::default(),
+            flush_state: FlushState::default(),
             truncation_count: 0,
             replacement_count: 0,
             unflushed_swap: false,
             cleaned_end: Offset::ZERO,
-            cleaning: ClaimSlot::default(),
+            cleaner_claim: ClaimSlot::default(),
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
             previous_segments: Vec::new(),
@@ -466,12 +461,12 @@ impl PartitionLog {
         let file = self.files.open(base, FileKind::Log)?;
         file.set_len(position)
             .context(|| format!("truncating {name}"))?;
-        if offset <= self.recovery_point || offset < self.flush.startup_end_offset {
-            self.flush.startup_end_offset = self.flush.startup_end_offset.min(offset);
+        if offset <= self.recovery_point || offset < self.flush_state.startup_end_offset {
+            self.flush_state.startup_end_offset = self.flush_state.startup_end_offset.min(offset);
             file.sync_data().context(|| format!("flushing {name}"))?;
         }
         // A flush in flight may have run before the truncation.
-        self.flush.in_flight = self.flush.in_flight.map(|end| end.min(base));
+        self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(base));
         Ok(())
     }
 

@@ -13,7 +13,7 @@ use types::Offset;
 use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::names::{DELETED, FileKind, parse_file_name};
+use crate::names::{DELETED_SUFFIX, FileKind, parse_file_name};
 use crate::segment::Segment;
 
 /// Returns the base offsets of the segments that have a time index but no records.
@@ -26,7 +26,7 @@ pub(crate) fn find_possibly_lost_segments(entries: &[Entry]) -> BTreeSet<Offset>
         .filter_map(|entry| base_of(&entry.name, FileKind::TimeIndex))
         .collect();
     for entry in entries {
-        let name = entry.name.strip_suffix(DELETED);
+        let name = entry.name.strip_suffix(DELETED_SUFFIX);
         let name = name.or((entry.len > 0).then_some(entry.name.as_str()));
         if let Some(base) = name.and_then(|name| base_of(name, FileKind::Log)) {
             lost_candidates.remove(&base);
@@ -64,7 +64,7 @@ impl PartitionLog {
             if next <= self.log_start || self.corrupt_range_at(base).is_some() {
                 continue;
             }
-            let end = match self.find_end_of(index) {
+            let end = match self.find_segment_end(index) {
                 // Scrubbing reports the corrupt bytes.
                 Err(LogError::Inconsistent(_)) => base,
                 end => end?,
@@ -97,7 +97,7 @@ impl PartitionLog {
         let base = range.offsets.start;
         let is_lost = range.bytes == (previous.size..previous.size) && base > previous.base;
         let fits = previous.size + len <= self.config.segment_bytes;
-        let created = previous.created;
+        let created = previous.created_at;
         let Some(next) = self.segments.get(index + 1).map(|next| next.base) else {
             return Ok(range);
         };
@@ -110,7 +110,7 @@ impl PartitionLog {
             self.files.sync_directory()?;
             self.segments.insert(index + 1, Segment::new(base, created));
             self.truncation_count += 1;
-            self.positions.clear();
+            self.position_cache.clear();
         }
         let moved = CorruptRange {
             offsets: range.offsets.clone(),

@@ -47,43 +47,32 @@ impl FileKind {
 }
 
 /// Suffix of a file that is removed after `file.delete.delay.ms`.
-// RENAME DELETED DELETED_SUFFIX
-pub(crate) const DELETED: &str = ".deleted";
+pub(crate) const DELETED_SUFFIX: &str = ".deleted";
 /// Suffix of a file that compaction is still writing.
-// RENAME CLEANED CLEANED_SUFFIX
-pub(crate) const CLEANED: &str = ".cleaned";
+pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 /// Suffix of a compacted file that is about to replace the old segments.
-// RENAME SWAP SWAP_SUFFIX
-pub(crate) const SWAP: &str = ".swap";
+pub(crate) const SWAP_SUFFIX: &str = ".swap";
 /// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
-// RENAME PREVIOUS PREVIOUS_SUFFIX
-pub(crate) const PREVIOUS: &str = ".previous";
+pub(crate) const PREVIOUS_SUFFIX: &str = ".previous";
 /// Suffix of a `.previous` segment that is kept permanently, because it may hold records that the
 /// leader has lost. Kafka ignores it.
-// RENAME ORPHANED ORPHANED_SUFFIX
-pub(crate) const ORPHANED: &str = ".orphaned";
+pub(crate) const ORPHANED_SUFFIX: &str = ".orphaned";
 /// Suffix of a file that is written and then renamed over the original.
-// RENAME TEMPORARY TEMPORARY_SUFFIX
-pub(crate) const TEMPORARY: &str = ".tmp";
+pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
 /// Lists the partition's leader epochs and their start offsets.
-// RENAME LEADER_EPOCHS LEADER_EPOCHS_FILE
-pub(crate) const LEADER_EPOCHS: &str = "leader-epoch-checkpoint";
+pub(crate) const LEADER_EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 /// Contains the topic ID.
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Lists the known corrupt ranges. Kafka ignores it.
-// RENAME CORRUPT_RANGES CORRUPT_RANGES_FILE
-pub(crate) const CORRUPT_RANGES: &str = "damaged-ranges";
+pub(crate) const CORRUPT_RANGES_FILE: &str = "damaged-ranges";
 /// Marker file that exists while a log is copied from its leader again. Kafka ignores it.
-// RENAME INCOMPLETE INCOMPLETE_MARKER
-pub(crate) const INCOMPLETE: &str = "incomplete-copy";
+pub(crate) const INCOMPLETE_MARKER: &str = "incomplete-copy";
 /// Marker file that shows that the start offset of a compacted log was advanced deliberately. Kafka
 /// ignores it.
-// RENAME START_ADVANCED START_ADVANCED_MARKER
-pub(crate) const START_ADVANCED: &str = "log-start-advanced";
+pub(crate) const START_ADVANCED_MARKER: &str = "log-start-advanced";
 /// Marker file that is created when segment files are found to be lost. It is removed once their
 /// records are restored or known to be unrecoverable.
-// RENAME LOST_FILES LOST_FILES_MARKER
-pub(crate) const LOST_FILES: &str = "lost-files";
+pub(crate) const LOST_FILES_MARKER: &str = "lost-files";
 
 pub(crate) fn file_name(base: Offset, kind: FileKind) -> String {
     format!("{:020}.{}", base.0, kind.suffix())

@@ -13,11 +13,11 @@ use crate::directory::Restart;
 use crate::environment::{DirectoryState, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
-use crate::log::{PartitionLog, Recovery, Writer};
+use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::lost_segments::find_possibly_lost_segments;
 use crate::names::{
-    CLEANED, CORRUPT_RANGES, DELETED, FileKind, SWAP, TEMPORARY, file_name, file_path,
-    parse_file_name,
+    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SWAP_SUFFIX, TEMPORARY_SUFFIX,
+    file_name, file_path, parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
@@ -26,8 +26,7 @@ use crate::state::parse_snapshot_offsets;
 /// Sizes of a segment's files, by kind.
 type FileSizes = BTreeMap<FileKind, u64>;
 
-// RENAME Listing DirectoryListing
-struct Listing {
+struct DirectoryListing {
     entries: Vec<Entry>,
     /// Base offsets of the segments that may have been lost.
     possibly_lost_segments: BTreeSet<Offset>,
@@ -47,7 +46,7 @@ impl PartitionLog {
         let checkpointed = environment.log_offsets(partition);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::without_directory(files, config, topic_id);
-        let Some(Listing {
+        let Some(DirectoryListing {
             entries,
             possibly_lost_segments: suspects,
         }) = log.clean_up_and_list()?
@@ -56,11 +55,14 @@ impl PartitionLog {
         };
         log.exists = true;
         log.load_markers(&entries);
-        log.flush.topic_id_unflushed = log.is_in_new_logs_file();
+        log.flush_state.topic_id_unflushed = log.is_in_new_logs_file();
         let orphans = log.load_segments(&entries, now.wall);
         log.startup_snapshots =
             Some(parse_snapshot_offsets(entries.iter().map(|it| &it.name)).into());
-        if entries.iter().any(|entry| entry.name == CORRUPT_RANGES) {
+        if entries
+            .iter()
+            .any(|entry| entry.name == CORRUPT_RANGES_FILE)
+        {
             log.load_corrupt_ranges()?;
         }
         let first = log.segments.first().map_or(Offset::ZERO, |it| it.base);
@@ -85,9 +87,9 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing =
+        recovery.missing_offsets =
             log.find_lost_prefix(&suspects, checkpointed.log_start.unwrap_or_default());
-        if recovery.missing.is_some() {
+        if recovery.missing_offsets.is_some() {
             log.record_lost_files()?;
         }
         log.mark_lost_segments(&suspects)?;
@@ -98,7 +100,7 @@ impl PartitionLog {
             log.try_rebuild_indexes()?;
         }
         recovery.corrupt_ranges = log.corrupt_ranges();
-        log.flush.startup_end_offset = log.log_end;
+        log.flush_state.startup_end_offset = log.log_end;
         log.reset_if_start_exceeds_end(now)?;
         log.assert_invariants();
         log.publish_state(LogState::Open);
@@ -116,7 +118,7 @@ impl PartitionLog {
 
     /// Cleans up operations that an earlier run did not finish. Returns `None` if the directory
     /// does not exist.
-    fn clean_up_and_list(&self) -> Result<Option<Listing>, LogError> {
+    fn clean_up_and_list(&self) -> Result<Option<DirectoryListing>, LogError> {
         let directory = self.files.directory();
         let list = || match self.files.disk().list(&directory) {
             Ok(entries) => Ok(Some(entries)),
@@ -131,13 +133,18 @@ impl PartitionLog {
         };
         let suspects = find_possibly_lost_segments(&entries);
         let unfinished = |entry: &Entry| {
-            [DELETED, CLEANED, SWAP, TEMPORARY]
-                .iter()
-                .any(|suffix| entry.name.ends_with(suffix))
+            [
+                DELETED_SUFFIX,
+                CLEANED_SUFFIX,
+                SWAP_SUFFIX,
+                TEMPORARY_SUFFIX,
+            ]
+            .iter()
+            .any(|suffix| entry.name.ends_with(suffix))
                 && !entry.name.contains(".checkpoint")
         };
         if !entries.iter().any(unfinished) {
-            return Ok(Some(Listing {
+            return Ok(Some(DirectoryListing {
                 entries,
                 possibly_lost_segments: suspects,
             }));
@@ -145,14 +152,14 @@ impl PartitionLog {
         self.finish_swaps(&entries)?;
         for entry in entries
             .iter()
-            .filter(|entry| unfinished(entry) && !entry.name.ends_with(SWAP))
+            .filter(|entry| unfinished(entry) && !entry.name.ends_with(SWAP_SUFFIX))
         {
             self.files.remove(&entry.name)?;
         }
         Ok(list()?.map(|entries| {
             // Completing a swap may have restored a segment file that seemed to be lost.
             let suspects = &suspects & &find_possibly_lost_segments(&entries);
-            Listing {
+            DirectoryListing {
                 entries,
                 possibly_lost_segments: suspects,
             }
@@ -163,12 +170,12 @@ impl PartitionLog {
     /// the segments that it covers, and an incomplete one is removed.
     fn finish_swaps(&self, entries: &[Entry]) -> Result<(), LogError> {
         let swaps = entries.iter().filter_map(|entry| {
-            let (base, kind) = parse_file_name(entry.name.strip_suffix(SWAP)?)?;
+            let (base, kind) = parse_file_name(entry.name.strip_suffix(SWAP_SUFFIX)?)?;
             Some((base, kind, entry))
         });
         let cleaned = entries
             .iter()
-            .filter_map(|entry| parse_file_name(entry.name.strip_suffix(CLEANED)?));
+            .filter_map(|entry| parse_file_name(entry.name.strip_suffix(CLEANED_SUFFIX)?));
         let unfinished_from = cleaned.map(|(base, _)| base).min().unwrap_or(Offset::MAX);
         let (incomplete, complete): (Vec<_>, Vec<_>) =
             swaps.partition(|(base, ..)| *base >= unfinished_from);
@@ -240,7 +247,8 @@ impl PartitionLog {
             let length = |kind| lengths.get(&kind).copied();
             let (index, times) = (length(FileKind::OffsetIndex), length(FileKind::TimeIndex));
             let mut segment = Segment::from_file_sizes(base, size, index, times, now);
-            segment.has_aborted = length(FileKind::TransactionIndex).is_some_and(|len| len > 0);
+            segment.has_transaction_index =
+                length(FileKind::TransactionIndex).is_some_and(|len| len > 0);
             self.segments.push(segment);
         }
         orphans
@@ -274,7 +282,7 @@ impl PartitionLog {
             Some(checkpointed_end) if self.snapshots_confirm_end(checkpointed_end) => {
                 Ok(checkpointed_end)
             }
-            _ => self.find_end().map(|end| end.max(corrupt_end)),
+            _ => self.find_log_end().map(|end| end.max(corrupt_end)),
         };
         self.log_end = match (actual_end, checkpointed_end) {
             (Ok(end), Some(checkpointed_end)) if end != checkpointed_end => return Ok(false),
@@ -300,13 +308,11 @@ impl PartitionLog {
     }
 
     /// Reads the end offset of the active segment.
-    // RENAME find_end find_log_end
-    fn find_end(&mut self) -> Result<Offset, LogError> {
-        self.find_end_of(self.segments.len().saturating_sub(1))
+    fn find_log_end(&mut self) -> Result<Offset, LogError> {
+        self.find_segment_end(self.segments.len().saturating_sub(1))
     }
 
-    // RENAME find_end_of find_segment_end
-    pub(crate) fn find_end_of(&mut self, index: usize) -> Result<Offset, LogError> {
+    pub(crate) fn find_segment_end(&mut self, index: usize) -> Result<Offset, LogError> {
         self.find_end_before(index, u64::MAX, Offset::MAX)
     }
 
@@ -365,7 +371,7 @@ impl PartitionLog {
             return Err(LogError::Closed);
         }
         if !self.must_roll && !self.segments.is_empty() {
-            let end = self.find_end()?;
+            let end = self.find_log_end()?;
             if end != self.log_end {
                 return Err(LogError::Inconsistent(format!(
                     "{} ends at offset {end}, but its checkpoint says {}: older files were \
@@ -379,7 +385,7 @@ impl PartitionLog {
         if let Some(segment) = self.segments.last_mut() {
             segment.load_max_timestamp(&self.files)?;
             segment
-                .times
+                .time_index
                 .last(|| self.files.open(segment.base, FileKind::TimeIndex))?;
             if segment.first_timestamp.is_none() && segment.size > 0 {
                 let file = self.files.open(segment.base, FileKind::Log)?;
@@ -388,7 +394,7 @@ impl PartitionLog {
                 segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
             }
         }
-        self.writer = Some(Writer::default());
+        self.writer = Some(AppendState::default());
         Ok(())
     }
 
@@ -403,8 +409,9 @@ impl PartitionLog {
             return Ok(());
         };
         let (base, size) = (segment.base, segment.size);
-        let (has_aborted, has_unflushed) = (segment.has_aborted, segment.has_unflushed_aborted);
-        let mut rebuilt = Segment::new(base, segment.created);
+        let (has_aborted, has_unflushed) =
+            (segment.has_transaction_index, segment.has_unflushed_aborts);
+        let mut rebuilt = Segment::new(base, segment.created_at);
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, size);
         let mut expected = base;
         while rebuilt.size < size {
@@ -430,8 +437,8 @@ impl PartitionLog {
             self.files.remove(&file_name(base, kind))?;
         }
         rebuilt.save_indexes(&self.files)?;
-        rebuilt.has_aborted = has_aborted;
-        rebuilt.has_unflushed_aborted = has_unflushed;
+        rebuilt.has_transaction_index = has_aborted;
+        rebuilt.has_unflushed_aborts = has_unflushed;
         if let Some(segment) = self.segments.get_mut(index) {
             rebuilt.last_append_time = segment.last_append_time;
             *segment = rebuilt;

@@ -16,7 +16,9 @@ use types::{Now, Offset};
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
-use crate::names::{DELETED, FileKind, ORPHANED, PREVIOUS, file_name, parse_file_name};
+use crate::names::{
+    DELETED_SUFFIX, FileKind, ORPHANED_SUFFIX, PREVIOUS_SUFFIX, file_name, parse_file_name,
+};
 use crate::scan::{BatchScan, HeaderScan};
 
 fn log_name(base: Offset, suffix: &str) -> String {
@@ -27,7 +29,7 @@ impl PartitionLog {
     pub(crate) fn load_previous_segments(&mut self, entries: &[Entry]) {
         let names = entries
             .iter()
-            .filter_map(|it| it.name.strip_suffix(PREVIOUS));
+            .filter_map(|it| it.name.strip_suffix(PREVIOUS_SUFFIX));
         let bases = names.filter_map(parse_file_name).map(|(base, _)| base);
         self.previous_segments = bases.collect();
         self.previous_segments.sort_unstable();
@@ -38,7 +40,7 @@ impl PartitionLog {
     /// offsets.
     pub(crate) fn begin_keeping_segments(&mut self) -> Result<Offset, LogError> {
         if self.previous_segments.is_empty() && self.size_bytes() > 0 {
-            let path = self.files.path(&log_name(self.log_end, PREVIOUS));
+            let path = self.files.path(&log_name(self.log_end, PREVIOUS_SUFFIX));
             let created = self.files.disk().open(&path, OpenMode::Create);
             created.context(|| format!("creating {}", path.display()))?;
             self.previous_segments.push(self.log_end);
@@ -50,7 +52,7 @@ impl PartitionLog {
     pub(crate) fn keep_as_previous(&mut self, base: Offset) -> Result<(), LogError> {
         self.files.release(base, FileKind::Log);
         self.files
-            .rename(&log_name(base, ""), &log_name(base, PREVIOUS))?;
+            .rename(&log_name(base, ""), &log_name(base, PREVIOUS_SUFFIX))?;
         let index = self.previous_segments.partition_point(|it| *it < base);
         self.previous_segments.insert(index, base);
         Ok(())
@@ -61,7 +63,7 @@ impl PartitionLog {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
         {
-            self.rename_first_previous(&log_name(base, DELETED))?;
+            self.rename_first_previous(&log_name(base, DELETED_SUFFIX))?;
             self.schedule_segment_removal(base, &[], now)?;
         }
         Ok(())
@@ -79,14 +81,17 @@ impl PartitionLog {
         );
         let offsets = first.zip(last).map(|(first, last)| *first..*last);
         while let Some(&base) = self.previous_segments.first() {
-            self.rename_first_previous(&log_name(base, &format!(".{}{ORPHANED}", now.wall.0)))?;
+            self.rename_first_previous(&log_name(
+                base,
+                &format!(".{}{ORPHANED_SUFFIX}", now.wall.0),
+            ))?;
         }
         Ok(offsets)
     }
 
     fn rename_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
         let base = self.previous_segments.remove(0);
-        let from = self.files.path(&log_name(base, PREVIOUS));
+        let from = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
         allow_missing(self.files.disk().rename(&from, &self.files.path(new_name)))
             .context(|| format!("renaming {}", from.display()))
     }
@@ -119,7 +124,7 @@ impl PartitionLog {
     /// Returns a scan that begins at the first batch that ends above `from`, or at a corrupt header
     /// before it. Returns `None` if the segment has no such batch.
     fn seek_previous(&self, base: Offset, from: Offset) -> Result<Option<BatchScan>, LogError> {
-        let path = self.files.path(&log_name(base, PREVIOUS));
+        let path = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
         let reading = || format!("reading {}", path.display());
         let file = match self.files.disk().open(&path, OpenMode::Read) {
             // An operator may have deleted it to free space.

@@ -32,14 +32,13 @@ struct CachedPosition {
 }
 
 impl PositionCache {
-    // RENAME COUNT_MAX CAPACITY
-    const COUNT_MAX: usize = 16;
+    const CAPACITY: usize = 16;
 
     pub(crate) fn insert(&mut self, offset: Offset, segment: Offset, position: u64) {
         if self.find(offset).is_some() {
             return;
         }
-        if self.positions.len() == Self::COUNT_MAX {
+        if self.positions.len() == Self::CAPACITY {
             self.positions.pop_front();
         }
         self.positions.push_back(CachedPosition {
@@ -122,7 +121,7 @@ impl PartitionLog {
         let mut cursor = Cursor {
             segment: location.segment,
             position: location.position,
-            expected: first_offset,
+            next_offset: first_offset,
         };
         let mut records = Records::default();
         let mut budget = request.bytes_max;
@@ -143,26 +142,26 @@ impl PartitionLog {
             }
             reached_end = span.reached_end;
             let more =
-                cursor.position == size && cursor.expected < up_to && budget > 0 && span.len > 0;
-            let is_corrupt = self.corrupt_range_at(cursor.expected).is_some();
+                cursor.position == size && cursor.next_offset < up_to && budget > 0 && span.len > 0;
+            let is_corrupt = self.corrupt_range_at(cursor.next_offset).is_some();
             if reached_end || !more || is_corrupt || cursor.segment + 1 >= self.segments.len() {
                 break;
             }
             cursor = Cursor {
                 segment: cursor.segment + 1,
                 position: 0,
-                expected: cursor.expected,
+                next_offset: cursor.next_offset,
             };
         }
         if let Some(segment) = self.segments.get(cursor.segment) {
             let base = segment.base;
-            self.positions
-                .insert(cursor.expected, base, cursor.position);
+            self.position_cache
+                .insert(cursor.next_offset, base, cursor.position);
         }
         Ok(ReadOutcome {
             records,
             first_offset,
-            next_offset: cursor.expected,
+            next_offset: cursor.next_offset,
             reached_end,
         })
     }
@@ -237,7 +236,7 @@ impl PartitionLog {
     ) -> Result<Span, LogError> {
         let start = cursor.position;
         let Some(segment) = self.segments.get(cursor.segment) else {
-            return Ok(Span::none(start));
+            return Ok(Span::empty_at(start));
         };
         let (base, size) = (segment.base, segment.size);
         let next_base = self.segment_end(cursor.segment);
@@ -272,7 +271,7 @@ impl PartitionLog {
         let reaches_end = limit_offset >= up_to;
         if limit.saturating_sub(start) <= budget {
             cursor.position = limit;
-            cursor.expected = limit_offset.max(cursor.expected);
+            cursor.next_offset = limit_offset.max(cursor.next_offset);
             return Ok(Span {
                 start,
                 len: limit.saturating_sub(start),
@@ -299,7 +298,7 @@ impl PartitionLog {
         let start = cursor.position;
         let end = limit.min(start.saturating_add(budget));
         let indexed = self.verified_index_lookup(cursor.segment, |segment, files| {
-            segment.floor_of_position(files, end)
+            segment.floor_entry_by_position(files, end)
         })?;
         let Some(segment) = self.segments.get(cursor.segment) else {
             return Ok(());
@@ -307,7 +306,7 @@ impl PartitionLog {
         let base = segment.base;
         let mut scan = HeaderScan::new(self.files.open(base, FileKind::Log)?, segment.size);
         let mut position = start;
-        let mut expected = cursor.expected;
+        let mut expected = cursor.next_offset;
         if indexed > start {
             // The offset at the indexed position is unknown, so reset the expected offset.
             (position, expected) = (indexed, base);
@@ -320,7 +319,7 @@ impl PartitionLog {
                 Err(_) if position > start => {
                     // The index pointed at corruption. Retry from the start, where there may be
                     // valid batches.
-                    (position, expected) = (start, cursor.expected);
+                    (position, expected) = (start, cursor.next_offset);
                     continue;
                 }
                 Err(invalid) => {
@@ -330,20 +329,20 @@ impl PartitionLog {
             if header.base_offset >= limit_offset {
                 if cursor.position == start && position > start {
                     // The index entry is beyond the limit. Retry from the start.
-                    (position, expected) = (start, cursor.expected);
+                    (position, expected) = (start, cursor.next_offset);
                     continue;
                 }
                 return Ok(());
             }
             let next = position + header.size_in_bytes() as u64;
             // Everything before this batch is included.
-            cursor.expected = header.base_offset.max(cursor.expected);
+            cursor.next_offset = header.base_offset.max(cursor.next_offset);
             cursor.position = position;
             if next > end && !(at_least_one && position == start) {
                 return Ok(());
             }
             (position, expected) = (next, header.next_offset());
-            cursor.expected = expected;
+            cursor.next_offset = expected;
             cursor.position = position;
             if position >= end {
                 return Ok(());
@@ -361,15 +360,15 @@ impl PartitionLog {
         let Some(base) = self.segments.get(index).map(|segment| segment.base) else {
             return Ok((0, up_to));
         };
-        if let Some(cached) = self.positions.find(up_to)
+        if let Some(cached) = self.position_cache.find(up_to)
             && cached.segment == base
         {
             return Ok((cached.position, up_to));
         }
         let size = self.segments.get(index).map_or(0, |segment| segment.size);
-        Ok(match self.locate_in(index, up_to)? {
+        Ok(match self.locate_in_segment(index, up_to)? {
             Some(location) => {
-                self.positions.insert(up_to, base, location.position);
+                self.position_cache.insert(up_to, base, location.position);
                 (location.position, up_to)
             }
             None => (size, up_to),
@@ -389,10 +388,10 @@ impl PartitionLog {
             return if self.segments.is_empty() {
                 Ok(None)
             } else {
-                self.locate_in(0, offset)
+                self.locate_in_segment(0, offset)
             };
         };
-        if let Some(cached) = self.positions.find(offset)
+        if let Some(cached) = self.position_cache.find(offset)
             && let Some(segment) = self.segments.get(first)
             && segment.base == cached.segment
             && cached.position < segment.size
@@ -404,7 +403,7 @@ impl PartitionLog {
             }));
         }
         for index in first..self.segments.len() {
-            if let Some(location) = self.locate_in(index, offset)? {
+            if let Some(location) = self.locate_in_segment(index, offset)? {
                 return Ok(Some(location));
             }
         }
@@ -437,9 +436,9 @@ impl PartitionLog {
                 let mut scan =
                     HeaderScan::new(self.files.open(segment.base, FileKind::Log)?, segment.size);
                 let header_result = scan.read_at(position, segment.base, segment.base)?;
-                if header_result
-                    .is_ok_and(|header| segment.relative(header.last_offset()) == entry.relative)
-                {
+                if header_result.is_ok_and(|header| {
+                    segment.relative_offset(header.last_offset()) == entry.relative_offset
+                }) {
                     return Ok(position);
                 }
             }
@@ -449,8 +448,7 @@ impl PartitionLog {
     }
 
     /// Finds the first batch in a segment whose last offset is at least `offset`.
-    // RENAME locate_in locate_in_segment
-    pub(crate) fn locate_in(
+    pub(crate) fn locate_in_segment(
         &mut self,
         index: usize,
         offset: Offset,
@@ -539,8 +537,7 @@ impl PartitionLog {
 struct Cursor {
     segment: usize,
     position: u64,
-    // RENAME expected next_offset
-    expected: Offset,
+    next_offset: Offset,
 }
 
 /// A byte range in a segment.
@@ -551,8 +548,7 @@ struct Span {
 }
 
 impl Span {
-    // RENAME none empty_at
-    fn none(start: u64) -> Self {
+    fn empty_at(start: u64) -> Self {
         Self {
             start,
             len: 0,

@@ -189,7 +189,7 @@ impl PartitionLog {
                 self.log_end
             )));
         }
-        segment.reset(&self.files)?;
+        segment.reset_indexes(&self.files)?;
         self.log_end = base;
         state.gap = None;
         let file = self.files.open(base, FileKind::Log)?;
@@ -266,7 +266,7 @@ impl PartitionLog {
                 None
             };
             if let Some(aborted) = update_producers(&mut state.producers, header, marker) {
-                self.write_aborted(&aborted)?;
+                self.append_aborted_transaction(&aborted)?;
             }
         }
         Ok(())
@@ -548,7 +548,7 @@ impl PartitionLog {
     fn flush_transaction_indexes(&mut self) -> Result<(), LogError> {
         let mut has_flushed = false;
         for segment in &mut self.segments {
-            if std::mem::take(&mut segment.has_unflushed_aborted) {
+            if std::mem::take(&mut segment.has_unflushed_aborts) {
                 let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
                 file.sync_data()
                     .context(|| "flushing a transaction index".into())?;
@@ -569,7 +569,7 @@ impl PartitionLog {
         state.producers.on_log_start(self.log_start);
         self.producers = Some(Box::new(state.producers));
         self.recovery_point = self.recovery_point.min(self.log_end);
-        self.flush.directory_changed = true;
+        self.flush_state.directory_changed = true;
         state.recovery.corrupt_ranges = self.corrupt_ranges();
         Ok(state.recovery)
     }

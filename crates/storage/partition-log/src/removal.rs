@@ -9,19 +9,17 @@ use crate::log::PartitionLog;
 /// Deleted segments whose files are due for removal. Removing many files is slow, so it runs
 /// outside the partition lock.
 #[derive(Debug)]
-// RENAME Removal SegmentRemoval
-pub struct Removal {
+pub struct SegmentRemoval {
     files: LogFiles,
-    // RENAME bases base_offsets
-    bases: Vec<Offset>,
+    base_offsets: Vec<Offset>,
     next_due: Option<Instant>,
 }
 
-impl Removal {
+impl SegmentRemoval {
     /// Removes the files, and returns when the log's next removal is due. After an error, the
     /// remaining files are removed when the log is next opened.
     pub fn run(self) -> Result<Option<Instant>, LogError> {
-        for base in self.bases {
+        for base in self.base_offsets {
             self.files.remove_deleted(base)?;
         }
         Ok(self.next_due)
@@ -30,15 +28,15 @@ impl Removal {
 
 impl PartitionLog {
     /// Takes the dropped segments whose delay has passed.
-    pub fn take_removal(&mut self, now: Instant) -> Removal {
+    pub fn take_removal(&mut self, now: Instant) -> SegmentRemoval {
         let count = self
             .segments_pending_removal
             .iter()
             .take_while(|it| it.0 <= now)
             .count();
-        Removal {
+        SegmentRemoval {
             files: self.files.clone(),
-            bases: self
+            base_offsets: self
                 .segments_pending_removal
                 .drain(..count)
                 .map(|(_, base)| base)

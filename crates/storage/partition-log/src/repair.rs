@@ -181,7 +181,7 @@ impl PartitionLog {
         self.corrupt_ranges.push(wider);
         self.corrupt_ranges
             .sort_by_key(|corrupt| corrupt.offsets.start);
-        self.positions.clear();
+        self.position_cache.clear();
         self.save_corrupt_ranges()?;
         Ok(true)
     }
@@ -387,7 +387,7 @@ impl PartitionLog {
     }
 
     fn invalidate_after_repair(&mut self, base: Offset, end: u64) {
-        self.positions.clear();
+        self.position_cache.clear();
         self.open_transaction_cache.clear();
         let last = self.segments.last().map(|segment| segment.base);
         if let Some(segment) = self

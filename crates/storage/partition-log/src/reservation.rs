@@ -25,8 +25,7 @@ pub(crate) struct Reservation {
     end: u64,
     bytes: u64,
     /// Total bytes reserved by all logs of the directory.
-    // RENAME total directory_total_bytes
-    total: Arc<AtomicU64>,
+    directory_total_bytes: Arc<AtomicU64>,
     /// Whether nothing was appended since the last idle check.
     is_idle: bool,
 }
@@ -37,7 +36,7 @@ impl Reservation {
         Self {
             end,
             bytes,
-            total: Arc::clone(total),
+            directory_total_bytes: Arc::clone(total),
             is_idle: false,
         }
     }
@@ -45,15 +44,15 @@ impl Reservation {
 
 impl Drop for Reservation {
     fn drop(&mut self) {
-        self.total.fetch_sub(self.bytes, Ordering::Relaxed);
+        self.directory_total_bytes
+            .fetch_sub(self.bytes, Ordering::Relaxed);
     }
 }
 
 impl PartitionLog {
     /// Preallocates space for a segment that is about to grow to `end` bytes. Errors are ignored,
     /// because the write itself reports a full disk.
-    // RENAME reserve preallocate
-    pub(crate) fn reserve(&mut self, file: &dyn environment::File, end: u64) {
+    pub(crate) fn preallocate(&mut self, file: &dyn environment::File, end: u64) {
         let Some(writer) = &mut self.writer else {
             return;
         };
@@ -70,7 +69,7 @@ impl PartitionLog {
         let rest = self.config.segment_bytes.saturating_sub(end);
         // The previous reservation is used up.
         writer.reservation = None;
-        let total = &self.files.environment.reserved;
+        let total = &self.files.environment.preallocated_bytes;
         let bytes = if reserves_whole_segment {
             rest
         } else {

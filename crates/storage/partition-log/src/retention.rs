@@ -29,8 +29,8 @@ impl PartitionLog {
         if self.segments.is_empty() || self.is_being_cleaned() {
             return Ok(outcome);
         }
-        self.drop_expired(high_watermark, now, &mut outcome)?;
-        self.drop_oversized(high_watermark, now, &mut outcome)?;
+        self.drop_expired_segments(high_watermark, now, &mut outcome)?;
+        self.enforce_retention_bytes(high_watermark, now, &mut outcome)?;
         if outcome.dropped_segments > 0 {
             let first = self
                 .segments
@@ -46,8 +46,7 @@ impl PartitionLog {
         Ok(outcome)
     }
 
-    // RENAME drop_expired drop_expired_segments
-    fn drop_expired(
+    fn drop_expired_segments(
         &mut self,
         high_watermark: Offset,
         now: Now,
@@ -75,8 +74,7 @@ impl PartitionLog {
         Ok(())
     }
 
-    // RENAME drop_oversized enforce_retention_bytes
-    fn drop_oversized(
+    fn enforce_retention_bytes(
         &mut self,
         high_watermark: Offset,
         now: Now,

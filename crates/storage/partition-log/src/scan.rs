@@ -185,8 +185,7 @@ impl BatchScan {
         Ok(true)
     }
 
-    // RENAME fill fill_buffer
-    fn fill(&mut self, needed: u64) -> Result<(), LogError> {
+    fn fill_buffer(&mut self, needed: u64) -> Result<(), LogError> {
         let remaining = self.end.saturating_sub(self.position);
         let len = usize::try_from(remaining.min(needed.max(CHUNK_BYTES))).unwrap_or(0);
         self.chunk = Bytes::new();
@@ -208,7 +207,7 @@ impl BatchScan {
             return Ok(None);
         }
         if self.chunk.len() < HEADER_LEN {
-            self.fill(0)?;
+            self.fill_buffer(0)?;
         }
         let invalid = |position, reason| Ok(Some(Err(InvalidBytes { position, reason })));
         let size = match BatchHeader::parse(&self.chunk) {
@@ -229,7 +228,7 @@ impl BatchScan {
             );
         }
         if size > self.chunk.len() as u64 {
-            self.fill(size)?;
+            self.fill_buffer(size)?;
         }
         let checked = parse_verified_batch(&self.chunk, base, expected);
         match checked {

@@ -20,21 +20,19 @@ use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::FileKind;
 use crate::scan::BatchScan;
-use markers::Markers;
+use markers::SliceTransactions;
 
 /// The position at which a scrub pass continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ScrubPosition {
     segment: Offset,
     position: u64,
-    // RENAME expected next_offset
-    expected: Offset,
+    next_offset: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
     /// The log's count of segment replacements. If compaction has changed the count, `position` is
     /// invalid.
-    // RENAME replacements replacement_count
-    replacements: u64,
+    replacement_count: u64,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -47,12 +45,10 @@ pub struct ScrubOutcome {
 
 /// A disk job that verifies one slice of a log.
 #[derive(Debug)]
-// RENAME Scrub ScrubJob
-pub struct Scrub {
+pub struct ScrubJob {
     file: Arc<dyn File>,
     from: ScrubPosition,
-    // RENAME end segment_bytes
-    end: u64,
+    segment_bytes: u64,
     end_offset: Offset,
     bytes_max: u64,
     /// Known corrupt byte ranges, each with the offset at which the log resumes.
@@ -60,46 +56,47 @@ pub struct Scrub {
     epochs: LeaderEpochs,
     compacted: bool,
     outcome: Mutex<Option<SliceResult>>,
-    markers: Mutex<Markers>,
+    markers: Mutex<SliceTransactions>,
 }
 
 #[derive(Clone, Copy, Debug)]
 struct SliceResult {
-    // RENAME at stopped_at
-    at: ScrubPosition,
+    stopped_at: ScrubPosition,
     bytes: u64,
     is_corrupt: bool,
 }
 
-impl Scrub {
+impl ScrubJob {
     fn outcome(&self) -> MutexGuard<'_, Option<SliceResult>> {
         self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    fn markers(&self) -> MutexGuard<'_, Markers> {
+    fn markers(&self) -> MutexGuard<'_, SliceTransactions> {
         self.markers.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME check verify_slice
-    fn check(&self) -> Result<SliceResult, LogError> {
+    fn verify_slice(&self) -> Result<SliceResult, LogError> {
         // A file that is too short counts as corruption, not as a disk failure.
         let file_len = self.file.len().context(|| "reading a segment".into())?;
-        let end = self.end.min(file_len);
+        let end = self.segment_bytes.min(file_len);
         let base = self.from.segment;
         let mut at = self.from;
         let mut scan = BatchScan::new(Arc::clone(&self.file), at.position, end);
         let mut bytes = 0;
         let mut markers = self.markers();
-        *markers = Markers::default();
-        while bytes < self.bytes_max && at.position < self.end && at.expected < self.from.up_to {
+        *markers = SliceTransactions::default();
+        while bytes < self.bytes_max
+            && at.position < self.segment_bytes
+            && at.next_offset < self.from.up_to
+        {
             let known_ranges = self.corrupt_ranges.iter();
             let known_ranges = known_ranges.filter(|(bytes, _)| bytes.contains(&at.position));
             if let Some((corrupt_bytes, offset)) = known_ranges.max_by_key(|(bytes, _)| bytes.end) {
-                (at.position, at.expected) = (corrupt_bytes.end, *offset);
+                (at.position, at.next_offset) = (corrupt_bytes.end, *offset);
                 scan.seek(at.position);
                 continue;
             }
-            let next = match scan.next(base, at.expected)? {
+            let next = match scan.next(base, at.next_offset)? {
                 Some(Ok(batch)) => {
                     markers.add(&batch);
                     Some(*batch.header())
@@ -107,12 +104,12 @@ impl Scrub {
                 Some(Err(_)) | None => None,
             };
             let is_valid = match &next {
-                Some(header) => self.has_valid_header(header, at.expected, &scan)?,
+                Some(header) => self.has_valid_header(header, at.next_offset, &scan)?,
                 None => false,
             };
             let Some(header) = next.filter(|_| is_valid) else {
                 return Ok(SliceResult {
-                    at,
+                    stopped_at: at,
                     bytes,
                     is_corrupt: true,
                 });
@@ -120,10 +117,10 @@ impl Scrub {
             let size = header.size_in_bytes() as u64;
             bytes += size;
             at.position += size;
-            at.expected = header.next_offset();
+            at.next_offset = header.next_offset();
         }
         Ok(SliceResult {
-            at,
+            stopped_at: at,
             bytes,
             is_corrupt: false,
         })
@@ -151,13 +148,13 @@ impl Scrub {
     }
 }
 
-impl Job for Scrub {
+impl Job for ScrubJob {
     fn file(&self) -> Option<&Arc<dyn File>> {
         Some(&self.file)
     }
 
     fn run(&self) -> io::Result<()> {
-        match self.check() {
+        match self.verify_slice() {
             Ok(checked) => {
                 *self.outcome() = Some(checked);
                 Ok(())
@@ -177,7 +174,7 @@ impl PartitionLog {
         &mut self,
         from: Option<ScrubPosition>,
         bytes_max: u64,
-    ) -> Result<Option<Scrub>, LogError> {
+    ) -> Result<Option<ScrubJob>, LogError> {
         // Skip segments that are entirely below the log start offset.
         let first_live = self.segment_index_for(self.log_start);
         let first_live = first_live.and_then(|index| self.segments.get(index));
@@ -200,21 +197,21 @@ impl PartitionLog {
         let start = ScrubPosition {
             segment: base,
             position: 0,
-            expected: base,
+            next_offset: base,
             up_to,
-            replacements: self.replacement_count,
+            replacement_count: self.replacement_count,
         };
         let is_still_valid = |cursor: &ScrubPosition| {
-            cursor.segment == base && cursor.replacements == self.replacement_count
+            cursor.segment == base && cursor.replacement_count == self.replacement_count
         };
         let from = from.filter(is_still_valid).unwrap_or(start);
-        if from.position >= end || from.expected >= up_to {
+        if from.position >= end || from.next_offset >= up_to {
             let after = ScrubPosition {
                 segment: base.next(),
                 position: 0,
-                expected: base.next(),
+                next_offset: base.next(),
                 up_to,
-                replacements: self.replacement_count,
+                replacement_count: self.replacement_count,
             };
             return self.begin_scrub(Some(after), bytes_max);
         }
@@ -223,10 +220,10 @@ impl PartitionLog {
             .corrupt_ranges
             .iter()
             .filter(|range| range.segment == base);
-        Ok(Some(Scrub {
+        Ok(Some(ScrubJob {
             file: self.files.open(base, FileKind::Log)?,
             from,
-            end,
+            segment_bytes: end,
             end_offset: self.segment_end(index),
             bytes_max: bytes_max.max(1),
             corrupt_ranges: segment_ranges
@@ -252,13 +249,13 @@ impl PartitionLog {
     /// Applies the result of a scrub job. Corruption is recorded, so that reads stop before it, and
     /// is not truncated. A transaction index that contradicts the markers in the slice is rebuilt
     /// (blocking).
-    pub fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
+    pub fn finish_scrub(&mut self, scrub: &ScrubJob) -> Result<ScrubOutcome, LogError> {
         let outcome = self.record_scrub(scrub)?;
         let checked = scrub.outcome().filter(|checked| !checked.is_corrupt);
         if let Some(checked) = checked
-            && scrub.from.replacements == self.replacement_count
+            && scrub.from.replacement_count == self.replacement_count
         {
-            let offsets = scrub.from.expected..checked.at.expected;
+            let offsets = scrub.from.next_offset..checked.stopped_at.next_offset;
             match self.verify_transaction_index(scrub.from.segment, &offsets, &scrub.markers()) {
                 // The next pass tries again.
                 Err(
@@ -273,9 +270,9 @@ impl PartitionLog {
     }
 
     /// Records the corrupt range that a slice has found, if any.
-    fn record_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
+    fn record_scrub(&mut self, scrub: &ScrubJob) -> Result<ScrubOutcome, LogError> {
         let checked = *scrub.outcome();
-        if scrub.from.replacements != self.replacement_count {
+        if scrub.from.replacement_count != self.replacement_count {
             return Ok(ScrubOutcome {
                 next: Some(scrub.from),
                 bytes: checked.map_or(0, |checked| checked.bytes),
@@ -285,7 +282,7 @@ impl PartitionLog {
         let Some(checked) = checked else {
             // The slice could not be verified, so skip to the next segment.
             let mut next = scrub.from;
-            next.position = scrub.end;
+            next.position = scrub.segment_bytes;
             return Ok(ScrubOutcome {
                 next: Some(next),
                 bytes: 0,
@@ -293,18 +290,18 @@ impl PartitionLog {
             });
         };
         let mut outcome = ScrubOutcome {
-            next: Some(checked.at),
+            next: Some(checked.stopped_at),
             bytes: checked.bytes,
             new_corrupt_offsets: None,
         };
         if checked.is_corrupt {
-            outcome.new_corrupt_offsets = self.record_corrupt_range(checked.at)?;
+            outcome.new_corrupt_offsets = self.record_corrupt_range(checked.stopped_at)?;
             if outcome.new_corrupt_offsets.is_none() {
                 // The range is already known or no longer exists. Skip the rest of the segment
                 // until the next pass.
                 outcome.next = Some(ScrubPosition {
-                    position: scrub.end,
-                    ..checked.at
+                    position: scrub.segment_bytes,
+                    ..checked.stopped_at
                 });
             }
         }
@@ -344,9 +341,9 @@ impl PartitionLog {
         let mut cursor = ScrubPosition {
             segment: base,
             position: 0,
-            expected: base,
+            next_offset: base,
             up_to: Offset::MAX,
-            replacements: self.replacement_count,
+            replacement_count: self.replacement_count,
         };
         let mut found_corruption = false;
         while let Some(slice) = self.begin_scrub(Some(cursor), u64::MAX)?
@@ -376,14 +373,14 @@ impl PartitionLog {
             return Ok(None);
         };
         let (base, size) = (segment.base, segment.size);
-        if at.position >= size || self.recovery_point <= at.expected {
+        if at.position >= size || self.recovery_point <= at.next_offset {
             return Ok(None);
         }
         let file = self.files.open(base, FileKind::Log)?;
         let file_len = file.len().context(|| "reading a segment".into())?.min(size);
         let mut scan = BatchScan::new(file, at.position, file_len);
         let next = if at.position < file_len {
-            scan.find_next_valid(base, at.expected)?
+            scan.find_next_valid(base, at.next_offset)?
         } else {
             None
         };
@@ -391,15 +388,15 @@ impl PartitionLog {
         let (bytes, end) = match next {
             Some(position) => {
                 scan.seek(position);
-                let offset = match scan.next(base, at.expected)? {
+                let offset = match scan.next(base, at.next_offset)? {
                     Some(Ok(batch)) => batch.header().base_offset,
-                    _ => at.expected.next(),
+                    _ => at.next_offset.next(),
                 };
                 (at.position..position, offset.min(segment_end))
             }
             None => (at.position..size, segment_end),
         };
-        let offsets = at.expected..end;
+        let offsets = at.next_offset..end;
         if offsets.is_empty() || self.corrupt_range_at(offsets.start).is_some() {
             return Ok(None);
         }
@@ -409,7 +406,7 @@ impl PartitionLog {
             bytes,
         });
         self.corrupt_ranges.sort_by_key(|range| range.offsets.start);
-        self.positions.clear();
+        self.position_cache.clear();
         // Do not append directly after a corrupt tail.
         self.must_roll |= end == self.log_end;
         match self.save_corrupt_ranges() {

@@ -34,25 +34,20 @@ pub(crate) struct Segment {
     /// Size of the `.log` file in bytes.
     pub(crate) size: u64,
     /// Creation time, or the startup time for a segment that was loaded from disk.
-    // RENAME created created_at
-    pub(crate) created: Timestamp,
+    pub(crate) created_at: Timestamp,
     /// Time of the last append, or the startup time for a segment that was loaded from disk.
     pub(crate) last_append_time: Timestamp,
     /// Max timestamp of the first batch, from which `segment.ms` counts. `None` until it is read.
     pub(crate) first_timestamp: Option<Timestamp>,
     /// Largest timestamp in the segment. `None` until it is read.
     pub(crate) max_timestamp: Option<MaxTimestamp>,
-    // RENAME offsets offset_index
-    pub(crate) offsets: Index<OffsetEntry>,
-    // RENAME times time_index
-    pub(crate) times: Index<TimeEntry>,
+    pub(crate) offset_index: Index<OffsetEntry>,
+    pub(crate) time_index: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
     pub(crate) needs_index_rebuild: bool,
-    // RENAME has_aborted has_transaction_index
-    pub(crate) has_aborted: bool,
+    pub(crate) has_transaction_index: bool,
     /// Whether the transaction index has unflushed entries.
-    // RENAME has_unflushed_aborted has_unflushed_aborts
-    pub(crate) has_unflushed_aborted: bool,
+    pub(crate) has_unflushed_aborts: bool,
     /// Bytes appended since the last index entry.
     bytes_since_entry: u64,
 }
@@ -62,18 +57,18 @@ impl Segment {
         Self {
             base,
             size: 0,
-            created: now,
+            created_at: now,
             last_append_time: now,
             first_timestamp: None,
             max_timestamp: Some(MaxTimestamp {
                 timestamp: Timestamp::NONE,
                 offset: base,
             }),
-            offsets: Index::default(),
-            times: Index::default(),
+            offset_index: Index::default(),
+            time_index: Index::default(),
             needs_index_rebuild: false,
-            has_aborted: false,
-            has_unflushed_aborted: false,
+            has_transaction_index: false,
+            has_unflushed_aborts: false,
             bytes_since_entry: 0,
         }
     }
@@ -98,15 +93,14 @@ impl Segment {
             segment.max_timestamp = None;
         }
         if usable && size > 0 {
-            segment.offsets = Index::from_file_size(index.unwrap_or(0));
-            segment.times = Index::from_file_size(times.unwrap_or(0));
+            segment.offset_index = Index::from_file_size(index.unwrap_or(0));
+            segment.time_index = Index::from_file_size(times.unwrap_or(0));
         }
         segment
     }
 
     /// Returns `offset` relative to the base offset, as stored in the indexes.
-    // RENAME relative relative_offset
-    pub(crate) fn relative(&self, offset: Offset) -> u32 {
+    pub(crate) fn relative_offset(&self, offset: Offset) -> u32 {
         u32::try_from(offset - self.base).unwrap_or(u32::MAX)
     }
 
@@ -129,10 +123,10 @@ impl Segment {
         }
         if self.bytes_since_entry > config.index_interval_bytes {
             let entry = OffsetEntry {
-                relative: self.relative(header.last_offset()),
+                relative_offset: self.relative_offset(header.last_offset()),
                 position: u32::try_from(position).unwrap_or(u32::MAX),
             };
-            self.offsets.push(entry);
+            self.offset_index.push(entry);
             self.index_max_timestamp();
             self.bytes_since_entry = 0;
         }
@@ -146,23 +140,22 @@ impl Segment {
             return;
         };
         // If the last entry was never loaded, nothing was appended, so the index is up to date.
-        let indexed = match self.times.cached_last() {
+        let indexed = match self.time_index.cached_last() {
             Some(entry) => entry.timestamp,
-            None if self.times.len() == 0 => Timestamp::NONE.0,
+            None if self.time_index.len() == 0 => Timestamp::NONE.0,
             None => return,
         };
         if largest.timestamp.0 > indexed {
-            let relative = self.relative(largest.offset);
-            self.times.push(TimeEntry {
+            let relative = self.relative_offset(largest.offset);
+            self.time_index.push(TimeEntry {
                 timestamp: largest.timestamp.0,
-                relative,
+                relative_offset: relative,
             });
         }
     }
 
     /// Removes the indexes before the segment is scanned again.
-    // RENAME reset reset_indexes
-    pub(crate) fn reset(&mut self, files: &LogFiles) -> Result<(), LogError> {
+    pub(crate) fn reset_indexes(&mut self, files: &LogFiles) -> Result<(), LogError> {
         for kind in [
             FileKind::OffsetIndex,
             FileKind::TimeIndex,
@@ -171,9 +164,9 @@ impl Segment {
             files.release(self.base, kind);
             files.remove(&crate::names::file_name(self.base, kind))?;
         }
-        let (created, appended) = (self.created, self.last_append_time);
+        let (created, appended) = (self.created_at, self.last_append_time);
         *self = Self {
-            created,
+            created_at: created,
             last_append_time: appended,
             ..Self::new(self.base, created)
         };
@@ -184,8 +177,8 @@ impl Segment {
     pub(crate) fn has_index_space(&self, entries: u64, config: &LogConfig) -> bool {
         let space = config.segment_index_bytes;
         // Kafka reserves one time index entry for the segment's final timestamp.
-        self.offsets.len() + entries <= (space / OffsetEntry::SIZE).max(1)
-            && self.times.len() + entries < (space / TimeEntry::SIZE).max(2)
+        self.offset_index.len() + entries <= (space / OffsetEntry::SIZE).max(1)
+            && self.time_index.len() + entries < (space / TimeEntry::SIZE).max(2)
     }
 
     /// Returns whether a batch fits after `batches` pending batches that total `bytes`. An empty
@@ -206,14 +199,15 @@ impl Segment {
     }
 
     pub(crate) fn has_many_unsaved_entries(&self) -> bool {
-        self.offsets.unsaved() > UNSAVED_ENTRIES_MAX
+        self.offset_index.unsaved_count() > UNSAVED_ENTRIES_MAX
     }
 
     pub(crate) fn save_indexes(&mut self, files: &LogFiles) -> Result<(), LogError> {
         let base = self.base;
-        self.offsets
+        self.offset_index
             .save(|| files.create(base, FileKind::OffsetIndex))?;
-        self.times.save(|| files.create(base, FileKind::TimeIndex))
+        self.time_index
+            .save(|| files.create(base, FileKind::TimeIndex))
     }
 
     /// Returns the segment's largest timestamp, which is [`Timestamp::NONE`] if no record has one.
@@ -225,7 +219,9 @@ impl Segment {
             return Ok(largest);
         }
         let base = self.base;
-        let last = self.times.last(|| files.open(base, FileKind::TimeIndex))?;
+        let last = self
+            .time_index
+            .last(|| files.open(base, FileKind::TimeIndex))?;
         let largest = last.map_or(
             MaxTimestamp {
                 timestamp: Timestamp::NONE,
@@ -233,7 +229,7 @@ impl Segment {
             },
             |entry| MaxTimestamp {
                 timestamp: Timestamp(entry.timestamp),
-                offset: base + i64::from(entry.relative),
+                offset: base + i64::from(entry.relative_offset),
             },
         );
         self.max_timestamp = Some(largest);
@@ -246,24 +242,23 @@ impl Segment {
         files: &LogFiles,
         offset: Offset,
     ) -> Result<Option<OffsetEntry>, LogError> {
-        let relative = self.relative(offset);
+        let relative = self.relative_offset(offset);
         let file = || files.open(self.base, FileKind::OffsetIndex);
         Ok(self
-            .offsets
-            .partition_point(|entry| entry.relative <= relative, file)?
+            .offset_index
+            .partition_point(|entry| entry.relative_offset <= relative, file)?
             .1)
     }
 
     /// Returns the last index entry whose batch starts at or before `position`.
-    // RENAME floor_of_position floor_entry_by_position
-    pub(crate) fn floor_of_position(
+    pub(crate) fn floor_entry_by_position(
         &self,
         files: &LogFiles,
         position: u64,
     ) -> Result<Option<OffsetEntry>, LogError> {
         let file = || files.open(self.base, FileKind::OffsetIndex);
         Ok(self
-            .offsets
+            .offset_index
             .partition_point(|entry| u64::from(entry.position) <= position, file)?
             .1)
     }
@@ -276,19 +271,19 @@ impl Segment {
         position: u64,
         offset: Offset,
     ) -> Result<(), LogError> {
-        let (base, relative) = (self.base, self.relative(offset));
+        let (base, relative) = (self.base, self.relative_offset(offset));
         let index = || files.open(base, FileKind::OffsetIndex);
         let (kept, _) = self
-            .offsets
+            .offset_index
             .partition_point(|entry| u64::from(entry.position) < position, index)?;
-        self.offsets.truncate(kept, index)?;
+        self.offset_index.truncate(kept, index)?;
         let times = || files.open(base, FileKind::TimeIndex);
         let (kept, _) = self
-            .times
-            .partition_point(|entry| entry.relative < relative, times)?;
-        self.times.truncate(kept, times)?;
+            .time_index
+            .partition_point(|entry| entry.relative_offset < relative, times)?;
+        self.time_index.truncate(kept, times)?;
         // Cache the last entry, because the next append compares its timestamp with it.
-        self.times.last(times)?;
+        self.time_index.last(times)?;
         self.size = position;
         self.bytes_since_entry = 0;
         if position == 0 {
@@ -316,7 +311,7 @@ impl Segment {
         config: &LogConfig,
         partition: &TopicPartition,
     ) -> bool {
-        let by_clock = now.0.saturating_sub(self.created.0);
+        let by_clock = now.0.saturating_sub(self.created_at.0);
         let age_ms = match (self.first_timestamp, self.plausible_first_time()) {
             (_, Some(first)) => next.0.saturating_sub(first.0),
             (Some(future), None) if future.0 >= 0 => by_clock.max(next.0.saturating_sub(future.0)),

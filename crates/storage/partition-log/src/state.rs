@@ -11,7 +11,7 @@ use types::{LeaderEpoch, Offset, Timestamp};
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
-use crate::names::{FileKind, LEADER_EPOCHS, file_name, parse_file_name};
+use crate::names::{FileKind, LEADER_EPOCHS_FILE, file_name, parse_file_name};
 use crate::scan::HeaderScan;
 
 /// Decompression limit for a control batch, which holds one small record.
@@ -137,7 +137,7 @@ impl PartitionLog {
 
     /// Reads the leader epoch checkpoint. Returns `None` if it is missing or corrupt.
     pub(crate) fn read_epoch_checkpoint(&self) -> Result<Option<LeaderEpochs>, LogError> {
-        let content = read_if_present(self.files.disk(), &self.files.path(LEADER_EPOCHS))?;
+        let content = read_if_present(self.files.disk(), &self.files.path(LEADER_EPOCHS_FILE))?;
         let text = content.and_then(|content| String::from_utf8(content).ok());
         Ok(text.and_then(|text| LeaderEpochs::decode(&text).ok()))
     }
@@ -170,10 +170,11 @@ impl PartitionLog {
             return Ok(());
         }
         let text = self.epochs()?.encode();
-        let path = self.files.path(LEADER_EPOCHS);
-        let temporary = self
-            .files
-            .path(&format!("{LEADER_EPOCHS}{}", crate::names::TEMPORARY));
+        let path = self.files.path(LEADER_EPOCHS_FILE);
+        let temporary = self.files.path(&format!(
+            "{LEADER_EPOCHS_FILE}{}",
+            crate::names::TEMPORARY_SUFFIX
+        ));
         let write = || {
             let file = self
                 .files
@@ -183,8 +184,8 @@ impl PartitionLog {
             self.files.disk().rename(&temporary, &path)
         };
         write().context(|| format!("writing {}", path.display()))?;
-        self.flush.directory_changed = true;
-        self.flush.epochs_unflushed = true;
+        self.flush_state.directory_changed = true;
+        self.flush_state.epochs_unflushed = true;
         self.epochs_unsaved = false;
         Ok(())
     }
@@ -192,7 +193,7 @@ impl PartitionLog {
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
     /// empty log appear to diverge from the leader's.
     pub(crate) fn clear_epoch_checkpoint(&self) -> Result<(), LogError> {
-        let path = self.files.path(LEADER_EPOCHS);
+        let path = self.files.path(LEADER_EPOCHS_FILE);
         let text = LeaderEpochs::new().encode();
         let result = self.files.disk().write_atomically(&path, text.as_bytes());
         result.context(|| format!("writing {}", path.display()))
@@ -230,7 +231,7 @@ impl PartitionLog {
         let mut from = self.log_start;
         let mut producers = Producers::new();
         for base in self
-            .snapshots()?
+            .snapshot_offsets()?
             .into_iter()
             .rev()
             .filter(|base| *base <= end)
@@ -272,8 +273,7 @@ impl PartitionLog {
 
     /// Returns the offsets of the producer snapshots in ascending order. Some of the files may no
     /// longer exist.
-    // RENAME snapshots snapshot_offsets
-    pub(crate) fn snapshots(&self) -> Result<Vec<Offset>, LogError> {
+    pub(crate) fn snapshot_offsets(&self) -> Result<Vec<Offset>, LogError> {
         match &self.startup_snapshots {
             Some(offsets) => Ok(offsets.to_vec()),
             None => Ok(parse_snapshot_offsets(self.files.list_file_names()?.iter())),
@@ -332,7 +332,11 @@ impl PartitionLog {
 
     /// Removes the producer snapshots at or above `offset`.
     pub(crate) fn remove_snapshots_from(&self, offset: Offset) -> Result<(), LogError> {
-        for base in self.snapshots()?.into_iter().filter(|base| *base >= offset) {
+        for base in self
+            .snapshot_offsets()?
+            .into_iter()
+            .filter(|base| *base >= offset)
+        {
             self.files.remove(&file_name(base, FileKind::Snapshot))?;
             self.files.remove(&file_name(base, FileKind::Window))?;
         }

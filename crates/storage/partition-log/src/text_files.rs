@@ -5,8 +5,7 @@ use std::fmt::Write as _;
 use types::{Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
 /// Encodes a checkpoint file: the version (0), the entry count and one line per entry.
-// RENAME write_lines encode_checkpoint_lines
-fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
+fn encode_checkpoint_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
     let mut text = format!("0\n{}\n", lines.len());
     for line in lines {
         text.push_str(&line);
@@ -16,8 +15,7 @@ fn write_lines(lines: impl ExactSizeIterator<Item = String>) -> Vec<u8> {
 }
 
 /// Returns the entries of a checkpoint file, or `None` if it is malformed or truncated.
-// RENAME read_lines parse_checkpoint_lines
-fn read_lines(content: &[u8]) -> Option<Vec<&str>> {
+fn parse_checkpoint_lines(content: &[u8]) -> Option<Vec<&str>> {
     let mut lines = std::str::from_utf8(content).ok()?.lines();
     if lines.next()?.trim() != "0" {
         return None;
@@ -31,7 +29,9 @@ fn read_lines(content: &[u8]) -> Option<Vec<&str>> {
 pub(crate) fn write_offsets<'a>(
     offsets: impl ExactSizeIterator<Item = (&'a TopicPartition, &'a Offset)>,
 ) -> Vec<u8> {
-    write_lines(offsets.map(|(key, offset)| format!("{} {} {offset}", key.topic, key.partition)))
+    encode_checkpoint_lines(
+        offsets.map(|(key, offset)| format!("{} {} {offset}", key.topic, key.partition)),
+    )
 }
 
 pub(crate) fn read_offsets(content: &[u8]) -> Option<Vec<(TopicPartition, Offset)>> {
@@ -45,7 +45,10 @@ pub(crate) fn read_offsets(content: &[u8]) -> Option<Vec<(TopicPartition, Offset
             .is_none()
             .then_some((TopicPartition { topic, partition }, offset))
     };
-    read_lines(content)?.into_iter().map(parse).collect()
+    parse_checkpoint_lines(content)?
+        .into_iter()
+        .map(parse)
+        .collect()
 }
 
 /// Encodes `partition.metadata`, which has no trailing newline.

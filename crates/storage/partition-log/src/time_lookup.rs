@@ -17,8 +17,7 @@ use crate::scan::HeaderScan;
 use crate::segment::MaxTimestamp;
 
 /// Maximum decompressed size of a batch during a lookup.
-// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
-const INFLATED_BYTES_MAX: u64 = 256 << 20;
+const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 
 impl PartitionLog {
     /// Returns the first record, in offset order, whose timestamp is at least `timestamp`.
@@ -35,7 +34,7 @@ impl PartitionLog {
                 continue;
             }
             let from = self.floor_offset_for_timestamp(index, timestamp)?;
-            if let Some(found) = self.search_from(from.max(self.log_start), timestamp)? {
+            if let Some(found) = self.scan_for_timestamp(from.max(self.log_start), timestamp)? {
                 return Ok(Some(found));
             }
         }
@@ -113,14 +112,14 @@ impl PartitionLog {
             let base = segment.base;
             let file = || self.files.open(base, FileKind::TimeIndex);
             let (_, entry) = segment
-                .times
+                .time_index
                 .partition_point(|entry| entry.timestamp < timestamp.0, file)?;
             let Some(entry) = entry else {
                 return Ok(base);
             };
             let indexed = MaxTimestamp {
                 timestamp: Timestamp(entry.timestamp),
-                offset: base + i64::from(entry.relative),
+                offset: base + i64::from(entry.relative_offset),
             };
             if is_retry || self.locate_indexed_batch(index, indexed)?.is_some() {
                 return Ok(indexed.offset);
@@ -137,7 +136,7 @@ impl PartitionLog {
         index: usize,
         indexed: MaxTimestamp,
     ) -> Result<Option<BatchLocation>, LogError> {
-        let location = match self.locate_in(index, indexed.offset) {
+        let location = match self.locate_in_segment(index, indexed.offset) {
             Err(LogError::Corrupt { .. }) => None,
             other => other?,
         };
@@ -157,8 +156,7 @@ impl PartitionLog {
         }
     }
 
-    // RENAME search_from scan_for_timestamp
-    fn search_from(
+    fn scan_for_timestamp(
         &mut self,
         from: Offset,
         timestamp: Timestamp,
@@ -296,7 +294,10 @@ fn find_record(
         return Ok(Some(found(header.max_timestamp, header.base_offset)));
     }
     let to_log_error = |error: BatchError| corrupt_batch_error(header, &error);
-    for record in batch.records(INFLATED_BYTES_MAX).map_err(to_log_error)? {
+    for record in batch
+        .records(DECOMPRESSED_BYTES_MAX)
+        .map_err(to_log_error)?
+    {
         let record = record.map_err(to_log_error)?;
         if is_match(record.timestamp, record.offset) {
             return Ok(Some(found(record.timestamp, record.offset)));
@@ -313,7 +314,10 @@ fn max_timestamp_from(
 ) -> Result<Timestamp, LogError> {
     let to_log_error = |error: BatchError| corrupt_batch_error(header, &error);
     let mut latest = Timestamp::NONE;
-    for record in batch.records(INFLATED_BYTES_MAX).map_err(to_log_error)? {
+    for record in batch
+        .records(DECOMPRESSED_BYTES_MAX)
+        .map_err(to_log_error)?
+    {
         let record = record.map_err(to_log_error)?;
         if record.offset >= start {
             latest = latest.max(record.timestamp);

@@ -6,7 +6,8 @@
 use std::ops::Range;
 
 use log_state::{
-    ABORTED_TRANSACTION_LEN, AbortedTransaction, Producers, decode_aborted, search_aborted,
+    ABORTED_TRANSACTION_LEN, AbortedTransaction, Producers, decode_transaction_index,
+    search_aborted,
 };
 use types::Offset;
 
@@ -20,30 +21,28 @@ use crate::state::{parse_marker, read_batch};
 
 /// Deliberately malformed content that marks an index as needing a rebuild. The index stays
 /// malformed when entries are appended.
-// RENAME PLACEHOLDER REBUILD_PLACEHOLDER
-const PLACEHOLDER: &[u8] = &[0xff];
+const REBUILD_PLACEHOLDER: &[u8] = &[0xff];
 
 impl PartitionLog {
     /// Returns the aborted transactions that overlap `offsets`.
     ///
     /// Fails with [`LogError::Corrupt`] if the range overlaps a transaction whose marker may be in
     /// a corrupt range.
-    // RENAME aborted_in aborted_transactions_in
-    pub fn aborted_in(
+    pub fn aborted_transactions_in(
         &mut self,
         offsets: Range<Offset>,
     ) -> Result<Vec<AbortedTransaction>, LogError> {
         let mut aborted = Vec::new();
         let first = self.segment_index_for(offsets.start).unwrap_or(0);
         for index in first..self.segments.len() {
-            let entries = match self.read_aborted(index)? {
+            let entries = match self.read_transaction_index(index)? {
                 Some(entries) => entries,
                 // The index is not needed: all transactions in this segment ended below the log
                 // start offset.
                 None if index < self.first_live_segment() => continue,
                 None => {
                     self.rebuild_malformed_indexes()?;
-                    self.read_aborted(index)?.ok_or_else(|| {
+                    self.read_transaction_index(index)?.ok_or_else(|| {
                         let name = self.segment_name(index);
                         LogError::Inconsistent(format!(
                             "cannot rebuild the transaction index of {name}"
@@ -92,41 +91,46 @@ impl PartitionLog {
     }
 
     /// Reads the index of a segment. Returns `None` if it is malformed or has disappeared.
-    // RENAME read_aborted read_transaction_index
-    pub(crate) fn read_aborted(
+    pub(crate) fn read_transaction_index(
         &self,
         index: usize,
     ) -> Result<Option<Vec<AbortedTransaction>>, LogError> {
-        let Some(segment) = self.segments.get(index).filter(|it| it.has_aborted) else {
+        let Some(segment) = self
+            .segments
+            .get(index)
+            .filter(|it| it.has_transaction_index)
+        else {
             return Ok(Some(Vec::new()));
         };
         let name = file_name(segment.base, FileKind::TransactionIndex);
         let content = read_if_present(self.files.disk(), &self.files.path(&name))?;
-        let entries = content.and_then(|content| decode_aborted(&content));
+        let entries = content.and_then(|content| decode_transaction_index(&content));
         Ok(entries.filter(|entries| !entries.is_empty()))
     }
 
     /// Adds an aborted transaction to the index of the segment that holds its marker.
-    // RENAME write_aborted append_aborted_transaction
-    pub(crate) fn write_aborted(&mut self, aborted: &AbortedTransaction) -> Result<(), LogError> {
+    pub(crate) fn append_aborted_transaction(
+        &mut self,
+        aborted: &AbortedTransaction,
+    ) -> Result<(), LogError> {
         let Some(index) = self.segment_index_for(aborted.last_offset) else {
             return Ok(());
         };
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };
-        let had_entries = std::mem::replace(&mut segment.has_aborted, true);
-        segment.has_unflushed_aborted = true;
+        let had_entries = std::mem::replace(&mut segment.has_transaction_index, true);
+        segment.has_unflushed_aborts = true;
         let file = self
             .files
             .create(segment.base, FileKind::TransactionIndex)?;
         let len = file
             .len()
             .context(|| "reading a transaction index".into())?;
-        self.flush.directory_changed |= len == 0;
+        self.flush_state.directory_changed |= len == 0;
         // If the index has lost its earlier entries, keep it marked for a rebuild.
         let prefix = match had_entries && len == 0 {
-            true => PLACEHOLDER,
+            true => REBUILD_PLACEHOLDER,
             false => &[],
         };
         file.write_all_at(&[prefix, &aborted.encode()], len)
@@ -134,9 +138,12 @@ impl PartitionLog {
     }
 
     /// Removes the entries of markers at or above `end`. A malformed index is left for its rebuild.
-    // RENAME truncate_aborted truncate_transaction_index
-    pub(crate) fn truncate_aborted(&mut self, index: usize, end: Offset) -> Result<(), LogError> {
-        let entries = self.read_aborted(index)?.unwrap_or_default();
+    pub(crate) fn truncate_transaction_index(
+        &mut self,
+        index: usize,
+        end: Offset,
+    ) -> Result<(), LogError> {
+        let entries = self.read_transaction_index(index)?.unwrap_or_default();
         let Some(segment) = self.segments.get_mut(index).filter(|_| !entries.is_empty()) else {
             return Ok(());
         };
@@ -144,18 +151,17 @@ impl PartitionLog {
         let file = self.files.open(segment.base, FileKind::TransactionIndex)?;
         file.set_len((kept * ABORTED_TRANSACTION_LEN) as u64)
             .context(|| "truncating a transaction index".into())?;
-        segment.has_aborted = kept > 0;
+        segment.has_transaction_index = kept > 0;
         Ok(())
     }
 
     /// Replaces the index of a segment durably (blocking), unless it has these entries already.
-    // RENAME replace_aborted replace_transaction_index
-    pub(crate) fn replace_aborted(
+    pub(crate) fn replace_transaction_index(
         &mut self,
         index: usize,
         entries: &[AbortedTransaction],
     ) -> Result<(), LogError> {
-        if self.read_aborted(index)?.as_deref() == Some(entries) {
+        if self.read_transaction_index(index)?.as_deref() == Some(entries) {
             return Ok(());
         }
         let base = self.segment_base(index);
@@ -168,8 +174,8 @@ impl PartitionLog {
         let written = self.files.disk().write_atomically(&path, &content);
         written.context(|| format!("writing {}", path.display()))?;
         if let Some(segment) = self.segments.get_mut(index) {
-            segment.has_aborted = !entries.is_empty();
-            segment.has_unflushed_aborted = false;
+            segment.has_transaction_index = !entries.is_empty();
+            segment.has_unflushed_aborts = false;
         }
         Ok(())
     }
@@ -183,7 +189,8 @@ impl PartitionLog {
     pub(crate) fn mark_lost_indexes(&mut self, count: usize) -> Result<bool, LogError> {
         let mut has_marked = false;
         for index in self.first_live_segment()..count {
-            let may_have_lost_index = |it: &&Segment| it.needs_index_rebuild && !it.has_aborted;
+            let may_have_lost_index =
+                |it: &&Segment| it.needs_index_rebuild && !it.has_transaction_index;
             let Some(segment) = self.segments.get(index).filter(may_have_lost_index) else {
                 continue;
             };
@@ -194,7 +201,10 @@ impl PartitionLog {
             let path = self
                 .files
                 .path(&file_name(base, FileKind::TransactionIndex));
-            let written = self.files.disk().write_atomically(&path, PLACEHOLDER);
+            let written = self
+                .files
+                .disk()
+                .write_atomically(&path, REBUILD_PLACEHOLDER);
             match written.context(|| format!("writing {}", path.display())) {
                 // A full disk must not prevent startup. Until the next restart, the segment's
                 // in-memory flag triggers the rebuild.
@@ -202,7 +212,7 @@ impl PartitionLog {
                 other => other?,
             }
             if let Some(segment) = self.segments.get_mut(index) {
-                segment.has_aborted = true;
+                segment.has_transaction_index = true;
             }
             has_marked = true;
         }
@@ -235,7 +245,7 @@ impl PartitionLog {
     pub(crate) fn rebuild_malformed_indexes(&mut self) -> Result<(), LogError> {
         let mut malformed = Vec::new();
         for index in self.first_live_segment()..self.segments.len() {
-            if self.read_aborted(index)?.is_none() {
+            if self.read_transaction_index(index)?.is_none() {
                 malformed.push(index);
             }
         }
@@ -251,7 +261,7 @@ impl PartitionLog {
                 let entries = log.replay_segment(index, Offset::MAX, &mut producers)?;
                 Ok((producers, entries))
             })?;
-            self.replace_aborted(index, &entries)?;
+            self.replace_transaction_index(index, &entries)?;
             producers.on_high_watermark(Offset::MAX);
             (first, initial) = (index + 1, producers);
         }

@@ -9,20 +9,18 @@ use crate::corruption::CorruptRange;
 use crate::deletion::DeletionCause;
 use crate::environment::LogState;
 use crate::error::LogError;
-use crate::log::{PartitionLog, Writer};
+use crate::log::{AppendState, PartitionLog};
 use crate::names::FileKind;
 use crate::segment::MaxTimestamp;
 
 /// The point at which a log is truncated, and the resulting state.
 struct TruncationPlan {
     /// Index of the segment that becomes the active one. Its file is truncated to `position`.
-    // RENAME index segment_index
-    index: usize,
+    segment_index: usize,
     position: u64,
     end: Offset,
     /// Largest timestamp that remains in that segment.
-    // RENAME largest max_timestamp
-    largest: MaxTimestamp,
+    max_timestamp: MaxTimestamp,
     producers: Producers,
 }
 
@@ -70,19 +68,19 @@ impl PartitionLog {
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
         // Remove segments from the end, so that a crash leaves no gap.
-        while self.segments.len() > plan.index + 1
+        while self.segments.len() > plan.segment_index + 1
             && let Some(segment) = self.segments.pop()
         {
             self.remove_segment(segment.base)?;
         }
-        self.positions.clear();
+        self.position_cache.clear();
         self.truncate_segment(&plan)?;
         self.log_end = end;
         let is_last = |it: &CorruptRange| it.offsets.start < end && it.offsets.end >= end;
         self.must_roll = self.corrupt_ranges.iter().any(is_last);
         self.truncate_epochs(end)?;
         self.producers = Some(Box::new(plan.producers));
-        self.flush.directory_changed = true;
+        self.flush_state.directory_changed = true;
         self.assert_invariants();
         self.publish_state(LogState::Open);
         self.trim_corrupt_ranges()
@@ -108,7 +106,7 @@ impl PartitionLog {
                 (
                     containing_index,
                     size,
-                    self.find_end_of(containing_index)?.min(offset),
+                    self.find_segment_end(containing_index)?.min(offset),
                 )
             }
             Some(location) => {
@@ -130,10 +128,10 @@ impl PartitionLog {
             }
         };
         Ok(TruncationPlan {
-            index,
+            segment_index: index,
             position,
             end,
-            largest: self.max_timestamp_below(index, end)?,
+            max_timestamp: self.max_timestamp_below(index, end)?,
             producers: self.read_producers(end)?,
         })
     }
@@ -157,7 +155,7 @@ impl PartitionLog {
 
     fn truncate_segment(&mut self, plan: &TruncationPlan) -> Result<(), LogError> {
         let TruncationPlan {
-            index,
+            segment_index: index,
             position,
             end,
             ..
@@ -168,9 +166,9 @@ impl PartitionLog {
             return Ok(());
         };
         segment.truncate(&self.files, position, end)?;
-        segment.max_timestamp = Some(plan.largest);
-        self.writer = Some(Writer::default());
-        self.truncate_aborted(index, end)
+        segment.max_timestamp = Some(plan.max_timestamp);
+        self.writer = Some(AppendState::default());
+        self.truncate_transaction_index(index, end)
     }
 
     /// Returns a segment's largest timestamp below `end`, using the time index and the batches
@@ -182,14 +180,14 @@ impl PartitionLog {
                 "no segment contains the offset to truncate to".into(),
             ));
         };
-        let (base, relative) = (segment.base, segment.relative(end));
+        let (base, relative) = (segment.base, segment.relative_offset(end));
         let file = || self.files.open(base, FileKind::TimeIndex);
         let (_, entry) = segment
-            .times
-            .partition_point(|entry| entry.relative < relative, file)?;
+            .time_index
+            .partition_point(|entry| entry.relative_offset < relative, file)?;
         let mut largest = MaxTimestamp {
             timestamp: entry.map_or(Timestamp::NONE, |entry| Timestamp(entry.timestamp)),
-            offset: base + entry.map_or(0, |entry| i64::from(entry.relative)),
+            offset: base + entry.map_or(0, |entry| i64::from(entry.relative_offset)),
         };
         self.for_each_header(largest.offset.max(base), end, |_, header| {
             if header.max_timestamp > largest.timestamp {
@@ -218,7 +216,7 @@ impl PartitionLog {
             .lower_high_watermark(&self.files.partition, offset)?;
         self.recovery_point = self.recovery_point.min(offset);
         // A flush in flight must not advance the recovery point past the truncation.
-        self.flush.in_flight = self.flush.in_flight.map(|end| end.min(offset));
+        self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(offset));
         Ok(())
     }
 
@@ -243,7 +241,7 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         self.flush_swap()?;
         self.truncation_count += 1;
-        self.cleaning.revoke();
+        self.cleaner_claim.revoke();
         self.cleaned_end = Offset::ZERO;
         if offset > Offset::ZERO {
             // A log without a directory would start at zero after a restart.
@@ -252,7 +250,7 @@ impl PartitionLog {
         if self.exists {
             self.lower_recovery_point(offset)?;
             let environment = &self.files.environment;
-            environment.lower_cleaned(&self.files.partition, Offset::ZERO)?;
+            environment.lower_cleaner_offset(&self.files.partition, Offset::ZERO)?;
             environment.set_log_start(&self.files.partition, offset)?;
             self.remove_snapshots_from(Offset::ZERO)?;
             self.clear_epoch_checkpoint()?;
@@ -263,19 +261,19 @@ impl PartitionLog {
             }
             self.schedule_segment_removal(segment.base, &FileKind::ALL, now)?;
         }
-        self.positions.clear();
+        self.position_cache.clear();
         self.writer = None;
         self.must_roll = false;
         self.log_start = offset;
         self.log_end = offset;
         self.recovery_point = offset;
-        self.flush.in_flight = self.flush.in_flight.map(|end| end.min(offset));
-        self.flush.oldest_unflushed_at = None;
+        self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(offset));
+        self.flush_state.oldest_unflushed_at = None;
         self.epochs = Some(Box::default());
         self.epochs_unsaved = self.exists;
         self.producers = Some(Box::default());
         if self.exists {
-            self.flush.directory_changed = true;
+            self.flush_state.directory_changed = true;
             self.trim_corrupt_ranges()?;
             // An empty segment records the offset. Without it, the log would start at zero after a
             // restart.
@@ -299,14 +297,13 @@ impl PartitionLog {
         }
         self.log_start = offset;
         if !self.is_being_cleaned() {
-            self.drop_below_start(now)?;
+            self.drop_segments_below_start(now)?;
         }
         self.on_log_start_advanced()
     }
 
     /// Drops the segments that end at or below the log start offset.
-    // RENAME drop_below_start drop_segments_below_start
-    pub(crate) fn drop_below_start(&mut self, now: Now) -> Result<(), LogError> {
+    pub(crate) fn drop_segments_below_start(&mut self, now: Now) -> Result<(), LogError> {
         let start = self.log_start;
         while self.segments.get(1).is_some_and(|next| next.base <= start) {
             self.delete_first_segment(DeletionCause::LogStart(start), now)?;
@@ -342,7 +339,7 @@ impl PartitionLog {
             .retain(|(_, dropped)| *dropped != base);
         self.segments_pending_removal
             .push_back((now.instant + self.config.file_delete_delay_ms, base));
-        self.flush.directory_changed = true;
+        self.flush_state.directory_changed = true;
         Ok(())
     }
 

@@ -8,14 +8,13 @@ use conformance::{Failure, target};
 
 use crate::brokers::highwater;
 
-// RENAME STARTS START_COUNT
-const STARTS: usize = 10;
+const START_COUNT: usize = 10;
 const TIMEOUT: Duration = Duration::from_secs(30);
 const READY_MESSAGE: &str = "is ready";
 
 /// Returns the startup times in milliseconds.
 pub(super) fn run() -> Result<Vec<f64>, Failure> {
-    (0..STARTS).map(measure_startup).collect()
+    (0..START_COUNT).map(measure_startup).collect()
 }
 
 fn measure_startup(number: usize) -> Result<f64, Failure> {

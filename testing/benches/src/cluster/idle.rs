@@ -22,8 +22,7 @@ const MEASUREMENT_TIME: Duration = Duration::from_secs(30);
 pub(super) struct IdleUsage {
     /// CPU usage as a percentage of one core.
     pub(super) cpu_percent: f64,
-    // RENAME megabytes resident_mb
-    pub(super) megabytes: f64,
+    pub(super) resident_mb: f64,
 }
 
 pub(super) fn run() -> Result<IdleUsage, Failure> {
@@ -31,7 +30,7 @@ pub(super) fn run() -> Result<IdleUsage, Failure> {
     let admin = cluster.admin();
     for number in 0..TOPICS {
         let name = format!("idle-{number}");
-        admin.create(&NewTopic::auto_assigned(&name, PARTITIONS, 3))?;
+        admin.create_topic(&NewTopic::auto_assigned(&name, PARTITIONS, 3))?;
         until(ISR_TIMEOUT, "all replicas are in sync", || {
             let partitions = admin.topic(&name)?.partitions;
             let is_in_sync = partitions.iter().all(|partition| partition.isr.len() == 3);
@@ -51,7 +50,7 @@ pub(super) fn run() -> Result<IdleUsage, Failure> {
         max_usage.cpu_percent = max_usage.cpu_percent.max((after - before) / time * 100.0);
     }
     for process in processes {
-        max_usage.megabytes = max_usage.megabytes.max(resident_megabytes(process)?);
+        max_usage.resident_mb = max_usage.resident_mb.max(resident_megabytes(process)?);
     }
     Ok(max_usage)
 }

@@ -29,8 +29,7 @@ const WARM_UP_ROUNDS: usize = 2;
 struct Costs {
     floor: Vec<f64>,
     /// A second run of the floor servers in each round, which shows the measurement noise.
-    // RENAME floor_again floor_repeat
-    floor_again: Vec<f64>,
+    floor_repeat: Vec<f64>,
     highwater: Vec<f64>,
     /// Empty if Kafka is not available.
     kafka: Vec<f64>,
@@ -38,8 +37,7 @@ struct Costs {
     kafka_error: Option<Failure>,
 }
 
-// RENAME measure measure_costs
-fn measure() -> Result<Costs, Failure> {
+fn measure_costs() -> Result<Costs, Failure> {
     let batch = batch();
     let mut costs = Costs::default();
     let (floor, ours) = (Servers::floor()?, Servers::start_brokers(&highwater())?);
@@ -68,7 +66,7 @@ fn measure() -> Result<Costs, Failure> {
         if let Some(reference) = &reference {
             costs.kafka.push(burst(reference, &topic)?);
         }
-        costs.floor_again.push(burst(&floor, &topic)?);
+        costs.floor_repeat.push(burst(&floor, &topic)?);
         eprintln!(
             "round {} of {ROUNDS}: floor {:?}, ours {:?}, Kafka {:?}",
             round + 1,

@@ -7,7 +7,7 @@ use conformance::harness::goal::{Goal, Verdict};
 use conformance::tools::KAFKA_VERSION;
 
 use super::idle::IdleUsage;
-use super::{BURST_BYTES, Costs, ROUNDS, dev, idle, measure, median_or_zero};
+use super::{BURST_BYTES, Costs, ROUNDS, dev, idle, measure_costs, median_or_zero};
 use crate::procfs::{describe_machine, load_averages};
 use crate::report_file::{Section, write};
 use crate::statistics::{format_summary, ratios};
@@ -20,7 +20,7 @@ pub(crate) fn run(date: &str) -> Result<(), Failure> {
     eprintln!("idle …");
     let idle = idle::run()?;
     eprintln!("floor, ours, Kafka …");
-    let costs = measure()?;
+    let costs = measure_costs()?;
     let goals = evaluate_goals(&costs, idle, &dev);
     goals.iter().for_each(|goal| println!("{goal}"));
     write(
@@ -37,7 +37,12 @@ fn upper_limit_goal(
     limit: f64,
     formatted: String,
 ) -> Goal {
-    Goal::new(figure, goal, formatted, Verdict::of(measured < limit))
+    Goal::new(
+        figure,
+        goal,
+        formatted,
+        Verdict::from_bool(measured < limit),
+    )
 }
 
 fn evaluate_goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
@@ -47,7 +52,7 @@ fn evaluate_goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
         match (&costs.kafka_error, ratios.is_empty()) {
             (Some(error), true) => Goal::new(figure, goal, error, Verdict::Missing),
             _ => {
-                let verdict = Verdict::of(median_or_zero(&ratios) <= limit);
+                let verdict = Verdict::from_bool(median_or_zero(&ratios) <= limit);
                 Goal::new(figure, goal, format_summary(&ratios, 2), verdict)
             }
         }
@@ -73,9 +78,9 @@ fn evaluate_goals(costs: &Costs, idle: IdleUsage, dev: &[f64]) -> Vec<Goal> {
         upper_limit_goal(
             "three brokers with 3,000 partitions of RF 3, idle: highest memory usage",
             "< 60 MB",
-            idle.megabytes,
+            idle.resident_mb,
             60.0,
-            format!("{:.1} MB", idle.megabytes),
+            format!("{:.1} MB", idle.resident_mb),
         ),
         upper_limit_goal(
             "`dev` has three brokers ready",
@@ -120,7 +125,7 @@ fn format_report(date: &str, load_before: &str, costs: &Costs, goals: &[Goal]) -
         (&kafka, costs.kafka.clone()),
         (
             "floor relative to itself (noise)",
-            ratios(&costs.floor_again, &costs.floor),
+            ratios(&costs.floor_repeat, &costs.floor),
         ),
     ];
     for (name, values) in rows {

@@ -13,7 +13,7 @@ use crate::brokers::{new_log_request, spawn_self, start_floor};
 use crate::burst::{self, ServerKind};
 use crate::procfs::cpu_seconds;
 use crate::requests::{
-    BATCH_BYTES, PRODUCE_VERSION, delete_topic, encode_frame, produce, produce_with_retries,
+    BATCH_BYTES, PRODUCE_VERSION, delete_topic, encode_frame, produce_request, produce_with_retries,
 };
 
 const REPLICAS: usize = 3;
@@ -62,8 +62,7 @@ impl Servers {
         Ok(Self::Brokers(Box::new(cluster)))
     }
 
-    // RENAME processes process_ids
-    fn processes(&self) -> Vec<u32> {
+    fn process_ids(&self) -> Vec<u32> {
         match self {
             Self::Floor { running, .. } => running.iter().map(BackgroundProcess::id).collect(),
             Self::Brokers(cluster) => cluster.process_ids(),
@@ -71,7 +70,7 @@ impl Servers {
     }
 
     fn total_cpu_seconds(&self) -> Result<f64, Failure> {
-        self.processes().into_iter().map(cpu_seconds).sum()
+        self.process_ids().into_iter().map(cpu_seconds).sum()
     }
 
     /// Produces `bytes` with `acks=all`, and returns the total CPU seconds per GB.
@@ -88,8 +87,8 @@ impl Servers {
             }
             Self::Brokers(cluster) => {
                 let new_topic = NewTopic::with_assignment(topic, &[&[0, 1, 2]]);
-                let new_topic = new_topic.with("min.insync.replicas", "2");
-                cluster.admin().create(&new_topic)?;
+                let new_topic = new_topic.with_config("min.insync.replicas", "2");
+                cluster.admin().create_topic(&new_topic)?;
                 let brokers = cluster.bootstrap();
                 let leader = brokers.split(',').next().unwrap_or_default().to_owned();
                 produce_with_retries(&mut Connection::open(&leader)?, topic, 0, batch)?;
@@ -98,7 +97,7 @@ impl Servers {
         };
         let frames = [encode_frame(
             PRODUCE_VERSION,
-            &produce(topic, 0, -1, batch),
+            &produce_request(topic, 0, -1, batch),
         )?];
         let before = self.total_cpu_seconds()?;
         burst::produce(&bootstrap, &frames, bytes / BATCH_BYTES, server_kind)?;

@@ -97,8 +97,7 @@ struct Measurement {
 
 impl Measurement {
     /// Returns the cleaner's CPU seconds per GB read.
-    // RENAME cost cpu_seconds_per_gb
-    fn cost(&self) -> f64 {
+    fn cpu_seconds_per_gb(&self) -> f64 {
         self.cleaner.cpu_seconds / (self.cleaner.bytes_read as f64 / 1e9).max(1e-9)
     }
 }
@@ -108,10 +107,10 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let load = &options.load()?;
     let mut measurements = Vec::new();
     if options.only != Some(Implementation::Kafka) {
-        measurements.push(measure(highwater(), load)?);
+        measurements.push(measure_broker(highwater(), load)?);
     }
     if options.only != Some(Implementation::Highwater) {
-        measurements.push(measure(kafka()?, load)?);
+        measurements.push(measure_broker(kafka()?, load)?);
     }
     println!(
         "{} updates of {} keys, {} per second, records of {} bytes",
@@ -130,7 +129,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
             it.final_state_error.as_deref().unwrap_or("exact"),
             it.cleaner.bytes_read as f64 / 1e9,
             it.cleaner.cpu_seconds,
-            it.cost(),
+            it.cpu_seconds_per_gb(),
             it.cpu_seconds
         );
     }
@@ -151,7 +150,7 @@ fn evaluate_goals(measurements: &[Measurement]) -> Vec<Goal> {
             "disk use of a compacted topic relative to its live data",
             format!("below {MAX_DISK_RATIO}"),
             format!("{:.2}", ours.disk_ratio),
-            Verdict::of(ours.disk_ratio < MAX_DISK_RATIO),
+            Verdict::from_bool(ours.disk_ratio < MAX_DISK_RATIO),
         ),
         Goal::new(
             "final state of a compacted topic",
@@ -159,23 +158,22 @@ fn evaluate_goals(measurements: &[Measurement]) -> Vec<Goal> {
             ours.final_state_error
                 .clone()
                 .unwrap_or_else(|| "exact".to_owned()),
-            Verdict::of(ours.final_state_error.is_none()),
+            Verdict::from_bool(ours.final_state_error.is_none()),
         ),
     ];
     if let Some(reference) = measurements.iter().find(|it| it.name != ours.name) {
-        let ratio = ours.cost() / reference.cost();
+        let ratio = ours.cpu_seconds_per_gb() / reference.cpu_seconds_per_gb();
         goals.push(Goal::new(
             "CPU time per GB cleaned, relative to Kafka",
             format!("at most {MAX_CPU_RATIO}"),
             format!("{ratio:.2}"),
-            Verdict::of(ratio <= MAX_CPU_RATIO),
+            Verdict::from_bool(ratio <= MAX_CPU_RATIO),
         ));
     }
     goals
 }
 
-// RENAME measure measure_broker
-fn measure(kind: BrokerKind, load: &Load) -> Result<Measurement, Failure> {
+fn measure_broker(kind: BrokerKind, load: &Load) -> Result<Measurement, Failure> {
     let name = kind.name();
     println!("{name}: {} updates", load.updates);
     let broker = Broker::start(kind, &SETTINGS)?;
@@ -187,7 +185,7 @@ fn measure(kind: BrokerKind, load: &Load) -> Result<Measurement, Failure> {
     create_topic(&bootstrap, TOPIC, 1, &first)?;
     let live = load.keys as f64 * first.len() as f64 / updates.batch_records() as f64;
     let before = cpu_seconds(process)?;
-    let monitor = Monitor::start(process, &broker.data().join(format!("{TOPIC}-0")));
+    let monitor = Monitor::start(process, &broker.data_dir().join(format!("{TOPIC}-0")));
     let start = Instant::now();
     updates.send(&bootstrap, TOPIC, load)?;
     let seconds = start.elapsed().as_secs_f64();

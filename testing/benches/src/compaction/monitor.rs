@@ -80,21 +80,20 @@ impl Monitor {
     }
 }
 
-// RENAME entries list_directory
-fn entries(directory: &Path) -> impl Iterator<Item = PathBuf> {
+fn list_directory(directory: &Path) -> impl Iterator<Item = PathBuf> {
     let listed = std::fs::read_dir(directory).into_iter().flatten().flatten();
     listed.map(|entry| entry.path())
 }
 
 /// Returns the bytes allocated to the files in a directory.
 fn disk_usage(log: &Path) -> u64 {
-    let metadata = entries(log).filter_map(|path| path.metadata().ok());
+    let metadata = list_directory(log).filter_map(|path| path.metadata().ok());
     metadata.map(|metadata| metadata.blocks() * 512).sum()
 }
 
 fn sample_threads(process: u32, threads: &mut BTreeMap<PathBuf, ThreadUsage>) {
     let per_second = rustix::param::clock_ticks_per_second() as f64;
-    for thread in entries(Path::new(&format!("/proc/{process}/task"))) {
+    for thread in list_directory(Path::new(&format!("/proc/{process}/task"))) {
         let read = |file: &str| std::fs::read_to_string(thread.join(file)).unwrap_or_default();
         if !CLEANER_THREADS.contains(&read("comm").trim()) {
             continue;

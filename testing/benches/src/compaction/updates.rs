@@ -10,7 +10,7 @@ use types::Offset;
 
 use super::Load;
 use crate::burst::{Client, MAX_IN_FLIGHT, ServerKind, check_produce_response};
-use crate::requests::{PRODUCE_VERSION, encode_frame, now, produce};
+use crate::requests::{PRODUCE_VERSION, encode_frame, now, produce_request};
 
 /// Total size of the values in a batch.
 const BATCH_BYTES: usize = 64_000;
@@ -20,8 +20,7 @@ pub(super) struct Updates {
     keys: u64,
     /// Sequence number of the latest update of each key, or 0 if there is none.
     latest_updates: Vec<u64>,
-    // RENAME next next_sequence
-    next: u64,
+    next_sequence: u64,
     value: Vec<u8>,
 }
 
@@ -39,7 +38,7 @@ impl Updates {
         Self {
             keys: keys.max(1),
             latest_updates: vec![0; usize::try_from(keys.max(1)).unwrap_or(1)],
-            next: 1,
+            next_sequence: 1,
             value: value.collect(),
         }
     }
@@ -54,21 +53,21 @@ impl Updates {
         let now = now();
         let mut batch = BatchBuilder::new(Offset(0));
         for _ in 0..self.batch_records() {
-            let key = match self.next <= self.keys {
-                true => self.next - 1,
-                false => split_mix_64(self.next) % self.keys,
+            let key = match self.next_sequence <= self.keys {
+                true => self.next_sequence - 1,
+                false => split_mix_64(self.next_sequence) % self.keys,
             };
             if let Some(newest) = self
                 .latest_updates
                 .get_mut(usize::try_from(key).unwrap_or(0))
             {
-                *newest = self.next;
+                *newest = self.next_sequence;
             }
             if let Some(number) = self.value.first_chunk_mut() {
-                *number = self.next.to_be_bytes();
+                *number = self.next_sequence.to_be_bytes();
             }
             batch.append(now, Some(&key.to_be_bytes()), Some(&self.value), &[]);
-            self.next += 1;
+            self.next_sequence += 1;
         }
         batch.build()
     }
@@ -82,9 +81,12 @@ impl Updates {
     ) -> Result<(), Failure> {
         let mut client = Client::open(bootstrap)?;
         let (mut response, mut in_flight) = (Vec::new(), 0);
-        let (start, first) = (Instant::now(), self.next);
-        while self.next <= load.updates {
-            let frame = encode_frame(PRODUCE_VERSION, &produce(topic, 0, 1, &self.next_batch()))?;
+        let (start, first) = (Instant::now(), self.next_sequence);
+        while self.next_sequence <= load.updates {
+            let frame = encode_frame(
+                PRODUCE_VERSION,
+                &produce_request(topic, 0, 1, &self.next_batch()),
+            )?;
             if in_flight == MAX_IN_FLIGHT {
                 client.receive(&mut response)?;
                 check_produce_response(&response, ServerKind::Broker)?;
@@ -92,7 +94,8 @@ impl Updates {
             }
             client.send(&frame)?;
             in_flight += 1;
-            let due = Duration::from_secs_f64((self.next - first) as f64 / load.rate as f64);
+            let due =
+                Duration::from_secs_f64((self.next_sequence - first) as f64 / load.rate as f64);
             if let Some(early) = due.checked_sub(start.elapsed()) {
                 std::thread::sleep(early);
             }

@@ -8,7 +8,7 @@ use std::path::Path;
 use conformance::Failure;
 
 use super::log::Log;
-use super::{FETCH_HEADER_BYTES, REPLICATE, REPLICATE_BYTES};
+use super::{FETCH_HEADER_BYTES, REPLICATE_API_KEY, REPLICATE_BYTES};
 use crate::requests::FETCH_BYTES;
 
 /// Size of the length prefix and the Fetch response header.
@@ -27,7 +27,7 @@ fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
     let mut generation = 0;
     let mut buffer = vec![0; HEADER_BYTES + FETCH_BYTES];
     loop {
-        stream.write_all(&build_fetch_request(generation, log.end))?;
+        stream.write_all(&build_fetch_request(generation, log.end_position))?;
         let bytes = receive(&mut stream, &mut buffer)?;
         let response = buffer.get(..bytes).unwrap_or_default();
         let (head, body) = response.split_at_checked(HEADER_BYTES).unwrap_or_default();
@@ -48,7 +48,7 @@ fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
 fn build_fetch_request(generation: u32, position: u64) -> Vec<u8> {
     let length = u32::try_from(REPLICATE_BYTES).unwrap_or(0);
     let mut request = length.to_be_bytes().to_vec();
-    request.extend_from_slice(&REPLICATE);
+    request.extend_from_slice(&REPLICATE_API_KEY);
     request.extend_from_slice(&generation.to_be_bytes());
     request.extend_from_slice(&position.to_be_bytes());
     request.resize(4 + REPLICATE_BYTES, 0);

@@ -11,10 +11,8 @@ const RESERVE_BYTES: u64 = 64 << 20;
 pub(super) struct Log {
     directory: PathBuf,
     pub(super) file: File,
-    // RENAME end end_position
-    pub(super) end: u64,
-    // RENAME reserved reserved_bytes
-    reserved: u64,
+    pub(super) end_position: u64,
+    reserved_bytes: u64,
 }
 
 impl Log {
@@ -35,8 +33,8 @@ impl Log {
         Ok(Self {
             directory: directory.to_owned(),
             file,
-            end: 0,
-            reserved: 0,
+            end_position: 0,
+            reserved_bytes: 0,
         })
     }
 
@@ -46,13 +44,18 @@ impl Log {
     }
 
     pub(super) fn append(&mut self, bytes: &[u8]) -> std::io::Result<()> {
-        let end = self.end + bytes.len() as u64;
-        if end > self.reserved {
-            self.reserved = end + RESERVE_BYTES;
-            rustix::fs::fallocate(&self.file, FallocateFlags::KEEP_SIZE, 0, self.reserved)?;
+        let end = self.end_position + bytes.len() as u64;
+        if end > self.reserved_bytes {
+            self.reserved_bytes = end + RESERVE_BYTES;
+            rustix::fs::fallocate(
+                &self.file,
+                FallocateFlags::KEEP_SIZE,
+                0,
+                self.reserved_bytes,
+            )?;
         }
-        self.file.write_all_at(bytes, self.end)?;
-        self.end = end;
+        self.file.write_all_at(bytes, self.end_position)?;
+        self.end_position = end;
         Ok(())
     }
 }

@@ -23,15 +23,12 @@ use rustix::net::{SendFlags, sockopt};
 use crate::requests::FETCH_BYTES;
 use log::Log;
 
-// RENAME PRODUCE PRODUCE_API_KEY
-const PRODUCE: [u8; 2] = [0, 0];
-// RENAME FETCH FETCH_API_KEY
-const FETCH: [u8; 2] = [0, 1];
+const PRODUCE_API_KEY: [u8; 2] = [0, 0];
+const FETCH_API_KEY: [u8; 2] = [0, 1];
 const CREATE_TOPICS: [u8; 2] = [0, 19];
 /// Private API key for follower fetches. The request carries a log generation and the follower's
 /// end position.
-// RENAME REPLICATE REPLICATE_API_KEY
-const REPLICATE: [u8; 2] = [0, 99];
+const REPLICATE_API_KEY: [u8; 2] = [0, 99];
 const REPLICATE_BYTES: usize = 100;
 /// Size of a broker's Produce response.
 const PRODUCE_RESPONSE_BYTES: usize = 60;
@@ -41,8 +38,7 @@ const FETCH_HEADER_BYTES: usize = 90;
 const RECEIVE_BYTES: usize = 256 << 10;
 /// The default of `socket.send.buffer.bytes`.
 const SEND_BUFFER_BYTES: usize = 102_400;
-// RENAME LISTENER LISTENER_TOKEN
-const LISTENER: u64 = 0;
+const LISTENER_TOKEN: u64 = 0;
 
 /// Serves requests until the process is killed.
 pub(crate) fn run(port: &str, directory: &str, followers: usize) -> Result<(), Failure> {
@@ -66,7 +62,7 @@ impl Leader {
             return 0;
         }
         let copied = self.positions.values().copied().min();
-        copied.unwrap_or(self.log.end)
+        copied.unwrap_or(self.log.end_position)
     }
 
     fn reset(&mut self) -> std::io::Result<()> {
@@ -108,7 +104,7 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
     epoll::add(
         &poll,
         &listener,
-        epoll::EventData::new_u64(LISTENER),
+        epoll::EventData::new_u64(LISTENER_TOKEN),
         epoll::EventFlags::IN,
     )?;
     let mut leader = Leader {
@@ -118,14 +114,14 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
         positions: BTreeMap::new(),
     };
     let mut peers: BTreeMap<u64, Peer> = BTreeMap::new();
-    let mut next_peer = LISTENER + 1;
+    let mut next_peer = LISTENER_TOKEN + 1;
     let mut events: Vec<epoll::Event> = Vec::with_capacity(64);
     loop {
         events.clear();
         epoll::wait(&poll, spare_capacity(&mut events), None)?;
         for event in &events {
             let id = event.data.u64();
-            if id == LISTENER {
+            if id == LISTENER_TOKEN {
                 let peer = Peer::accept(next_peer, &listener)?;
                 let flags = epoll::EventFlags::IN | epoll::EventFlags::OUT | epoll::EventFlags::ET;
                 epoll::add(
@@ -195,7 +191,7 @@ impl Peer {
                      generation,
                      position,
                  }| {
-                    generation != leader.generation || position < leader.log.end
+                    generation != leader.generation || position < leader.log.end_position
                 },
             )
     }
@@ -216,7 +212,8 @@ impl Peer {
         {
             self.pending_fetch = None;
             self.position = position;
-            let available = usize::try_from(leader.log.end.saturating_sub(position)).unwrap_or(0);
+            let available =
+                usize::try_from(leader.log.end_position.saturating_sub(position)).unwrap_or(0);
             if generation == leader.generation {
                 self.remaining_bytes = available.min(FETCH_BYTES);
             }
@@ -299,19 +296,19 @@ impl Peer {
         };
         let key: Option<&[u8; 2]> = request.first_chunk();
         match key {
-            Some(&PRODUCE) => {
+            Some(&PRODUCE_API_KEY) => {
                 std::hint::black_box(crc32c::crc32c(request));
                 leader.log.append(request)?;
-                self.pending_produces.push_back(leader.log.end);
+                self.pending_produces.push_back(leader.log.end_position);
             }
-            Some(&FETCH) => {
-                if self.position + FETCH_BYTES as u64 > leader.log.end {
+            Some(&FETCH_API_KEY) => {
+                if self.position + FETCH_BYTES as u64 > leader.log.end_position {
                     self.position = 0;
                 }
                 self.remaining_bytes = FETCH_BYTES;
                 self.queue_header(FETCH_HEADER_BYTES, 0);
             }
-            Some(&REPLICATE) => {
+            Some(&REPLICATE_API_KEY) => {
                 let fetch = parse_follower_fetch(request).ok_or(ErrorKind::InvalidData)?;
                 let is_current = fetch.generation == leader.generation;
                 let copied = if is_current { fetch.position } else { 0 };

@@ -11,7 +11,7 @@ use conformance::harness::cluster::{
 use conformance::harness::process::InteractiveProcess;
 use conformance::tools::{Java, Python};
 
-use super::rows::{BASE, Load, Metric, Row};
+use super::rows::{BASE_ROW, Load, Metric, Row};
 use crate::comparison::warm_page_cache;
 use crate::procfs::{cpu_seconds, resident_megabytes};
 use crate::requests::open_connections;
@@ -97,8 +97,7 @@ pub(super) struct Harness {
     librdkafka: InteractiveProcess,
     cluster: Cluster,
     java: Java,
-    // RENAME topics topic_count
-    topics: usize,
+    topic_count: usize,
 }
 
 impl Harness {
@@ -111,9 +110,7 @@ impl Harness {
         layout.controllers = Controllers::First(1);
         let mut cluster = Cluster::prepare(kind, &layout)?;
         for id in cluster.brokers() {
-            cluster
-                .node(id)?
-                .set_variable("_JAVA_OPTIONS", JAVA_OPTIONS);
+            cluster.node(id)?.set_env_var("_JAVA_OPTIONS", JAVA_OPTIONS);
         }
         cluster.launch()?;
         let log = cluster.dir().join("clients.log");
@@ -127,7 +124,7 @@ impl Harness {
                 .start_interactive(&log)?,
             cluster,
             java: java.clone(),
-            topics: 0,
+            topic_count: 0,
         };
         harness.for_each_node(Node::pause)?;
         Ok(harness)
@@ -144,16 +141,16 @@ impl Harness {
     /// Measures a workload once, on a new topic. `rate` is in records per second.
     pub(super) fn measure(&mut self, row: &Row, rate: u32) -> Result<Sample, Failure> {
         self.for_each_node(Node::resume)?;
-        self.topics += 1;
-        let name = format!("load-{}", self.topics);
+        self.topic_count += 1;
+        let name = format!("load-{}", self.topic_count);
         let mut topic = NewTopic::auto_assigned(&name, row.partitions, row.replicas);
         if row.is_flushed {
-            topic = topic.with("flush.messages", "1");
+            topic = topic.with_config("flush.messages", "1");
         }
-        self.cluster.admin().create(&topic)?;
+        self.cluster.admin().create_topic(&topic)?;
         warm_page_cache(WARM_BYTES)?;
         let sample = self.run(row, &name, rate)?;
-        self.cluster.admin().delete(&name)?;
+        self.cluster.admin().delete_topic(&name)?;
         self.for_each_node(|node| wait_for_topic_deletion(node))?;
         self.for_each_node(Node::pause)?;
         Ok(sample)
@@ -168,9 +165,11 @@ impl Harness {
             Load::Librdkafka => {
                 return run_load(&self.cluster, &mut self.librdkafka, &line("produce", 1));
             }
-            Load::PerfTest => return measure_brokers(&self.cluster, || self.perf_test(row, topic)),
+            Load::PerfTest => {
+                return measure_brokers(&self.cluster, || self.run_perf_test(row, topic));
+            }
             Load::Consume => {
-                self.run(&BASE, topic, rate)?;
+                self.run(&BASE_ROW, topic, rate)?;
                 format!("consume {topic} {}", row.records)
             }
             Load::Paced => line("paced", rate),
@@ -195,8 +194,7 @@ impl Harness {
         run_load(&self.cluster, client, &line)
     }
 
-    // RENAME perf_test run_perf_test
-    fn perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
+    fn run_perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
         let tool = self
             .java
             .broker_with_heap("512m", "org.apache.kafka.tools.ProducerPerformance");
@@ -208,7 +206,7 @@ impl Harness {
         let output = run
             .timeout_seconds(TIMEOUT.as_secs())
             .output()?
-            .success()?
+            .require_success()?
             .text();
         output
             .lines()
@@ -257,7 +255,7 @@ fn measure_brokers(
 /// measurement.
 fn wait_for_topic_deletion(node: &Node) -> Result<(), Failure> {
     until(TIMEOUT, "a deleted topic leaves the disk", || {
-        let listed = std::fs::read_dir(node.data()).map_err(|error| error.to_string())?;
+        let listed = std::fs::read_dir(node.data_dir()).map_err(|error| error.to_string())?;
         let mut names = listed.flatten().map(|entry| entry.file_name());
         Ok((!names.any(|name| name.to_string_lossy().starts_with("load-"))).then_some(()))
     })

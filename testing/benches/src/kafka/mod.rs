@@ -10,7 +10,7 @@ use crate::brokers::{highwater, kafka};
 use crate::cluster::floor_costs;
 use crate::statistics::median;
 use harness::{Harness, Sample};
-use rows::{BASE, Load, ROWS, Row};
+use rows::{BASE_ROW, Load, ROWS, Row};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 struct RunCounts {
@@ -22,14 +22,12 @@ struct RunCounts {
     pairs: usize,
 }
 
-// RENAME FULL FULL_RUN
-const FULL: RunCounts = RunCounts {
+const FULL_RUN: RunCounts = RunCounts {
     warm_ups: 22,
     pairs_with_goal: 3,
     pairs: 2,
 };
-// RENAME QUICK QUICK_RUN
-const QUICK: RunCounts = RunCounts {
+const QUICK_RUN: RunCounts = RunCounts {
     warm_ups: 6,
     pairs_with_goal: 1,
     pairs: 1,
@@ -55,19 +53,19 @@ pub(crate) struct Options {
 
 /// Measures the selected workloads. A full run of all workloads also updates the manual.
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
-    let run_counts = if options.quick { QUICK } else { FULL };
+    let run_counts = if options.quick { QUICK_RUN } else { FULL_RUN };
     let names = &options.rows;
     let rows = ROWS
         .into_iter()
         .filter(|row| names.is_empty() || names.iter().any(|name| name == row.name));
     let results = compare(rows, run_counts)?;
-    let text = page::tables(&results, &floor_costs(run_counts.pairs_with_goal)?);
+    let text = page::format_tables(&results, &floor_costs(run_counts.pairs_with_goal)?);
     println!("{text}");
     page::goals(&results)
         .iter()
         .for_each(|goal| println!("{goal}"));
-    if run_counts == FULL && names.is_empty() {
-        page::write(&text)?;
+    if run_counts == FULL_RUN && names.is_empty() {
+        page::write_tables(&text)?;
     }
     write_report("kafka.md", &text)
 }
@@ -94,7 +92,7 @@ fn compare(
         }
         Ok::<_, Failure>(measured)
     };
-    let mut rate = half_rate(&measure(BASE, run_counts.warm_ups, 0)?.kafka);
+    let mut rate = half_rate(&measure(BASE_ROW, run_counts.warm_ups, 0)?.kafka);
     let mut results = Vec::new();
     for row in rows {
         // The base load does not warm up these code paths in Kafka.
@@ -107,7 +105,7 @@ fn compare(
             run_counts.pairs_with_goal
         };
         let measured = measure(row, pairs, rate)?;
-        if row.name == BASE.name {
+        if row.name == BASE_ROW.name {
             rate = half_rate(&measured.kafka);
         }
         results.push(measured);
@@ -119,7 +117,7 @@ fn compare(
 fn half_rate(samples: &[Sample]) -> u32 {
     let rates: Vec<f64> = samples
         .iter()
-        .map(|it| f64::from(BASE.records) / it.seconds)
+        .map(|it| f64::from(BASE_ROW.records) / it.seconds)
         .collect();
     (median(&rates).unwrap_or(0.0) / 2.0) as u32
 }

@@ -12,8 +12,7 @@ use super::rows::{Load, Metric};
 use crate::procfs::describe_machine;
 use crate::statistics::{format_summary, median, ratios};
 
-// RENAME PAGE PAGE_PATH
-const PAGE: &str = "docs/performance.md";
+const PAGE_PATH: &str = "docs/performance.md";
 const SECTION_START: &str = "### Figures\n";
 const SECTION_END: &str = "### CPU profile\n";
 
@@ -93,7 +92,7 @@ impl RowSamples {
             format!("{}: {name}", self.row.title),
             format!("at {} {limit}", if is_minimum { "least" } else { "most" }),
             format_summary(&ratios, 2),
-            median(&ratios).map_or(Verdict::Missing, |ratio| Verdict::of(is_met(ratio))),
+            median(&ratios).map_or(Verdict::Missing, |ratio| Verdict::from_bool(is_met(ratio))),
         )
     }
 }
@@ -109,8 +108,7 @@ pub(super) fn goals(results: &[RowSamples]) -> Vec<Goal> {
 }
 
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
-// RENAME tables format_tables
-pub(super) fn tables(results: &[RowSamples], floor: &[f64]) -> String {
+pub(super) fn format_tables(results: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
         "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines took {} \
          CPU seconds per GB.\n",
@@ -141,12 +139,13 @@ pub(super) fn tables(results: &[RowSamples], floor: &[f64]) -> String {
     text
 }
 
-// RENAME write write_tables
-pub(super) fn write(tables: &str) -> Result<(), Failure> {
-    let (path, failed) = (root().join(PAGE), |error| format!("{PAGE}: {error}"));
+pub(super) fn write_tables(tables: &str) -> Result<(), Failure> {
+    let (path, failed) = (root().join(PAGE_PATH), |error| {
+        format!("{PAGE_PATH}: {error}")
+    });
     let page = std::fs::read_to_string(&path).map_err(failed)?;
     let page = replace_tables(&page, tables)
-        .ok_or_else(|| format!("{PAGE} lacks the lines\n{SECTION_START}{SECTION_END}"))?;
+        .ok_or_else(|| format!("{PAGE_PATH} lacks the lines\n{SECTION_START}{SECTION_END}"))?;
     std::fs::write(&path, page).map_err(failed)
 }
 
@@ -160,12 +159,12 @@ fn replace_tables(page: &str, tables: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::rows::BASE;
+    use super::super::rows::BASE_ROW;
     use super::*;
 
     #[test]
     fn manual_has_section_for_tables() {
-        let page = std::fs::read_to_string(root().join(PAGE)).expect("the page");
+        let page = std::fs::read_to_string(root().join(PAGE_PATH)).expect("the page");
         let once = replace_tables(&page, "first tables\n").expect("a place");
         assert!(once.contains("first tables") && once.contains("## Failover"));
         assert_eq!(
@@ -182,7 +181,7 @@ mod tests {
             ..Sample::default()
         };
         let measured = RowSamples {
-            row: BASE,
+            row: BASE_ROW,
             highwater: [1.0, 2.0, 9.0].map(sample).to_vec(),
             kafka: vec![sample(10.0); 3],
         };

@@ -69,17 +69,16 @@ impl Row {
 /// short to measure.
 const CONSUMED_RECORDS: u32 = 1_000_000;
 
-// RENAME BASE BASE_ROW
-pub(super) const BASE: Row = Row {
+pub(super) const BASE_ROW: Row = Row {
     goals: &[(Metric::Cpu, 0.14)],
     ..Row::new("base", "base")
 };
 
 pub(super) const ROWS: [Row; 19] = [
-    BASE,
+    BASE_ROW,
     Row {
         load: Load::PerfTest,
-        goals: BASE.goals,
+        goals: BASE_ROW.goals,
         ..Row::new("perf-test", "Kafka's producer perf test")
     },
     Row {

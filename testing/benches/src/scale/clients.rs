@@ -16,8 +16,7 @@ use crate::requests::{open_connections, produce_with_retries, single_record};
 const CLIENTS: usize = 10_000;
 const TOPIC: &str = "clients";
 /// The last JoinGroup version that does not require a second request with a member ID.
-// RENAME VERSION JOIN_GROUP_VERSION
-const VERSION: i16 = 3;
+const JOIN_GROUP_VERSION: i16 = 3;
 
 pub(super) fn run() -> Result<(), Failure> {
     println!(
@@ -27,7 +26,7 @@ pub(super) fn run() -> Result<(), Failure> {
     let mut cluster = Cluster::start(&highwater(), &layout)?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
+        .create_topic(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     until(STEP_TIMEOUT, "groups have a coordinator", || {
         cluster.admin().coordinator("any").map(Some)
     })?;
@@ -42,7 +41,7 @@ pub(super) fn run() -> Result<(), Failure> {
     let heartbeats: Vec<_> = run_step("join", || {
         open.iter_mut()
             .enumerate()
-            .map(|(number, it)| join(it, number))
+            .map(|(number, it)| join_group(it, number))
             .collect()
     })?;
     print_memory(&cluster)?;
@@ -50,15 +49,15 @@ pub(super) fn run() -> Result<(), Failure> {
         let mut connection = Connection::open(&cluster.bootstrap())?;
         heartbeats.iter().try_for_each(|heartbeat| {
             until(STEP_TIMEOUT, "a member is in its group", || {
-                check_error_code(connection.call(VERSION, heartbeat)?.error_code).map(Some)
+                check_error_code(connection.call(JOIN_GROUP_VERSION, heartbeat)?.error_code)
+                    .map(Some)
             })
         })
     })
 }
 
 /// Joins a new group and returns the member's Heartbeat request.
-// RENAME join join_group
-fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, Failure> {
+fn join_group(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, Failure> {
     let group_id = Text::from(format!("group-{number}"));
     let join = JoinGroupRequest {
         group_id: group_id.clone(),
@@ -71,7 +70,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
         }],
         ..JoinGroupRequest::default()
     };
-    let joined = connection.call(VERSION, &join)?;
+    let joined = connection.call(JOIN_GROUP_VERSION, &join)?;
     check_error_code(joined.error_code)?;
     let (generation_id, member_id) = (joined.generation_id, joined.member_id);
     let sync = SyncGroupRequest {
@@ -80,7 +79,7 @@ fn join(connection: &mut Connection, number: usize) -> Result<HeartbeatRequest, 
         member_id: member_id.clone(),
         ..SyncGroupRequest::default()
     };
-    check_error_code(connection.call(VERSION, &sync)?.error_code)?;
+    check_error_code(connection.call(JOIN_GROUP_VERSION, &sync)?.error_code)?;
     Ok(HeartbeatRequest {
         group_id,
         generation_id,

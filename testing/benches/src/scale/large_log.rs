@@ -11,15 +11,14 @@ use records::Batch;
 
 use super::{STEP_TIMEOUT, measure_restarts, print_memory, run_step};
 use crate::brokers::highwater;
-use crate::requests::{FETCH_VERSION, fetch, produce_with_retries, single_record};
+use crate::requests::{FETCH_VERSION, fetch_request, produce_with_retries, single_record};
 
 const TOPIC: &str = "large";
 const SEGMENTS: u32 = 1000;
 /// Each batch has one record of [`VALUE_BYTES`].
-// RENAME BATCHES BATCHES_PER_SEGMENT
-const BATCHES: u32 = 80;
+const BATCHES_PER_SEGMENT: u32 = 80;
 const VALUE_BYTES: usize = 12_500_000;
-const END_OFFSET: u32 = SEGMENTS * BATCHES;
+const END_OFFSET: u32 = SEGMENTS * BATCHES_PER_SEGMENT;
 /// Length of the batch prefix that can contain non-zero bytes.
 const HEAD_BYTES: usize = 128;
 
@@ -31,7 +30,7 @@ pub(super) fn run() -> Result<(), Failure> {
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
+        .create_topic(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     let bootstrap = cluster.bootstrap();
     let append = || {
         produce_with_retries(
@@ -44,14 +43,14 @@ pub(super) fn run() -> Result<(), Failure> {
     append()?;
     let node = cluster.node(0)?;
     node.stop()?;
-    write_sparse_segments(&node.partition(TOPIC, 0)).map_err(|error| error.to_string())?;
+    write_sparse_segments(&node.partition_dir(TOPIC, 0)).map_err(|error| error.to_string())?;
     run_step("first start, until a record is appended", || {
         node.start().and_then(|()| append())
     })?;
     measure_restarts(&mut cluster, |_| {
         [0, END_OFFSET / 2 + 7, END_OFFSET - 1, END_OFFSET]
             .into_iter()
-            .try_for_each(|offset| read(&bootstrap, offset.into()))
+            .try_for_each(|offset| read_at_offset(&bootstrap, offset.into()))
     })?;
     print_memory(&cluster)
 }
@@ -67,10 +66,10 @@ fn write_sparse_segments(log: &Path) -> std::io::Result<()> {
     let mut head = batch[..HEAD_BYTES].to_vec();
     // The CRC does not cover the leader epoch or the base offset.
     head[12..16].fill(0);
-    for base in (0..SEGMENTS).map(|segment| segment * BATCHES) {
+    for base in (0..SEGMENTS).map(|segment| segment * BATCHES_PER_SEGMENT) {
         let file = File::create(log.join(format!("{base:020}.log")))?;
-        file.set_len(u64::from(BATCHES) * batch.len() as u64)?;
-        for index in 0..BATCHES {
+        file.set_len(u64::from(BATCHES_PER_SEGMENT) * batch.len() as u64)?;
+        for index in 0..BATCHES_PER_SEGMENT {
             head[..8].copy_from_slice(&u64::from(base + index).to_be_bytes());
             file.write_all_at(&head, u64::from(index) * batch.len() as u64)?;
         }
@@ -91,14 +90,13 @@ fn write_sparse_segments(log: &Path) -> std::io::Result<()> {
     Ok(rustix::fs::syncfs(File::open(log)?)?)
 }
 
-// RENAME read read_at_offset
-fn read(bootstrap: &str, offset: i64) -> Result<(), Failure> {
+fn read_at_offset(bootstrap: &str, offset: i64) -> Result<(), Failure> {
     until(
         STEP_TIMEOUT,
         &format!("the batch at {offset} is read"),
         || {
             let topics = Connection::open(bootstrap)?
-                .call(FETCH_VERSION, &fetch(TOPIC, offset))?
+                .call(FETCH_VERSION, &fetch_request(TOPIC, offset))?
                 .responses;
             let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
             let batch =

@@ -29,17 +29,17 @@ pub(crate) enum Scenario {
 /// Runs one scenario, or all of them.
 pub(crate) fn run(scenario: Option<Scenario>) -> Result<(), Failure> {
     match scenario {
-        Some(Scenario::One { partitions }) => partitions::on_one_broker(partitions),
-        Some(Scenario::Three { partitions }) => partitions::on_three_brokers(partitions),
+        Some(Scenario::One { partitions }) => partitions::run_on_one_broker(partitions),
+        Some(Scenario::Three { partitions }) => partitions::run_on_three_brokers(partitions),
         Some(Scenario::Clients) => clients::run(),
         Some(Scenario::Terabyte) => large_log::run(),
         None => {
             [10_000, 50_000, 100_000]
                 .into_iter()
-                .try_for_each(partitions::on_one_broker)?;
+                .try_for_each(partitions::run_on_one_broker)?;
             [30_000, 100_000]
                 .into_iter()
-                .try_for_each(partitions::on_three_brokers)?;
+                .try_for_each(partitions::run_on_three_brokers)?;
             clients::run()?;
             large_log::run()
         }

@@ -13,7 +13,9 @@ use records::HEADER_LEN;
 
 use super::{STEP_TIMEOUT, measure_restarts, print_memory, run_step};
 use crate::brokers::highwater;
-use crate::requests::{FETCH_VERSION, PRODUCE_VERSION, fetch, produce, single_record};
+use crate::requests::{
+    FETCH_VERSION, PRODUCE_VERSION, fetch_request, produce_request, single_record,
+};
 
 const PARTITIONS_PER_TOPIC: i32 = 1000;
 
@@ -36,7 +38,7 @@ impl Topics {
             batch: single_record(b"the first record"),
         };
         let create = |name: &String| {
-            cluster.admin().create(&NewTopic::auto_assigned(
+            cluster.admin().create_topic(&NewTopic::auto_assigned(
                 name,
                 PARTITIONS_PER_TOPIC,
                 replicas,
@@ -44,9 +46,11 @@ impl Topics {
         };
         run_step("create", || topics.names.iter().try_for_each(create))?;
         run_step("first record into each", || {
-            topics.for_each_leader(cluster, Self::write)
+            topics.for_each_leader(cluster, Self::write_batch)
         })?;
-        run_step("consume", || topics.for_each_leader(cluster, Self::read))?;
+        run_step("consume", || {
+            topics.for_each_leader(cluster, Self::read_batch)
+        })?;
         print_memory(cluster)?;
         Ok(topics)
     }
@@ -95,14 +99,13 @@ impl Topics {
     }
 
     /// Returns the partitions that acknowledged the batch.
-    // RENAME write write_batch
-    fn write(
+    fn write_batch(
         &self,
         leader: &mut Connection,
         topic: &str,
         partitions: &[i32],
     ) -> Result<Vec<i32>, Failure> {
-        let mut request = produce(topic, 0, -1, &self.batch);
+        let mut request = produce_request(topic, 0, -1, &self.batch);
         let data = |index: &i32| PartitionProduceData {
             index: *index,
             records: Some(Records::from(self.batch.clone())),
@@ -117,14 +120,13 @@ impl Topics {
     }
 
     /// Returns the partitions that have the record.
-    // RENAME read read_batch
-    fn read(
+    fn read_batch(
         &self,
         leader: &mut Connection,
         topic: &str,
         partitions: &[i32],
     ) -> Result<Vec<i32>, Failure> {
-        let mut request = fetch(topic, 0);
+        let mut request = fetch_request(topic, 0);
         let first = request.topics[0].partitions[0].clone();
         let from_start = |partition: &i32| FetchPartition {
             partition: *partition,
@@ -155,22 +157,20 @@ impl Topics {
     }
 }
 
-// RENAME on_one_broker run_on_one_broker
-pub(super) fn on_one_broker(partitions: i32) -> Result<(), Failure> {
+pub(super) fn run_on_one_broker(partitions: i32) -> Result<(), Failure> {
     println!("one broker, {partitions} partitions; a start ends when all of them were read");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     let topics = Topics::create_and_write(&cluster, partitions, 1)?;
     measure_restarts(&mut cluster, |cluster| {
-        topics.for_each_leader(cluster, Topics::read)
+        topics.for_each_leader(cluster, Topics::read_batch)
     })?;
     run_step("second record into each", || {
-        topics.for_each_leader(&cluster, Topics::write)
+        topics.for_each_leader(&cluster, Topics::write_batch)
     })?;
     run_step("clean stop after writing", || cluster.node(0)?.stop())
 }
 
-// RENAME on_three_brokers run_on_three_brokers
-pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
+pub(super) fn run_on_three_brokers(partitions: i32) -> Result<(), Failure> {
     println!("three brokers, {partitions} partitions of three replicas");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(3))?;
     let topics = Topics::create_and_write(&cluster, partitions, 3)?;
@@ -193,10 +193,10 @@ pub(super) fn on_three_brokers(partitions: i32) -> Result<(), Failure> {
         },
     )?;
     run_step("consume without it", || {
-        topics.for_each_leader(&cluster, Topics::read)
+        topics.for_each_leader(&cluster, Topics::read_batch)
     })?;
     run_step("second record into each", || {
-        topics.for_each_leader(&cluster, Topics::write)
+        topics.for_each_leader(&cluster, Topics::write_batch)
     })?;
     run_step("start, until all replicas are in sync", || {
         cluster.node(victim)?.start()?;

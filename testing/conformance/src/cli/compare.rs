@@ -28,8 +28,7 @@ pub(super) struct SuiteResults {
 }
 
 impl SuiteResults {
-    // RENAME of from_outcomes
-    pub(super) fn of(outcomes: Vec<Outcome>) -> Self {
+    pub(super) fn from_outcomes(outcomes: Vec<Outcome>) -> Self {
         let tally = Tally::of(&outcomes);
         Self { outcomes, tally }
     }
@@ -109,7 +108,7 @@ impl Suite {
         {
             Verdict::Missing
         } else {
-            Verdict::of(regressions.is_empty())
+            Verdict::from_bool(regressions.is_empty())
         };
         Goal::new(&self.name, goal, measured, verdict).with_reason(regressions.join("; "))
     }
@@ -121,8 +120,7 @@ fn find_status<'a>(outcomes: &'a [Outcome], name: &str) -> Option<&'a CheckStatu
 }
 
 /// Returns the totals over all suites for the product that `side` selects.
-// RENAME tally total_tally
-pub(super) fn tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
+pub(super) fn total_tally(suites: &[Suite], side: fn(&Suite) -> Option<&SuiteResults>) -> Tally {
     suites
         .iter()
         .filter_map(side)
@@ -163,8 +161,8 @@ pub(super) fn render_report(versions: &[String], suites: &[Suite]) -> String {
             suite.goal().verdict
         );
     }
-    let theirs = tally(suites, |suite| suite.kafka.as_ref());
-    let highwater = tally(suites, |suite| suite.ours.as_ref());
+    let theirs = total_tally(suites, |suite| suite.kafka.as_ref());
+    let highwater = total_tally(suites, |suite| suite.ours.as_ref());
     let _ = writeln!(text, "| all checks | {theirs} | {highwater} | |\n");
     text.push_str(&render_checks_table(suites));
     text
@@ -212,7 +210,9 @@ mod tests {
             name: (*name).to_owned(),
             status: status.clone(),
         };
-        Some(SuiteResults::of(of.iter().map(outcome).collect()))
+        Some(SuiteResults::from_outcomes(
+            of.iter().map(outcome).collect(),
+        ))
     }
 
     fn failed() -> CheckStatus {

@@ -40,7 +40,7 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
             "it is tried"
         };
         let figure = format!("interop: {}", outcome.name);
-        let verdict = Verdict::of(passed || !is_required);
+        let verdict = Verdict::from_bool(passed || !is_required);
         println!(
             "{}",
             Goal::new(figure, goal, outcome.status.to_string(), verdict)

@@ -14,8 +14,7 @@ use crate::suites::{checks, third_party};
 use crate::{Failure, write_report};
 
 /// Prefix of the names of third-party suites. On its own it selects all of them.
-// RENAME THIRD_PARTY THIRD_PARTY_PREFIX
-const THIRD_PARTY: &str = "third-party";
+const THIRD_PARTY_PREFIX: &str = "third-party";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Options {
@@ -39,24 +38,23 @@ fn suite_names() -> Vec<String> {
     let built_in = checks::SUITES.iter().map(|(name, _)| (*name).to_owned());
     let third_party = third_party::SUITES.iter();
     built_in
-        .chain(third_party.map(|suite| format!("{THIRD_PARTY}/{}", suite.name)))
+        .chain(third_party.map(|suite| format!("{THIRD_PARTY_PREFIX}/{}", suite.name)))
         .collect()
 }
 
 fn suite_parser() -> PossibleValuesParser {
     let names = suite_names().into_iter().map(|name| &*name.leak());
-    PossibleValuesParser::new(names.chain([THIRD_PARTY]))
+    PossibleValuesParser::new(names.chain([THIRD_PARTY_PREFIX]))
 }
 
 impl Options {
-    // RENAME selects is_suite_selected
-    fn selects(&self, name: &str) -> bool {
+    fn is_suite_selected(&self, name: &str) -> bool {
         // These suites open the log directory of a single broker.
         if self.nodes > 1 && matches!(name, "compaction" | "disk") {
             return false;
         }
         if self.suites.is_empty() {
-            return self.third_party.is_some() || !name.starts_with(THIRD_PARTY);
+            return self.third_party.is_some() || !name.starts_with(THIRD_PARTY_PREFIX);
         }
         let group = name.split('/').next().unwrap_or(name);
         self.suites
@@ -70,7 +68,7 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
     let needs_scripts = options
         .suites
         .iter()
-        .any(|name| name.starts_with(THIRD_PARTY));
+        .any(|name| name.starts_with(THIRD_PARTY_PREFIX));
     match &options.third_party {
         Some(dir) if !dir.is_dir() => return Err(format!("{} is not a directory", dir.display())),
         None if needs_scripts => {
@@ -86,7 +84,10 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
     println!("{}", clients.versions().join("\n"));
     let brokers = Brokers::find(options.only, &clients)?;
     let mut suites = Vec::new();
-    for name in suite_names().iter().filter(|name| options.selects(name)) {
+    for name in suite_names()
+        .iter()
+        .filter(|name| options.is_suite_selected(name))
+    {
         let run = |kind: &BrokerKind| run_suite(name, kind, &clients, options);
         let suite = Suite {
             name: name.clone(),
@@ -111,11 +112,11 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
     }
     println!(
         "Kafka: {}",
-        compare::tally(&suites, |suite| suite.kafka.as_ref())
+        compare::total_tally(&suites, |suite| suite.kafka.as_ref())
     );
     println!(
         "Highwater: {}",
-        compare::tally(&suites, |suite| suite.ours.as_ref())
+        compare::total_tally(&suites, |suite| suite.ours.as_ref())
     );
     let describe = |goal: Goal| format!("\n  {} is {}: {}", goal.figure, goal.verdict, goal.reason);
     let failed = suites
@@ -147,7 +148,7 @@ fn run_suite(name: &str, kind: &BrokerKind, clients: &Clients, options: &Options
         }
         _ => {
             let outcomes = run_checks(name, kind, clients, nodes);
-            SuiteResults::of(
+            SuiteResults::from_outcomes(
                 outcomes.unwrap_or_else(|error| vec![Outcome::of::<()>(name, Err(error))]),
             )
         }

@@ -9,18 +9,16 @@ use crate::steps::Steps;
 use crate::suites::released::RELEASES;
 use crate::suites::upgrade;
 
-// RENAME NewLayout LayoutFactory
-type NewLayout = fn() -> Layout;
+type LayoutFactory = fn() -> Layout;
 
-const LAYOUTS: [(&str, NewLayout); 3] = [
+const LAYOUTS: [(&str, LayoutFactory); 3] = [
     ("combined", || Layout::combined(3)),
     ("separate", || Layout::separate(3, 3)),
     ("zookeeper", || Layout::in_zookeeper(3, 1)),
 ];
 
 /// Name of the transactions check, which runs with a single layout.
-// RENAME TRANSACTIONS TRANSACTIONS_CHECK
-const TRANSACTIONS: &str = "transactions";
+const TRANSACTIONS_CHECK: &str = "transactions";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Options {
@@ -28,7 +26,7 @@ pub(super) struct Options {
     #[arg(long)]
     from: Option<String>,
     /// Checks to run [default: all]
-    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS])]
+    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS_CHECK])]
     checks: Vec<String>,
 }
 
@@ -45,8 +43,8 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
     let is_selected = |name: &str| super::is_selected(&options.checks, name);
     for release in releases {
         let earlier = upgrade::binary_of(release)?;
-        if is_selected(TRANSACTIONS) {
-            println!("from {release}, {TRANSACTIONS}:");
+        if is_selected(TRANSACTIONS_CHECK) {
+            println!("from {release}, {TRANSACTIONS_CHECK}:");
             steps.extend(upgrade::transactions::run(&earlier, &current)?);
         }
         for (name, layout) in LAYOUTS {

@@ -51,7 +51,7 @@ fn print_verdicts(suite: &str, outcomes: &[Outcome]) -> Result<(), String> {
         let passed = outcome.status == CheckStatus::Passed;
         missed += usize::from(!passed);
         let figure = format!("{suite}: {}", outcome.name);
-        let (status, verdict) = (outcome.status.to_string(), Verdict::of(passed));
+        let (status, verdict) = (outcome.status.to_string(), Verdict::from_bool(passed));
         println!("{}", Goal::new(figure, "it holds", status, verdict));
     }
     match missed {

@@ -16,8 +16,7 @@ pub(crate) const TOPIC: &str = "chaos";
 /// Number of partitions in [`Workload::mixed`].
 pub(crate) const PARTITIONS: usize = 3;
 /// Name of the history file that [`Load::read_to_end`] writes.
-// RENAME FINAL_READ FINAL_READ_HISTORY
-const FINAL_READ: &str = "last";
+const FINAL_READ_HISTORY: &str = "last";
 
 /// A client that produces to all partitions and reads them back.
 #[derive(Clone, Copy, Debug)]
@@ -76,7 +75,7 @@ impl Load {
             let name = format!("{producer:?}-{id}");
             let run = match producer {
                 Producer::FranzGo | Producer::FranzGoWithWeakAcks => go.run().args(["chaos"]),
-                Producer::Java => require(&clients.java)?.chaos(),
+                Producer::Java => require(&clients.java)?.chaos_program(),
                 Producer::Librdkafka => require(&clients.python)?.run("chaos.py"),
             };
             let run = run
@@ -120,10 +119,10 @@ impl Load {
             .go
             .run()
             .args(["chaos-last", &self.bootstrap, TOPIC, &self.partitions]);
-        run.args([self.dir.join(FINAL_READ)])
+        run.args([self.dir.join(FINAL_READ_HISTORY)])
             .timeout_seconds(150)
             .output()?
-            .success()
+            .require_success()
             .map(drop)
     }
 
@@ -132,7 +131,7 @@ impl Load {
         let names = self.clients.iter().map(|(name, _)| name.as_str());
         let mut all: Box<dyn Read> = Box::new(std::io::empty());
         for file in names
-            .chain([FINAL_READ])
+            .chain([FINAL_READ_HISTORY])
             .flat_map(|name| File::open(self.dir.join(name)))
         {
             all = Box::new(all.chain(file));

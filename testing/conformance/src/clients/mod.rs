@@ -14,13 +14,12 @@ use crate::tools::{self, GoClient, Java, Kcat, Missing, Python};
 pub(crate) use worker::Worker;
 
 /// Prefix of a [`Failure`] that means that a test could not run on this machine.
-// RENAME SKIPPED SKIPPED_PREFIX
-pub(crate) const SKIPPED: &str = "skipped: ";
+pub(crate) const SKIPPED_PREFIX: &str = "skipped: ";
 
 /// Returns a tool, or a failure that starts with [`SKIPPED_PREFIX`] if the tool is missing.
 pub(crate) fn require<T>(tool: &Result<T, Missing>) -> Result<&T, Failure> {
     tool.as_ref()
-        .map_err(|missing| format!("{SKIPPED}{missing}"))
+        .map_err(|missing| format!("{SKIPPED_PREFIX}{missing}"))
 }
 
 /// The third-party clients, each of which may be missing.

@@ -15,8 +15,7 @@ const PRODUCE_VERSION: i16 = 9;
 const FETCH_VERSION: i16 = 12;
 /// Maximum size of a fetch response.
 const FETCH_BYTES: i32 = 4 << 20;
-// RENAME INFLATED_BYTES_MAX MAX_DECOMPRESSED_BYTES
-const INFLATED_BYTES_MAX: u64 = 1 << 30;
+const MAX_DECOMPRESSED_BYTES: u64 = 1 << 30;
 
 /// Produces a batch with `acks=all` and returns the error code.
 pub fn produce(connection: &mut Connection, topic: &str, batch: Bytes) -> Result<i16, Failure> {
@@ -73,7 +72,7 @@ pub fn read(
             if batch.header().is_control() {
                 continue;
             }
-            let records = batch.records(INFLATED_BYTES_MAX);
+            let records = batch.records(MAX_DECOMPRESSED_BYTES);
             for record in records.map_err(|error| with_context(&error))? {
                 let record = record.map_err(|error| with_context(&error))?;
                 if record.offset >= before {

@@ -40,7 +40,7 @@ impl Digest {
     /// Runs a consumer and checks that its output has this digest.
     pub(crate) fn check_output(self, consumer: Run) -> Result<(), Failure> {
         let mut actual = Self::default();
-        consumer.lines(|line| actual.add(line))?;
+        consumer.for_each_line(|line| actual.add(line))?;
         if actual == self {
             Ok(())
         } else {
@@ -122,7 +122,7 @@ impl TextProducer {
         let run = cluster
             .client(require(&clients.go)?.run().args(["stream"]))
             .args([topic, &rate.to_string()])
-            .args(require(&tools::data_set())?);
+            .args(require(&tools::text_corpus_files())?);
         Worker::start(run, &cluster.dir().join(format!("stream-{topic}.log"))).map(Self)
     }
 

@@ -118,14 +118,12 @@ fn connect(bootstrap: &str, timeout: Duration) -> Result<(TcpStream, SocketAddr)
 #[derive(Debug, Default)]
 pub struct Transcript {
     lines: Vec<String>,
-    // RENAME names seen_uuids
-    names: Vec<String>,
+    seen_uuids: Vec<String>,
 }
 
 impl Transcript {
     /// Appends `response` under `label`.
-    // RENAME note record_response
-    pub fn note(&mut self, label: &str, response: &impl fmt::Debug) {
+    pub fn record_response(&mut self, label: &str, response: &impl fmt::Debug) {
         let line = format!("{response:?}")
             .replace("throttle_time_ms: 0, ", "")
             .replace("throttle_time_ms: 0", "");
@@ -152,12 +150,12 @@ impl Transcript {
             let (before, from) = rest.split_at(at);
             let (uuid, after) = from.split_at(UUID_LENGTH);
             let number = self
-                .names
+                .seen_uuids
                 .iter()
                 .position(|name| name == uuid)
                 .unwrap_or_else(|| {
-                    self.names.push(uuid.to_owned());
-                    self.names.len() - 1
+                    self.seen_uuids.push(uuid.to_owned());
+                    self.seen_uuids.len() - 1
                 });
             result.push_str(before);
             result.push_str(&format!("<{number}>"));
@@ -192,7 +190,7 @@ mod tests {
             "a-01234567-89ab-4def-8123-456789abcdef",
             "b-11111111-2222-4333-8444-555555555555",
         );
-        transcript.note("x", &[a, b, a]);
+        transcript.record_response("x", &[a, b, a]);
         assert_eq!(transcript.text(), "x: [\"a-<0>\", \"b-<1>\", \"a-<0>\"]\n");
     }
 }

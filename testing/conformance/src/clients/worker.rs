@@ -12,8 +12,7 @@ use crate::harness::process::{BackgroundProcess, Run};
 pub(crate) struct Worker {
     process: BackgroundProcess,
     input: Option<ChildStdin>,
-    // RENAME log log_path
-    log: PathBuf,
+    log_path: PathBuf,
 }
 
 impl Worker {
@@ -23,7 +22,7 @@ impl Worker {
         Ok(Self {
             process,
             input: Some(input),
-            log: log.to_owned(),
+            log_path: log.to_owned(),
         })
     }
 
@@ -54,7 +53,7 @@ impl Worker {
         if code == Some(0) {
             return Ok(output);
         }
-        let name = self.log.file_stem().unwrap_or_default().display();
+        let name = self.log_path.file_stem().unwrap_or_default().display();
         let last_lines: Vec<&str> = output.lines().rev().take(5).collect();
         Err(format!(
             "{name} exited with {code:?}: {}",

@@ -30,7 +30,7 @@ impl BrokerKind {
     pub fn name(&self) -> String {
         match self {
             Self::Highwater(_) => "Highwater".to_owned(),
-            Self::Kafka(java) => format!("Kafka {}", java.kafka()),
+            Self::Kafka(java) => format!("Kafka {}", java.kafka_version()),
         }
     }
 
@@ -69,8 +69,7 @@ fn build_or_override(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<Brok
 pub struct Broker {
     kind: BrokerKind,
     dir: PathBuf,
-    // RENAME keep keep_dir
-    keep: bool,
+    keep_dir: bool,
     /// Size of the dedicated file system that holds the log directory, if any.
     disk_bytes: Option<u64>,
     bootstrap: SocketAddr,
@@ -83,7 +82,7 @@ impl Broker {
     /// Starts a broker in a new directory under the target directory. `settings` are additional
     /// lines for `server.properties`.
     pub fn start(kind: BrokerKind, settings: &[&str]) -> Result<Self, Failure> {
-        Self::start_with(kind, settings, &[])
+        Self::start_with_features(kind, settings, &[])
     }
 
     /// Like [`Broker::start`], but puts the log directory on a private tmpfs of size `bytes`, which
@@ -98,8 +97,7 @@ impl Broker {
 
     /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
     /// `group.version=0`.
-    // RENAME start_with start_with_features
-    pub fn start_with(
+    pub fn start_with_features(
         kind: BrokerKind,
         settings: &[&str],
         features: &[&str],
@@ -119,7 +117,7 @@ impl Broker {
         let mut broker = Self {
             kind,
             dir,
-            keep: false,
+            keep_dir: false,
             disk_bytes,
             bootstrap,
             running: None,
@@ -145,11 +143,11 @@ impl Broker {
         Ok(Self {
             kind,
             dir: first
-                .data()
+                .data_dir()
                 .parent()
                 .map(Path::to_owned)
                 .unwrap_or_default(),
-            keep: true,
+            keep_dir: true,
             disk_bytes: None,
             bootstrap: bootstrap.map_err(|_| "a broker without an address")?,
             running: None,
@@ -166,7 +164,7 @@ impl Broker {
         let properties = dir.join("server.properties");
         let text = std::fs::read_to_string(&properties).map_err(|error| error.to_string())?;
         let mut moved = text.replace(
-            &from.data().display().to_string(),
+            &from.data_dir().display().to_string(),
             &dir.join("data").display().to_string(),
         );
         if matches!(kind, BrokerKind::Kafka(_)) {
@@ -182,7 +180,7 @@ impl Broker {
         let mut broker = Self {
             kind,
             dir,
-            keep: false,
+            keep_dir: false,
             disk_bytes: None,
             bootstrap: from.bootstrap,
             running: None,
@@ -214,15 +212,15 @@ impl Broker {
              share.coordinator.state.topic.min.isr=1\n\
              group.initial.rebalance.delay.ms=100\n",
             self.bootstrap,
-            self.data().display()
+            self.data_dir().display()
         );
         for line in settings {
             text.push_str(line);
             text.push('\n');
         }
-        std::fs::write(self.properties(), text).map_err(|error| error.to_string())?;
+        std::fs::write(self.properties_path(), text).map_err(|error| error.to_string())?;
         if let BrokerKind::Kafka(java) = &self.kind {
-            let properties = self.properties().display().to_string();
+            let properties = self.properties_path().display().to_string();
             java.run("kafka.tools.StorageTool")
                 .args([
                     "format",
@@ -234,19 +232,17 @@ impl Broker {
                 ])
                 .args(features.iter().flat_map(|feature| ["--feature", feature]))
                 .output()
-                .and_then(Output::success)?;
+                .and_then(Output::require_success)?;
         }
         Ok(())
     }
 
-    // RENAME properties properties_path
-    fn properties(&self) -> PathBuf {
+    fn properties_path(&self) -> PathBuf {
         self.dir.join("server.properties")
     }
 
     #[must_use]
-    // RENAME data data_dir
-    pub fn data(&self) -> PathBuf {
+    pub fn data_dir(&self) -> PathBuf {
         self.dir.join("data")
     }
 
@@ -307,7 +303,7 @@ impl Broker {
         until(LEADERSHIP_TIMEOUT, "the first broker leads", || {
             // Wait for all brokers, because some may still report the previous leader.
             for address in self.addresses() {
-                let view = Admin::of(vec![address]).topic(topic)?;
+                let view = Admin::from_addresses(vec![address]).topic(topic)?;
                 if view
                     .partitions
                     .iter()
@@ -331,7 +327,7 @@ impl Broker {
 
     /// Keeps the directory after the broker is dropped, for debugging.
     pub fn keep(&mut self) -> &Path {
-        self.keep = true;
+        self.keep_dir = true;
         if let Some(cluster) = &mut self.cluster {
             cluster.keep();
         }
@@ -343,14 +339,14 @@ impl Broker {
         if let Some(cluster) = &mut self.cluster {
             return cluster.node(0)?.start();
         }
-        let properties = self.properties().display().to_string();
+        let properties = self.properties_path().display().to_string();
         let run = match &self.kind {
             BrokerKind::Highwater(program) => Run::new(program).args(["server", &properties]),
             BrokerKind::Kafka(java) => java.broker("kafka.Kafka").args([&properties]),
         };
         let run = match self.disk_bytes {
             Some(bytes) => {
-                let data = self.data();
+                let data = self.data_dir();
                 std::fs::create_dir_all(&data).map_err(|error| error.to_string())?;
                 on_small_disk(run, bytes, &data)
             }
@@ -409,7 +405,7 @@ impl Broker {
 impl Drop for Broker {
     fn drop(&mut self) {
         self.kill();
-        if !self.keep {
+        if !self.keep_dir {
             // A leftover directory under the target directory is harmless.
             drop(std::fs::remove_dir_all(&self.dir));
         }
@@ -426,13 +422,12 @@ const UNSHARE_COMMAND: [&str; 6] = [
     "sh",
     "-c",
 ];
-// RENAME MOUNT MOUNT_SCRIPT
-const MOUNT: &str = "mount -t tmpfs -o size=$0 tmpfs \"$1\" && shift && exec \"$@\"";
+const MOUNT_SCRIPT: &str = "mount -t tmpfs -o size=$0 tmpfs \"$1\" && shift && exec \"$@\"";
 
 fn on_small_disk(run: Run, bytes: u64, data: &Path) -> Run {
     let (bytes, data) = (bytes.to_string(), data.display().to_string());
     let mut words = UNSHARE_COMMAND.to_vec();
-    words.extend([MOUNT, &bytes, &data]);
+    words.extend([MOUNT_SCRIPT, &bytes, &data]);
     run.wrapped_in(&words)
 }
 
@@ -442,7 +437,7 @@ pub fn check_small_disk_support() -> Result<(), Failure> {
     std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
     let output = on_small_disk(Run::new("true"), 1 << 20, &dir).output();
     output
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map(drop)
         .map_err(|reason| format!("cannot mount a tmpfs in a private namespace: {reason}"))
 }
@@ -452,7 +447,7 @@ fn copy_dir(from: &Path, to: &Path) -> Result<(), Failure> {
     Run::new("cp")
         .args(["-a", &from, &to])
         .output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map(drop)
 }
 

@@ -16,8 +16,7 @@ pub enum Verdict {
 
 impl Verdict {
     #[must_use]
-    // RENAME of from_bool
-    pub fn of(is_met: bool) -> Self {
+    pub fn from_bool(is_met: bool) -> Self {
         if is_met { Self::Met } else { Self::Missed }
     }
 }

@@ -18,8 +18,7 @@ const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
-    // RENAME GIVEN PORTS_TRIED
-    static GIVEN: AtomicU32 = AtomicU32::new(0);
+    static PORTS_TRIED: AtomicU32 = AtomicU32::new(0);
     let ports = match std::env::var(PORTS_VARIABLE) {
         Ok(text) => parse_range(&text)?,
         Err(_) => PORTS,
@@ -27,7 +26,7 @@ pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
     let count = ports.end - ports.start;
     let first = std::process::id().wrapping_mul(PID_STRIDE);
     for _ in 0..count {
-        let number = first.wrapping_add(GIVEN.fetch_add(1, Ordering::Relaxed));
+        let number = first.wrapping_add(PORTS_TRIED.fetch_add(1, Ordering::Relaxed));
         let port =
             u16::try_from(ports.start + number % count).map_err(|error| error.to_string())?;
         let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));

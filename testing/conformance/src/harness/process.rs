@@ -44,8 +44,7 @@ impl Output {
     }
 
     /// Returns `self` if the exit code is zero, and [`Output::failure_message`] otherwise.
-    // RENAME success require_success
-    pub fn success(self) -> Result<Self, Failure> {
+    pub fn require_success(self) -> Result<Self, Failure> {
         if self.is_success() {
             Ok(self)
         } else {
@@ -153,7 +152,7 @@ impl Run {
         });
         let stdout = child.stdout.take().map(read_in_background);
         let stderr = child.stderr.take().map(read_in_background);
-        let status = wait(&mut child, self.timeout);
+        let status = wait_or_kill(&mut child, self.timeout);
         let join_reader = |pipe: Option<thread::JoinHandle<Vec<u8>>>| {
             pipe.and_then(|pipe| pipe.join().ok()).unwrap_or_default()
         };
@@ -168,8 +167,7 @@ impl Run {
 
     /// Runs the command and calls `each` for every line of stdout. Fails unless the command exits
     /// successfully in time.
-    // RENAME lines for_each_line
-    pub fn lines(mut self, mut each: impl FnMut(&[u8])) -> Result<(), Failure> {
+    pub fn for_each_line(mut self, mut each: impl FnMut(&[u8])) -> Result<(), Failure> {
         let name = self.command.get_program().to_string_lossy().into_owned();
         self.command
             .stdin(Stdio::null())
@@ -182,7 +180,7 @@ impl Run {
         let stderr = child.stderr.take().map(read_in_background);
         let stdout = child.stdout.take();
         let timeout = self.timeout;
-        let waiter = thread::spawn(move || wait(&mut child, timeout));
+        let waiter = thread::spawn(move || wait_or_kill(&mut child, timeout));
         if let Some(stdout) = stdout {
             let mut reader = BufReader::with_capacity(1 << 16, stdout);
             let mut line = Vec::new();
@@ -202,7 +200,7 @@ impl Run {
             stdout: Vec::new(),
             stderr,
         }
-        .success()
+        .require_success()
         .map(drop)
     }
 
@@ -296,8 +294,7 @@ fn read_in_background(mut pipe: impl Read + Send + 'static) -> thread::JoinHandl
 }
 
 /// Waits for the child to exit. On timeout, kills it and returns `None`.
-// RENAME wait wait_or_kill
-fn wait(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
+fn wait_or_kill(child: &mut Child, timeout: Duration) -> Option<ExitStatus> {
     let deadline = Instant::now() + timeout;
     loop {
         if let Ok(Some(status)) = child.try_wait() {
@@ -348,12 +345,12 @@ impl BackgroundProcess {
 
     /// Sends SIGTERM and returns whether the process exited in time. Kills it otherwise.
     pub fn terminate(&mut self, timeout: Duration) -> bool {
-        send_signal(self.id(), "TERM").is_ok() && wait(&mut self.child, timeout).is_some()
+        send_signal(self.id(), "TERM").is_ok() && wait_or_kill(&mut self.child, timeout).is_some()
     }
 
     /// Waits for the exit code. Returns `None` if the process timed out or was killed.
     pub fn wait(&mut self, timeout: Duration) -> Option<i32> {
-        wait(&mut self.child, timeout).and_then(|status| status.code())
+        wait_or_kill(&mut self.child, timeout).and_then(|status| status.code())
     }
 
     #[must_use]

@@ -47,7 +47,7 @@ const COPYING_SYSCALLS: [&str; 6] = ["read", "pread", "recv", "write", "pwrite",
 pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let measured = match tools::strace().and_then(|strace| Ok((strace, tools::counting_library()?)))
     {
-        Ok((strace, library)) => measure(kind, &strace, &library),
+        Ok((strace, library)) => measure_costs(kind, &strace, &library),
         Err(missing) => return vec![Outcome::skipped("budgets", missing)],
     };
     let measured = match measured {
@@ -71,15 +71,18 @@ pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     outcomes
 }
 
-// RENAME measure measure_costs
-fn measure(kind: &BrokerKind, strace: &Strace, library: &Path) -> Result<[Counts; 2], Failure> {
+fn measure_costs(
+    kind: &BrokerKind,
+    strace: &Strace,
+    library: &Path,
+) -> Result<[Counts; 2], Failure> {
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
     let follower = CostMeter::attach(cluster.node(1)?, strace, library)?;
     cluster.launch()?;
-    cluster
-        .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]).with("retention.ms", "-1"))?;
+    cluster.admin().create_topic(
+        &NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]).with_config("retention.ms", "-1"),
+    )?;
     let mut connection = Connection::open(&cluster.node(0)?.bootstrap())?;
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
@@ -113,22 +116,23 @@ fn measure(kind: &BrokerKind, strace: &Strace, library: &Path) -> Result<[Counts
 
 /// The files and the metrics endpoint from which one broker's counts are read.
 struct CostMeter {
-    // RENAME calls trace_file
-    calls: PathBuf,
+    trace_file: PathBuf,
     memory: PathBuf,
-    // RENAME metrics metrics_address
-    metrics: SocketAddr,
+    metrics_address: SocketAddr,
 }
 
 impl CostMeter {
     fn attach(node: &mut Node, strace: &Strace, library: &Path) -> Result<Self, Failure> {
         let counter = Self {
-            calls: node.dir().join("calls"),
+            trace_file: node.dir().join("calls"),
             memory: node.dir().join("counts"),
-            metrics: free_address()?,
+            metrics_address: free_address()?,
         };
-        node.append_setting(&format!("highwater.metrics.listener={}", counter.metrics))?;
-        let mut words = strace.command_prefix(TRACE_FILTER, &counter.calls);
+        node.append_setting(&format!(
+            "highwater.metrics.listener={}",
+            counter.metrics_address
+        ))?;
+        let mut words = strace.command_prefix(TRACE_FILTER, &counter.trace_file);
         words.extend([
             "env".to_owned(),
             format!("LD_PRELOAD={}", library.display()),
@@ -147,7 +151,8 @@ impl CostMeter {
         let ([allocations, copied], _) = memory.as_chunks() else {
             return Err("the preloaded library wrote no counts".to_owned());
         };
-        let (calls, copied_by_kernel) = parse_trace(&String::from_utf8_lossy(&read(&self.calls)?));
+        let (calls, copied_by_kernel) =
+            parse_trace(&String::from_utf8_lossy(&read(&self.trace_file)?));
         Ok([
             calls,
             u64::from_ne_bytes(*allocations),
@@ -157,7 +162,7 @@ impl CostMeter {
 
     /// Returns the number of requests that the broker has received.
     fn requests(&self) -> Result<u64, Failure> {
-        let text = http::send("GET", self.metrics, "/metrics", "")?;
+        let text = http::send("GET", self.metrics_address, "/metrics", "")?;
         let lines = text
             .lines()
             .filter(|line| line.starts_with("kafka_network_requestmetrics_requests_total"));

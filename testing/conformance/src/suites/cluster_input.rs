@@ -18,7 +18,7 @@ use protocol::{ErrorCode, Uuid};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::{BrokerKind, free_address};
-use crate::harness::cluster::{Cluster, FIRST_CONTROLLER, Layout, NewTopic, PartitionView};
+use crate::harness::cluster::{Cluster, FIRST_CONTROLLER_ID, Layout, NewTopic, PartitionView};
 use crate::report::Outcome;
 
 const TOPIC: &str = "t";
@@ -59,7 +59,7 @@ const CASES: [InvalidRequestCase; 9] = [
     ),
     ("a heartbeat of a stale broker epoch", stale_heartbeat),
     ("a registration with a foreign cluster id", |stage| {
-        register(
+        expect_registration_error(
             stage,
             "another-cluster-of-theirs",
             ErrorCode::InconsistentClusterId,
@@ -91,7 +91,7 @@ pub fn run(kind: &BrokerKind) -> Result<Vec<Outcome>, Failure> {
     cluster.launch()?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     let view = cluster.admin().topic(TOPIC)?;
     let partition = view.partitions.into_iter().next().ok_or("no partition")?;
     let mut fixture = Fixture {
@@ -142,7 +142,10 @@ fn expect_error(actual: Result<i16, Failure>, expected: ErrorCode) -> Result<(),
 
 impl Fixture {
     fn controller(&mut self) -> Result<Connection, Failure> {
-        Connection::open_with_timeout(&self.cluster.node(FIRST_CONTROLLER)?.controller(), TIMEOUT)
+        Connection::open_with_timeout(
+            &self.cluster.node(FIRST_CONTROLLER_ID)?.controller_address(),
+            TIMEOUT,
+        )
     }
 
     fn fetch_request(&self, replica_id: i32, leader_epoch: i32) -> FetchRequest {
@@ -231,7 +234,7 @@ fn fetch_with_epoch_delta(
             fixture
                 .cluster
                 .admin()
-                .until_partition(TOPIC, TIMEOUT, "1 leads", |view| view.leader == 1)?;
+                .wait_for_partition(TOPIC, TIMEOUT, "1 leads", |view| view.leader == 1)?;
         let leader = fixture.cluster.node(1)?.bootstrap();
         let request = fixture.fetch_request(-1, fixture.view.leader_epoch + epoch_delta);
         let mut connection = Connection::open_with_timeout(&leader, TIMEOUT)?;
@@ -268,8 +271,11 @@ fn stale_heartbeat(fixture: &mut Fixture) -> Result<(), Failure> {
     )
 }
 
-// RENAME register expect_registration_error
-fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result<(), Failure> {
+fn expect_registration_error(
+    fixture: &mut Fixture,
+    cluster: &str,
+    expected: ErrorCode,
+) -> Result<(), Failure> {
     let request = BrokerRegistrationRequest {
         broker_id: 1,
         cluster_id: Text::from(cluster),
@@ -285,12 +291,12 @@ fn register(fixture: &mut Fixture, cluster: &str, expected: ErrorCode) -> Result
 fn vote_with_wrong_cluster_id(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = VoteRequest {
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
-        voter_id: FIRST_CONTROLLER,
+        voter_id: FIRST_CONTROLLER_ID,
         topics: vec![vote::TopicData {
             topic_name: Text::from("__cluster_metadata"),
             partitions: vec![vote::PartitionData {
                 replica_epoch: 1_000,
-                replica_id: FIRST_CONTROLLER + 1,
+                replica_id: FIRST_CONTROLLER_ID + 1,
                 last_offset: 1_000,
                 ..vote::PartitionData::default()
             }],

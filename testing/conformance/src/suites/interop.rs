@@ -6,7 +6,7 @@ use std::time::Duration;
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER, Layout, NewTopic, until};
+use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER_ID, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::report::Outcome;
 
@@ -18,8 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 struct Fixture<'a> {
     clients: &'a Clients,
     cluster: Cluster,
-    // RENAME written acked_count
-    written: usize,
+    acked_count: usize,
 }
 
 /// A named step. A failure skips the remaining steps.
@@ -82,14 +81,14 @@ pub fn in_kafka_cluster(
     layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     cluster.node(HIGHWATER_BROKER)?.set_kind(ours.clone());
-    for id in [FIRST_CONTROLLER, 0, 1] {
+    for id in [FIRST_CONTROLLER_ID, 0, 1] {
         cluster.node(id)?.spawn()?;
     }
     cluster.wait_until_formed()?;
     let fixture = Fixture {
         clients,
         cluster,
-        written: 0,
+        acked_count: 0,
     };
     Ok(run_steps(
         "among Java brokers",
@@ -116,7 +115,7 @@ pub fn in_highwater_cluster(
     layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
     // Let Kafka format all directories, so that the nodes agree on the cluster ID.
     let mut cluster = Cluster::prepare(kafka, &layout)?;
-    for id in [FIRST_CONTROLLER, 0] {
+    for id in [FIRST_CONTROLLER_ID, 0] {
         cluster.node(id)?.set_kind(ours.clone());
         cluster.node(id)?.spawn()?;
     }
@@ -124,7 +123,7 @@ pub fn in_highwater_cluster(
     let fixture = Fixture {
         clients,
         cluster,
-        written: 0,
+        acked_count: 0,
     };
     Ok(run_steps(
         "under our controller",
@@ -147,10 +146,9 @@ fn run_steps(prefix: &str, steps: &[Step], mut fixture: Fixture<'_>) -> Vec<Outc
 }
 
 impl Fixture<'_> {
-    // RENAME write produce_records
-    fn write(&mut self, count: usize) -> Result<(), Failure> {
+    fn produce_records(&mut self, count: usize) -> Result<(), Failure> {
         let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
-        let lines: String = (self.written..self.written + count)
+        let lines: String = (self.acked_count..self.acked_count + count)
             .map(|number| format!("{number}\n"))
             .collect();
         kcat.run(&self.cluster.bootstrap())
@@ -158,49 +156,46 @@ impl Fixture<'_> {
             .args(["-X", "message.timeout.ms=30000"])
             .stdin(lines)
             .output()
-            .and_then(Output::success)?;
-        self.written += count;
+            .and_then(Output::require_success)?;
+        self.acked_count += count;
         Ok(())
     }
 
     /// Waits until a consumer reads all written records in order.
-    // RENAME read verify_records
-    fn read(&self) -> Result<(), Failure> {
+    fn verify_records(&self) -> Result<(), Failure> {
         let kcat = self.clients.kcat.as_ref().map_err(ToString::to_string)?;
         until(TIMEOUT, "a consumer reads all records", || {
             let output = kcat
                 .run(&self.cluster.bootstrap())
                 .args(["-C", "-t", TOPIC, "-p", "0", "-o", "beginning", "-e", "-q"])
                 .output()
-                .and_then(Output::success)?;
+                .and_then(Output::require_success)?;
             let read: Vec<usize> = output
                 .text()
                 .lines()
                 .filter_map(|line| line.parse().ok())
                 .collect();
-            let all = read.iter().copied().eq(0..self.written);
+            let all = read.iter().copied().eq(0..self.acked_count);
             if all {
                 return Ok(Some(()));
             }
-            Err(format!("{} of {} lines", read.len(), self.written))
+            Err(format!("{} of {} lines", read.len(), self.acked_count))
         })
     }
 
-    // RENAME until_isr wait_for_isr
-    fn until_isr(&self, expected: &[i32]) -> Result<(), Failure> {
+    fn wait_for_isr(&self, expected: &[i32]) -> Result<(), Failure> {
         let description = format!("the ISR is {expected:?}");
         let admin = self.cluster.admin();
         admin
-            .until_partition(TOPIC, TIMEOUT, &description, |view| view.isr == expected)
+            .wait_for_partition(TOPIC, TIMEOUT, &description, |view| view.isr == expected)
             .map(drop)
     }
 
-    // RENAME until_leader wait_for_leader
-    fn until_leader(&self, expected: i32) -> Result<(), Failure> {
+    fn wait_for_leader(&self, expected: i32) -> Result<(), Failure> {
         let description = format!("{expected} leads");
         let admin = self.cluster.admin();
         admin
-            .until_partition(TOPIC, TIMEOUT, &description, |view| view.leader == expected)
+            .wait_for_partition(TOPIC, TIMEOUT, &description, |view| view.leader == expected)
             .map(drop)
     }
 
@@ -211,7 +206,7 @@ impl Fixture<'_> {
             Ok((admin.reassignment_count()? == 0).then_some(()))
         })?;
         admin.elect_preferred(TOPIC, &[0])?;
-        self.until_leader(order.first().copied().unwrap_or(-1))
+        self.wait_for_leader(order.first().copied().unwrap_or(-1))
     }
 }
 
@@ -221,7 +216,7 @@ fn start_and_await_unfencing(fixture: &mut Fixture<'_>, id: i32) -> Result<(), F
     until(TIMEOUT, "the broker is unfenced", || {
         Ok(admin.brokers()?.contains(&id).then_some(()))
     })?;
-    let broker_admin = Admin::of(vec![fixture.cluster.node(id)?.bootstrap()]);
+    let broker_admin = Admin::from_addresses(vec![fixture.cluster.node(id)?.bootstrap()]);
     until(TIMEOUT, "the broker sees the other brokers", || {
         Ok((broker_admin.brokers()?.len() >= 2).then_some(()))
     })
@@ -237,11 +232,12 @@ fn java_broker_registers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 fn follower_joins_isr(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let replicas = fixture.cluster.brokers();
-    let topic = NewTopic::with_assignment(TOPIC, &[&replicas]).with("min.insync.replicas", "2");
-    fixture.cluster.admin().create(&topic)?;
-    fixture.write(500)?;
-    fixture.until_isr(&replicas)?;
-    fixture.read()
+    let topic =
+        NewTopic::with_assignment(TOPIC, &[&replicas]).with_config("min.insync.replicas", "2");
+    fixture.cluster.admin().create_topic(&topic)?;
+    fixture.produce_records(500)?;
+    fixture.wait_for_isr(&replicas)?;
+    fixture.verify_records()
 }
 
 fn logs_are_identical(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
@@ -262,50 +258,50 @@ fn logs_are_identical(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 fn highwater_leads(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.move_leadership(&[HIGHWATER_BROKER, 0, 1])?;
-    fixture.write(500)?;
-    fixture.until_isr(&[0, 1, 2])?;
-    fixture.read()?;
+    fixture.produce_records(500)?;
+    fixture.wait_for_isr(&[0, 1, 2])?;
+    fixture.verify_records()?;
     logs_are_identical(fixture)
 }
 
 fn java_leads(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.move_leadership(&[1, 0])?;
-    fixture.write(500)?;
-    fixture.until_isr(&[0, 1])?;
-    fixture.read()?;
+    fixture.produce_records(500)?;
+    fixture.wait_for_isr(&[0, 1])?;
+    fixture.verify_records()?;
     logs_are_identical(fixture)
 }
 
 fn shrinks_and_expands_isr(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.node(1)?.kill();
-    fixture.until_isr(&[0, 2])?;
-    fixture.write(100)?;
+    fixture.wait_for_isr(&[0, 2])?;
+    fixture.produce_records(100)?;
     fixture.cluster.node(1)?.start()?;
-    fixture.until_isr(&[0, 1, 2])?;
-    fixture.read()
+    fixture.wait_for_isr(&[0, 1, 2])?;
+    fixture.verify_records()
 }
 
 fn hands_over_leadership(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.node(HIGHWATER_BROKER)?.stop()?;
-    fixture.until_isr(&[0, 1])?;
-    fixture.write(100)?;
-    fixture.read()
+    fixture.wait_for_isr(&[0, 1])?;
+    fixture.produce_records(100)?;
+    fixture.verify_records()
 }
 
 fn rejoins_isr(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.node(HIGHWATER_BROKER)?.start()?;
-    fixture.until_isr(&[0, 1, 2])?;
+    fixture.wait_for_isr(&[0, 1, 2])?;
     logs_are_identical(fixture)
 }
 
 fn fails_over_to_java_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.move_leadership(&[HIGHWATER_BROKER, 0, 1])?;
-    fixture.write(100)?;
+    fixture.produce_records(100)?;
     fixture.cluster.node(HIGHWATER_BROKER)?.kill();
-    fixture.until_isr(&[0, 1])?;
-    fixture.write(100)?;
-    fixture.read()?;
+    fixture.wait_for_isr(&[0, 1])?;
+    fixture.produce_records(100)?;
+    fixture.verify_records()?;
     fixture.cluster.node(HIGHWATER_BROKER)?.start()?;
-    fixture.until_isr(&[0, 1, 2])?;
+    fixture.wait_for_isr(&[0, 1, 2])?;
     logs_are_identical(fixture)
 }

@@ -8,8 +8,7 @@ use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Output;
 use crate::tools::Java;
 
-// RENAME MODULE LOGIN_MODULE
-const MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+const LOGIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
 /// `admin` is a super user, and `alice` is the principal whose permissions are tested.
 const USERS: [&str; 3] = ["admin", "alice", "bob"];
 
@@ -18,7 +17,7 @@ pub fn run_cases(kind: &BrokerKind, java: &Java) -> Result<Vec<String>, Failure>
     let users = USERS.map(|user| format!(" user_{user}=\"{user}-secret\""));
     let users = users.concat();
     let login = format!(
-        "listener.name.plaintext.plain.sasl.jaas.config={MODULE} username=\"admin\" \
+        "listener.name.plaintext.plain.sasl.jaas.config={LOGIN_MODULE} username=\"admin\" \
          password=\"admin-secret\"{users};"
     );
     let settings = [
@@ -40,7 +39,7 @@ pub fn run_cases(kind: &BrokerKind, java: &Java) -> Result<Vec<String>, Failure>
     let printed = run
         .timeout_seconds(900)
         .output()
-        .and_then(Output::success)?;
+        .and_then(Output::require_success)?;
     let mut results: Vec<_> = printed.text().lines().map(str::to_owned).collect();
     results.extend(clients::run_cases(&broker, java)?);
     Ok(results)
@@ -52,11 +51,11 @@ fn write_client_config(broker: &Broker, user: &str) -> Result<String, Failure> {
         "bootstrap.servers={}\n\
          security.protocol=SASL_PLAINTEXT\n\
          sasl.mechanism=PLAIN\n\
-         sasl.jaas.config={MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
+         sasl.jaas.config={LOGIN_MODULE} username=\"{user}\" password=\"{user}-secret\";\n",
         broker.bootstrap()
     );
     let path = broker
-        .data()
+        .data_dir()
         .with_file_name(format!("{user}.client.properties"));
     std::fs::write(&path, text).map_err(|error| error.to_string())?;
     Ok(path.display().to_string())

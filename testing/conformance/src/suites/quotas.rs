@@ -42,7 +42,7 @@ pub fn measure_clients(kind: &BrokerKind, java: &Java) -> Result<Measurements, F
     let printed = run
         .timeout_seconds(180)
         .output()
-        .and_then(Output::success)?;
+        .and_then(Output::require_success)?;
     Ok(parse_measurements(&printed))
 }
 
@@ -56,12 +56,12 @@ pub fn measure_replication(kind: &BrokerKind, java: &Java) -> Result<Measurement
     let [first, second] = ids[..] else {
         return Err("expected exactly two brokers".to_owned());
     };
-    admin.create(&NewTopic::with_assignment(TOPIC, &[&[first]]))?;
+    admin.create_topic(&NewTopic::with_assignment(TOPIC, &[&[first]]))?;
     let bytes = BACKLOG_BYTES.to_string();
     let fill = java.run("Quotas").args(["fill", &bootstrap, TOPIC, &bytes]);
     fill.timeout_seconds(60)
         .output()
-        .and_then(Output::success)?;
+        .and_then(Output::require_success)?;
     let plan = format!(
         "{{\"version\":1,\"partitions\":[{{\"topic\":\"{TOPIC}\",\"partition\":0,\"replicas\":\
          [{first},{second}]}}]}}"
@@ -78,7 +78,7 @@ pub fn measure_replication(kind: &BrokerKind, java: &Java) -> Result<Measurement
             &file,
         ];
         let run = run.args(common).args(arguments).timeout_seconds(60);
-        run.output().and_then(Output::success)
+        run.output().and_then(Output::require_success)
     };
     let limit = REPLICATION_LIMIT.to_string();
     tool(&["--execute", "--throttle", &limit])?;
@@ -91,7 +91,10 @@ pub fn measure_replication(kind: &BrokerKind, java: &Java) -> Result<Measurement
     let elapsed_ms = u64::try_from(start.elapsed().as_millis()).unwrap_or(u64::MAX);
     tool(&["--verify"])?;
     let run = java.run("Quotas").args(["throttles", &bootstrap, TOPIC]);
-    let printed = run.timeout_seconds(60).output().and_then(Output::success)?;
+    let printed = run
+        .timeout_seconds(60)
+        .output()
+        .and_then(Output::require_success)?;
     let mut measured = parse_measurements(&printed);
     let replicated = BACKLOG_BYTES.saturating_sub(already_copied);
     measured.insert(

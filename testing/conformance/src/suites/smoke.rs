@@ -24,7 +24,9 @@ pub fn run() -> Result<Vec<Outcome>, Failure> {
     let bootstrap = broker.bootstrap();
     outcomes.extend(match tools::java() {
         Ok(java) => {
-            let run = java.checks().args(["smoke", &bootstrap, "smoke-java"]);
+            let run = java
+                .checks_program()
+                .args(["smoke", &bootstrap, "smoke-java"]);
             program_outcomes("smoke: java", run.timeout_seconds(180).output())
         }
         Err(missing) => vec![Outcome::skipped("smoke: java", missing)],

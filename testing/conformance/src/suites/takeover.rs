@@ -16,8 +16,7 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const TOPICS: [&str; 2] = ["idempotent", "plain"];
 const RECORDS: usize = 1000;
 /// Number of records that the group has consumed and committed.
-// RENAME COMMITTED COMMITTED_RECORDS
-const COMMITTED: usize = 300;
+const COMMITTED_RECORDS: usize = 300;
 const GROUP: &str = "readers";
 
 type Step = (&'static str, fn(&mut Takeover<'_>) -> Result<(), Failure>);
@@ -137,23 +136,24 @@ fn populate_cluster(cluster: &Cluster, kafka: &Java, kcat: &Kcat) -> Result<(), 
     ];
     for (topic, settings) in TOPICS.iter().zip(settings) {
         let new = NewTopic::auto_assigned(topic, 3, 3)
-            .with("min.insync.replicas", "2")
-            .with("retention.ms", "-1");
-        admin.create(&new)?;
-        write(kcat, &bootstrap, topic, lines(topic, 0, RECORDS), &settings)?;
+            .with_config("min.insync.replicas", "2")
+            .with_config("retention.ms", "-1");
+        admin.create_topic(&new)?;
+        produce_records(kcat, &bootstrap, topic, lines(topic, 0, RECORDS), &settings)?;
     }
-    admin.create(&NewTopic::auto_assigned("gone", 2, 3))?;
-    write(kcat, &bootstrap, "gone", lines("gone", 0, 10), &[])?;
-    admin.delete("gone")?;
-    let read = read_as_group(kafka, &bootstrap, COMMITTED)?.success()?;
+    admin.create_topic(&NewTopic::auto_assigned("gone", 2, 3))?;
+    produce_records(kcat, &bootstrap, "gone", lines("gone", 0, 10), &[])?;
+    admin.delete_topic("gone")?;
+    let read = read_as_group(kafka, &bootstrap, COMMITTED_RECORDS)?.require_success()?;
     match read.text().lines().count() {
-        COMMITTED => Ok(()),
-        count => Err(format!("the group read {count} records of {COMMITTED}")),
+        COMMITTED_RECORDS => Ok(()),
+        count => Err(format!(
+            "the group read {count} records of {COMMITTED_RECORDS}"
+        )),
     }
 }
 
-// RENAME write produce_records
-fn write(
+fn produce_records(
     kcat: &Kcat,
     bootstrap: &str,
     topic: &str,
@@ -166,7 +166,7 @@ fn write(
         .stdin(lines)
         .timeout_seconds(60)
         .output()?
-        .success()
+        .require_success()
         .map(drop)
 }
 
@@ -187,8 +187,7 @@ fn read_as_group(kafka: &Java, bootstrap: &str, count: usize) -> Result<Output, 
 }
 
 impl Takeover<'_> {
-    // RENAME import run_import
-    fn import(&mut self, more: &[&str]) -> Result<Output, Failure> {
+    fn run_import(&mut self, more: &[&str]) -> Result<Output, Failure> {
         let BrokerKind::Highwater(program) = self.ours else {
             return Err("only a Highwater broker takes a cluster over".to_owned());
         };
@@ -205,7 +204,7 @@ impl Takeover<'_> {
     }
 
     fn dump_znodes(&mut self) -> Result<String, Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         Ok(format!("{:?}", self.kafka.read_znode_tree(&connect)?))
     }
 }
@@ -225,7 +224,10 @@ fn start_fails_before_import(takeover: &mut Takeover<'_>) -> Result<(), Failure>
 
 fn dry_run_changes_nothing(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let before = takeover.dump_znodes()?;
-    let reported = takeover.import(&["--dry-run"])?.success()?.text();
+    let reported = takeover
+        .run_import(&["--dry-run"])?
+        .require_success()?
+        .text();
     let missing = TOPICS.iter().find(|topic| !reported.contains(**topic));
     if let Some(topic) = missing {
         return Err(format!("the dry run does not list {topic}: {reported}"));
@@ -237,7 +239,7 @@ fn dry_run_changes_nothing(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
 }
 
 fn import_fails_while_sessions_are_alive(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
-    let output = takeover.import(&[])?;
+    let output = takeover.run_import(&[])?;
     let reported = output.combined_text();
     let parts = ["/brokers/ids/0: broker 0 runs", "nothing was changed"];
     if output.is_success() || parts.iter().any(|part| !reported.contains(part)) {
@@ -251,7 +253,7 @@ fn import_fails_while_sessions_are_alive(takeover: &mut Takeover<'_>) -> Result<
 
 fn import_succeeds_after_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let reported = until(TIMEOUT, "the sessions have ended", || {
-        let reported = takeover.import(&["--dry-run"])?.success()?;
+        let reported = takeover.run_import(&["--dry-run"])?.require_success()?;
         Ok(Some(reported.text()))
     })?;
     let unclean = reported.matches("was not closed in order").count();
@@ -262,7 +264,7 @@ fn import_succeeds_after_kill(takeover: &mut Takeover<'_>) -> Result<(), Failure
 }
 
 fn import_succeeds(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
-    takeover.import(&[])?.success()?;
+    takeover.run_import(&[])?.require_success()?;
     takeover.cluster.launch()?;
     let admin = takeover.cluster.admin();
     for topic in TOPICS {
@@ -282,7 +284,7 @@ fn import_succeeds(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         .args(["--describe", "--topic", TOPICS[0]])
         .timeout_seconds(60)
         .output()?
-        .success()?
+        .require_success()?
         .text();
     let settings = ["min.insync.replicas=2", "retention.ms=-1"];
     match settings
@@ -304,7 +306,7 @@ fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
             .args(["-C", "-t", topic, "-p", "0", "-o", "beginning", "-e", "-q"])
             .timeout_seconds(60)
             .output()?
-            .success()?
+            .require_success()?
             .text();
         let theirs = takeover
             .kafka
@@ -314,7 +316,7 @@ fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
             .args(["--max-messages", &RECORDS.to_string()])
             .timeout_seconds(60)
             .output()?
-            .success()?
+            .require_success()?
             .text();
         for (client, read) in [("kcat", ours), ("Kafka's console consumer", theirs)] {
             if read != expected {
@@ -340,9 +342,9 @@ fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
         ])
         .timeout_seconds(60)
         .output()?
-        .success()?
+        .require_success()?
         .text();
-    let committed = COMMITTED.to_string();
+    let committed = COMMITTED_RECORDS.to_string();
     let is_listed = groups.lines().any(|line| {
         let mut words = line.split_whitespace();
         words.next() == Some(GROUP)
@@ -352,7 +354,9 @@ fn data_is_preserved(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     });
     match is_listed {
         true => Ok(()),
-        false => Err(format!("{COMMITTED} is not the committed offset: {groups}")),
+        false => Err(format!(
+            "{COMMITTED_RECORDS} is not the committed offset: {groups}"
+        )),
     }
 }
 
@@ -361,12 +365,12 @@ fn clients_resume(takeover: &mut Takeover<'_>) -> Result<(), Failure> {
     let topic = TOPICS[0];
     let more = lines(topic, RECORDS, 10);
     let settings = ["enable.idempotence=true", "compression.codec=zstd"];
-    write(takeover.kcat, &bootstrap, topic, more, &settings)?;
-    let rest = RECORDS + 10 - COMMITTED;
+    produce_records(takeover.kcat, &bootstrap, topic, more, &settings)?;
+    let rest = RECORDS + 10 - COMMITTED_RECORDS;
     let read = read_as_group(takeover.kafka, &bootstrap, rest)?
-        .success()?
+        .require_success()?
         .text();
-    match read == lines(topic, COMMITTED, rest) {
+    match read == lines(topic, COMMITTED_RECORDS, rest) {
         true => Ok(()),
         false => Err(format!(
             "the group reads {} lines that begin with {:?}, not the {rest} after its offset",

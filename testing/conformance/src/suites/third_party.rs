@@ -13,8 +13,7 @@ use crate::report::{CheckStatus, Outcome, Tally};
 use crate::{Failure, target};
 
 /// Time allowed for downloading and building a suite's dependencies on a busy machine.
-// RENAME FETCH_SECONDS BUILD_TIMEOUT_SECONDS
-const FETCH_SECONDS: u64 = 3600;
+const BUILD_TIMEOUT_SECONDS: u64 = 3600;
 
 #[derive(Clone, Copy, Debug)]
 pub struct Suite {
@@ -53,8 +52,7 @@ pub const SUITES: [Suite; 4] = [
 
 /// Tests that need an unsupported feature, as lines of `suite: test = feature`. A `*` in the test
 /// name is a wildcard.
-// RENAME UNSUPPORTED UNSUPPORTED_TESTS
-const UNSUPPORTED: &str = include_str!("../../third-party-unsupported.txt");
+const UNSUPPORTED_TESTS: &str = include_str!("../../third-party-unsupported.txt");
 
 /// Prefix of lines that apply only to clusters with several brokers.
 const MULTI_BROKER_PREFIX: &str = "among several, ";
@@ -62,7 +60,7 @@ const MULTI_BROKER_PREFIX: &str = "among several, ";
 /// Returns the unsupported feature that `test` needs on a cluster of `nodes` brokers, if any.
 #[must_use]
 pub fn unsupported_feature(test: &str, nodes: usize) -> Option<&'static str> {
-    let lines = UNSUPPORTED
+    let lines = UNSUPPORTED_TESTS
         .lines()
         .filter_map(|line| line.split_once(" = "));
     let mut matching =
@@ -135,7 +133,7 @@ fn run_script(
         .env("NODES", nodes.to_string())
         .env("LIMIT", suite.timeout_seconds.to_string());
     let output = run
-        .timeout_seconds(suite.timeout_seconds + FETCH_SECONDS)
+        .timeout_seconds(suite.timeout_seconds + BUILD_TIMEOUT_SECONDS)
         .output()?;
     Ok(output.text())
 }

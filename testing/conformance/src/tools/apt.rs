@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require, tool_dir};
+use super::{Missing, announce_download, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Libraries that kcat needs and that a minimal machine may lack, with the packages that provide
@@ -57,7 +57,7 @@ pub fn kcat() -> Result<Kcat, Missing> {
         .base_command()
         .args(["-V"])
         .output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map_err(Missing)?;
     let version = output
         .text()
@@ -103,7 +103,7 @@ fn fetch_missing_libraries(kcat: &Kcat, dir: &Path) -> Result<(), Missing> {
 
 /// Unpacks a package and all its dependencies that are not installed.
 pub(super) fn unpack_with_dependencies(dir: &Path, package: &str) -> Result<(), Missing> {
-    require("apt-get")?;
+    require_program("apt-get")?;
     let install = ["install", "--simulate", "--no-install-recommends", package];
     let simulated = run_apt_get(|| Run::new("apt-get").args(install))?;
     let installed = simulated
@@ -125,7 +125,7 @@ fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
         run()
             .timeout_seconds(300)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
     };
     if let Ok(output) = attempt() {
         return Ok(output.text());
@@ -134,7 +134,7 @@ fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
     let updated = update
         .timeout_seconds(300)
         .output()
-        .and_then(Output::success);
+        .and_then(Output::require_success);
     updated.map_err(|reason| Missing(format!("apt-get update: {reason}")))?;
     let output = attempt().map_err(|reason| Missing(format!("apt-get: {reason}")))?;
     Ok(output.text())
@@ -142,8 +142,8 @@ fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
 
 /// Downloads and unpacks packages.
 pub(super) fn unpack(dir: &Path, packages: &[&str]) -> Result<(), Missing> {
-    require("apt-get")?;
-    require("dpkg")?;
+    require_program("apt-get")?;
+    require_program("dpkg")?;
     let download = || Run::new("apt-get").args(["download", "-q"]).args(packages);
     run_apt_get(|| download().current_dir(dir))?;
     let listed = std::fs::read_dir(dir).map_err(|error| Missing(error.to_string()))?;
@@ -151,7 +151,9 @@ pub(super) fn unpack(dir: &Path, packages: &[&str]) -> Result<(), Missing> {
         let path = entry.path();
         if path.extension().is_some_and(|extension| extension == "deb") {
             let run = Run::new("dpkg").args(["-x".as_ref(), path.as_os_str(), dir.as_os_str()]);
-            run.output().and_then(Output::success).map_err(Missing)?;
+            run.output()
+                .and_then(Output::require_success)
+                .map_err(Missing)?;
             std::fs::remove_file(&path).map_err(|error| Missing(error.to_string()))?;
         }
     }
@@ -159,8 +161,7 @@ pub(super) fn unpack(dir: &Path, packages: &[&str]) -> Result<(), Missing> {
 }
 
 /// Returns about 30 MB of real text: the files of the Unicode Character Database.
-// RENAME data_set text_corpus_files
-pub fn data_set() -> Result<Vec<PathBuf>, Missing> {
+pub fn text_corpus_files() -> Result<Vec<PathBuf>, Missing> {
     let dir = tool_dir("unicode-data")?;
     let texts = dir.join("usr/share/unicode");
     if !texts.is_dir() {

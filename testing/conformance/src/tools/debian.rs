@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, apt, require, tool_dir};
+use super::{Missing, announce_download, apt, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Locates or bootstraps a Debian root file system with systemd, of the same release as the host.
@@ -13,7 +13,7 @@ pub fn debian() -> Result<PathBuf, Missing> {
     if root.is_dir() {
         return Ok(root);
     }
-    require("unshare")?;
+    require_program("unshare")?;
     announce_download("a Debian system");
     apt::unpack(&tools, &["debootstrap"])?;
     let unfinished = tools.join("unfinished");
@@ -27,7 +27,9 @@ pub fn debian() -> Result<PathBuf, Missing> {
         ])
         .args([&unfinished])
         .timeout_seconds(900);
-    run.output().and_then(Output::success).map_err(Missing)?;
+    run.output()
+        .and_then(Output::require_success)
+        .map_err(Missing)?;
     std::fs::rename(&unfinished, &root).map_err(|error| Missing(error.to_string()))?;
     Ok(root)
 }

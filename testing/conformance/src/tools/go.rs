@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, require, tool_dir};
+use super::{Missing, announce_download, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -40,7 +40,7 @@ fn version_of(module: &str) -> String {
 
 /// Builds `testing/conformance/go`. Go downloads the modules itself.
 pub fn go_client() -> Result<GoClient, Missing> {
-    require("go")?;
+    require_program("go")?;
     let program = tool_dir("go")?.join("client");
     let source = root().join("testing/conformance/go");
     announce_download("and building the Go client");
@@ -54,7 +54,7 @@ pub fn go_client() -> Result<GoClient, Missing> {
         .current_dir(&source)
         .timeout_seconds(600)
         .output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map_err(|reason| Missing(format!("go build: {reason}")))?;
     let go = Run::new("go")
         .args(["env", "GOVERSION"])

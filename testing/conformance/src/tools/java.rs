@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::maven::download_jars;
-use super::{Missing, require};
+use super::{Missing, require_program};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -102,7 +102,7 @@ impl Java {
                 "-XX:+UseSerialGC",
                 "-XX:TieredStopAtLevel=1",
             ])
-            .args([self.logging()])
+            .args([self.logging_option()])
             .args(&self.options)
             .args(["-cp", &self.class_path(), class])
     }
@@ -110,7 +110,7 @@ impl Java {
     /// Returns a shell script that runs `class`, like Kafka's own scripts.
     #[must_use]
     pub fn script(&self, class: &str) -> String {
-        let (logging, class_path) = (self.logging(), self.class_path());
+        let (logging, class_path) = (self.logging_option(), self.class_path());
         format!(
             "#!/bin/sh\nexec java -Xmx256m -XX:TieredStopAtLevel=1 '{logging}' -cp '{class_path}' \
              {class} \"$@\"\n"
@@ -137,7 +137,7 @@ impl Java {
         Run::new("java").args([
             format!("-Xmx{heap}").as_str(),
             "-XX:+UseSerialGC",
-            &self.logging(),
+            &self.logging_option(),
             "-cp",
             &self.class_path(),
             class,
@@ -146,29 +146,25 @@ impl Java {
 
     /// Returns a command that runs `testing/conformance/java/Checks.java`.
     #[must_use]
-    // RENAME checks checks_program
-    pub fn checks(&self) -> Run {
+    pub fn checks_program(&self) -> Run {
         self.run("Checks")
     }
 
     /// Returns a command that runs `testing/conformance/java/Chaos.java`.
     #[must_use]
-    // RENAME chaos chaos_program
-    pub fn chaos(&self) -> Run {
+    pub fn chaos_program(&self) -> Run {
         self.run_with_heap("768m", "Chaos")
     }
 
     /// Returns a command that runs `testing/conformance/java/Bank.java`.
     #[must_use]
-    // RENAME bank bank_program
-    pub fn bank(&self) -> Run {
+    pub fn bank_program(&self) -> Run {
         self.run("Bank")
     }
 
     /// Returns a command that runs `testing/conformance/java/Ride.java`.
     #[must_use]
-    // RENAME ride paced_producer
-    pub fn ride(&self) -> Run {
+    pub fn paced_producer(&self) -> Run {
         self.run("Ride")
     }
 
@@ -188,7 +184,7 @@ impl Java {
         if fresh {
             return Ok(());
         }
-        require("javac")?;
+        require_program("javac")?;
         Run::new("javac")
             .args([
                 "-cp",
@@ -198,14 +194,13 @@ impl Java {
             ])
             .args(sources)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map_err(|reason| Missing(format!("javac: {reason}")))?;
         Ok(())
     }
 
     #[must_use]
-    // RENAME kafka kafka_version
-    pub fn kafka(&self) -> &'static str {
+    pub fn kafka_version(&self) -> &'static str {
         self.release.kafka
     }
 
@@ -225,8 +220,7 @@ impl Java {
         ])
     }
 
-    // RENAME logging logging_option
-    fn logging(&self) -> String {
+    fn logging_option(&self) -> String {
         let (file, _, property) = self.release.logging;
         format!("{property}{}", self.dir.join(file).display())
     }
@@ -255,7 +249,7 @@ pub fn kafka_3() -> Result<Java, Missing> {
 }
 
 fn install_release(release: Release) -> Result<Java, Missing> {
-    require("java")?;
+    require_program("java")?;
     let (file, text, _) = release.logging;
     let dir = download_jars(
         &format!("kafka-{}", release.kafka),

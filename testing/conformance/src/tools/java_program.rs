@@ -3,15 +3,13 @@
 use std::path::PathBuf;
 
 use super::maven::{Artifact, download_jars};
-use super::{Missing, require};
+use super::{Missing, require_program};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Logging backend for SLF4J 1.7.
-// RENAME LOGGER LOGGER_ARTIFACT
-const LOGGER: Artifact<'_> = ["org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3"];
-// RENAME LOGGING LOGGING_CONFIG
-const LOGGING: &str = r#"<Configuration>
+const LOGGER_ARTIFACT: Artifact<'_> = ["org.apache.logging.log4j", "log4j-slf4j-impl", "2.24.3"];
+const LOGGING_CONFIG: &str = r#"<Configuration>
   <Appenders><Console name="C" target="SYSTEM_ERR"><PatternLayout pattern="%d %p %c{1} %m%n"/></Console></Appenders>
   <Loggers><Root level="WARN"><AppenderRef ref="C"/></Root></Loggers>
 </Configuration>
@@ -47,17 +45,17 @@ impl JavaProgram {
 /// Locates or downloads the artifacts, and compiles `testing/conformance/java/NAME` against them.
 /// Requires a JDK and Maven.
 pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
-    require("java")?;
-    require("javac")?;
+    require_program("java")?;
+    require_program("javac")?;
     let version = artifacts.first().map_or("", |[_, _, version]| version);
     let mut all = artifacts.to_vec();
-    all.push(LOGGER);
+    all.push(LOGGER_ARTIFACT);
     let dir_name = format!("{name}-{version}");
     let dir = download_jars(
         &dir_name,
         &format!("{name}'s jars"),
         &all,
-        &[("log4j2.xml", LOGGING)],
+        &[("log4j2.xml", LOGGING_CONFIG)],
     )?;
     let sources = root().join("testing/conformance/java").join(name);
     let listed = std::fs::read_dir(&sources);
@@ -68,7 +66,7 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
     let compile = compile
         .args([dir.join("classes")])
         .args(paths.filter(is_source));
-    let compiled = compile.output().and_then(Output::success);
+    let compiled = compile.output().and_then(Output::require_success);
     compiled.map_err(|reason| Missing(format!("javac: {reason}")))?;
     Ok(JavaProgram {
         dir,

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require, tool_dir};
+use super::{Missing, announce_download, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Maven coordinates: group, name and version.
@@ -20,7 +20,7 @@ pub(super) fn download_jars(
     if dir.join("ready").is_file() {
         return Ok(dir);
     }
-    require("mvn")?;
+    require_program("mvn")?;
     announce_download(description);
     write(&dir.join("pom.xml"), &render_pom(artifacts))?;
     for (file, text) in files {
@@ -36,7 +36,7 @@ pub(super) fn download_jars(
         .current_dir(&dir)
         .timeout_seconds(900)
         .output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map_err(|reason| Missing(format!("mvn: {reason}")))?;
     write(&dir.join("ready"), "")?;
     Ok(dir)

@@ -18,14 +18,14 @@ mod zookeeper;
 
 use std::path::PathBuf;
 
-pub use apt::{Kcat, data_set, kcat};
+pub use apt::{Kcat, kcat, text_corpus_files};
 pub use debian::debian;
 pub use go::{GoClient, go_client};
 pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kafka_3, kafka_4};
 pub use java_program::{JavaProgram, java_program};
 pub use node::{Node, node};
 pub use postgres::{Postgres, postgres};
-pub use preload::{counting_library, disk_faults, faketime};
+pub use preload::{counting_library, disk_fault_library, faketime};
 pub use prometheus::{Prometheus, java_exporter, prometheus};
 pub use python::{Python, faust, python};
 pub use strace::{Strace, strace};
@@ -52,15 +52,13 @@ fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
     Ok(dir)
 }
 
-// RENAME on_path is_on_path
-fn on_path(program: &str) -> bool {
+fn is_on_path(program: &str) -> bool {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&paths).any(|dir| dir.join(program).is_file())
 }
 
-// RENAME require require_program
-fn require(program: &str) -> Result<(), Missing> {
-    if on_path(program) {
+fn require_program(program: &str) -> Result<(), Missing> {
+    if is_on_path(program) {
         Ok(())
     } else {
         Err(Missing(format!("no {program}")))

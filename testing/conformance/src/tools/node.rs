@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, require, tool_dir};
+use super::{Missing, announce_download, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -27,7 +27,7 @@ impl Node {
 
 /// Installs the packages if necessary. Requires `node` and `npm`.
 pub fn node() -> Result<Node, Missing> {
-    require("node")?;
+    require_program("node")?;
     let dir = tool_dir("node")?;
     let modules = dir.join("node_modules");
     let lock_file =
@@ -36,7 +36,7 @@ pub fn node() -> Result<Node, Missing> {
     // `ready` is a copy of the lock file that was last installed.
     let installed = std::fs::read_to_string(dir.join("ready")).unwrap_or_default();
     if installed != lock_file {
-        require("npm")?;
+        require_program("npm")?;
         announce_download("the packages of Node.js");
         for file in ["package.json", "package-lock.json"] {
             let source = root().join("testing/conformance/node").join(file);
@@ -48,7 +48,7 @@ pub fn node() -> Result<Node, Missing> {
             .current_dir(&dir)
             .timeout_seconds(300)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map_err(|reason| Missing(format!("npm: {reason}")))?;
         std::fs::write(dir.join("ready"), &lock_file)
             .map_err(|error| Missing(error.to_string()))?;

@@ -2,28 +2,25 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, apt, require, tool_dir};
+use super::{Missing, announce_download, apt, require_program, tool_dir};
 use crate::Failure;
 use crate::harness::process::{Output, Run};
 
 /// UID of `nobody`, because PostgreSQL does not run as root.
-// RENAME NOBODY NOBODY_UID
-const NOBODY: u32 = 65534;
+const NOBODY_UID: u32 = 65534;
 
 /// The unpacked PostgreSQL binaries.
 #[derive(Clone, Debug)]
 pub struct Postgres {
-    // RENAME programs bin_dir
-    programs: PathBuf,
+    bin_dir: PathBuf,
     /// `LD_LIBRARY_PATH` with the libraries that the host may lack.
-    // RENAME libraries library_path
-    libraries: String,
+    library_path: String,
     pub version: String,
 }
 
 /// Locates or downloads the PostgreSQL version of this Debian release.
 pub fn postgres() -> Result<Postgres, Missing> {
-    require("setpriv")?;
+    require_program("setpriv")?;
     let dir = tool_dir("postgresql")?;
     let versions = dir.join("usr/lib/postgresql");
     if !versions.is_dir() {
@@ -32,7 +29,10 @@ pub fn postgres() -> Result<Postgres, Missing> {
         let listed = Run::new("apt-cache")
             .args(["depends", "postgresql"])
             .output();
-        let listed = listed.and_then(Output::success).map_err(Missing)?.text();
+        let listed = listed
+            .and_then(Output::require_success)
+            .map_err(Missing)?
+            .text();
         let package = listed
             .lines()
             .find_map(|line| line.trim().strip_prefix("Depends: "));
@@ -45,12 +45,15 @@ pub fn postgres() -> Result<Postgres, Missing> {
         version.ok_or_else(|| Missing("PostgreSQL's package has no version".to_owned()))?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     let mut found = Postgres {
-        programs: version.path().join("bin"),
-        libraries: format!("{0}/usr/lib/{triple}:{0}/lib/{triple}", dir.display()),
+        bin_dir: version.path().join("bin"),
+        library_path: format!("{0}/usr/lib/{triple}:{0}/lib/{triple}", dir.display()),
         version: String::new(),
     };
     let output = found.run("postgres").args(["--version"]).output();
-    let output = output.and_then(Output::success).map_err(Missing)?.text();
+    let output = output
+        .and_then(Output::require_success)
+        .map_err(Missing)?
+        .text();
     let number = output
         .split(' ')
         .find(|word| word.starts_with(|first: char| first.is_ascii_digit()));
@@ -63,13 +66,16 @@ impl Postgres {
     pub fn create(&self, data: &Path) -> Result<(), Failure> {
         std::fs::create_dir(data).map_err(|error| format!("{}: {error}", data.display()))?;
         if is_root() {
-            let chowned = std::os::unix::fs::chown(data, Some(NOBODY), Some(NOBODY));
+            let chowned = std::os::unix::fs::chown(data, Some(NOBODY_UID), Some(NOBODY_UID));
             chowned.map_err(|error| format!("{}: {error}", data.display()))?;
         }
         let create =
             self.run("initdb")
                 .args(["--no-sync", "--auth=trust", "--username=postgres", "-D"]);
-        create.args([data]).output().and_then(Output::success)?;
+        create
+            .args([data])
+            .output()
+            .and_then(Output::require_success)?;
         Ok(())
     }
 
@@ -92,11 +98,11 @@ impl Postgres {
     }
 
     fn run(&self, program: &str) -> Run {
-        let run = Run::new(self.programs.join(program)).env("LD_LIBRARY_PATH", &self.libraries);
+        let run = Run::new(self.bin_dir.join(program)).env("LD_LIBRARY_PATH", &self.library_path);
         if !is_root() {
             return run;
         }
-        let id = NOBODY.to_string();
+        let id = NOBODY_UID.to_string();
         run.wrapped_in(&["setpriv", "--reuid", &id, "--regid", &id, "--clear-groups"])
     }
 }

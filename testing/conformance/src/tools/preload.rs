@@ -3,13 +3,12 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, apt, require, tool_dir};
+use super::{Missing, apt, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// Builds `testing/conformance/native/disk.c`. Requires a C compiler.
-// RENAME disk_faults disk_fault_library
-pub fn disk_faults() -> Result<PathBuf, Missing> {
+pub fn disk_fault_library() -> Result<PathBuf, Missing> {
     build_library("disk")
 }
 
@@ -19,7 +18,7 @@ pub fn counting_library() -> Result<PathBuf, Missing> {
 }
 
 fn build_library(name: &str) -> Result<PathBuf, Missing> {
-    require("cc")?;
+    require_program("cc")?;
     let library = tool_dir("preload")?.join(format!("{name}.so"));
     Run::new("cc")
         .args(["-O1", "-shared", "-fPIC", "-o"])
@@ -29,7 +28,7 @@ fn build_library(name: &str) -> Result<PathBuf, Missing> {
             "-ldl".as_ref(),
         ])
         .output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map_err(|reason| Missing(format!("cc: {reason}")))?;
     Ok(library)
 }

@@ -8,15 +8,13 @@ use crate::Failure;
 use crate::harness::process::{Output, Run};
 
 /// Maven artifact of the JMX exporter.
-// RENAME EXPORTER EXPORTER_ARTIFACT
-const EXPORTER: &str = "jmx_prometheus_javaagent";
+const EXPORTER_ARTIFACT: &str = "jmx_prometheus_javaagent";
 const EXPORTER_VERSION: &str = "1.0.1";
 
 /// The `prometheus` and `promtool` binaries.
 #[derive(Clone, Debug)]
 pub struct Prometheus {
-    // RENAME programs bin_dir
-    programs: PathBuf,
+    bin_dir: PathBuf,
     pub version: String,
 }
 
@@ -25,7 +23,7 @@ impl Prometheus {
     /// directory.
     #[must_use]
     pub fn server(&self, settings: &Path, data: &Path, address: &str) -> Run {
-        Run::new(self.programs.join("prometheus")).args([
+        Run::new(self.bin_dir.join("prometheus")).args([
             format!("--config.file={}", settings.display()),
             format!("--storage.tsdb.path={}", data.display()),
             format!("--web.listen-address={address}"),
@@ -40,18 +38,18 @@ impl Prometheus {
         question: &str,
         time: Option<f64>,
     ) -> Result<String, Failure> {
-        let mut run = Run::new(self.programs.join("promtool")).args(["query", "instant"]);
+        let mut run = Run::new(self.bin_dir.join("promtool")).args(["query", "instant"]);
         if let Some(time) = time {
             run = run.args([format!("--time={time:.3}")]);
         }
         let run = run.args([&format!("http://{address}"), question]);
-        Ok(run.output().and_then(Output::success)?.text())
+        Ok(run.output().and_then(Output::require_success)?.text())
     }
 
     /// Runs the alert rule unit tests in `file`.
     pub fn test_rules(&self, file: &Path) -> Result<(), Failure> {
-        let run = Run::new(self.programs.join("promtool")).args(["test", "rules"]);
-        run.args([file]).output()?.success().map(drop)
+        let run = Run::new(self.bin_dir.join("promtool")).args(["test", "rules"]);
+        run.args([file]).output()?.require_success().map(drop)
     }
 }
 
@@ -64,16 +62,22 @@ pub fn prometheus() -> Result<Prometheus, Missing> {
         apt::unpack(&dir, &["prometheus"])?;
     }
     let output = Run::new(programs.join("prometheus")).args(["--version"]);
-    let output = output.output().and_then(Output::success).map_err(Missing)?;
+    let output = output
+        .output()
+        .and_then(Output::require_success)
+        .map_err(Missing)?;
     let all = output.combined_text();
     let version = all.split_whitespace().nth(2).unwrap_or("?");
     let version = format!("Prometheus {}", version.trim_end_matches(','));
-    Ok(Prometheus { programs, version })
+    Ok(Prometheus {
+        bin_dir: programs,
+        version,
+    })
 }
 
 /// Locates or downloads the JMX exporter's Java agent. Requires Maven.
 pub fn java_exporter() -> Result<PathBuf, Missing> {
-    let artifact = ["io.prometheus.jmx", EXPORTER, EXPORTER_VERSION];
+    let artifact = ["io.prometheus.jmx", EXPORTER_ARTIFACT, EXPORTER_VERSION];
     let dir = download_jars("java-exporter", "the JMX exporter", &[artifact], &[])?;
-    Ok(dir.join(format!("lib/{EXPORTER}-{EXPORTER_VERSION}.jar")))
+    Ok(dir.join(format!("lib/{EXPORTER_ARTIFACT}-{EXPORTER_VERSION}.jar")))
 }

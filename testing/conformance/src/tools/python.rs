@@ -2,13 +2,12 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, require, tool_dir};
+use super::{Missing, announce_download, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
 /// The clients and their compression libraries.
-// RENAME CLIENTS CLIENT_PACKAGES
-const CLIENTS: [&str; 6] = [
+const CLIENT_PACKAGES: [&str; 6] = [
     "confluent-kafka==2.16.1",
     "kafka-python==3.0.12",
     "lz4",
@@ -17,8 +16,7 @@ const CLIENTS: [&str; 6] = [
     "crc32c",
 ];
 /// The maintained fork of Faust, its Kafka client, and its other dependencies.
-// RENAME FAUST FAUST_PACKAGES
-const FAUST: [&str; 4] = [
+const FAUST_PACKAGES: [&str; 4] = [
     "faust-streaming==0.15.3",
     "aiokafka==0.14.0",
     "mode-streaming==0.7.1",
@@ -46,19 +44,18 @@ impl Python {
 
 /// Locates or creates the clients' virtual environment. Requires `python3`.
 pub fn python() -> Result<Python, Missing> {
-    environment("python", "the Python clients", &CLIENTS)
+    virtual_env("python", "the Python clients", &CLIENT_PACKAGES)
 }
 
 /// Locates or creates Faust's virtual environment.
 pub fn faust() -> Result<Python, Missing> {
-    environment("faust", "Faust", &FAUST)
+    virtual_env("faust", "Faust", &FAUST_PACKAGES)
 }
 
 /// Locates or creates a virtual environment with `packages`. The first two are reported as its
 /// version.
-// RENAME environment virtual_env
-fn environment(name: &str, description: &str, packages: &[&str]) -> Result<Python, Missing> {
-    require("python3")?;
+fn virtual_env(name: &str, description: &str, packages: &[&str]) -> Result<Python, Missing> {
+    require_program("python3")?;
     let dir = tool_dir(name)?;
     let program = dir.join("venv/bin/python");
     if !dir.join("ready").is_file() {
@@ -68,7 +65,7 @@ fn environment(name: &str, description: &str, packages: &[&str]) -> Result<Pytho
             .current_dir(&dir);
         make.timeout_seconds(120)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map_err(Missing)?;
         Run::new(&program)
             .args(["-m", "pip", "install", "-q"])
@@ -76,7 +73,7 @@ fn environment(name: &str, description: &str, packages: &[&str]) -> Result<Pytho
             .current_dir(&dir)
             .timeout_seconds(600)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map_err(|reason| Missing(format!("pip: {reason}")))?;
         std::fs::write(dir.join("ready"), "").map_err(|error| Missing(error.to_string()))?;
     }

@@ -33,7 +33,7 @@ impl Java {
         for path in &paths {
             let _ = writeln!(commands, "get -s {path}");
         }
-        let znodes = parse(&self.run_shell(connect, &commands)?)?;
+        let znodes = parse_znodes(&self.run_shell(connect, &commands)?)?;
         if znodes.len() != paths.len() {
             let (listed, znodes) = (paths.len(), znodes.len());
             return Err(format!("{listed} znodes are listed and {znodes} shown"));
@@ -59,13 +59,12 @@ impl Java {
         if !jvm_options.is_empty() {
             run = run.env("JAVA_TOOL_OPTIONS", jvm_options);
         }
-        run.output().and_then(Output::success)
+        run.output().and_then(Output::require_success)
     }
 }
 
 /// Parses the output of `get -s` commands. Each entry ends with its number of children.
-// RENAME parse parse_znodes
-fn parse(printed: &str) -> Result<Vec<ZnodeInfo>, Failure> {
+fn parse_znodes(printed: &str) -> Result<Vec<ZnodeInfo>, Failure> {
     // The shell's banner ends with this line.
     let begin = "JLine support is disabled\n";
     let (_, mut rest) = printed
@@ -111,7 +110,7 @@ mod tests {
             stat(0, "0x0"),
             stat(3, "0x12")
         );
-        let parsed = parse(&printed).expect("two znodes");
+        let parsed = parse_znodes(&printed).expect("two znodes");
         let znode = |data: Option<&str>, version, is_ephemeral| ZnodeInfo {
             data: data.map(str::to_owned),
             version,

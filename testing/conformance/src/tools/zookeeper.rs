@@ -6,14 +6,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::maven::download_jars;
-use super::{Missing, require};
+use super::{Missing, require_program};
 use crate::harness::process::{BackgroundProcess, Run};
 
 /// The ZooKeeper version that the metadata store is tested against.
 pub const ZOOKEEPER_VERSION: &str = "3.9.4";
 
-// RENAME LOGGING LOGGING_CONFIG
-const LOGGING: &str = r#"<configuration>
+const LOGGING_CONFIG: &str = r#"<configuration>
   <appender name="C" class="ch.qos.logback.core.ConsoleAppender"><encoder><pattern>%d %p %m%n</pattern></encoder></appender>
   <root level="WARN"><appender-ref ref="C"/></root>
 </configuration>
@@ -51,7 +50,7 @@ pub struct ZookeeperServers {
 
 /// Locates or downloads ZooKeeper's jars. Requires Java and Maven.
 pub fn zookeeper() -> Result<Zookeeper, Missing> {
-    require("java")?;
+    require_program("java")?;
     let dir = download_jars(
         &format!("zookeeper-{ZOOKEEPER_VERSION}"),
         "ZooKeeper's jars",
@@ -61,7 +60,7 @@ pub fn zookeeper() -> Result<Zookeeper, Missing> {
             ["io.dropwizard.metrics", "metrics-core", "4.1.12.1"],
             ["commons-cli", "commons-cli", "1.5.0"],
         ],
-        &[("classes/logback.xml", LOGGING)],
+        &[("classes/logback.xml", LOGGING_CONFIG)],
     )?;
     Ok(Zookeeper { dir })
 }
@@ -215,18 +214,16 @@ impl ZookeeperServers {
 
     /// Returns the brokers' `zookeeper.connect` value, which uses the TLS ports if TLS is enabled.
     #[must_use]
-    // RENAME broker_connect broker_connect_string
-    pub fn broker_connect(&self) -> String {
+    pub fn broker_connect_string(&self) -> String {
         match self.options.tls {
             true => self.connect_string(&self.tls_ports),
-            false => self.connect(),
+            false => self.plaintext_connect_string(),
         }
     }
 
     /// Returns the `zookeeper.connect` value for plaintext connections.
     #[must_use]
-    // RENAME connect plaintext_connect_string
-    pub fn connect(&self) -> String {
+    pub fn plaintext_connect_string(&self) -> String {
         self.connect_string(&self.ports)
     }
 
@@ -270,7 +267,7 @@ impl ZookeeperServers {
 
     /// Runs one shell command and returns its output.
     pub fn shell(&self, command: &[&str]) -> Result<String, String> {
-        self.tool.shell(&self.connect(), command)
+        self.tool.shell(&self.plaintext_connect_string(), command)
     }
 
     /// Returns a server's process ID, or `None` if it is not running.

@@ -447,19 +447,19 @@ fn normalize_response(
     result: Result<OperationResponse, ZookeeperError>,
 ) -> Result<OperationResponse, ZookeeperError> {
     let plain = |stat: Stat, first: i64| Stat {
-        created: i64::from(stat.created == first),
-        modified: i64::from(stat.modified == first),
-        owner: i64::from(stat.owner != 0),
+        created_zxid: i64::from(stat.created_zxid == first),
+        modified_zxid: i64::from(stat.modified_zxid == first),
+        ephemeral_owner: i64::from(stat.ephemeral_owner != 0),
         ..stat
     };
     result.map(|response| match response {
         OperationResponse::Node(data, stat) => {
-            OperationResponse::Node(data, plain(stat, stat.modified))
+            OperationResponse::Node(data, plain(stat, stat.modified_zxid))
         }
         OperationResponse::Written(stats) => OperationResponse::Written(
             stats
                 .into_iter()
-                .map(|stat| stat.map(|stat| plain(stat, stat.modified)))
+                .map(|stat| stat.map(|stat| plain(stat, stat.modified_zxid)))
                 .collect(),
         ),
         other => other,

@@ -12,10 +12,8 @@ use std::ops::Range;
 
 use crate::Random;
 
-// RENAME PAGE PAGE_BYTES
-const PAGE: usize = 4096;
-// RENAME SECTOR SECTOR_BYTES
-const SECTOR: usize = 512;
+const PAGE_BYTES: usize = 4096;
+const SECTOR_BYTES: usize = 512;
 
 /// The originally written value of each corrupted byte, by position.
 type OriginalBytes = BTreeMap<usize, u8>;
@@ -34,11 +32,9 @@ pub(crate) struct Content {
     current: Vec<u8>,
     durable: Vec<u8>,
     /// The unflushed pages, each with the version of its last write.
-    // RENAME dirty dirty_pages
-    dirty: BTreeMap<usize, u64>,
+    dirty_pages: BTreeMap<usize, u64>,
     /// Pages that a failed flush has marked clean although they are not durable.
-    // RENAME lost lost_pages
-    lost: BTreeSet<usize>,
+    lost_pages: BTreeSet<usize>,
     version: u64,
     durable_version: u64,
     /// The lowest position that has changed since the last call to `take_changes`.
@@ -51,13 +47,13 @@ pub(crate) struct Content {
 }
 
 fn page(bytes: &[u8], page: usize) -> &[u8] {
-    let start = (page * PAGE).min(bytes.len());
-    &bytes[start..(start + PAGE).min(bytes.len())]
+    let start = (page * PAGE_BYTES).min(bytes.len());
+    &bytes[start..(start + PAGE_BYTES).min(bytes.len())]
 }
 
 /// Writes one page into `bytes`, extending it if necessary.
 fn write_page(bytes: &mut Vec<u8>, page: usize, content: &[u8]) {
-    let start = page * PAGE;
+    let start = page * PAGE_BYTES;
     if bytes.len() < start + content.len() {
         bytes.resize(start + content.len(), 0);
     }
@@ -116,14 +112,14 @@ impl Content {
     fn mark_dirty(&mut self, start: usize, end: usize) {
         self.version += 1;
         self.changed_from = self.changed_from.min(start);
-        for page in start / PAGE..end.div_ceil(PAGE) {
-            self.dirty.insert(page, self.version);
-            self.lost.remove(&page);
+        for page in start / PAGE_BYTES..end.div_ceil(PAGE_BYTES) {
+            self.dirty_pages.insert(page, self.version);
+            self.lost_pages.remove(&page);
         }
     }
 
     pub(crate) fn begin_flush(&self) -> Snapshot {
-        let pages = self.dirty.iter();
+        let pages = self.dirty_pages.iter();
         let pages =
             pages.map(|(&index, &version)| (index, (version, page(&self.current, index).to_vec())));
         Snapshot {
@@ -142,10 +138,10 @@ impl Content {
         self.durable.resize(snapshot.len, 0);
         for (index, (version, content)) in snapshot.pages {
             write_page(&mut self.durable, index, &content);
-            let bytes = index * PAGE..index * PAGE + content.len();
+            let bytes = index * PAGE_BYTES..index * PAGE_BYTES + content.len();
             replace_originals(&mut self.durable_originals, bytes, &snapshot.originals);
-            if self.dirty.get(&index) == Some(&version) {
-                self.dirty.remove(&index);
+            if self.dirty_pages.get(&index) == Some(&version) {
+                self.dirty_pages.remove(&index);
             }
         }
         self.durable.truncate(snapshot.len);
@@ -155,14 +151,14 @@ impl Content {
 
     /// Simulates a failed flush: the kernel marks the pages clean, but a crash can still lose them.
     pub(crate) fn fail_flush(&mut self) {
-        self.lost
-            .extend(std::mem::take(&mut self.dirty).into_keys());
+        self.lost_pages
+            .extend(std::mem::take(&mut self.dirty_pages).into_keys());
     }
 
     /// Returns whether a failed flush has left pages that a crash could lose, even after successful
     /// flushes.
     pub(crate) fn has_lost_pages(&self) -> bool {
-        !self.lost.is_empty()
+        !self.lost_pages.is_empty()
     }
 
     /// Keeps the flushed data. Each unflushed page randomly gets its new content, its old content,
@@ -178,23 +174,23 @@ impl Content {
             1 => self.current.len(),
             2 => {
                 (short + usize::try_from(random.below((long - short) as u64 + 1)).unwrap_or(0))
-                    / PAGE
-                    * PAGE
+                    / PAGE_BYTES
+                    * PAGE_BYTES
             }
             _ => short + usize::try_from(random.below((long - short) as u64 + 1)).unwrap_or(0),
         }
         .clamp(short, long);
         let uncertain: BTreeSet<usize> = self
-            .dirty
+            .dirty_pages
             .keys()
             .copied()
-            .chain(self.lost.iter().copied())
+            .chain(self.lost_pages.iter().copied())
             .collect();
         let mut originals = std::mem::take(&mut self.durable_originals);
         for index in uncertain {
             let new = page(&self.current, index);
             let mut take = |within: Range<usize>| {
-                let bytes = index * PAGE + within.start..index * PAGE + within.end;
+                let bytes = index * PAGE_BYTES + within.start..index * PAGE_BYTES + within.end;
                 if surviving.len() < bytes.end {
                     surviving.resize(bytes.end, 0);
                 }
@@ -204,9 +200,9 @@ impl Content {
             match random.below(4) {
                 0 | 1 => take(0..new.len()),
                 2 => {
-                    for start in (0..new.len()).step_by(SECTOR) {
+                    for start in (0..new.len()).step_by(SECTOR_BYTES) {
                         if random.below(2) == 0 {
-                            take(start..(start + SECTOR).min(new.len()));
+                            take(start..(start + SECTOR_BYTES).min(new.len()));
                         }
                     }
                 }
@@ -226,8 +222,7 @@ impl Content {
 
     /// Returns the lowest position that may have changed since the last call, and the content
     /// without injected corruption.
-    // RENAME changes take_changes
-    pub(crate) fn changes(&mut self) -> (usize, Cow<'_, [u8]>) {
+    pub(crate) fn take_changes(&mut self) -> (usize, Cow<'_, [u8]>) {
         let from = std::mem::replace(&mut self.changed_from, usize::MAX);
         if self.originals.is_empty() {
             return (from, Cow::Borrowed(&self.current));

@@ -52,8 +52,7 @@ pub struct DiskCopy {
 
 impl State {
     /// Charges the delay of an operation, and fails it if a matching fault was injected.
-    // RENAME check apply_faults
-    pub(super) fn check(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
+    pub(super) fn apply_faults(&mut self, operation: DiskOperation, path: &str) -> io::Result<()> {
         self.pending_delay += self.delay.operation;
         if let (DiskOperation::Write, Some(activity)) = (operation, &mut self.activity) {
             activity.writes += 1;
@@ -98,7 +97,7 @@ impl SimDisk {
         state.faults.clear();
         state.lacks_descriptors = false;
         state.delay = DiskDelay::default();
-        state.capacity = super::CAPACITY;
+        state.capacity = super::DEFAULT_CAPACITY;
     }
 
     pub fn set_delay(&self, delay: DiskDelay) {
@@ -122,7 +121,7 @@ impl SimDisk {
     /// Sets the capacity so that `bytes` are free.
     pub fn set_free_space(&self, bytes: u64) {
         let mut state = self.state();
-        state.capacity = state.used + bytes;
+        state.capacity = state.used_bytes + bytes;
     }
 
     /// Flips one bit of a file, whether flushed or not. Fails if the byte does not exist.
@@ -195,7 +194,7 @@ impl SimDisk {
             .contents
             .iter_mut()
             .for_each(Content::mark_all_changed);
-        state.boots += 1;
+        state.boot_count += 1;
         state.locks.clear();
         state.update_used_bytes();
     }

@@ -59,7 +59,7 @@ impl SimFile {
 
     pub(crate) fn end_flush(&self, flushing: PendingFlush) -> io::Result<()> {
         let mut state = self.state();
-        let checked = state.check(DiskOperation::Flush, &self.path);
+        let checked = state.apply_faults(DiskOperation::Flush, &self.path);
         let content = &mut state.contents[self.file];
         match &checked {
             Ok(()) => content.end_flush(flushing.snapshot),
@@ -85,7 +85,7 @@ impl SimFile {
 
     fn check_space(state: &State, file: usize, end: u64) -> io::Result<()> {
         let growth = end.saturating_sub(state.contents[file].len());
-        if state.used + growth > state.capacity {
+        if state.used_bytes + growth > state.capacity {
             Err(io::ErrorKind::StorageFull.into())
         } else {
             Ok(())
@@ -97,7 +97,7 @@ impl External for SimFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         let mut state = self.state();
         state
-            .check(DiskOperation::Read, &self.path)
+            .apply_faults(DiskOperation::Read, &self.path)
             .inspect_err(|error| {
                 self.read_failure.get_or_init(|| error.kind());
             })?;
@@ -116,7 +116,7 @@ impl File for SimFile {
 
     fn write_all_at(&self, parts: &[&[u8]], mut position: u64) -> io::Result<()> {
         let mut state = self.state();
-        if let Err(error) = state.check(DiskOperation::Write, &self.path) {
+        if let Err(error) = state.apply_faults(DiskOperation::Write, &self.path) {
             self.write_torn(&mut state, parts, position);
             return Err(error);
         }
@@ -126,14 +126,14 @@ impl File for SimFile {
             state.contents[self.file].write(part, position)?;
             position += part.len() as u64;
             let after = state.contents[self.file].len();
-            state.used += after - before;
+            state.used_bytes += after - before;
         }
         Ok(())
     }
 
     fn set_len(&self, len: u64) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Write, &self.path)?;
+        state.apply_faults(DiskOperation::Write, &self.path)?;
         Self::check_space(&state, self.file, len)?;
         if len < state.contents[self.file].len() {
             state.record_truncation(Path::new(&self.path));
@@ -145,7 +145,7 @@ impl File for SimFile {
 
     fn reserve(&self, len: u64) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Write, &self.path)?;
+        state.apply_faults(DiskOperation::Write, &self.path)?;
         state.max_preallocation = state.max_preallocation.max(len);
         Self::check_space(&state, self.file, len)
     }

@@ -78,13 +78,10 @@ pub(crate) struct State {
     /// Chooses where a torn write ends.
     random: Random,
     capacity: u64,
-    // RENAME used used_bytes
-    used: u64,
+    used_bytes: u64,
     locks: Vec<String>,
-    // RENAME boots boot_count
-    boots: u64,
-    // RENAME mounts mount_count
-    mounts: u64,
+    boot_count: u64,
+    mount_count: u64,
     /// Number of times that a log segment was truncated, renamed or removed.
     truncation_count: u64,
     /// The largest preallocation so far, in bytes.
@@ -93,7 +90,7 @@ pub(crate) struct State {
 
 impl State {
     fn update_used_bytes(&mut self) {
-        self.used = self
+        self.used_bytes = self
             .tree
             .files()
             .iter()
@@ -149,8 +146,7 @@ fn path_components(path: &Path) -> Vec<String> {
 }
 
 /// 1 TiB.
-// RENAME CAPACITY DEFAULT_CAPACITY
-const CAPACITY: u64 = 1 << 40;
+const DEFAULT_CAPACITY: u64 = 1 << 40;
 
 fn path_to_string(path: &Path) -> String {
     path.to_string_lossy().into_owned()
@@ -173,11 +169,11 @@ impl SimDisk {
             pending_delay: Duration::ZERO,
             activity: None,
             random,
-            capacity: CAPACITY,
-            used: 0,
+            capacity: DEFAULT_CAPACITY,
+            used_bytes: 0,
             locks: Vec::new(),
-            boots: 1,
-            mounts: 1,
+            boot_count: 1,
+            mount_count: 1,
             truncation_count: 0,
             max_preallocation: 0,
         };
@@ -203,7 +199,7 @@ impl SimDisk {
         let mut state = self.state();
         state.locks.clear();
         if crash == Crash::Machine {
-            state.boots += 1;
+            state.boot_count += 1;
             state.lose_page_cache(random);
         }
     }
@@ -211,7 +207,7 @@ impl SimDisk {
     /// Detaches the volume without a flush and mounts it again. The boot id stays the same.
     pub fn remount(&self, random: &mut Random) {
         let mut state = self.state();
-        state.mounts += 1;
+        state.mount_count += 1;
         state.lose_page_cache(random);
     }
 
@@ -245,7 +241,7 @@ impl SimDisk {
     ) -> Option<T> {
         let mut state = self.state();
         let file = state.tree.file(&path_components(path)).ok()?;
-        let (from, bytes) = state.contents[file].changes();
+        let (from, bytes) = state.contents[file].take_changes();
         Some(inspector(from, &bytes))
     }
 
@@ -277,9 +273,9 @@ impl SimDisk {
             .walk()
             .into_iter()
             .fold(0, |digest, (name, file)| {
-                let digest = crate::trace::digest(digest, name.as_bytes());
+                let digest = crate::trace::update_digest(digest, name.as_bytes());
                 file.map_or(digest, |file| {
-                    crate::trace::digest(digest, state.contents[file].current())
+                    crate::trace::update_digest(digest, state.contents[file].current())
                 })
             })
     }
@@ -289,7 +285,7 @@ impl Disk for SimDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         let mut state = self.state();
         let text = path_to_string(path);
-        state.check(DiskOperation::Open, &text)?;
+        state.apply_faults(DiskOperation::Open, &text)?;
         let parts = path_components(path);
         let file = match (state.tree.find(&parts), mode) {
             (Some(Child::File(file)), OpenMode::Truncate) => {
@@ -340,7 +336,7 @@ impl Disk for SimDisk {
 
     fn rename(&self, from: &Path, to: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &path_to_string(from))?;
+        state.apply_faults(DiskOperation::Directory, &path_to_string(from))?;
         state.record_truncation(from);
         state
             .tree
@@ -351,7 +347,7 @@ impl Disk for SimDisk {
 
     fn remove_file(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &path_to_string(path))?;
+        state.apply_faults(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.file(&path_components(path))?;
         state.record_truncation(path);
         state.tree.remove(&path_components(path))?;
@@ -361,7 +357,7 @@ impl Disk for SimDisk {
 
     fn remove_dir_all(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
-        state.check(DiskOperation::Directory, &path_to_string(path))?;
+        state.apply_faults(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.remove(&path_components(path))?;
         state.update_used_bytes();
         Ok(())
@@ -374,7 +370,7 @@ impl Disk for SimDisk {
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
         let mut state = self.state();
         state.record_flush(&path_to_string(path));
-        state.check(DiskOperation::Directory, &path_to_string(path))?;
+        state.apply_faults(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.sync(&path_components(path))
     }
 
@@ -382,13 +378,16 @@ impl Disk for SimDisk {
         let state = self.state();
         Ok(DiskUsage {
             total: state.capacity,
-            available: state.capacity.saturating_sub(state.used),
+            available: state.capacity.saturating_sub(state.used_bytes),
         })
     }
 
     fn boot_and_mount_id(&self, _path: &Path) -> io::Result<String> {
         let state = self.state();
-        Ok(format!("boot-{} mount-{}", state.boots, state.mounts))
+        Ok(format!(
+            "boot-{} mount-{}",
+            state.boot_count, state.mount_count
+        ))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
@@ -398,7 +397,7 @@ impl Disk for SimDisk {
             return Err(io::ErrorKind::WouldBlock.into());
         }
         state.locks.push(text.clone());
-        let boots = state.boots;
+        let boots = state.boot_count;
         drop(state);
         Ok(Box::new(Lock {
             disk: self.clone(),
@@ -417,7 +416,7 @@ struct Lock {
 impl Drop for Lock {
     fn drop(&mut self) {
         let mut state = self.disk.state();
-        if state.boots == self.boots
+        if state.boot_count == self.boots
             && let Some(index) = state.locks.iter().position(|path| *path == self.path)
         {
             state.locks.swap_remove(index);

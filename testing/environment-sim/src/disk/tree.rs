@@ -23,8 +23,7 @@ struct Dir {
 }
 
 impl Dir {
-    // RENAME change modify_entries
-    fn change(&mut self, change: impl FnOnce(&mut Names)) {
+    fn modify_entries(&mut self, change: impl FnOnce(&mut Names)) {
         self.history.push(self.names.clone());
         change(&mut self.names);
     }
@@ -44,8 +43,7 @@ impl Default for Tree {
     }
 }
 
-// RENAME split split_parent
-fn split(path: &[String]) -> io::Result<(&[String], &String)> {
+fn split_parent(path: &[String]) -> io::Result<(&[String], &String)> {
     path.split_last()
         .map(|(name, dir)| (dir, name))
         .ok_or_else(|| io::ErrorKind::InvalidInput.into())
@@ -76,9 +74,9 @@ impl Tree {
     }
 
     pub(crate) fn add(&mut self, path: &[String], child: Child) -> io::Result<()> {
-        let (dir, name) = split(path)?;
+        let (dir, name) = split_parent(path)?;
         let dir = self.dir(dir)?;
-        self.dirs[dir].change(|names| {
+        self.dirs[dir].modify_entries(|names| {
             names.insert(name.clone(), child);
         });
         Ok(())
@@ -102,7 +100,7 @@ impl Tree {
 
     pub(crate) fn rename(&mut self, from: &[String], to: &[String]) -> io::Result<()> {
         let child = self.find(from).ok_or(io::ErrorKind::NotFound)?;
-        let ((from_dir, from_name), (to_dir, to_name)) = (split(from)?, split(to)?);
+        let ((from_dir, from_name), (to_dir, to_name)) = (split_parent(from)?, split_parent(to)?);
         let (from_dir, to_dir) = (self.dir(from_dir)?, self.dir(to_dir)?);
         match (child, self.find(to)) {
             (Child::Dir(_), Some(Child::Dir(existing)))
@@ -114,15 +112,15 @@ impl Tree {
             _ => {}
         }
         if from_dir == to_dir {
-            self.dirs[from_dir].change(|names| {
+            self.dirs[from_dir].modify_entries(|names| {
                 names.remove(from_name);
                 names.insert(to_name.clone(), child);
             });
         } else {
-            self.dirs[to_dir].change(|names| {
+            self.dirs[to_dir].modify_entries(|names| {
                 names.insert(to_name.clone(), child);
             });
-            self.dirs[from_dir].change(|names| {
+            self.dirs[from_dir].modify_entries(|names| {
                 names.remove(from_name);
             });
         }
@@ -131,9 +129,9 @@ impl Tree {
 
     pub(crate) fn remove(&mut self, path: &[String]) -> io::Result<()> {
         self.find(path).ok_or(io::ErrorKind::NotFound)?;
-        let (dir, name) = split(path)?;
+        let (dir, name) = split_parent(path)?;
         let dir = self.dir(dir)?;
-        self.dirs[dir].change(|names| {
+        self.dirs[dir].modify_entries(|names| {
             names.remove(name);
         });
         Ok(())

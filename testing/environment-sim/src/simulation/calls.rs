@@ -5,7 +5,7 @@ use std::io::IoSlice;
 use authentication::SaslClient;
 use bytes::Bytes;
 use codec::framing::{FrameWriter, Outgoing as Next};
-use environment::{Call, CallError, Connections, Event, Response};
+use environment::{Call, CallError, ConnectionSelector, Event, Response};
 use peers::{CONNECT_RETRY_INTERVAL, NodeCredentials, Peer, PeerAction, PeerKey};
 use types::Instant;
 
@@ -17,7 +17,7 @@ use crate::process::{LinkId, NodeId, OutgoingConnection};
 fn format_outcome(outcome: &Result<Response, CallError>) -> String {
     match outcome {
         Ok(response) => {
-            let digest = crate::trace::digest(0, &response.frame);
+            let digest = crate::trace::update_digest(0, &response.frame);
             format!("answered, {} bytes {digest:016x}", response.frame.len())
         }
         Err(error) => format!("{error:?}"),
@@ -43,36 +43,35 @@ pub(super) fn take_next_chunk(writer: &FrameWriter, mut advance: impl FnMut(u64)
 }
 
 impl Simulation {
-    // RENAME call start_call
-    pub(super) fn call(&mut self, id: NodeId, call: Call) {
+    pub(super) fn start_call(&mut self, id: NodeId, call: Call) {
         let (now, limits) = (self.local_instant(id.process), self.peer_limits.clone());
         let Some(running) = self.node(id) else { return };
-        let key = PeerKey::of(&call);
+        let key = PeerKey::for_call(&call);
         let versions = running.versions.clone();
         let peer = running
             .peers
             .entry(key.clone())
             .or_insert_with(|| OutgoingConnection {
-                machine: Peer::new(limits, key.endpoint.clone(), versions, now),
+                state_machine: Peer::new(limits, key.endpoint.clone(), versions, now),
                 link: None,
-                dial: 0,
+                dial_number: 0,
                 address: Address::Current,
                 next_poll_at: Instant::NEVER,
             });
-        peer.machine.call(now, call);
+        peer.state_machine.call(now, call);
         self.ready_connections
             .push_back(ReadyConnection::Peer(id, key));
     }
 
     /// Closes the selected connections and fails their calls.
-    pub(super) fn disconnect(&mut self, id: NodeId, connections: Connections) {
+    pub(super) fn disconnect(&mut self, id: NodeId, connections: ConnectionSelector) {
         let Some(running) = self.node(id) else { return };
         let mut closed = Vec::new();
         for (key, peer) in &mut running.peers {
             if connections.contains(key.peer, key.role, key.lane) {
-                peer.dial += 1;
-                peer.machine.on_disconnected();
-                peer.machine.on_dial_failed(&CallError::Disconnected);
+                peer.dial_number += 1;
+                peer.state_machine.on_disconnected();
+                peer.state_machine.on_dial_failed(&CallError::Disconnected);
                 closed.push((key.clone(), peer.link.take()));
             }
         }
@@ -97,23 +96,23 @@ impl Simulation {
         if peer.next_poll_at <= at {
             peer.next_poll_at = Instant::NEVER;
         }
-        peer.machine.on_deadline(now);
+        peer.state_machine.on_deadline(now);
         loop {
             let Some(peer) = self.peer(id, key) else {
                 return;
             };
-            match peer.machine.next_action(now) {
+            match peer.state_machine.next_action(now) {
                 PeerAction::Wait => break,
                 PeerAction::Reauthenticate => {
                     if let Some(login) = self.sasl_client(id, key)
                         && let Some(peer) = self.peer(id, key)
                     {
-                        peer.machine.authenticate(now, login);
+                        peer.state_machine.authenticate(now, login);
                     }
                 }
                 PeerAction::Dial => self.dial(id, key),
                 PeerAction::Close => {
-                    peer.dial += 1;
+                    peer.dial_number += 1;
                     if let Some(link) = peer.link.take() {
                         self.send(link, Destination::Server, None);
                     }
@@ -122,25 +121,25 @@ impl Simulation {
         }
         while let Some((call, outcome)) = self
             .peer(id, key)
-            .and_then(|peer| peer.machine.next_outcome())
+            .and_then(|peer| peer.state_machine.next_outcome())
         {
             let line = format_outcome(&outcome);
             let name = self.name(id);
             self.trace
-                .line(at, &format_args!("{name} call {} {line}", call.0));
+                .add_line(at, &format_args!("{name} call {} {line}", call.0));
             self.deliver_response(id, key.lane, Event::CallCompleted(call, outcome));
         }
         self.send_from_peer(id, key);
         let Some(peer) = self.peer(id, key) else {
             return;
         };
-        if peer.machine.is_expired(now) {
+        if peer.state_machine.is_expired(now) {
             if let Some(running) = self.node(id) {
                 running.peers.remove(key);
             }
             return;
         }
-        let deadline = peer.machine.deadline();
+        let deadline = peer.state_machine.deadline();
         let deadline = self.to_simulation_time(id.process, deadline);
         if let Some(peer) = self.peer(id, key)
             && deadline < peer.next_poll_at
@@ -157,12 +156,13 @@ impl Simulation {
             return;
         };
         let Some(link) = peer.link else { return };
-        while !peer.machine.writer().is_empty() {
+        while !peer.state_machine.writer().is_empty() {
             let mut sent = 0;
-            let Some(bytes) = take_next_chunk(peer.machine.writer(), |bytes| sent = bytes) else {
+            let Some(bytes) = take_next_chunk(peer.state_machine.writer(), |bytes| sent = bytes)
+            else {
                 break;
             };
-            peer.machine.on_written(now, sent);
+            peer.state_machine.on_written(now, sent);
             all.extend_from_slice(&bytes);
         }
         if !all.is_empty() {
@@ -185,11 +185,13 @@ impl Simulation {
         let Some(peer) = self.peer(id, key) else {
             return;
         };
-        peer.dial += 1;
+        peer.dial_number += 1;
         peer.address = address;
         let event = match address {
-            Address::Missing => SimEvent::DialEnded(id, key.clone(), peer.dial, None),
-            Address::Current | Address::Cached => SimEvent::DialArrived(id, key.clone(), peer.dial),
+            Address::Missing => SimEvent::DialEnded(id, key.clone(), peer.dial_number, None),
+            Address::Current | Address::Cached => {
+                SimEvent::DialArrived(id, key.clone(), peer.dial_number)
+            }
         };
         let at = resolved_at + self.settings.network.delay(&mut self.random);
         self.schedule(at, event);
@@ -198,13 +200,16 @@ impl Simulation {
     /// Handles a connection attempt at its destination. It is accepted, refused, or dropped because
     /// of a network partition or a machine that is down.
     pub(super) fn on_dial_arrived(&mut self, id: NodeId, key: PeerKey, dial: u64) {
-        if self.peer(id, &key).is_none_or(|peer| peer.dial != dial) {
+        if self
+            .peer(id, &key)
+            .is_none_or(|peer| peer.dial_number != dial)
+        {
             return;
         }
-        let server = self.listener_of(&key);
+        let server = self.find_listening_node(&key);
         let host = server
             .map(|server| server.process)
-            .or_else(|| self.machine_of(&key));
+            .or_else(|| self.find_host_process(&key));
         if let Some(host) = host {
             let is_partitioned = [Destination::Server, Destination::Client]
                 .map(|toward| self.route_faults.is_blocked(id.process, host, toward));
@@ -218,7 +223,7 @@ impl Simulation {
         if !is_local && self.random.chance(network.hang_per_million) {
             let name = self.name(id);
             self.trace
-                .line(self.now, &format_args!("{name} dials in vain"));
+                .add_line(self.now, &format_args!("{name} dials in vain"));
             return self.retry_dial(id, key, dial);
         }
         let is_refused = !is_local && self.random.chance(network.refuse_per_million);
@@ -226,7 +231,7 @@ impl Simulation {
         let link = server.map(|server| self.accept(id, key.clone(), server));
         let (name, server) = (self.name(id), &key.endpoint);
         let line = format_args!("{name} dials {}:{}: {link:?}", server.host, server.port);
-        self.trace.line(self.now, &line);
+        self.trace.add_line(self.now, &line);
         let at = self.now + self.settings.network.delay(&mut self.random);
         self.schedule(at, SimEvent::DialEnded(id, key, dial, link));
     }
@@ -238,8 +243,7 @@ impl Simulation {
     }
 
     /// Returns the running node that listens on a peer's endpoint.
-    // RENAME listener_of find_listening_node
-    pub(super) fn listener_of(&self, key: &PeerKey) -> Option<NodeId> {
+    pub(super) fn find_listening_node(&self, key: &PeerKey) -> Option<NodeId> {
         let mut processes = self.processes.iter().enumerate();
         processes.find_map(|(process, candidate)| {
             let node = candidate.nodes.iter().position(|node| {
@@ -255,8 +259,7 @@ impl Simulation {
     }
 
     /// Returns the process that runs on a peer's host. Host names equal process names.
-    // RENAME machine_of find_host_process
-    fn machine_of(&self, key: &PeerKey) -> Option<crate::ProcessId> {
+    fn find_host_process(&self, key: &PeerKey) -> Option<crate::ProcessId> {
         let index = self
             .processes
             .iter()
@@ -276,18 +279,18 @@ impl Simulation {
         let login = alive
             .filter(|link| !self.is_local(*link))
             .and_then(|_| self.sasl_client(id, key));
-        match self.peer(id, key).filter(|peer| peer.dial == dial) {
+        match self.peer(id, key).filter(|peer| peer.dial_number == dial) {
             Some(peer) => {
                 match (link, alive) {
                     (Some(_), Some(_)) => {
                         peer.link = alive;
-                        peer.machine.on_connected(now, login);
+                        peer.state_machine.on_connected(now, login);
                     }
                     // Report a refusal only for a fresh address, since a cached one may be stale.
                     (None, _) if peer.address == Address::Current => {
-                        peer.machine.on_dial_failed(&CallError::Refused);
+                        peer.state_machine.on_dial_failed(&CallError::Refused);
                     }
-                    _ => peer.machine.on_dial_failed(&CallError::Disconnected),
+                    _ => peer.state_machine.on_dial_failed(&CallError::Disconnected),
                 }
                 self.ready_connections
                     .push_back(ReadyConnection::Peer(id, key.clone()));
@@ -341,10 +344,10 @@ impl Simulation {
             return;
         };
         match bytes {
-            Some(bytes) => peer.machine.feed(now, bytes),
+            Some(bytes) => peer.state_machine.feed(now, bytes),
             None => {
                 peer.link = None;
-                peer.machine.on_disconnected();
+                peer.state_machine.on_disconnected();
             }
         }
         self.ready_connections

@@ -21,7 +21,7 @@ impl Simulation {
         let process = self.process_mut(id);
         process.busy_until = process.busy_until.max(until);
         self.partition_from_zookeeper(id, until);
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("{} pauses for {duration:?}", self.processes[id.0].name),
         );
@@ -34,7 +34,7 @@ impl Simulation {
         process.busy_until = now;
         let has_queued_events = !process.queued_events.is_empty();
         self.trace
-            .line(now, &format_args!("{} goes on", self.processes[id.0].name));
+            .add_line(now, &format_args!("{} goes on", self.processes[id.0].name));
         if has_queued_events {
             self.schedule(now, super::SimEvent::Resume(id));
         }
@@ -43,7 +43,7 @@ impl Simulation {
     /// Makes a process take `slowness` to handle each event.
     pub fn set_slowness(&mut self, id: ProcessId, slowness: Duration) {
         self.process_mut(id).slowness = slowness;
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!(
                 "{} takes {slowness:?} over everything",
@@ -56,7 +56,7 @@ impl Simulation {
     /// partition heals.
     pub fn partition_one_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
-            .line(self.now, &format_args!("cut {from} -> {to}"));
+            .add_line(self.now, &format_args!("cut {from} -> {to}"));
         self.route_faults.partition(from, to);
     }
 
@@ -64,7 +64,7 @@ impl Simulation {
     /// does, until [`Self::heal`]. Connections that `server` opens to `client` still work.
     pub fn block_connections(&mut self, client: ProcessId, server: ProcessId) {
         self.trace
-            .line(self.now, &format_args!("block {client} => {server}"));
+            .add_line(self.now, &format_args!("block {client} => {server}"));
         self.route_faults.block(client, server);
     }
 
@@ -76,7 +76,7 @@ impl Simulation {
         to: ProcessId,
         bytes_per_second: NonZeroU32,
     ) {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("limit {from} -> {to} to {bytes_per_second} B/s"),
         );
@@ -87,7 +87,7 @@ impl Simulation {
     /// Drops large messages to a process until [`Self::heal`], as an MTU black hole does. A
     /// connection that drops a message delivers nothing more in that direction.
     pub fn drop_large_messages(&mut self, to: ProcessId, bytes_max: usize) {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("{to} receives at most {bytes_max} bytes at once"),
         );
@@ -98,7 +98,7 @@ impl Simulation {
     /// permanently, as when a router loses its state. New connections work.
     pub fn silence_connections(&mut self, id: ProcessId) {
         self.trace
-            .line(self.now, &format_args!("connections of {id} go silent"));
+            .add_line(self.now, &format_args!("connections of {id} go silent"));
         for link in self.links.values_mut() {
             if (link.client.process == id) != (link.server.process == id) {
                 link.to_server.is_silent = true;
@@ -110,21 +110,21 @@ impl Simulation {
     /// Sets how the name server of a process responds to lookups that start from now on.
     pub fn set_name_server(&mut self, id: ProcessId, server: NameServer) {
         self.trace
-            .line(self.now, &format_args!("{id} uses {server:?}"));
+            .add_line(self.now, &format_args!("{id} uses {server:?}"));
         self.names.set_server(id, server);
     }
 
     /// Heals a one-way partition and delivers the held data.
     pub fn heal_one_way(&mut self, from: ProcessId, to: ProcessId) {
         self.trace
-            .line(self.now, &format_args!("heal {from} -> {to}"));
+            .add_line(self.now, &format_args!("heal {from} -> {to}"));
         self.route_faults.heal_one_way(from, to);
         self.release_held_packets();
     }
 
     /// Removes all partitions, blocks and limits, and delivers the held data.
     pub fn heal(&mut self) {
-        self.trace.line(self.now, &format_args!("heal"));
+        self.trace.add_line(self.now, &format_args!("heal"));
         self.expedite_limited_routes();
         self.route_faults.heal();
         self.release_held_packets();
@@ -133,7 +133,7 @@ impl Simulation {
     /// Resets all connections between two processes.
     pub fn break_links(&mut self, one: ProcessId, other: ProcessId) {
         self.trace
-            .line(self.now, &format_args!("reset {one} - {other}"));
+            .add_line(self.now, &format_args!("reset {one} - {other}"));
         let between = |link: &crate::process::Link| {
             let ends = (link.client.process, link.server.process);
             ends == (one, other) || ends == (other, one)
@@ -152,7 +152,7 @@ impl Simulation {
 
     pub fn set_wall_error_ms(&mut self, id: ProcessId, error_ms: i64) {
         self.process(id).clock.set_wall_error_ms(error_ms);
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("wall clock of {id} is off by {error_ms} ms"),
         );
@@ -161,7 +161,7 @@ impl Simulation {
     /// Sets the clock drift of a process in parts per million.
     pub fn set_drift(&mut self, id: ProcessId, per_million: i64) {
         self.process(id).clock.set_drift(per_million);
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("clocks of {id} gain {per_million} in a million"),
         );
@@ -169,7 +169,7 @@ impl Simulation {
 
     /// Makes the next matching operations fail on a process's disk.
     pub fn inject(&mut self, id: ProcessId, fault: DiskFault) {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!(
                 "disk of {id}: {} x {:?} of {:?} fails, {:?}",
@@ -182,13 +182,13 @@ impl Simulation {
     /// Slows down a process's disk. Its synchronous operations stall the whole process.
     pub fn set_disk_delay(&mut self, id: ProcessId, delay: DiskDelay) {
         self.trace
-            .line(self.now, &format_args!("disk of {id}: {delay:?}"));
+            .add_line(self.now, &format_args!("disk of {id}: {delay:?}"));
         self.process(id).disk.set_delay(delay);
     }
 
     /// Limits the free space on a process's disk to `space` bytes.
     pub fn set_disk_space(&mut self, id: ProcessId, space: u64) {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("disk of {id}: space for {space} bytes"),
         );
@@ -202,7 +202,7 @@ impl Simulation {
         path: &Path,
         corruption: &DiskCorruption,
     ) -> std::io::Result<()> {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("disk of {id}: {} has {corruption:?}", path.display()),
         );
@@ -212,7 +212,7 @@ impl Simulation {
     /// Restores a backup of a process's disk. Panics if the process is running.
     pub fn restore_disk(&mut self, id: ProcessId, copy: &DiskCopy) {
         assert!(!self.is_running(id), "{id} is still running");
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("disk of {id}: an old copy is restored"),
         );
@@ -222,7 +222,7 @@ impl Simulation {
     /// Replaces a process's disk with an empty one. Panics if the process is running.
     pub fn lose_disk(&mut self, id: ProcessId) {
         assert!(!self.is_running(id), "{id} is still running");
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("disk of {id}: lost, an empty one is put in"),
         );
@@ -236,13 +236,13 @@ impl Simulation {
     pub fn remount(&mut self, id: ProcessId) {
         assert!(!self.is_running(id), "{id} is still running");
         self.trace
-            .line(self.now, &format_args!("disk of {id}: remounted"));
+            .add_line(self.now, &format_args!("disk of {id}: remounted"));
         let mut random = self.random.fork(0x000c_4a55);
         self.process(id).disk.remount(&mut random);
     }
 
     pub fn lose_file(&mut self, id: ProcessId, path: &Path) -> std::io::Result<()> {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("disk of {id}: {} is lost", path.display()),
         );

@@ -98,10 +98,10 @@ impl Simulation {
         let name = self.name(id);
         let suffix = if result.is_ok() { "" } else { ", in vain" };
         self.trace
-            .line(self.now, &format_args!("{name} flushed {}{suffix}", job.0));
+            .add_line(self.now, &format_args!("{name} flushed {}{suffix}", job.0));
         let (event, operations) = (
             Event::JobCompleted(job, result),
-            OperationCounts::of(&activity),
+            OperationCounts::from_activity(&activity),
         );
         // A flush has already waited for the disk latency, before it took effect.
         if thread != Thread::Flush && self.has_disk_latency(id, operations) {

@@ -46,7 +46,7 @@ impl Simulation {
             false => AuthenticationState::NotNeeded,
         };
         let info = ConnectionInfo {
-            login,
+            authentication: login,
             ..ConnectionInfo::anonymous(
                 ConnectionId(id),
                 listener.map_or_else(|| "".into(), |listener| listener.name.clone()),
@@ -56,14 +56,14 @@ impl Simulation {
         };
         let limits = self.connection_limits.clone();
         let now = process.clock.to_local_time(self.now);
-        let machine = Connection::new(info, limits, process.budget.clone(), now);
+        let machine = Connection::new(info, limits, process.memory_budget.clone(), now);
         let link = Link {
             client,
             key,
             server,
-            machine,
+            state_machine: machine,
             closed: false,
-            unread: Vec::new(),
+            unread_bytes: Vec::new(),
             to_server: Direction::default(),
             to_client: Direction::default(),
             next_poll_at: Instant::NEVER,
@@ -82,7 +82,7 @@ impl Simulation {
         let network = &self.settings.network;
         let same_process = link.client.process == link.server.process;
         if bytes.is_some() && !same_process && self.random.chance(network.break_per_million) {
-            self.trace.line(now, &format_args!("link {id} breaks"));
+            self.trace.add_line(now, &format_args!("link {id} breaks"));
             match self.random.below(2) {
                 0 => self.break_link(id),
                 _ if toward == Destination::Server => self.break_for_client(id, bytes),
@@ -101,7 +101,7 @@ impl Simulation {
                 Destination::Server => "to",
                 Destination::Client => "from",
             };
-            self.trace.line(
+            self.trace.add_line(
                 now,
                 &format_args!("link {id} falls silent {way} its server"),
             );
@@ -118,20 +118,19 @@ impl Simulation {
             None => vec![Packet::End],
         };
         for packet in packets {
-            self.dispatch(id, toward, packet);
+            self.transmit_packet(id, toward, packet);
         }
     }
 
     /// Schedules the delivery of a packet, splitting it further if the bandwidth is limited.
-    // RENAME dispatch transmit_packet
-    pub(super) fn dispatch(&mut self, id: LinkId, toward: Destination, payload: Packet) {
+    pub(super) fn transmit_packet(&mut self, id: LinkId, toward: Destination, payload: Packet) {
         match (self.time_per_byte(id, toward), payload) {
             (Some(time_per_byte), Packet::Bytes(mut bytes)) => {
                 while !bytes.is_empty() {
                     let chunk = bytes.split_to(bytes.len().min(PACKET_BYTES));
                     let duration = time_per_byte * u32::try_from(chunk.len()).unwrap_or(u32::MAX);
                     if let Some(link) = self.links.get_mut(&id) {
-                        link.direction(toward).occupy(self.now, duration);
+                        link.direction(toward).occupy_for(self.now, duration);
                     }
                     self.schedule_arrival(id, toward, Packet::Bytes(chunk));
                 }
@@ -162,7 +161,7 @@ impl Simulation {
     /// Immediately delivers, in order, the packets that are in flight on routes with limited
     /// bandwidth.
     pub(super) fn expedite_limited_routes(&mut self) {
-        let mut scheduled = std::mem::take(&mut self.heap).into_vec();
+        let mut scheduled = std::mem::take(&mut self.event_queue).into_vec();
         for std::cmp::Reverse(next) in &mut scheduled {
             let (id, toward) = match next.event {
                 SimEvent::ToServer(id, _) => (id, Destination::Server),
@@ -176,7 +175,7 @@ impl Simulation {
                 next.at = self.now;
             }
         }
-        self.heap = scheduled.into();
+        self.event_queue = scheduled.into();
     }
 
     fn schedule_arrival(&mut self, id: LinkId, toward: Destination, packet: Packet) {
@@ -184,7 +183,8 @@ impl Simulation {
             return;
         };
         let direction = link.direction(toward);
-        let at = direction.arrival(self.now + self.settings.network.delay(&mut self.random));
+        let at = direction
+            .reserve_arrival_time(self.now + self.settings.network.delay(&mut self.random));
         let event = match toward {
             Destination::Server => SimEvent::ToServer(id, packet),
             Destination::Client => SimEvent::ToClient(id, packet),
@@ -195,7 +195,7 @@ impl Simulation {
     /// Breaks a connection so that the client sees it close while its request is still delivered.
     fn break_for_client(&mut self, id: LinkId, bytes: Option<Bytes>) {
         for packet in bytes.map(Packet::Bytes).into_iter().chain([Packet::End]) {
-            self.dispatch(id, Destination::Server, packet);
+            self.transmit_packet(id, Destination::Server, packet);
         }
         if let Some(link) = self.links.get_mut(&id) {
             link.to_client.is_silent = true;
@@ -210,8 +210,8 @@ impl Simulation {
         if let Some(link) = self.links.get_mut(&id) {
             link.closed = true;
             let server = link.server;
-            self.dispatch(id, Destination::Client, Packet::End);
-            self.on(server, Event::Disconnected(ConnectionId(id)));
+            self.transmit_packet(id, Destination::Client, Packet::End);
+            self.deliver_event(server, Event::Disconnected(ConnectionId(id)));
         }
     }
 
@@ -221,7 +221,7 @@ impl Simulation {
             return;
         };
         self.deliver_to_client(id, link.client, &link.key, None);
-        self.on(link.server, Event::Disconnected(ConnectionId(id)));
+        self.deliver_event(link.server, Event::Disconnected(ConnectionId(id)));
     }
 
     /// Handles the crash of one end of a link. The other end is notified unless the whole machine
@@ -287,7 +287,7 @@ impl Simulation {
                     continue;
                 }
                 for packet in std::mem::take(&mut link.direction(toward).held_packets) {
-                    self.dispatch(id, toward, packet);
+                    self.transmit_packet(id, toward, packet);
                 }
             }
         }
@@ -304,7 +304,7 @@ impl Simulation {
         match packet {
             _ if link.closed => {}
             Packet::Bytes(bytes) => {
-                link.unread.extend_from_slice(&bytes);
+                link.unread_bytes.extend_from_slice(&bytes);
                 if self.node(server).is_none() {
                     // A restarted machine does not know the connection and resets it.
                     if self.process(server.process).machine_is_up {
@@ -317,7 +317,7 @@ impl Simulation {
             }
             Packet::End => {
                 self.links.remove(&id);
-                self.on(server, Event::Disconnected(ConnectionId(id)));
+                self.deliver_event(server, Event::Disconnected(ConnectionId(id)));
             }
         }
     }
@@ -334,7 +334,7 @@ impl Simulation {
             // A restarted machine does not know the connection and resets it.
             if self.process(client.process).machine_is_up {
                 self.links.remove(&id);
-                self.on(server, Event::Disconnected(ConnectionId(id)));
+                self.deliver_event(server, Event::Disconnected(ConnectionId(id)));
             }
             return;
         }
@@ -363,19 +363,19 @@ impl Simulation {
             let Some(link) = self.links.get_mut(&id) else {
                 return;
             };
-            link.machine.on_deadline(now);
+            link.state_machine.on_deadline(now);
             let mut progress = false;
-            if !link.unread.is_empty() {
-                let taken = link.machine.feed(now, &link.unread);
-                link.unread.drain(..taken);
+            if !link.unread_bytes.is_empty() {
+                let taken = link.state_machine.feed(now, &link.unread_bytes);
+                link.unread_bytes.drain(..taken);
                 progress |= taken > 0;
             }
-            if let Some((request, bytes)) = link.machine.next_request() {
+            if let Some((request, bytes)) = link.state_machine.next_request() {
                 progress = true;
-                let info = link.machine.info().clone();
+                let info = link.state_machine.info().clone();
                 let name = self.name(server);
                 let digest = self.record_request(id, &bytes);
-                self.trace.line(
+                self.trace.add_line(
                     at,
                     &format_args!(
                         "{name} handles {id}#{}, {} bytes {digest:016x}",
@@ -395,18 +395,20 @@ impl Simulation {
             let Some(link) = self.links.get_mut(&id) else {
                 return;
             };
-            if let Some(reason) = link.machine.closing() {
+            if let Some(reason) = link.state_machine.closing() {
                 self.trace
-                    .line(at, &format_args!("link {id} closed: {reason}"));
+                    .add_line(at, &format_args!("link {id} closed: {reason}"));
                 self.send(id, Destination::Client, None);
-                self.on(server, Event::Disconnected(ConnectionId(id)));
+                self.deliver_event(server, Event::Disconnected(ConnectionId(id)));
                 return;
             }
             if !progress {
-                let deadline = link.machine.deadline();
-                if !link.unread.is_empty() && link.machine.waits_for_memory() {
+                let deadline = link.state_machine.deadline();
+                if !link.unread_bytes.is_empty() && link.state_machine.waits_for_memory() {
                     let waker = self.memory_waiters.waker(id);
-                    self.process(server.process).budget.register_waker(&waker);
+                    self.process(server.process)
+                        .memory_budget
+                        .register_waker(&waker);
                 }
                 let deadline = self.to_simulation_time(server.process, deadline);
                 if let Some(link) = self.links.get_mut(&id)
@@ -436,16 +438,16 @@ impl Simulation {
         let Some(link) = self.links.get_mut(&id) else {
             return false;
         };
-        while !link.machine.writer().is_empty() {
+        while !link.state_machine.writer().is_empty() {
             let mut sent = 0;
-            match take_next_chunk(link.machine.writer(), |bytes| sent = bytes) {
+            match take_next_chunk(link.state_machine.writer(), |bytes| sent = bytes) {
                 Some(bytes) => {
-                    link.machine.on_written(now, sent);
+                    link.state_machine.on_written(now, sent);
                     all.extend_from_slice(&bytes);
                 }
                 None => {
                     let reason = "a file could not be read while it was sent".to_owned();
-                    link.machine.close(server::CloseReason::Node(reason));
+                    link.state_machine.close(server::CloseReason::Node(reason));
                     break;
                 }
             }

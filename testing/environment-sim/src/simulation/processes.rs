@@ -28,8 +28,8 @@ impl Simulation {
             is_resume_scheduled: false,
             threads: Threads::default(),
             slowness: Duration::ZERO,
-            budget: Arc::new(Budget::new(self.settings.request_bytes_in_flight_max)),
-            exited: None,
+            memory_budget: Arc::new(Budget::new(self.settings.request_bytes_in_flight_max)),
+            exit_reason: None,
             credentials: NodeCredentials::default(),
         });
         ProcessId(self.processes.len() - 1)
@@ -61,8 +61,8 @@ impl Simulation {
         let process = self.process_mut(id);
         process.run += 1;
         process.machine_is_up = true;
-        process.exited = None;
-        process.budget = budget;
+        process.exit_reason = None;
+        process.memory_budget = budget;
         process.busy_until = now;
         let name = process.name.clone();
         process.nodes = nodes
@@ -81,7 +81,7 @@ impl Simulation {
             .collect();
         let run = process.run;
         self.trace
-            .line(now, &format_args!("{name} starts, run {run}"));
+            .add_line(now, &format_args!("{name} starts, run {run}"));
         for (node, outputs) in initial_outputs.into_iter().enumerate() {
             let node = NodeId {
                 process: id,
@@ -95,7 +95,7 @@ impl Simulation {
     }
 
     pub fn crash(&mut self, id: ProcessId, crash: Crash) {
-        self.trace.line(
+        self.trace.add_line(
             self.now,
             &format_args!("{} crashes: {crash:?}", self.processes[id.0].name),
         );
@@ -135,7 +135,7 @@ impl Simulation {
         };
         let name = self.name(node);
         self.trace
-            .line(self.now, &format_args!("{name} is asked to stop"));
+            .add_line(self.now, &format_args!("{name} is asked to stop"));
         self.schedule(self.now, SimEvent::Stop(node));
     }
 

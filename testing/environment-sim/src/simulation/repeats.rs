@@ -23,13 +23,13 @@ const NO_RUN: u64 = u64::MAX;
 impl Simulation {
     /// Records a request if its API may be repeated. Returns the request's digest.
     pub(super) fn record_request(&mut self, id: LinkId, bytes: &Bytes) -> u64 {
-        let digest = crate::trace::digest(0, bytes);
+        let digest = crate::trace::update_digest(0, bytes);
         let code = bytes.first_chunk().map(|code| i16::from_be_bytes(*code));
         let Some(link) = self.links.get(&id) else {
             return digest;
         };
         let is_late = link.client.run == NO_RUN;
-        if is_late || !code.is_some_and(|code| self.settings.repeats.contains(&code)) {
+        if is_late || !code.is_some_and(|code| self.settings.repeatable_apis.contains(&code)) {
             return digest;
         }
         let (client, key) = (link.client.process, link.key.clone());
@@ -48,7 +48,7 @@ impl Simulation {
         let mut count = 0;
         let arrived = std::mem::take(&mut self.recent_requests);
         for RecordedRequest { client, key, bytes } in &arrived {
-            let Some(server) = self.listener_of(key) else {
+            let Some(server) = self.find_listening_node(key) else {
                 continue;
             };
             let client = NodeId {
@@ -61,12 +61,12 @@ impl Simulation {
             let mut frame = BytesMut::with_capacity(bytes.len() + 4);
             frame.extend_from_slice(&len.to_be_bytes());
             frame.extend_from_slice(bytes);
-            self.dispatch(link, Destination::Server, Packet::Bytes(frame.freeze()));
+            self.transmit_packet(link, Destination::Server, Packet::Bytes(frame.freeze()));
             count += 1;
         }
         self.recent_requests = arrived;
         self.trace
-            .line(self.now, &format_args!("{count} requests come once more"));
+            .add_line(self.now, &format_args!("{count} requests come once more"));
         count
     }
 }

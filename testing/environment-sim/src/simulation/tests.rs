@@ -86,23 +86,21 @@ impl Node for NumberStore {
 
 #[derive(Default)]
 struct ClientStats {
-    // RENAME next last_number
-    next: u64,
+    last_number: u64,
     acknowledged: BTreeSet<u64>,
     errors: BTreeMap<String, u32>,
 }
 
 /// Writes consecutive numbers, three at a time.
 struct Client {
-    // RENAME written stats
-    written: Arc<Mutex<ClientStats>>,
+    stats: Arc<Mutex<ClientStats>>,
 }
 
 impl Client {
     fn write(&self, now: Now, out: &mut Vec<Output>) {
-        let mut stats = self.written.lock().expect("not poisoned");
-        stats.next += 1;
-        let number = stats.next;
+        let mut stats = self.stats.lock().expect("not poisoned");
+        stats.last_number += 1;
+        let number = stats.last_number;
         let mut request = vec![0; 4];
         request.extend(u32::try_from(number).expect("small").to_be_bytes());
         request.extend(number.to_be_bytes());
@@ -135,7 +133,7 @@ impl Node for Client {
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         if let Event::CallCompleted(id, outcome) = event {
-            let mut stats = self.written.lock().expect("not poisoned");
+            let mut stats = self.stats.lock().expect("not poisoned");
             match outcome {
                 Ok(response) => {
                     assert_eq!(response.frame[4..], id.0.to_be_bytes());
@@ -155,10 +153,8 @@ impl Node for Client {
 
 struct History {
     simulation: Simulation,
-    // RENAME register server_process
-    register: ProcessId,
-    // RENAME written stats
-    written: Arc<Mutex<ClientStats>>,
+    server_process: ProcessId,
+    stats: Arc<Mutex<ClientStats>>,
 }
 
 fn start_register(simulation: &mut Simulation, register: ProcessId, flushes: bool) {
@@ -206,7 +202,7 @@ fn run_history(seed: u64, flushes: bool, crash: Crash) -> History {
     let stats = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, flushes);
     let node = Client {
-        written: stats.clone(),
+        stats: stats.clone(),
     };
     simulation.start(
         client,
@@ -234,8 +230,8 @@ fn run_history(seed: u64, flushes: bool, crash: Crash) -> History {
     simulation.run_for(Duration::from_secs(2));
     History {
         simulation,
-        register,
-        written: stats,
+        server_process: register,
+        stats,
     }
 }
 
@@ -243,14 +239,14 @@ impl History {
     fn lost_writes(&self) -> Vec<u64> {
         let content = self
             .simulation
-            .disk(self.register)
+            .disk(self.server_process)
             .read(Path::new(PATH))
             .expect("the file exists");
         let kept: BTreeSet<u64> = content
             .chunks_exact(8)
             .map(|n| u64::from_be_bytes(n.try_into().expect("eight")))
             .collect();
-        self.written
+        self.stats
             .lock()
             .expect("not poisoned")
             .acknowledged
@@ -275,8 +271,8 @@ fn same_seed_produces_same_history() {
         second.simulation.trace().digest()
     );
     assert_eq!(
-        first.simulation.disk(first.register).digest(),
-        second.simulation.disk(second.register).digest()
+        first.simulation.disk(first.server_process).digest(),
+        second.simulation.disk(second.server_process).digest()
     );
     assert_ne!(
         first.simulation.trace().digest(),
@@ -293,7 +289,7 @@ fn writes_flushed_before_ack_survive_machine_crashes() {
     for seed in 0..30 {
         let history = run_history(seed, true, Crash::Machine);
         assert_eq!(history.lost_writes(), Vec::<u64>::new(), "seed {seed}");
-        let stats = history.written.lock().expect("not poisoned");
+        let stats = history.stats.lock().expect("not poisoned");
         assert!(
             stats.acknowledged.len() > 200,
             "{} acknowledged",
@@ -327,7 +323,7 @@ fn unflushed_writes_survive_process_crash_but_not_machine_crash() {
 #[test]
 fn connection_is_refused_if_process_is_down_but_machine_is_up() {
     let history = run_history(3, true, Crash::Process);
-    let stats = history.written.lock().expect("not poisoned");
+    let stats = history.stats.lock().expect("not poisoned");
     assert!(stats.errors.contains_key("Refused"), "{:?}", stats.errors);
 }
 
@@ -347,7 +343,7 @@ fn exit_after_failed_flush_is_recorded_in_trace() {
         times: 1,
     });
     let node = Client {
-        written: Arc::default(),
+        stats: Arc::default(),
     };
     simulation.start(
         client,
@@ -386,7 +382,7 @@ fn count_outcomes(
     let stats = Arc::new(Mutex::new(ClientStats::default()));
     start_register(&mut simulation, register, true);
     let node = Client {
-        written: stats.clone(),
+        stats: stats.clone(),
     };
     simulation.start(
         client,

@@ -52,14 +52,13 @@ pub struct DiskLatency {
 
 impl DiskLatency {
     /// A disk whose flushes take one second.
-    pub const SLOW: Self = Self::of_flushes(Duration::from_secs(1));
+    pub const SLOW: Self = Self::with_flush_time(Duration::from_secs(1));
     /// A disk whose flushes do not return until its latency is lowered.
-    pub const HUNG: Self = Self::of_flushes(Duration::from_hours(24));
+    pub const HUNG: Self = Self::with_flush_time(Duration::from_hours(24));
 
     /// Returns the latency of a disk whose writes go to the page cache without delay.
     #[must_use]
-    // RENAME of_flushes with_flush_time
-    pub const fn of_flushes(flush: Duration) -> Self {
+    pub const fn with_flush_time(flush: Duration) -> Self {
         let write = Duration::ZERO;
         Self { write, flush }
     }
@@ -109,8 +108,7 @@ pub(super) struct OperationCounts {
 }
 
 impl OperationCounts {
-    // RENAME of from_activity
-    pub(super) fn of(activity: &DiskActivity) -> Self {
+    pub(super) fn from_activity(activity: &DiskActivity) -> Self {
         Self {
             writes: activity.writes,
             flushes: activity.flushed.len(),
@@ -122,17 +120,14 @@ impl OperationCounts {
 struct DiskWait {
     until: Instant,
     operations: OperationCounts,
-    // RENAME blocks blocked_thread
-    blocks: Option<Thread>,
-    // RENAME then continuation
-    then: SimEvent,
+    blocked_thread: Option<Thread>,
+    continuation: SimEvent,
 }
 
 #[derive(Default)]
 pub(crate) struct Threads {
     latency: DiskLatency,
-    // RENAME next_wait next_wait_id
-    next_wait: u64,
+    next_wait_id: u64,
     waits: BTreeMap<u64, DiskWait>,
     /// The blocked threads, each with its queued work.
     blocked: BTreeMap<Thread, Vec<SimEvent>>,
@@ -152,7 +147,7 @@ impl Simulation {
     pub fn set_disk_latency(&mut self, id: ProcessId, latency: DiskLatency) {
         let now = self.now;
         self.trace
-            .line(now, &format_args!("disk of {id}: {latency:?}"));
+            .add_line(now, &format_args!("disk of {id}: {latency:?}"));
         let threads = &mut self.process_mut(id).threads;
         threads.latency = latency;
         let mut ends = Vec::new();
@@ -226,7 +221,7 @@ impl Simulation {
         if let Some(queue) = self.blocked_queue(id, thread) {
             return queue.push(SimEvent::Deliver(id, thread, trigger, event));
         }
-        self.enter(id, thread, trigger, |node, now, out| {
+        self.run_on_thread(id, thread, trigger, |node, now, out| {
             node.on(now, event, out);
         });
     }
@@ -259,14 +254,13 @@ impl Simulation {
             out.insert(0, Output::Reply(request, response));
         }
         if let Some(link) = self.links.get_mut(&request.connection.0) {
-            link.machine.complete(request.sequence, reply);
+            link.state_machine.complete(request.sequence, reply);
         }
         self.execute_after(id, thread, operations, out);
     }
 
     /// Calls a node on a free thread, and executes its outputs when its disk operations have ended.
-    // RENAME enter run_on_thread
-    pub(super) fn enter(
+    pub(super) fn run_on_thread(
         &mut self,
         id: NodeId,
         thread: Thread,
@@ -293,7 +287,7 @@ impl Simulation {
         let mut out = Vec::new();
         let disk = &self.process(id.process).disk;
         let (result, activity) = disk.observe(|| call(&*node, now, &mut out));
-        let operations = OperationCounts::of(&activity);
+        let operations = OperationCounts::from_activity(&activity);
         let exits = || out.iter().any(|it| matches!(it, Output::Exit(_)));
         if !activity.flushed.is_empty() && !is_stopping && !exits() {
             self.blocking_flushes.insert(BlockingFlush {
@@ -343,13 +337,13 @@ impl Simulation {
             let earlier = threads.blocked.insert(thread, Vec::new());
             assert!(earlier.is_none(), "a blocked {thread:?} thread has run");
         }
-        threads.next_wait += 1;
-        let number = threads.next_wait;
+        threads.next_wait_id += 1;
+        let number = threads.next_wait_id;
         let wait = DiskWait {
             until,
             operations,
-            blocks,
-            then,
+            blocked_thread: blocks,
+            continuation: then,
         };
         threads.waits.insert(number, wait);
         self.schedule(until, SimEvent::DiskWaitEnded(id.process, number));
@@ -361,8 +355,10 @@ impl Simulation {
         let Some(wait) = threads.waits.remove(&number) else {
             return;
         };
-        let queued = wait.blocks.and_then(|it| threads.blocked.remove(&it));
-        for event in std::iter::once(wait.then).chain(queued.into_iter().flatten()) {
+        let queued = wait
+            .blocked_thread
+            .and_then(|it| threads.blocked.remove(&it));
+        for event in std::iter::once(wait.continuation).chain(queued.into_iter().flatten()) {
             self.handle_event(event, Some(id));
         }
     }

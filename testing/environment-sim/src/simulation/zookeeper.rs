@@ -72,7 +72,7 @@ impl Simulation {
         let Some(zookeeper) = &mut self.zookeeper else {
             if let ZookeeperRequest::Open(number, _) = request {
                 let state = SessionState::Failed("no ZooKeeper server listens".to_owned());
-                self.on(id, Event::Zookeeper(ZookeeperEvent::Session(number, state)));
+                self.deliver_event(id, Event::Zookeeper(ZookeeperEvent::Session(number, state)));
             }
             return;
         };
@@ -111,7 +111,7 @@ impl Simulation {
                 continue;
             };
             let line = format!("{} gets {}", self.name(id), format_event(&event));
-            self.trace.line(now, &format_args!("{line}"));
+            self.trace.add_line(now, &format_args!("{line}"));
             self.schedule(now, SimEvent::FromZookeeper(id, event));
         }
         self.schedule_zookeeper_poll();

@@ -20,8 +20,7 @@ const RECONNECT_BACKOFF: (Duration, Duration) =
 /// A client's view of its session.
 #[derive(Debug)]
 pub(super) struct Client {
-    // RENAME number session_number
-    pub(super) number: SessionNumber,
+    pub(super) session_number: SessionNumber,
     settings: ZookeeperClientSettings,
     session: Option<i64>,
     connection: Option<ConnectionNumber>,
@@ -35,8 +34,7 @@ pub(super) struct Client {
     /// The client is partitioned from the ensemble until this time.
     partitioned_until: Instant,
     /// The number of the latest connection attempt. The results of earlier attempts are ignored.
-    // RENAME dial latest_dial
-    dial: ConnectionNumber,
+    latest_dial: ConnectionNumber,
 }
 
 impl Client {
@@ -60,8 +58,7 @@ impl Client {
 }
 
 impl SimZookeeper {
-    // RENAME open open_session
-    pub(super) fn open(
+    pub(super) fn open_session(
         &mut self,
         id: ZookeeperClientId,
         number: SessionNumber,
@@ -71,11 +68,11 @@ impl SimZookeeper {
             .clients
             .get(&id)
             .map_or(Instant(0), |client| client.partitioned_until);
-        if let Some(former) = self.clients.get(&id).map(|client| client.number) {
-            self.close(id, former);
+        if let Some(former) = self.clients.get(&id).map(|client| client.session_number) {
+            self.close_session(id, former);
         }
         let client = Client {
-            number,
+            session_number: number,
             settings,
             session: None,
             connection: None,
@@ -84,18 +81,17 @@ impl SimZookeeper {
             last_heard: self.now,
             zxid: 0,
             partitioned_until: partition_end,
-            dial: 0,
+            latest_dial: 0,
         };
         self.clients.insert(id, client);
         self.dial_after(id, (Duration::ZERO, Duration::from_millis(1)));
     }
 
-    // RENAME close close_session
-    pub(super) fn close(&mut self, id: ZookeeperClientId, number: SessionNumber) {
+    pub(super) fn close_session(&mut self, id: ZookeeperClientId, number: SessionNumber) {
         if self
             .clients
             .get(&id)
-            .is_none_or(|client| client.number != number)
+            .is_none_or(|client| client.session_number != number)
         {
             return;
         }
@@ -116,8 +112,7 @@ impl SimZookeeper {
         }
     }
 
-    // RENAME submit submit_operation
-    pub(super) fn submit(
+    pub(super) fn submit_operation(
         &mut self,
         id: ZookeeperClientId,
         operation: OperationId,
@@ -148,7 +143,7 @@ impl SimZookeeper {
         self.next_connection += 1;
         let dial = self.next_connection;
         if let Some(client) = self.clients.get_mut(&id) {
-            client.dial = dial;
+            client.latest_dial = dial;
             self.schedule(at, ModelEvent::Dial(id, dial));
         }
     }
@@ -158,7 +153,7 @@ impl SimZookeeper {
         let Some(client) = self
             .clients
             .get(&id)
-            .filter(|client| client.dial == connection)
+            .filter(|client| client.latest_dial == connection)
         else {
             return;
         };
@@ -190,7 +185,7 @@ impl SimZookeeper {
             // Pings are not simulated. Assume that they succeeded up to now.
             client.last_heard = now;
         }
-        let (number, last_heard) = (client.number, client.last_heard);
+        let (number, last_heard) = (client.session_number, client.last_heard);
         let waiting = std::mem::take(&mut client.in_flight);
         if was_attached {
             let state = SessionState::Disconnected { last_heard };

@@ -101,12 +101,10 @@ impl Ord for ScheduledEvent {
 
 /// A simulated ZooKeeper ensemble and its clients.
 pub struct SimZookeeper {
-    // RENAME model settings
-    model: SimZookeeperSettings,
+    settings: SimZookeeperSettings,
     random: Random,
     now: Instant,
-    // RENAME heap event_queue
-    heap: BinaryHeap<Reverse<ScheduledEvent>>,
+    event_queue: BinaryHeap<Reverse<ScheduledEvent>>,
     order: u64,
     /// The leader's tree, with all transactions applied.
     tree: Tree,
@@ -140,7 +138,7 @@ impl SimZookeeper {
         Self {
             random: Random::new(model.seed),
             now: Instant(0),
-            heap: BinaryHeap::new(),
+            event_queue: BinaryHeap::new(),
             order: 0,
             tree: Tree::new(),
             log: Vec::new(),
@@ -152,16 +150,16 @@ impl SimZookeeper {
             next_connection: 1,
             has_majority: true,
             client_events: Vec::new(),
-            model,
+            settings: model,
         }
     }
 
     pub fn request(&mut self, now: Instant, client: ZookeeperClientId, request: ZookeeperRequest) {
         self.advance(now);
         match request {
-            ZookeeperRequest::Open(number, settings) => self.open(client, number, settings),
-            ZookeeperRequest::Close(number) => self.close(client, number),
-            ZookeeperRequest::Submit(id, operation) => self.submit(client, id, operation),
+            ZookeeperRequest::Open(number, settings) => self.open_session(client, number, settings),
+            ZookeeperRequest::Close(number) => self.close_session(client, number),
+            ZookeeperRequest::Submit(id, operation) => self.submit_operation(client, id, operation),
         }
     }
 
@@ -170,7 +168,7 @@ impl SimZookeeper {
         if !self.client_events.is_empty() {
             return self.now;
         }
-        self.heap
+        self.event_queue
             .peek()
             .map_or(Instant::NEVER, |Reverse(next)| next.at)
     }
@@ -182,8 +180,12 @@ impl SimZookeeper {
     }
 
     fn advance(&mut self, now: Instant) {
-        while self.heap.peek().is_some_and(|Reverse(next)| next.at <= now) {
-            let Some(Reverse(next)) = self.heap.pop() else {
+        while self
+            .event_queue
+            .peek()
+            .is_some_and(|Reverse(next)| next.at <= now)
+        {
+            let Some(Reverse(next)) = self.event_queue.pop() else {
                 break;
             };
             self.now = self.now.max(next.at);
@@ -210,7 +212,7 @@ impl SimZookeeper {
 
     fn schedule(&mut self, at: Instant, event: ModelEvent) {
         self.order += 1;
-        self.heap.push(Reverse(ScheduledEvent {
+        self.event_queue.push(Reverse(ScheduledEvent {
             at,
             order: self.order,
             event,
@@ -223,7 +225,7 @@ impl SimZookeeper {
     }
 
     fn should_break(&mut self) -> bool {
-        let one_in = self.model.breaks_one_in;
+        let one_in = self.settings.breaks_one_in;
         one_in > 0 && self.random.below(one_in) == 0
     }
 
@@ -277,9 +279,8 @@ impl SimZookeeper {
     }
 
     /// Changes [`SimZookeeperSettings::breaks_one_in`].
-    // RENAME set_breaks set_break_frequency
-    pub fn set_breaks(&mut self, one_in: u64) {
-        self.model.breaks_one_in = one_in;
+    pub fn set_break_frequency(&mut self, one_in: u64) {
+        self.settings.breaks_one_in = one_in;
     }
 
     /// Returns a znode from the leader's tree.

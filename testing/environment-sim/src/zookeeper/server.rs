@@ -40,8 +40,7 @@ struct Watch {
 pub(super) struct Server {
     pub(super) tree: Tree,
     /// Number of transactions in the log that this server has applied.
-    // RENAME applied applied_count
-    applied: usize,
+    applied_count: usize,
     /// The earliest time at which the next transaction can be applied.
     applies_at: Instant,
     watches: BTreeSet<Watch>,
@@ -51,7 +50,7 @@ impl Server {
     pub(super) fn new() -> Self {
         Self {
             tree: Tree::new(),
-            applied: 0,
+            applied_count: 0,
             applies_at: Instant(0),
             watches: BTreeSet::new(),
         }
@@ -79,10 +78,8 @@ pub(super) struct Link {
     /// is sent when this server has applied the given zxid.
     forwarded: Option<(Request, Option<(i64, Message)>)>,
     /// The latest arrival time in each direction, which keeps messages in order.
-    // RENAME last_in last_request_arrival
-    last_in: Instant,
-    // RENAME last_out last_response_arrival
-    last_out: Instant,
+    last_request_arrival: Instant,
+    last_response_arrival: Instant,
 }
 
 impl Link {
@@ -93,8 +90,8 @@ impl Link {
             session: None,
             queue: VecDeque::new(),
             forwarded: None,
-            last_in: Instant(0),
-            last_out: Instant(0),
+            last_request_arrival: Instant(0),
+            last_response_arrival: Instant(0),
         }
     }
 }
@@ -105,12 +102,12 @@ impl SimZookeeper {
         if self.should_break() {
             return self.lose_connection(connection);
         }
-        let at = self.random_time_after(self.model.delay);
+        let at = self.random_time_after(self.settings.delay);
         let Some(link) = self.links.get_mut(&connection) else {
             return;
         };
-        link.last_in = link.last_in.max(at);
-        let at = link.last_in;
+        link.last_request_arrival = link.last_request_arrival.max(at);
+        let at = link.last_request_arrival;
         self.schedule(at, ModelEvent::RequestAtServer(connection, request));
     }
 
@@ -118,25 +115,24 @@ impl SimZookeeper {
         if self.should_break() {
             return self.lose_connection(connection);
         }
-        let at = self.random_time_after(self.model.delay);
+        let at = self.random_time_after(self.settings.delay);
         let Some(link) = self.links.get_mut(&connection) else {
             return;
         };
-        link.last_out = link.last_out.max(at);
-        let at = link.last_out;
+        link.last_response_arrival = link.last_response_arrival.max(at);
+        let at = link.last_response_arrival;
         self.schedule(at, ModelEvent::MessageAtClient(connection, message));
     }
 
     pub(super) fn on_request_at_server(&mut self, connection: ConnectionNumber, request: Request) {
         if let Some(link) = self.links.get_mut(&connection) {
             link.queue.push_back(request);
-            self.serve(connection);
+            self.serve_requests(connection);
         }
     }
 
     /// Serves a connection's queued requests, stopping at the first that must go to the leader.
-    // RENAME serve serve_requests
-    fn serve(&mut self, connection: ConnectionNumber) {
+    fn serve_requests(&mut self, connection: ConnectionNumber) {
         while let Some(link) = self.links.get_mut(&connection) {
             if link.forwarded.is_some() {
                 return;
@@ -152,7 +148,7 @@ impl SimZookeeper {
                 self.send_to_client(connection, message);
                 continue;
             }
-            let at = self.random_time_after(self.model.delay);
+            let at = self.random_time_after(self.settings.delay);
             if let Some(link) = self.links.get_mut(&connection) {
                 link.forwarded = Some((request, None));
                 self.schedule(at, ModelEvent::RequestAtLeader(connection));
@@ -213,7 +209,7 @@ impl SimZookeeper {
         let session = link.session;
         let message = match request {
             Request::Attach(session_id, requested_timeout) => {
-                self.attach(connection, session_id, requested_timeout)
+                self.attach_session(connection, session_id, requested_timeout)
             }
             Request::Close => {
                 if let Some(session) = session {
@@ -251,14 +247,13 @@ impl SimZookeeper {
         }
     }
 
-    // RENAME attach attach_session
-    fn attach(
+    fn attach_session(
         &mut self,
         connection: ConnectionNumber,
         session_id: Option<i64>,
         requested_timeout: Duration,
     ) -> Message {
-        let tick = self.model.tick;
+        let tick = self.settings.tick;
         let (id, timeout) = match session_id {
             Some(id) => match self.sessions.get(&id) {
                 Some(session) => (id, session.timeout),
@@ -296,7 +291,7 @@ impl SimZookeeper {
         self.tree.apply(zxid, &steps);
         self.log.push((zxid, steps));
         for server in 0..self.servers.len() {
-            let at = self.random_time_after(self.model.lag);
+            let at = self.random_time_after(self.settings.lag);
             let follower = &mut self.servers[server];
             follower.applies_at = follower.applies_at.max(at);
             let at = follower.applies_at;
@@ -306,10 +301,10 @@ impl SimZookeeper {
 
     pub(super) fn apply_next_transaction(&mut self, server: usize) {
         let follower = &mut self.servers[server];
-        let Some((zxid, steps)) = self.log.get(follower.applied) else {
+        let Some((zxid, steps)) = self.log.get(follower.applied_count) else {
             return;
         };
-        follower.applied += 1;
+        follower.applied_count += 1;
         let changes = follower.tree.apply(*zxid, steps);
         let mut notifications = Vec::new();
         for (path, change) in changes {
@@ -354,7 +349,7 @@ impl SimZookeeper {
             let link = self.links.get_mut(&connection);
             if let Some((_, Some((_, message)))) = link.and_then(|link| link.forwarded.take()) {
                 self.send_to_client(connection, message);
-                self.serve(connection);
+                self.serve_requests(connection);
             }
         }
     }
@@ -379,7 +374,7 @@ impl SimZookeeper {
                 self.commit(steps);
             }
         }
-        let (now, tick) = (self.now, self.model.tick);
+        let (now, tick) = (self.now, self.settings.tick);
         let Some(session) = self.sessions.get_mut(&id) else {
             return;
         };
@@ -407,7 +402,7 @@ impl SimZookeeper {
         };
         let steps: Vec<_> = self
             .tree
-            .owned_by(id)
+            .ephemerals_owned_by(id)
             .into_iter()
             .map(ValidatedChange::Delete)
             .collect();
@@ -424,7 +419,7 @@ impl SimZookeeper {
 
     /// Restarts all session timeouts, as a newly elected leader does.
     pub(super) fn renew_sessions(&mut self) {
-        let (now, tick) = (self.now, self.model.tick);
+        let (now, tick) = (self.now, self.settings.tick);
         let mut due = Vec::new();
         for (id, session) in &mut self.sessions {
             if session.connection.is_none() {
@@ -450,7 +445,7 @@ impl SimZookeeper {
             return;
         }
         client.last_heard = now;
-        let number = client.number;
+        let number = client.session_number;
         let event = match message {
             Message::Attached(session, timeout) => {
                 client.on_attached(session);

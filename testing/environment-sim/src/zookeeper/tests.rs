@@ -17,8 +17,7 @@ const B: ZookeeperClientId = ZookeeperClientId(2);
 struct Fixture {
     ensemble: SimZookeeper,
     now: Instant,
-    // RENAME next last_operation_id
-    next: u64,
+    last_operation_id: u64,
     events: Vec<(ZookeeperClientId, ZookeeperEvent)>,
 }
 
@@ -48,7 +47,7 @@ impl Fixture {
         Self {
             ensemble: SimZookeeper::new(model),
             now: Instant(1),
-            next: 0,
+            last_operation_id: 0,
             events: Vec::new(),
         }
     }
@@ -69,8 +68,8 @@ impl Fixture {
     }
 
     fn send(&mut self, client: ZookeeperClientId, operation: Operation) -> OperationId {
-        self.next += 1;
-        let id = OperationId(self.next);
+        self.last_operation_id += 1;
+        let id = OperationId(self.last_operation_id);
         self.ensemble
             .request(self.now, client, ZookeeperRequest::Submit(id, operation));
         id
@@ -101,8 +100,7 @@ impl Fixture {
         panic!("{id:?} never ends");
     }
 
-    // RENAME states session_states
-    fn states(&self, client: ZookeeperClientId) -> Vec<SessionState> {
+    fn session_states(&self, client: ZookeeperClientId) -> Vec<SessionState> {
         let states = self
             .events
             .iter()
@@ -154,7 +152,7 @@ fn multi_write_is_atomic() {
         fixture
             .ensemble
             .get("/a")
-            .map(|(_, stat)| (stat.version, stat.children)),
+            .map(|(_, stat)| (stat.version, stat.child_count)),
         Some((2, 1))
     );
 }
@@ -301,7 +299,7 @@ fn interrupted_write_cannot_take_effect_after_reconnect() {
         let lost = fixture.send(A, Operation::Write(vec![create("/a", false)]));
         fixture.run_for(Duration::from_micros(seed * 10));
         fixture.ensemble.disconnect(fixture.now, A);
-        while fixture.states(A).len() < 3 {
+        while fixture.session_states(A).len() < 3 {
             fixture.run_for(Duration::from_millis(1));
         }
         let id = fixture.send(A, Operation::Sync);
@@ -349,9 +347,12 @@ fn partitioned_client_learns_of_expiry_after_reconnecting() {
     let disconnected = SessionState::Disconnected {
         last_heard: partitioned_at,
     };
-    assert_eq!(fixture.states(A).last(), Some(&disconnected));
+    assert_eq!(fixture.session_states(A).last(), Some(&disconnected));
     fixture.run_for(Duration::from_secs(25));
-    assert_eq!(fixture.states(A).last(), Some(&SessionState::Expired));
+    assert_eq!(
+        fixture.session_states(A).last(),
+        Some(&SessionState::Expired)
+    );
 }
 
 #[test]
@@ -369,7 +370,7 @@ fn ensemble_without_quorum_makes_no_progress() {
     fixture.ensemble.set_majority(fixture.now, true);
     fixture.run_for(Duration::from_secs(1));
     assert!(matches!(
-        fixture.states(A).last(),
+        fixture.session_states(A).last(),
         Some(SessionState::Connected { .. })
     ));
     assert!(

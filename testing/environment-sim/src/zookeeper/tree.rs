@@ -9,8 +9,7 @@ use environment::{Change, Stat, Write, ZookeeperError};
 struct Znode {
     data: Bytes,
     stat: Stat,
-    // RENAME names child_names
-    names: BTreeSet<String>,
+    child_names: BTreeSet<String>,
     /// Number of children ever created, which is the next sequence number.
     children_created: i32,
 }
@@ -44,30 +43,29 @@ impl Tree {
 
     pub(super) fn get(&self, path: &str) -> Option<(Bytes, Stat)> {
         let node = self.nodes.get(path)?;
-        let children = i32::try_from(node.names.len()).unwrap_or(i32::MAX);
+        let children = i32::try_from(node.child_names.len()).unwrap_or(i32::MAX);
         Some((
             node.data.clone(),
             Stat {
-                children,
+                child_count: children,
                 ..node.stat
             },
         ))
     }
 
     pub(super) fn children(&self, path: &str) -> Option<Vec<String>> {
-        Some(self.nodes.get(path)?.names.iter().cloned().collect())
+        Some(self.nodes.get(path)?.child_names.iter().cloned().collect())
     }
 
     pub(super) fn paths(&self) -> impl Iterator<Item = &String> {
         self.nodes.keys()
     }
 
-    // RENAME owned_by ephemerals_owned_by
-    pub(super) fn owned_by(&self, session: i64) -> Vec<String> {
+    pub(super) fn ephemerals_owned_by(&self, session: i64) -> Vec<String> {
         let owned = self
             .nodes
             .iter()
-            .filter(|(_, node)| node.stat.owner == session);
+            .filter(|(_, node)| node.stat.ephemeral_owner == session);
         owned.map(|(path, _)| path.clone()).collect()
     }
 
@@ -110,9 +108,9 @@ impl Tree {
             match change {
                 ValidatedChange::Create(path, data, owner) => {
                     let stat = Stat {
-                        created: zxid,
-                        modified: zxid,
-                        owner: *owner,
+                        created_zxid: zxid,
+                        modified_zxid: zxid,
+                        ephemeral_owner: *owner,
                         ..Stat::default()
                     };
                     let node = Znode {
@@ -124,7 +122,7 @@ impl Tree {
                     events.push((path.clone(), Change::Created));
                     if let Some((parent, name)) = parent_and_name(path) {
                         if let Some(parent) = self.nodes.get_mut(parent) {
-                            parent.names.insert(name.to_owned());
+                            parent.child_names.insert(name.to_owned());
                             parent.children_created += 1;
                         }
                         events.push((parent.to_owned(), Change::Children));
@@ -134,7 +132,7 @@ impl Tree {
                     if let Some(node) = self.nodes.get_mut(path) {
                         node.data = data.clone();
                         node.stat.version += 1;
-                        node.stat.modified = zxid;
+                        node.stat.modified_zxid = zxid;
                     }
                     events.push((path.clone(), Change::Data));
                 }
@@ -143,7 +141,7 @@ impl Tree {
                     events.push((path.clone(), Change::Deleted));
                     if let Some((parent, name)) = parent_and_name(path) {
                         if let Some(parent) = self.nodes.get_mut(parent) {
-                            parent.names.remove(name);
+                            parent.child_names.remove(name);
                         }
                         events.push((parent.to_owned(), Change::Children));
                     }
@@ -171,7 +169,7 @@ impl Overlay<'_> {
         self.tree
             .nodes
             .get(path)
-            .map(|node| (node.stat, node.names.len()))
+            .map(|node| (node.stat, node.child_names.len()))
     }
 
     /// Adds `delta` to the child count of the parent of `path`.
@@ -180,7 +178,7 @@ impl Overlay<'_> {
             return Err(ZookeeperError::Other(-8));
         };
         let (stat, count) = self.lookup(parent).ok_or(ZookeeperError::NoNode)?;
-        if delta > 0 && stat.owner != 0 {
+        if delta > 0 && stat.ephemeral_owner != 0 {
             // NoChildrenForEphemerals.
             return Err(ZookeeperError::Other(-108));
         }
@@ -215,9 +213,9 @@ impl Overlay<'_> {
         }
         self.children_created.insert(path.to_owned(), 0);
         let stat = Stat {
-            created: zxid,
-            modified: zxid,
-            owner,
+            created_zxid: zxid,
+            modified_zxid: zxid,
+            ephemeral_owner: owner,
             ..Stat::default()
         };
         self.touched.insert(path.to_owned(), Some((stat, 0)));
@@ -264,10 +262,13 @@ impl Overlay<'_> {
             } => {
                 let (mut stat, count) = self.check_version(path, *version)?;
                 stat.version += 1;
-                stat.modified = zxid;
+                stat.modified_zxid = zxid;
                 self.touched.insert(path.clone(), Some((stat, count)));
                 let children = i32::try_from(count).unwrap_or(i32::MAX);
-                let new_stat = Stat { children, ..stat };
+                let new_stat = Stat {
+                    child_count: children,
+                    ..stat
+                };
                 Ok((
                     Some(ValidatedChange::Set(path.clone(), data.clone())),
                     Some(new_stat),

@@ -7,8 +7,7 @@ use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 use super::Target;
 use crate::mutation::{Random, crc, mutate};
 
-// RENAME INFLATED_BYTES_MAX MAX_DECOMPRESSED_BYTES
-const INFLATED_BYTES_MAX: u64 = 1 << 20;
+const MAX_DECOMPRESSED_BYTES: u64 = 1 << 20;
 const NOW: Timestamp = Timestamp(1_700_000_000_000);
 
 pub(super) const BATCHES: Target = Target {
@@ -16,9 +15,9 @@ pub(super) const BATCHES: Target = Target {
     about: "record batches with every compression codec",
     generate,
     parse,
-    bytes_per_byte: 16,
+    alloc_per_input_byte: 16,
     // A zstd decoder may allocate an 8 MiB window, and each batch is decompressed three times.
-    base_bytes: 48 << 20,
+    base_alloc_bytes: 48 << 20,
 };
 
 fn generate(random: &mut Random) -> Vec<u8> {
@@ -55,11 +54,11 @@ fn parse(input: &Bytes) -> bool {
     };
     let limits = AppendLimits {
         timestamp_after_ms_max: i64::MAX,
-        inflated_bytes_max: INFLATED_BYTES_MAX,
+        inflated_bytes_max: MAX_DECOMPRESSED_BYTES,
         ..AppendLimits::at(NOW)
     };
     let valid = batch.validate_for_append(&limits).is_ok();
-    let records = batch.records(INFLATED_BYTES_MAX);
+    let records = batch.records(MAX_DECOMPRESSED_BYTES);
     let read = records.and_then(|records| records.collect::<Result<Vec<_>, _>>());
     assert!(
         !valid || read.is_ok(),
@@ -67,10 +66,10 @@ fn parse(input: &Bytes) -> bool {
     );
     if valid {
         let recompressed =
-            batch.recompressed(Compression::None, None, INFLATED_BYTES_MAX, usize::MAX);
+            batch.recompressed(Compression::None, None, MAX_DECOMPRESSED_BYTES, usize::MAX);
         let recompressed = recompressed.and_then(|batch| {
             batch
-                .records(INFLATED_BYTES_MAX)?
+                .records(MAX_DECOMPRESSED_BYTES)?
                 .collect::<Result<Vec<_>, _>>()
         });
         assert_eq!(

@@ -11,8 +11,8 @@ pub(super) const JAAS: Target = Target {
     about: "login modules in sasl.jaas.config and in JAAS files",
     generate: |random| corrupt_one_of(random, &JAAS_TEXTS.map(str::as_bytes)),
     parse: read_jaas,
-    bytes_per_byte: 256,
-    base_bytes: 16 << 10,
+    alloc_per_input_byte: 256,
+    base_alloc_bytes: 16 << 10,
 };
 
 pub(super) const JKS: Target = Target {
@@ -20,8 +20,8 @@ pub(super) const JKS: Target = Target {
     about: "Java's key stores and trust stores",
     generate: |random| corrupt_one_of(random, &JKS_STORES),
     parse: read_jks,
-    bytes_per_byte: 64,
-    base_bytes: 64 << 10,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 64 << 10,
 };
 
 const JAAS_TEXTS: [&str; 3] = [

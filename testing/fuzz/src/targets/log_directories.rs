@@ -35,8 +35,8 @@ pub(super) const CLOSED_DIRECTORY: Target = Target {
     about: "a log directory that was closed cleanly",
     generate: |random| generate(random, closed_files()),
     parse: check_directory,
-    bytes_per_byte: 64,
-    base_bytes: 64 << 20,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 64 << 20,
 };
 
 pub(super) const KILLED_DIRECTORY: Target = Target {
@@ -44,8 +44,8 @@ pub(super) const KILLED_DIRECTORY: Target = Target {
     about: "a log directory whose process was killed",
     generate: |random| generate(random, killed_files()),
     parse: check_directory,
-    bytes_per_byte: 64,
-    base_bytes: 64 << 20,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 64 << 20,
 };
 
 /// File paths and contents.
@@ -74,8 +74,7 @@ fn partition() -> TopicPartition {
     }
 }
 
-// RENAME open open_log
-fn open(disk: &SimDisk) -> Result<(LogDirectory, PartitionLog), LogError> {
+fn open_log(disk: &SimDisk) -> Result<(LogDirectory, PartitionLog), LogError> {
     let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 16));
     let identity = ClusterIdentity {
         cluster_id: Some("cluster".to_owned()),
@@ -115,7 +114,7 @@ fn append(log: &mut PartitionLog, number: i64, epoch: i32) -> Result<(), LogErro
 /// Builds an intact log directory with several segments, leader epochs and producers.
 fn build_directory(shutdown: Shutdown) -> Files {
     let disk = SimDisk::new();
-    let built = open(&disk).and_then(|(directory, mut log)| {
+    let built = open_log(&disk).and_then(|(directory, mut log)| {
         for number in 0..BATCH_COUNT {
             append(&mut log, number, i32::try_from(number / 10).unwrap_or(0))?;
             if number == BATCH_COUNT / 2
@@ -168,8 +167,7 @@ fn generate(random: &mut Random, intact: &Files) -> Vec<u8> {
 }
 
 /// Writes the files of an input to a simulated disk.
-// RENAME unpack unpack_to_disk
-fn unpack(mut input: &[u8]) -> Option<SimDisk> {
+fn unpack_to_disk(mut input: &[u8]) -> Option<SimDisk> {
     let disk = SimDisk::new();
     let part = |input: &mut &[u8]| -> Option<Vec<u8>> {
         let (length, rest) = input.split_first_chunk::<4>()?;
@@ -190,10 +188,10 @@ fn unpack(mut input: &[u8]) -> Option<SimDisk> {
 }
 
 fn check_directory(input: &Bytes) -> bool {
-    let Some(disk) = unpack(input) else {
+    let Some(disk) = unpack_to_disk(input) else {
         return false;
     };
-    let Ok((directory, mut log)) = open(&disk) else {
+    let Ok((directory, mut log)) = open_log(&disk) else {
         return false;
     };
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
@@ -216,7 +214,7 @@ fn check_directory(input: &Bytes) -> bool {
     let (start, end) = (log.log_start_offset(), log.log_end_offset());
     drop(log);
     if closed.is_ok() {
-        let reopened = open(&disk);
+        let reopened = open_log(&disk);
         let (_, reopened) = reopened.unwrap_or_else(|error| {
             panic!("the log does not reopen after a clean shutdown: {error}")
         });

@@ -13,9 +13,9 @@ pub(super) const MESSAGES: Target = Target {
     about: "requests and responses of every version",
     generate,
     parse,
-    bytes_per_byte: DECODED_BYTES_PER_FRAME_BYTE,
+    alloc_per_input_byte: DECODED_BYTES_PER_FRAME_BYTE,
     // Covers the frame handle and the shared string buffer, which are small.
-    base_bytes: DECODED_BYTES_BASE + 4096,
+    base_alloc_bytes: DECODED_BYTES_BASE + 4096,
 };
 
 /// Returns valid messages that Kafka serialized.

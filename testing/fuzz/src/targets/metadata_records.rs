@@ -15,8 +15,8 @@ pub(super) const RECORDS: Target = Target {
     generate,
     parse,
     // These records come from the local disk or a controller, so they are decoded as trusted input.
-    bytes_per_byte: 64,
-    base_bytes: 256 << 10,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 256 << 10,
 };
 
 /// Returns valid records that Kafka serialized, each wrapped in a record frame.

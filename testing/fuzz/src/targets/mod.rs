@@ -24,11 +24,9 @@ pub(crate) struct Target {
     /// Parses an input and returns whether it was accepted. Panics if an invariant is violated.
     pub(crate) parse: fn(&Bytes) -> bool,
     /// Allocation limit per input byte.
-    // RENAME bytes_per_byte alloc_per_input_byte
-    pub(crate) bytes_per_byte: usize,
+    pub(crate) alloc_per_input_byte: usize,
     /// Allocation limit in addition to the part that depends on the input size.
-    // RENAME base_bytes base_alloc_bytes
-    pub(crate) base_bytes: usize,
+    pub(crate) base_alloc_bytes: usize,
 }
 
 pub(crate) const TARGETS: [&Target; 14] = [

@@ -17,8 +17,8 @@ pub(super) const TOKENS: Target = Target {
     about: "OAuth tokens, corrupted before or after they are signed",
     generate: make_token,
     parse: read_token,
-    bytes_per_byte: 128,
-    base_bytes: 64 << 10,
+    alloc_per_input_byte: 128,
+    base_alloc_bytes: 64 << 10,
 };
 
 pub(super) const KEY_SETS: Target = Target {
@@ -26,8 +26,8 @@ pub(super) const KEY_SETS: Target = Target {
     about: "the public keys of an authorization server",
     generate: make_key_set,
     parse: read_key_set,
-    bytes_per_byte: 256,
-    base_bytes: 256 << 10,
+    alloc_per_input_byte: 256,
+    base_alloc_bytes: 256 << 10,
 };
 
 const PUBLISHED_KEYS: &str =

@@ -17,8 +17,8 @@ pub(super) const SCRAM: Target = Target {
     about: "SCRAM messages of clients and servers",
     generate,
     parse,
-    bytes_per_byte: 64,
-    base_bytes: 64 << 10,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 64 << 10,
 };
 
 const HASH: Hash = Hash::Sha256;

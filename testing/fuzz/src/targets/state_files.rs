@@ -23,8 +23,8 @@ pub(super) const PRODUCER_SNAPSHOTS: Target = Target {
         bytes
     },
     parse: |input| Producers::decode_snapshot(input).is_ok(),
-    bytes_per_byte: 32,
-    base_bytes: 64 << 10,
+    alloc_per_input_byte: 32,
+    base_alloc_bytes: 64 << 10,
 };
 
 pub(super) const LEADER_EPOCHS: Target = Target {
@@ -53,8 +53,8 @@ pub(super) const LEADER_EPOCHS: Target = Target {
         );
         true
     },
-    bytes_per_byte: 64,
-    base_bytes: 64 << 10,
+    alloc_per_input_byte: 64,
+    base_alloc_bytes: 64 << 10,
 };
 
 pub(super) const PROPERTIES: Target = Target {
@@ -68,8 +68,8 @@ pub(super) const PROPERTIES: Target = Target {
         };
         BrokerConfig::from_properties(&properties, "localhost").is_ok()
     },
-    bytes_per_byte: 512,
-    base_bytes: 4 << 20,
+    alloc_per_input_byte: 512,
+    base_alloc_bytes: 4 << 20,
 };
 
 fn generate_properties(random: &mut Random) -> Vec<u8> {

@@ -14,8 +14,8 @@ pub(super) const ZNODES: Target = Target {
     about: "the znodes of a ZooKeeper-based cluster",
     generate,
     parse: check_tree,
-    bytes_per_byte: 256,
-    base_bytes: 256 << 10,
+    alloc_per_input_byte: 256,
+    base_alloc_bytes: 256 << 10,
 };
 
 /// The znodes of a Kafka 3.9.1 cluster, one per line with path, version and data.
@@ -36,7 +36,7 @@ const HIGHWATER_ZNODES: &str = r#"/highwater/features 1 {"version":1,"features":
 fn valid_trees() -> &'static [Vec<u8>] {
     static VALID: OnceLock<Vec<Vec<u8>>> = OnceLock::new();
     VALID.get_or_init(|| {
-        let writes = plan_import(&parse(KAFKA_ZNODES)).map(|plan| plan.writes.concat());
+        let writes = plan_import(&parse_tree(KAFKA_ZNODES)).map(|plan| plan.writes.concat());
         let mut migrated = format!("{KAFKA_ZNODES}{HIGHWATER_ZNODES}");
         for write in writes.unwrap_or_default() {
             if let Write::Create { path, data, .. } = write {
@@ -48,8 +48,7 @@ fn valid_trees() -> &'static [Vec<u8>] {
     })
 }
 
-// RENAME parse parse_tree
-fn parse(text: &str) -> ZnodeTree {
+fn parse_tree(text: &str) -> ZnodeTree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');
         let path = words.next().unwrap_or_default().to_owned();
@@ -71,7 +70,7 @@ fn generate(random: &mut Random) -> Vec<u8> {
 }
 
 fn check_tree(input: &Bytes) -> bool {
-    let tree = parse(&String::from_utf8_lossy(input));
+    let tree = parse_tree(&String::from_utf8_lossy(input));
     match plan_import(&tree) {
         Ok(plan) => {
             let creates_new_znode = |write: &Write| match write {

@@ -14,10 +14,8 @@ struct Commits {
     /// Whether a client has tried to commit a lower offset than before. The committed offset may
     /// then decrease.
     was_rewound: bool,
-    // RENAME acknowledged highest_acknowledged
-    acknowledged: Option<i64>,
-    // RENAME read highest_fetched
-    read: Option<i64>,
+    highest_acknowledged: Option<i64>,
+    highest_fetched: Option<i64>,
 }
 
 #[derive(Default)]
@@ -72,16 +70,14 @@ impl Groups {
         commits.requested.insert(offset);
     }
 
-    // RENAME acknowledge acknowledge_commit
-    pub(super) fn acknowledge(&mut self, group: &Arc<str>, key: &PartitionKey, offset: i64) {
+    pub(super) fn acknowledge_commit(&mut self, group: &Arc<str>, key: &PartitionKey, offset: i64) {
         let commits = self.commits(group, key);
-        commits.acknowledged = commits.acknowledged.max(Some(offset));
+        commits.highest_acknowledged = commits.highest_acknowledged.max(Some(offset));
     }
 
     /// Returns the highest acknowledged commit, or -1 if there is none.
-    // RENAME acknowledged acknowledged_offset
-    pub(super) fn acknowledged(&mut self, group: &Arc<str>, key: &PartitionKey) -> i64 {
-        self.commits(group, key).acknowledged.unwrap_or(-1)
+    pub(super) fn acknowledged_offset(&mut self, group: &Arc<str>, key: &PartitionKey) -> i64 {
+        self.commits(group, key).highest_acknowledged.unwrap_or(-1)
     }
 
     /// Checks a fetched offset. `acknowledged` is the highest commit that was acknowledged before
@@ -105,7 +101,7 @@ impl Groups {
         if commits.was_rewound {
             return;
         }
-        let before = acknowledged.max(commits.read.unwrap_or(-1));
+        let before = acknowledged.max(commits.highest_fetched.unwrap_or(-1));
         if offset < before {
             let evidence = format!("fetched offset {offset} after {before}");
             report.add(
@@ -114,6 +110,6 @@ impl Groups {
                 evidence,
             );
         }
-        commits.read = commits.read.max(Some(offset));
+        commits.highest_fetched = commits.highest_fetched.max(Some(offset));
     }
 }

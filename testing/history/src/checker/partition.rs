@@ -45,16 +45,14 @@ pub(super) struct Partition {
     /// The acknowledged values that must survive, with the time of acknowledgement.
     acknowledged: BTreeMap<i64, (Value, u64)>,
     /// The first value read or acknowledged at each offset, with the time.
-    // RENAME read first_observed
-    read: BTreeMap<i64, (Value, u64)>,
+    first_observed: BTreeMap<i64, (Value, u64)>,
     first_offsets: BTreeMap<Value, i64>,
     latest_by_producer: BTreeMap<u32, (u64, i64)>,
     acknowledged_end: i64,
     /// The highest offset in a deletion request, or `i64::MAX` if retention applies.
     deleted_below: i64,
     clients: BTreeMap<Arc<str>, ClientState>,
-    // RENAME reported reported_anomalies
-    reported: BTreeSet<(AnomalyKind, i64)>,
+    reported_anomalies: BTreeSet<(AnomalyKind, i64)>,
 }
 
 impl Partition {
@@ -74,8 +72,7 @@ impl Partition {
         }
     }
 
-    // RENAME fail fail_send
-    pub(super) fn fail(&mut self, producer: u32, first: u64, count: u32) {
+    pub(super) fn fail_send(&mut self, producer: u32, first: u64, count: u32) {
         for seq in first..first + u64::from(count) {
             if let Some(sent) = self.sent.get_mut(&Value(producer, seq)) {
                 sent.possible_writes = sent.possible_writes.saturating_sub(1);
@@ -83,8 +80,7 @@ impl Partition {
         }
     }
 
-    // RENAME acknowledge acknowledge_send
-    pub(super) fn acknowledge(
+    pub(super) fn acknowledge_send(
         &mut self,
         key: &PartitionKey,
         send: &AcknowledgedSend,
@@ -136,10 +132,10 @@ impl Partition {
         (observation, at): (&str, u64),
         report: &mut Report,
     ) {
-        let (before, _) = *self.read.entry(offset).or_insert((value, at));
+        let (before, _) = *self.first_observed.entry(offset).or_insert((value, at));
         if before != value
             && self
-                .reported
+                .reported_anomalies
                 .insert((AnomalyKind::InconsistentOffsets, offset))
         {
             let evidence = format!("offset {offset}: {before} first, {value} {observation} later");
@@ -160,7 +156,7 @@ impl Partition {
             && sent.idempotent
             && !lost_producer_state
             && self
-                .reported
+                .reported_anomalies
                 .insert((AnomalyKind::Duplicate, offset.max(other)))
         {
             let evidence = format!("{value} at {other} and at {offset}");
@@ -213,13 +209,18 @@ impl Partition {
         }
         for ConsumedRecord(offset, value) in records {
             match self.sent.get(value) {
-                None if self.reported.insert((AnomalyKind::Phantom, *offset)) => {
+                None if self
+                    .reported_anomalies
+                    .insert((AnomalyKind::Phantom, *offset)) =>
+                {
                     let evidence = format!("offset {offset}: {value}");
                     report.add(AnomalyKind::Phantom, PartitionName(key), evidence);
                 }
                 Some(sent)
                     if sent.possible_writes == 0
-                        && self.reported.insert((AnomalyKind::FailedRead, *offset)) =>
+                        && self
+                            .reported_anomalies
+                            .insert((AnomalyKind::FailedRead, *offset)) =>
                 {
                     let evidence = format!("offset {offset}: {value}");
                     report.add(AnomalyKind::FailedRead, PartitionName(key), evidence);
@@ -239,7 +240,7 @@ impl Partition {
     ) {
         if log_start > self.deleted_below
             && self
-                .reported
+                .reported_anomalies
                 .insert((AnomalyKind::UnrequestedDeletion, log_start))
         {
             let evidence = format!(
@@ -355,7 +356,7 @@ impl Partition {
                 }
             };
             if guarantees.committed_records_survive {
-                for (offset, (value, at)) in &self.read {
+                for (offset, (value, at)) in &self.first_observed {
                     expect(*offset, *value, *at, "delivered");
                 }
             }

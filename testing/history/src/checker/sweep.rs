@@ -15,8 +15,7 @@ struct PendingOperation {
     /// The offset after the partition's highest acknowledged record when the operation began.
     acknowledged_end: i64,
     /// The highest acknowledged commit for the group and partition at invocation.
-    // RENAME committed committed_offset
-    committed: i64,
+    committed_offset: i64,
 }
 
 pub(super) struct HistoryChecker {
@@ -43,12 +42,12 @@ impl HistoryChecker {
         match &entry.event {
             ClientEvent::Note(_) => {}
             ClientEvent::Invoke(operation) => {
-                let pending = self.begin(operation, entry.at);
+                let pending = self.begin_operation(operation, entry.at);
                 self.pending.insert(id, pending);
             }
             ClientEvent::Ok(outcome) => {
                 if let Some(pending) = self.pending.remove(&id) {
-                    self.end(&entry.client, pending, outcome, entry.at);
+                    self.end_operation(&entry.client, pending, outcome, entry.at);
                 }
             }
             ClientEvent::Fail(_) => {
@@ -63,7 +62,7 @@ impl HistoryChecker {
                     } = pending.operation
                 {
                     let partition = self.partition(&topic, partition);
-                    partition.fail(producer, first, count);
+                    partition.fail_send(producer, first, count);
                 }
             }
             ClientEvent::Info(_) => {
@@ -77,13 +76,12 @@ impl HistoryChecker {
         self.partitions.entry(key).or_default()
     }
 
-    // RENAME begin begin_operation
-    fn begin(&mut self, operation: &Operation, at: u64) -> PendingOperation {
+    fn begin_operation(&mut self, operation: &Operation, at: u64) -> PendingOperation {
         let mut pending = PendingOperation {
             operation: operation.clone(),
             at,
             acknowledged_end: 0,
-            committed: -1,
+            committed_offset: -1,
         };
         match operation {
             Operation::Send {
@@ -126,14 +124,19 @@ impl HistoryChecker {
                 partition,
             } => {
                 let key = (topic.clone(), *partition);
-                pending.committed = self.groups.acknowledged(group, &key);
+                pending.committed_offset = self.groups.acknowledged_offset(group, &key);
             }
         }
         pending
     }
 
-    // RENAME end end_operation
-    fn end(&mut self, client: &Arc<str>, pending: PendingOperation, outcome: &Outcome, at: u64) {
+    fn end_operation(
+        &mut self,
+        client: &Arc<str>,
+        pending: PendingOperation,
+        outcome: &Outcome,
+        at: u64,
+    ) {
         match (&pending.operation, outcome) {
             (Operation::Send { .. }, Outcome::Sent { base_offset }) => {
                 self.end_send(&pending, *base_offset, at);
@@ -152,7 +155,9 @@ impl HistoryChecker {
                 },
                 Outcome::Deleted { log_start },
             ) => self.check_log_start(&(topic.clone(), *partition), *log_start),
-            (operation, outcome) => self.end_group_operation(operation, outcome, pending.committed),
+            (operation, outcome) => {
+                self.end_group_operation(operation, outcome, pending.committed_offset)
+            }
         }
     }
 
@@ -185,7 +190,7 @@ impl HistoryChecker {
             };
             let key = (topic.clone(), *partition);
             let partition = self.partitions.entry(key.clone()).or_default();
-            partition.acknowledge(&key, &send, at, &mut self.report);
+            partition.acknowledge_send(&key, &send, at, &mut self.report);
         }
     }
 
@@ -260,7 +265,7 @@ impl HistoryChecker {
                 Outcome::Committed,
             ) => {
                 let key = (topic.clone(), *partition);
-                self.groups.acknowledge(group, &key, *offset);
+                self.groups.acknowledge_commit(group, &key, *offset);
             }
             (
                 Operation::Committed {

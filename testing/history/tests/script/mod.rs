@@ -34,8 +34,7 @@ impl HistoryBuilder {
         self.op
     }
 
-    // RENAME ok complete_ok
-    pub(crate) fn ok(&mut self, client: &str, op: u64, outcome: Outcome) {
+    pub(crate) fn complete_ok(&mut self, client: &str, op: u64, outcome: Outcome) {
         self.push(client, op, ClientEvent::Ok(outcome));
     }
 
@@ -70,10 +69,9 @@ impl HistoryBuilder {
         self.invoke(&format!("producer-{producer}"), operation)
     }
 
-    // RENAME sent acknowledge_send
-    pub(crate) fn sent(&mut self, producer: u32, op: u64, base_offset: i64) {
+    pub(crate) fn acknowledge_send(&mut self, producer: u32, op: u64, base_offset: i64) {
         let base_offset = Some(base_offset);
-        self.ok(
+        self.complete_ok(
             &format!("producer-{producer}"),
             op,
             Outcome::Sent { base_offset },
@@ -89,7 +87,7 @@ impl HistoryBuilder {
         base_offset: i64,
     ) {
         let op = self.begin_send(partition, producer, first, count);
-        self.sent(producer, op, base_offset);
+        self.acknowledge_send(producer, op, base_offset);
     }
 
     pub(crate) fn poll(
@@ -128,7 +126,7 @@ impl HistoryBuilder {
             high_watermark: readable.end,
             log_start: readable.start,
         };
-        self.ok(client, op, polled);
+        self.complete_ok(client, op, polled);
     }
 
     /// Adds a final pass by two readers.
@@ -140,14 +138,13 @@ impl HistoryBuilder {
         }
     }
 
-    // RENAME end query_end_offset
-    pub(crate) fn end(&mut self, client: &str, partition: i32, offset: i64) {
+    pub(crate) fn query_end_offset(&mut self, client: &str, partition: i32, offset: i64) {
         let operation = Operation::End {
             topic: TOPIC.into(),
             partition,
         };
         let op = self.invoke(client, operation);
-        self.ok(client, op, Outcome::Ended { offset });
+        self.complete_ok(client, op, Outcome::Ended { offset });
     }
 
     pub(crate) fn delete(&mut self, partition: i32, below: i64) {
@@ -157,7 +154,7 @@ impl HistoryBuilder {
             below,
         };
         let op = self.invoke("admin", operation);
-        self.ok("admin", op, Outcome::Deleted { log_start: below });
+        self.complete_ok("admin", op, Outcome::Deleted { log_start: below });
     }
 
     pub(crate) fn assign(&mut self, member: &str, generation: i32, partitions: &[i32]) {
@@ -172,7 +169,7 @@ impl HistoryBuilder {
             member: member.clone(),
             owned,
         };
-        self.ok(&member, op, joined);
+        self.complete_ok(&member, op, joined);
     }
 
     pub(crate) fn begin_commit(&mut self, member: &str, offset: i64) -> u64 {
@@ -187,18 +184,17 @@ impl HistoryBuilder {
 
     pub(crate) fn commit(&mut self, member: &str, offset: i64) {
         let op = self.begin_commit(member, offset);
-        self.ok(member, op, Outcome::Committed);
+        self.complete_ok(member, op, Outcome::Committed);
     }
 
-    // RENAME committed fetch_committed_offset
-    pub(crate) fn committed(&mut self, offset: i64) {
+    pub(crate) fn fetch_committed_offset(&mut self, offset: i64) {
         let operation = Operation::Committed {
             group: "g".into(),
             topic: TOPIC.into(),
             partition: 0,
         };
         let op = self.invoke("watcher", operation);
-        self.ok("watcher", op, Outcome::Offset { offset });
+        self.complete_ok("watcher", op, Outcome::Offset { offset });
     }
 
     /// Adds a valid history on another partition: one producer sends 30 batches, which one consumer

@@ -264,8 +264,7 @@ mod tests {
     }
 
     /// Counts the violations in a history whose controller is stable until sequence number 100.
-    // RENAME violations count_violations
-    fn violations(events: &[AuditEvent], requests: &[AuditedRequest]) -> usize {
+    fn count_violations(events: &[AuditEvent], requests: &[AuditedRequest]) -> usize {
         let mut checker = AuditChecker::with_authentication();
         checker.stable_periods.push(0..100);
         checker.check(events, requests).len()
@@ -276,19 +275,28 @@ mod tests {
         let write = on_guarded_topic(ApiKey::Produce, None);
         let requests = [request(&write, 3..6, Denied), request(&write, 1..9, Denied)];
         let denials = |sequences: [u64; 2]| sequences.map(|it| event(&write, it, "denied"));
-        assert_eq!(violations(&denials([2, 4]), &requests), 0);
-        assert_eq!(violations(&denials([4, 10]), &requests), 1);
-        assert_eq!(violations(&denials([2, 4]), &[]), 0, "lost responses");
+        assert_eq!(count_violations(&denials([2, 4]), &requests), 0);
+        assert_eq!(count_violations(&denials([4, 10]), &requests), 1);
+        assert_eq!(count_violations(&denials([2, 4]), &[]), 0, "lost responses");
     }
 
     #[test]
     fn logging_a_change_for_a_denied_request_is_a_violation() {
         let grow = on_guarded_topic(ApiKey::CreatePartitions, Some("create_partitions"));
         let events = [event(&grow, 2, "denied"), event(&grow, 20, "changed")];
-        assert_eq!(violations(&events, &[request(&grow, 1..3, Denied)]), 1);
-        assert_eq!(violations(&events, &[request(&grow, 1..3, Unknown)]), 0);
-        assert_eq!(violations(&events, &[request(&grow, 19..21, Changed)]), 0);
-        assert_eq!(violations(&[], &[request(&grow, 19..21, Changed)]), 1);
+        assert_eq!(
+            count_violations(&events, &[request(&grow, 1..3, Denied)]),
+            1
+        );
+        assert_eq!(
+            count_violations(&events, &[request(&grow, 1..3, Unknown)]),
+            0
+        );
+        assert_eq!(
+            count_violations(&events, &[request(&grow, 19..21, Changed)]),
+            0
+        );
+        assert_eq!(count_violations(&[], &[request(&grow, 19..21, Changed)]), 1);
     }
 
     #[test]
@@ -302,7 +310,7 @@ mod tests {
             request(&create, 1..3, Changed),
             request(&create, 4..6, Unknown),
         ];
-        assert_eq!(violations(&events, &requests), 1);
+        assert_eq!(count_violations(&events, &requests), 1);
     }
 
     #[test]
@@ -319,17 +327,17 @@ mod tests {
             request(&delete, 10..12, Changed),
             request(&create, 90..110, Succeeded),
         ];
-        assert_eq!(violations(&events, &requests), 0);
+        assert_eq!(count_violations(&events, &requests), 0);
         requests[3].period = 20..22;
-        assert_eq!(violations(&events, &requests), 1);
+        assert_eq!(count_violations(&events, &requests), 1);
     }
 
     #[test]
     fn denial_of_node_request_is_reported() {
         let fetch = on_guarded_topic(ApiKey::Fetch, None);
-        assert_eq!(violations(&[event(&fetch, 1, "denied")], &[]), 1);
+        assert_eq!(count_violations(&[event(&fetch, 1, "denied")], &[]), 1);
         let mut denial = event(&on_guarded_topic(ApiKey::Metadata, None), 1, "denied");
         denial.line["principal"] = "User:broker".into();
-        assert_eq!(violations(&[denial], &[]), 1);
+        assert_eq!(count_violations(&[denial], &[]), 1);
     }
 }

@@ -231,8 +231,7 @@ impl CommittedNeverChanges {
         log.is_some_and(|log| log.unclean_since.is_some())
     }
 
-    // RENAME records record_count
-    pub(super) fn records(&self) -> u64 {
+    pub(super) fn record_count(&self) -> u64 {
         let ends = self.logs.values().map(|log| log.end);
         u64::try_from(ends.sum::<i64>()).unwrap_or(0)
     }

@@ -30,8 +30,7 @@ pub(super) struct CompactionKeepsLatest {
     /// The newest metadata position observed. A restarted controller's older image has an outdated
     /// ISR.
     newest_metadata: Option<Position>,
-    // RENAME removed max_removed_records
-    removed: u64,
+    max_removed_records: u64,
 }
 
 /// Reads a partition's records from a node's disk.
@@ -151,12 +150,11 @@ impl CompactionKeepsLatest {
             *newest = offset.max(*newest);
         }
         let all = self.records.len() as u64;
-        self.removed = self.removed.max(all.saturating_sub(before));
+        self.max_removed_records = self.max_removed_records.max(all.saturating_sub(before));
     }
 
     /// Returns the largest number of records that compaction has removed from a replica.
-    // RENAME removed max_removed_records
-    pub(super) fn removed(&self) -> u64 {
-        self.removed
+    pub(super) fn max_removed_records(&self) -> u64 {
+        self.max_removed_records
     }
 }

@@ -12,8 +12,7 @@ use super::{BatchSummary, ClusterView};
 /// change.
 #[derive(Debug, Default)]
 pub(super) struct EpochsMatchTheLog {
-    // RENAME compared last_checked
-    compared: BTreeMap<(BrokerId, TopicPartition), EpochState>,
+    last_checked: BTreeMap<(BrokerId, TopicPartition), EpochState>,
 }
 
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -62,7 +61,7 @@ impl EpochsMatchTheLog {
                         replica.name, node.id.0, replica.leader_epoch.0
                     ));
                 }
-                let compared = self.compared.entry((node.id, replica.name.clone()));
+                let compared = self.last_checked.entry((node.id, replica.name.clone()));
                 let compared = compared.or_default();
                 let current = EpochState {
                     leader_epoch: replica.leader_epoch,

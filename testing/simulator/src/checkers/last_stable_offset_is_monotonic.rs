@@ -34,7 +34,7 @@ impl LastStableOffsetIsMonotonic {
                 let current = ReplicaOffsets {
                     incarnation: node.incarnation,
                     high_watermark: replica.high_watermark.0,
-                    last_stable: replica.last_stable.0,
+                    last_stable: replica.last_stable_offset.0,
                     log_end: replica.log_end.0,
                 };
                 let key = (node.id, replica.topic_id, partition);
@@ -73,11 +73,11 @@ pub fn open_transactions(view: &ClusterView<'_>) -> Vec<String> {
         let replicas = node.replicas.iter();
         replicas.filter(|replica| replica.isr_if_leader.is_some())
     });
-    let blocked = leaders.filter(|replica| replica.last_stable < replica.log_end);
+    let blocked = leaders.filter(|replica| replica.last_stable_offset < replica.log_end);
     let line = |replica: &broker::ReplicaView| {
         format!(
             "{} has an open transaction from offset {} on, and ends at {}",
-            replica.name, replica.last_stable, replica.log_end
+            replica.name, replica.last_stable_offset, replica.log_end
         )
     };
     blocked.map(line).collect()

@@ -12,12 +12,10 @@ use super::ClusterView;
 #[derive(Debug, Default)]
 pub(super) struct MetadataAgrees {
     records: BTreeMap<Position, Vec<Record>>,
-    // RENAME checked checked_images
-    checked: BTreeSet<(Position, BrokerId)>,
+    checked_images: BTreeSet<(Position, BrokerId)>,
     newest_position: Option<Position>,
     topics: BTreeSet<TopicId>,
-    // RENAME deleted deleted_topics
-    deleted: BTreeSet<TopicId>,
+    deleted_topics: BTreeSet<TopicId>,
 }
 
 const POSITIONS_MAX: usize = 64;
@@ -27,7 +25,7 @@ impl MetadataAgrees {
         for node in &view.nodes {
             let Some(image) = &node.image else { continue };
             let position = image.position();
-            if !self.checked.insert((position, node.id)) {
+            if !self.checked_images.insert((position, node.id)) {
                 continue;
             }
             let records = image.to_records();
@@ -43,7 +41,7 @@ impl MetadataAgrees {
             }
             if self.records.len() > POSITIONS_MAX {
                 self.records.pop_first();
-                self.checked.pop_first();
+                self.checked_images.pop_first();
             }
             if Some(position) > self.newest_position {
                 self.newest_position = Some(position);
@@ -54,12 +52,12 @@ impl MetadataAgrees {
 
     fn check_topics(&mut self, image: &Image, violations: &mut Vec<String>) {
         let topics: BTreeSet<TopicId> = image.topics().iter().map(|topic| topic.id).collect();
-        for topic in topics.intersection(&self.deleted) {
+        for topic in topics.intersection(&self.deleted_topics) {
             violations.push(format!(
                 "deleted topics stay deleted: topic {topic} reappeared"
             ));
         }
-        self.deleted.extend(self.topics.difference(&topics));
+        self.deleted_topics.extend(self.topics.difference(&topics));
         self.topics = topics;
     }
 }

@@ -85,10 +85,8 @@ pub struct ClusterChecker {
     recreated: RecreatedTopicIsEmpty,
     quorum: QuorumAgrees,
     epochs: EpochsMatchTheLog,
-    // RENAME starts log_start_offsets
-    starts: LogStartOffsetChecker,
-    // RENAME stable last_stable_offsets
-    stable: LastStableOffsetIsMonotonic,
+    log_start_offsets: LogStartOffsetChecker,
+    last_stable_offsets: LastStableOffsetIsMonotonic,
     violations: Vec<String>,
 }
 
@@ -109,8 +107,10 @@ impl ClusterChecker {
         self.compacted.check(view, &self.committed, violations);
         cleaner_checkpoint_is_in_the_log(view, &self.committed, violations);
         self.in_sync.check(view, &self.committed, violations);
-        self.starts.check(view, &self.committed, violations);
-        self.stable.check(view, &self.committed, violations);
+        self.log_start_offsets
+            .check(view, &self.committed, violations);
+        self.last_stable_offsets
+            .check(view, &self.committed, violations);
     }
 
     #[must_use]
@@ -120,8 +120,7 @@ impl ClusterChecker {
 
     /// Returns the number of partition leader epochs observed.
     #[must_use]
-    // RENAME leaderships leader_epoch_count
-    pub fn leaderships(&self) -> u64 {
+    pub fn leader_epoch_count(&self) -> u64 {
         self.leaders.leadership_count()
     }
 
@@ -138,12 +137,11 @@ impl ClusterChecker {
 
     #[must_use]
     pub fn compacted_records(&self) -> u64 {
-        self.compacted.removed()
+        self.compacted.max_removed_records()
     }
 
     #[must_use]
-    // RENAME committed committed_record_count
-    pub fn committed(&self) -> u64 {
-        self.committed.records()
+    pub fn committed_record_count(&self) -> u64 {
+        self.committed.record_count()
     }
 }

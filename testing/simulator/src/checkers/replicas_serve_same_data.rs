@@ -22,12 +22,10 @@ pub(crate) struct ReplicasServeSameData {
     outcomes: ObservedOutcomes,
     latest_scans: BTreeMap<(ScannedPartition, BrokerId), Scan>,
     /// Replicas of the table topic that lost data and have not rejoined the ISR.
-    // RENAME recovering recovering_replicas
-    recovering: BTreeSet<(i32, BrokerId)>,
+    recovering_replicas: BTreeSet<(i32, BrokerId)>,
     /// Partitions that are not checked, because a known limitation may have caused a replica to
     /// miss tombstones or markers.
-    // RENAME exempt exempt_partitions
-    exempt: BTreeSet<ScannedPartition>,
+    exempt_partitions: BTreeSet<ScannedPartition>,
     newest_metadata: Option<Position>,
 }
 
@@ -88,7 +86,7 @@ impl ReplicasServeSameData {
         }
         if scan.partition.0 == TABLE_TOPIC
             && !self.allows_loss
-            && !self.exempt.contains(&scan.partition)
+            && !self.exempt_partitions.contains(&scan.partition)
         {
             self.outcomes.check_records(scan, history)?;
             self.outcomes.check_keys(scan, history)?;
@@ -105,26 +103,27 @@ impl ReplicasServeSameData {
             let partition = image.and_then(|image| registration(image, (TABLE_TOPIC, index)));
             for node in &view.nodes {
                 if node.has_lost_data {
-                    self.recovering.insert((index, node.id));
+                    self.recovering_replicas.insert((index, node.id));
                 }
-                let is_recovering = node.is_running && self.recovering.contains(&(index, node.id));
+                let is_recovering =
+                    node.is_running && self.recovering_replicas.contains(&(index, node.id));
                 let Some(partition) = partition.filter(|_| is_recovering) else {
                     continue;
                 };
                 let is_replica = partition.replicas.contains(&node.id);
                 let others = partition.in_sync.iter().filter(|id| **id != node.id);
                 if is_replica && (others.count() < 2 || self.has_wrong_clocks) {
-                    self.exempt.insert((TABLE_TOPIC, index));
+                    self.exempt_partitions.insert((TABLE_TOPIC, index));
                 }
                 if !node.has_lost_data && partition.in_sync.contains(&node.id) {
-                    self.recovering.remove(&(index, node.id));
+                    self.recovering_replicas.remove(&(index, node.id));
                 }
             }
         }
     }
 
     pub(crate) fn has_exemptions(&self) -> bool {
-        !self.exempt.is_empty()
+        !self.exempt_partitions.is_empty()
     }
 
     /// Discards the stored scans, so that [`Self::differences`] compares only later ones.
@@ -140,7 +139,10 @@ impl ReplicasServeSameData {
         partitions: &[ScannedPartition],
     ) -> Vec<String> {
         let mut violations = Vec::new();
-        for partition in partitions.iter().filter(|it| !self.exempt.contains(it)) {
+        for partition in partitions
+            .iter()
+            .filter(|it| !self.exempt_partitions.contains(it))
+        {
             let name = format!("{}-{}", partition.0, partition.1);
             let mut replicas = view.nodes.iter().flat_map(|node| &node.replicas);
             let leader =

@@ -10,37 +10,36 @@ struct AllowedFlush {
     applies: fn(&BlockingFlush) -> bool,
     /// Suffixes of the files that may be flushed, without `.tmp`. Their parent directories may be
     /// flushed too.
-    // RENAME files file_suffixes
-    files: &'static [&'static str],
+    file_suffixes: &'static [&'static str],
 }
 
 const ALLOWED_FLUSHES: &[AllowedFlush] = &[
     // Startup: a broker saves its first registration before sending it, and has no clients yet.
     AllowedFlush {
         applies: |call| !is_controller(call),
-        files: &[".highwater-asked"],
+        file_suffixes: &[".highwater-asked"],
     },
     // A new log directory stores the cluster ID. This happens once.
     AllowedFlush {
         applies: |call| call.thread == Thread::Control,
-        files: &["meta.properties"],
+        file_suffixes: &["meta.properties"],
     },
     // The first leader of a new cluster stores the cluster ID before it writes any record.
     AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Control),
-        files: &["voter-state"],
+        file_suffixes: &["voter-state"],
     },
     // Startup: a sole voter elects itself and must persist its vote before it starts leading. With
     // several voters, state changes only in response to a message.
     AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Tick,
-        files: &["quorum-state", "voter-state"],
+        file_suffixes: &["quorum-state", "voter-state"],
     },
     // The first append creates a log. Its topic ID must be durable before any record, and the
     // checkpoints must not refer to an earlier log with the same name.
     AllowedFlush {
         applies: |call| call.created_directory,
-        files: &[
+        file_suffixes: &[
             "partition.metadata",
             ".highwater-new-logs",
             "-offset-checkpoint",
@@ -49,7 +48,7 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
     // A standby controller truncates the metadata log, or replaces it with the leader's snapshot.
     AllowedFlush {
         applies: |call| is_controller(call) && call.trigger == Trigger::Response(Lane::Metadata),
-        files: &[
+        file_suffixes: &[
             ".log",
             ".checkpoint.part",
             "leader-epoch-checkpoint",
@@ -64,17 +63,17 @@ const ALLOWED_FLUSHES: &[AllowedFlush] = &[
                 Trigger::Response(Lane::Fetch | Lane::FetchFlushed | Lane::CatchUp)
             )
         },
-        files: &["cleaner-offset-checkpoint"],
+        file_suffixes: &["cleaner-offset-checkpoint"],
     },
     // Corruption: the list of corrupt ranges is saved when a range is found or deleted.
     AllowedFlush {
         applies: |_| true,
-        files: &["damaged-ranges"],
+        file_suffixes: &["damaged-ranges"],
     },
     // Corruption: a read that finds a malformed transaction index rebuilds it.
     AllowedFlush {
         applies: |call| !is_controller(call),
-        files: &[".txnindex"],
+        file_suffixes: &[".txnindex"],
     },
 ];
 
@@ -102,8 +101,8 @@ fn find_violation(call: &BlockingFlush) -> Option<String> {
         .flat_map(|file| Path::new(file).ancestors().take(2))
         .collect();
     let mut others = paths.iter().map(Path::new);
-    let other =
-        others.find(|path| !excepted.contains(path) && !is_prerequisite(path, &excepted))?;
+    let other = others
+        .find(|path| !excepted.contains(path) && !is_flushed_for_checkpoint(path, &excepted))?;
     let other = other.display();
     Some(format!(
         "serving threads never flush: {node} flushed {other} on its {thread:?} thread, after \
@@ -113,8 +112,7 @@ fn find_violation(call: &BlockingFlush) -> Option<String> {
 
 /// Returns whether `path` is a partition directory flushed as part of writing the log start offset
 /// checkpoint. Segment deletions must be durable before that checkpoint is written.
-// RENAME is_prerequisite is_flushed_for_checkpoint
-fn is_prerequisite(path: &Path, excepted: &[&Path]) -> bool {
+fn is_flushed_for_checkpoint(path: &Path, excepted: &[&Path]) -> bool {
     let suffix = path.to_str().and_then(|path| path.rsplit_once('-'));
     let is_partition = suffix.is_some_and(|(_, index)| index.parse::<u32>().is_ok());
     let checkpoint = path.with_file_name("log-start-offset-checkpoint.tmp");
@@ -125,7 +123,7 @@ fn is_allowed(call: &BlockingFlush, path: &str) -> bool {
     let path = path.strip_suffix(".tmp").unwrap_or(path);
     let exceptions = ALLOWED_FLUSHES.iter().filter(|it| (it.applies)(call));
     exceptions
-        .flat_map(|it| it.files)
+        .flat_map(|it| it.file_suffixes)
         .any(|file| path.ends_with(file))
 }
 

@@ -310,7 +310,7 @@ impl Task for Admin {
             .front()
             .filter(|_| self.attempts <= ATTEMPTS_MAX);
         let Some(operation) = operation else {
-            context.shared.unfinished -= 1;
+            context.shared.unfinished_count -= 1;
             return TaskAction::Done;
         };
         self.attempts += 1;

@@ -47,11 +47,9 @@ pub(super) struct Deleter {
     partition: PartitionKey,
     /// The percentage to delete, or `None` for a random percentage.
     percent: Option<u8>,
-    // RENAME below delete_below
-    below: Option<i64>,
+    delete_below: Option<i64>,
     last_request: Option<(BrokerId, Instant)>,
-    // RENAME op operation_id
-    op: u64,
+    operation_id: u64,
     attempts: u32,
 }
 
@@ -67,9 +65,9 @@ impl Deleter {
             name: format!("deleter-{}-{}", partition.0, partition.1).into(),
             partition,
             percent,
-            below: None,
+            delete_below: None,
             last_request: None,
-            op: 0,
+            operation_id: 0,
             attempts: 0,
         }
     }
@@ -81,7 +79,7 @@ impl Deleter {
             partition: self.partition.1,
             below,
         };
-        self.op = context.recorder.invoke(now, &self.name, operation);
+        self.operation_id = context.recorder.invoke(now, &self.name, operation);
         self.last_request = Some((leader, now));
         let requested = &mut context.shared.deletions.requested;
         let highest = requested.entry(self.partition.clone()).or_default();
@@ -95,7 +93,7 @@ impl Deleter {
             || i64::try_from(context.random.below(101)).unwrap_or(0),
             i64::from,
         );
-        self.below = Some(end * percent / 100);
+        self.delete_below = Some(end * percent / 100);
     }
 
     fn on_deleted(&mut self, context: &mut Context<'_>, below: i64, log_start: i64) {
@@ -104,7 +102,9 @@ impl Deleter {
         };
         let now = context.now.instant;
         let deleted = Outcome::Deleted { log_start };
-        context.recorder.ok(now, &self.name, self.op, deleted);
+        context
+            .recorder
+            .record_success(now, &self.name, self.operation_id, deleted);
         context.shared.deletions.acknowledged.push(Deletion {
             partition: self.partition.clone(),
             below,
@@ -118,7 +118,7 @@ impl Deleter {
 impl Task for Deleter {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.attempts >= ATTEMPTS_MAX {
-            context.shared.unfinished -= 1;
+            context.shared.unfinished_count -= 1;
             return TaskAction::Done;
         }
         self.attempts += 1;
@@ -126,7 +126,7 @@ impl Task for Deleter {
             context.shared.needs_metadata = true;
             return TaskAction::Wait(RETRY_BACKOFF);
         };
-        let frame = match self.below {
+        let frame = match self.delete_below {
             None => wire::list_latest_offset(context.shared, &self.partition, leader.epoch),
             Some(below) => {
                 self.record_request(context, leader.broker, below);
@@ -146,7 +146,7 @@ impl Task for Deleter {
         outcome: Result<Bytes, CallError>,
     ) -> Duration {
         let outcome = outcome.map_err(Failure::Call);
-        let result = match self.below {
+        let result = match self.delete_below {
             None => outcome
                 .and_then(wire::decode_list_offsets)
                 .map(|end| self.on_end_offset(context, end)),
@@ -156,10 +156,12 @@ impl Task for Deleter {
         };
         if let Err(failure) = result {
             context.shared.record_failure("deleter", &failure);
-            if self.below.is_some() {
+            if self.delete_below.is_some() {
                 let now = context.now.instant;
                 let reason = failure.to_string();
-                context.recorder.info(now, &self.name, self.op, reason);
+                context
+                    .recorder
+                    .record_unknown_result(now, &self.name, self.operation_id, reason);
             }
             return RETRY_BACKOFF;
         }

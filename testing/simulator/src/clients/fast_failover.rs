@@ -137,9 +137,9 @@ impl Task for FastFailoverProducer {
         if was_handshake {
             return outcome.map_or(RECONNECT_BACKOFF, |_| Duration::ZERO);
         }
-        let before = context.shared.acknowledged;
+        let before = context.shared.acknowledged_count;
         let pause = self.producer.on_response(context, outcome);
-        if context.shared.acknowledged > before
+        if context.shared.acknowledged_count > before
             && let Some(wait) = self.waits(context.shared).last_mut()
         {
             wait.until = context.now.instant;

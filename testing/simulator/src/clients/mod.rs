@@ -142,14 +142,12 @@ pub(crate) struct SharedState {
     pub(crate) is_stopping: bool,
     errors: BTreeMap<String, u64>,
     violations: Vec<String>,
-    // RENAME acknowledged acknowledged_count
-    acknowledged: u64,
+    acknowledged_count: u64,
     /// Number of fetch responses that named a preferred read replica.
     redirects: u64,
     /// Number of records that were read from a preferred read replica.
     follower_records: u64,
-    // RENAME unfinished unfinished_count
-    unfinished: u64,
+    unfinished_count: u64,
     sends: BTreeMap<Arc<str>, SendActivity>,
     deletions: Deletions,
     ledger: Ledger,
@@ -158,8 +156,7 @@ pub(crate) struct SharedState {
     scans: Vec<Scan>,
     permission: PermissionChecker,
     /// Requests to compare with the audit log, in the order of their completion.
-    // RENAME audited audited_requests
-    audited: Vec<AuditedRequest>,
+    audited_requests: Vec<AuditedRequest>,
     /// The wait times of the fast-failover producers' writes, by partition, in send order.
     write_waits: BTreeMap<PartitionKey, Vec<WriteWait>>,
 }
@@ -192,7 +189,7 @@ impl SharedState {
 
     /// Records the completion of a request that was sent at sequence number `sent`.
     fn record_audited(&mut self, subject: AuditSubject, sent: u64, conclusion: RequestOutcome) {
-        self.audited.push(AuditedRequest {
+        self.audited_requests.push(AuditedRequest {
             subject,
             period: sent..next_sequence(),
             conclusion,
@@ -216,8 +213,7 @@ struct State {
     shared: SharedState,
     tasks: Vec<Option<Box<dyn Task>>>,
     in_flight: BTreeMap<CallId, usize>,
-    // RENAME due due_tasks
-    due: Schedule,
+    due_tasks: Schedule,
     next_id: u64,
 }
 
@@ -250,14 +246,14 @@ impl Clients {
             shared,
             tasks: Vec::new(),
             in_flight: BTreeMap::new(),
-            due: BTreeMap::new(),
+            due_tasks: BTreeMap::new(),
             next_id: 0,
         };
         let clients = Self {
             recorder,
             state: Mutex::new(state),
         };
-        clients.add(Box::new(MetadataUpdater));
+        clients.add_task(Box::new(MetadataUpdater));
         clients
     }
 
@@ -265,19 +261,18 @@ impl Clients {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME add add_task
-    fn add(&self, task: Box<dyn Task>) {
+    fn add_task(&self, task: Box<dyn Task>) {
         let mut state = self.state();
         state.tasks.push(Some(task));
         let number = state.tasks.len() - 1;
         state.next_id += 1;
         let key = (Instant(0), state.next_id);
-        state.due.insert(key, number);
+        state.due_tasks.insert(key, number);
     }
 
     /// Adds a producer. A client added to a running node starts at the node's next tick.
     pub fn start_producer(&self, settings: ProducerSettings) {
-        self.add(Box::new(Producer::new(settings)));
+        self.add_task(Box::new(Producer::new(settings)));
     }
 
     /// Adds producers that use the fast-failover settings recommended in the manual, at most one
@@ -286,9 +281,9 @@ impl Clients {
         &self,
         producers: impl IntoIterator<Item = ProducerSettings>,
     ) {
-        self.add(Box::new(MetadataRefresher::default()));
+        self.add_task(Box::new(MetadataRefresher::default()));
         for settings in producers {
-            self.add(Box::new(FastFailoverProducer::new(settings)));
+            self.add_task(Box::new(FastFailoverProducer::new(settings)));
         }
     }
 
@@ -300,46 +295,46 @@ impl Clients {
     /// Adds a consumer that tails a partition. With a rack, it may fetch from a follower in that
     /// rack.
     pub fn start_reader(&self, name: &str, partition: PartitionKey, rack: Option<String>) {
-        self.add(Box::new(Reader::new(name, partition, rack)));
+        self.add_task(Box::new(Reader::new(name, partition, rack)));
     }
 
     /// Adds a consumer that reads a partition once, up to its end.
     pub fn start_final_read(&self, name: &str, partition: PartitionKey) {
-        self.state().shared.unfinished += 1;
-        self.add(Box::new(FinalReader::new(name, partition)));
+        self.state().shared.unfinished_count += 1;
+        self.add_task(Box::new(FinalReader::new(name, partition)));
     }
 
     /// Deletes `percent` percent of a partition's committed records, or a random percentage if
     /// `None`.
     pub fn delete_records(&self, partition: PartitionKey, percent: Option<u8>) {
-        self.state().shared.unfinished += 1;
-        self.add(Box::new(Deleter::new(partition, percent)));
+        self.state().shared.unfinished_count += 1;
+        self.add_task(Box::new(Deleter::new(partition, percent)));
     }
 
     pub fn start_transactional_producer(&self, settings: TransactionalProducerSettings) {
-        self.add(Box::new(TransactionalProducer::new(settings)));
+        self.add_task(Box::new(TransactionalProducer::new(settings)));
     }
 
     /// Adds a `read_committed` consumer that tails a partition of the ledger topic.
     pub fn start_ledger_reader(&self, partition: i32) {
-        self.add(Box::new(LedgerReader::tailing(partition)));
+        self.add_task(Box::new(LedgerReader::tailing(partition)));
     }
 
     /// Starts the final read of the ledger topic and of the offsets that these producers committed.
     pub fn start_final_ledger_read(&self, producers: impl IntoIterator<Item = u32>) {
         for partition in 0..LEDGER_PARTITIONS {
-            self.state().shared.unfinished += 1;
-            self.add(Box::new(LedgerReader::for_final_read(partition)));
+            self.state().shared.unfinished_count += 1;
+            self.add_task(Box::new(LedgerReader::for_final_read(partition)));
         }
         for number in producers {
-            self.state().shared.unfinished += 1;
-            self.add(Box::new(OffsetReader::new(number)));
+            self.state().shared.unfinished_count += 1;
+            self.add_task(Box::new(OffsetReader::new(number)));
         }
     }
 
     /// Adds a reader that scans the replicas of one broker.
     pub fn start_replica_reader(&self, settings: ReplicaReaderSettings) {
-        self.add(Box::new(ReplicaReader::new(settings)));
+        self.add_task(Box::new(ReplicaReader::new(settings)));
     }
 
     /// Calls `check` with the scans completed since the last call, and with the clients' record of
@@ -368,7 +363,7 @@ impl Clients {
     /// Adds clients that continuously access the ACL-protected topic.
     pub fn start_permission_probes(&self) {
         for writes in [true, false] {
-            self.add(Box::new(PermissionProbe::new(writes)));
+            self.add_task(Box::new(PermissionProbe::new(writes)));
         }
     }
 
@@ -392,7 +387,7 @@ impl Clients {
 
     /// Returns the admin requests and the denied requests, in completion order.
     pub(crate) fn audited_requests(&self) -> Vec<AuditedRequest> {
-        self.state().shared.audited.clone()
+        self.state().shared.audited_requests.clone()
     }
 
     /// Returns the record deletions requested so far.
@@ -409,8 +404,8 @@ impl Clients {
     /// Adds an admin client that runs requests sequentially, retrying each until it succeeds or
     /// fails permanently.
     pub fn submit_in_order(&self, operations: impl IntoIterator<Item = AdminOperation>) {
-        self.state().shared.unfinished += 1;
-        self.add(Box::new(Admin::new(operations)));
+        self.state().shared.unfinished_count += 1;
+        self.add_task(Box::new(Admin::new(operations)));
     }
 
     /// Returns when the last send to a topic completed, or `None` while one is in flight.
@@ -429,12 +424,12 @@ impl Clients {
     /// Returns the number of unfinished admin requests, final reads, batches and transactions.
     #[must_use]
     pub fn unfinished(&self) -> u64 {
-        self.state().shared.unfinished
+        self.state().shared.unfinished_count
     }
 
     #[must_use]
     pub fn acknowledged(&self) -> u64 {
-        self.state().shared.acknowledged
+        self.state().shared.acknowledged_count
     }
 
     #[must_use]
@@ -452,7 +447,7 @@ impl Clients {
 impl State {
     fn schedule(&mut self, task: usize, at: Instant) {
         self.next_id += 1;
-        self.due.insert((at, self.next_id), task);
+        self.due_tasks.insert((at, self.next_id), task);
     }
 
     /// Calls `action` with a task and its context. Returns `None` if the task has terminated.
@@ -475,8 +470,7 @@ impl State {
         Some(result)
     }
 
-    // RENAME complete complete_call
-    fn complete(
+    fn complete_call(
         &mut self,
         id: CallId,
         outcome: Result<Bytes, CallError>,
@@ -505,11 +499,14 @@ impl State {
         if !self.shared.needs_metadata {
             return;
         }
-        let planned = self.due.iter().find(|(_, task)| **task == METADATA_TASK);
+        let planned = self
+            .due_tasks
+            .iter()
+            .find(|(_, task)| **task == METADATA_TASK);
         if let Some((&key, _)) = planned
             && key.0 > now + METADATA_BACKOFF
         {
-            self.due.remove(&key);
+            self.due_tasks.remove(&key);
             self.schedule(METADATA_TASK, now + METADATA_BACKOFF);
         }
     }
@@ -520,32 +517,32 @@ impl Node for Clients {
         let mut state = self.state();
         match event {
             Event::CallCompleted(id, outcome) => {
-                state.complete(
+                state.complete_call(
                     id,
                     outcome.map(|response| response.frame),
                     &self.recorder,
                     now,
                 );
                 while let Some(id) = state.abandoned_call() {
-                    state.complete(id, Err(CallError::Disconnected), &self.recorder, now);
+                    state.complete_call(id, Err(CallError::Disconnected), &self.recorder, now);
                 }
             }
             Event::Stop => out.push(Output::Stopped),
             Event::JobCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
         }
         state.expedite_metadata_refresh(now.instant);
-        if let Some(((at, _), _)) = state.due.first_key_value() {
+        if let Some(((at, _), _)) = state.due_tasks.first_key_value() {
             out.push(Output::WakeAt(*at));
         }
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut state = self.state();
-        while let Some((&key, &number)) = state.due.first_key_value() {
+        while let Some((&key, &number)) = state.due_tasks.first_key_value() {
             if key.0 > now.instant {
                 break;
             }
-            state.due.remove(&key);
+            state.due_tasks.remove(&key);
             let action = state.with_task(number, &self.recorder, now, |task, context| {
                 task.next_action(context)
             });
@@ -572,7 +569,7 @@ impl Node for Clients {
         // Poll at least once a second, because tasks can be added at any time.
         let soon = now.instant + Duration::from_secs(1);
         let next = state
-            .due
+            .due_tasks
             .first_key_value()
             .map_or(soon, |(key, _)| key.0.min(soon));
         out.push(Output::WakeAt(next));

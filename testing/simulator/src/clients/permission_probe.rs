@@ -30,12 +30,10 @@ pub struct AppliedPermission {
 
 /// A client that sends Produce or Metadata requests for the ACL-protected topic.
 pub(super) struct PermissionProbe {
-    // RENAME writes is_producer
-    writes: bool,
+    is_producer: bool,
     /// Whether the latest request was a Produce request.
     last_was_produce: bool,
-    // RENAME next next_value
-    next: u64,
+    next_value: u64,
     sent_at: Instant,
     /// The audit sequence number at which the latest request was sent.
     sent_sequence: u64,
@@ -44,18 +42,17 @@ pub(super) struct PermissionProbe {
 impl PermissionProbe {
     pub(super) fn new(writes: bool) -> Self {
         Self {
-            writes,
+            is_producer: writes,
             last_was_produce: false,
-            next: 1,
+            next_value: 1,
             sent_at: Instant(0),
             sent_sequence: 0,
         }
     }
 
-    // RENAME batch next_batch
-    fn batch(&mut self, context: &Context<'_>) -> Bytes {
-        let value = Value(PRODUCER_NUMBER, self.next);
-        self.next += 1;
+    fn next_batch(&mut self, context: &Context<'_>) -> Bytes {
+        let value = Value(PRODUCER_NUMBER, self.next_value);
+        self.next_value += 1;
         let shape = wire::RecordShape {
             keys: None,
             tombstones: false,
@@ -74,11 +71,11 @@ impl Task for PermissionProbe {
         // Without the permission, the client receives no leader updates and keeps using the cached
         // leader.
         let leader = context.shared.leader(&partition);
-        let leader = leader.filter(|_| self.writes);
+        let leader = leader.filter(|_| self.is_producer);
         self.last_was_produce = leader.is_some();
         let (to, frame) = match leader {
             Some(leader) => {
-                let batch = self.batch(context);
+                let batch = self.next_batch(context);
                 (leader.broker, wire::produce(&partition, 1, batch))
             }
             None => {
@@ -123,7 +120,7 @@ impl Task for PermissionProbe {
         }
         let permission = &mut context.shared.permission;
         let violation =
-            was_allowed.and_then(|was_allowed| permission.check(self.sent_at, was_allowed));
+            was_allowed.and_then(|was_allowed| permission.check_result(self.sent_at, was_allowed));
         if let Some(violation) = violation {
             context.shared.report_violation(violation);
         }
@@ -143,8 +140,7 @@ pub(super) struct PermissionChecker {
 impl PermissionChecker {
     /// Counts an allowed or denied request that was sent at `sent_at`. Returns a violation if the
     /// result contradicts the applied permission.
-    // RENAME check check_result
-    fn check(&mut self, sent_at: Instant, was_allowed: bool) -> Option<String> {
+    fn check_result(&mut self, sent_at: Instant, was_allowed: bool) -> Option<String> {
         match was_allowed {
             true => self.allowed += 1,
             false => self.denied += 1,
@@ -184,10 +180,10 @@ mod tests {
                 applied: Some(AppliedPermission { is_granted, since }),
                 ..PermissionChecker::default()
             };
-            let violation = permission.check(Instant(20), was_allowed);
+            let violation = permission.check_result(Instant(20), was_allowed);
             assert_eq!(violation.is_some(), is_wrong, "{violation:?}");
             permission.applied = None;
-            assert_eq!(permission.check(Instant(40), !is_granted), None);
+            assert_eq!(permission.check_result(Instant(40), !is_granted), None);
         }
     }
 }

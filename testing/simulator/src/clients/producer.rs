@@ -36,10 +36,8 @@ pub struct ProducerSettings {
 
 /// A batch without a result yet.
 struct PendingBatch {
-    // RENAME op operation_id
-    op: u64,
-    // RENAME first first_value
-    first: u64,
+    operation_id: u64,
+    first_value: u64,
     count: u32,
     bytes: Bytes,
     since: Instant,
@@ -50,8 +48,7 @@ pub(super) struct Producer {
     settings: ProducerSettings,
     name: Arc<str>,
     next_value: u64,
-    // RENAME identity id_and_epoch
-    identity: Option<(ProducerId, ProducerEpoch)>,
+    id_and_epoch: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
     pending: Option<PendingBatch>,
     awaits_producer_id: bool,
@@ -67,7 +64,7 @@ impl Producer {
             name: format!("producer-{}", settings.number).into(),
             settings,
             next_value: 1,
-            identity: None,
+            id_and_epoch: None,
             sequence: 0,
             pending: None,
             awaits_producer_id: false,
@@ -86,7 +83,9 @@ impl Producer {
         self.next_value += u64::from(count);
         let values = (first..self.next_value).map(|seq| Value(settings.number, seq));
         let padding = context.random.below(settings.padding_max + 1);
-        let identity = self.identity.map(|(id, epoch)| (id, epoch, self.sequence));
+        let identity = self
+            .id_and_epoch
+            .map(|(id, epoch)| (id, epoch, self.sequence));
         let shape = wire::RecordShape {
             keys: settings.keys,
             tombstones: settings.tombstones,
@@ -106,13 +105,13 @@ impl Producer {
                 count,
             },
         );
-        context.shared.unfinished += 1;
+        context.shared.unfinished_count += 1;
         let topic = settings.partition.0.clone();
         let sends = context.shared.sends.entry(topic);
         sends.or_insert(SendActivity::NONE).in_flight += 1;
         self.pending = Some(PendingBatch {
-            op,
-            first,
+            operation_id: op,
+            first_value: first,
             count,
             bytes,
             since: context.now.instant,
@@ -121,7 +120,7 @@ impl Producer {
 
     fn end_batch(&mut self, context: &mut Context<'_>) -> Option<PendingBatch> {
         let pending = self.pending.take()?;
-        context.shared.unfinished -= 1;
+        context.shared.unfinished_count -= 1;
         if let Some(sends) = context.shared.sends.get_mut(&self.settings.partition.0) {
             sends.in_flight -= 1;
             sends.last_completed = context.now.instant;
@@ -132,17 +131,19 @@ impl Producer {
     fn on_sent(&mut self, context: &mut Context<'_>, base_offset: Option<i64>) -> Duration {
         if let Some(pending) = self.end_batch(context) {
             self.sequence += i32::try_from(pending.count).unwrap_or(0);
-            context.shared.acknowledged += u64::from(pending.count);
+            context.shared.acknowledged_count += u64::from(pending.count);
             let sent = Outcome::Sent { base_offset };
-            context
-                .recorder
-                .ok(context.now.instant, &self.name, pending.op, sent);
+            context.recorder.record_success(
+                context.now.instant,
+                &self.name,
+                pending.operation_id,
+                sent,
+            );
         }
-        self.pause(context)
+        self.random_pause(context)
     }
 
-    // RENAME pause random_pause
-    fn pause(&self, context: &mut Context<'_>) -> Duration {
+    fn random_pause(&self, context: &mut Context<'_>) -> Duration {
         let min = Duration::from_micros(100);
         context.random.between(min, self.settings.pause_max)
     }
@@ -151,12 +152,15 @@ impl Producer {
     fn give_up(&mut self, context: &mut Context<'_>, reason: &Failure) {
         if let Some(pending) = self.end_batch(context) {
             let now = context.now.instant;
-            context
-                .recorder
-                .info(now, &self.name, pending.op, reason.to_string());
+            context.recorder.record_unknown_result(
+                now,
+                &self.name,
+                pending.operation_id,
+                reason.to_string(),
+            );
         }
         // The sequence numbers may have been consumed, so continue with a new producer ID.
-        self.identity = None;
+        self.id_and_epoch = None;
         self.sequence = 0;
     }
 
@@ -190,11 +194,13 @@ impl Producer {
             if let Some(pending) = self.end_batch(context) {
                 let now = context.now.instant;
                 let reason = failure.to_string();
-                context.recorder.fail(now, &self.name, pending.op, reason);
+                context
+                    .recorder
+                    .record_failure(now, &self.name, pending.operation_id, reason);
             }
             return RETRY_BACKOFF;
         }
-        let first = self.pending.as_ref().map(|pending| pending.first);
+        let first = self.pending.as_ref().map(|pending| pending.first_value);
         self.give_up(context, failure);
         if !self.settings.idempotent && context.random.below(2) == 0 {
             // Some applications resend the same values, which may create duplicates.
@@ -210,7 +216,7 @@ impl Task for Producer {
             if context.shared.is_stopping || context.now.instant >= self.settings.until {
                 return TaskAction::Done;
             }
-            if self.settings.idempotent && self.identity.is_none() {
+            if self.settings.idempotent && self.id_and_epoch.is_none() {
                 self.awaits_producer_id = true;
                 return TaskAction::Send(ClientRequest {
                     to: context.shared.random_broker(context.random),
@@ -266,7 +272,7 @@ impl Task for Producer {
                 .and_then(wire::decode_producer_id)
             {
                 Ok(identity) => {
-                    self.identity = Some(identity);
+                    self.id_and_epoch = Some(identity);
                     self.sequence = 0;
                     return Duration::ZERO;
                 }

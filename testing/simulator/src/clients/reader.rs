@@ -23,8 +23,7 @@ pub(super) struct Reader {
     restarts: u32,
     partition: PartitionKey,
     position: i64,
-    // RENAME op operation_id
-    op: u64,
+    operation_id: u64,
     request_kind: RequestKind,
     /// The `client.rack`. With a rack, the leader may redirect the reader to a follower (KIP-392).
     rack: Option<String>,
@@ -60,7 +59,7 @@ impl Reader {
             restarts: 0,
             partition,
             position: 0,
-            op: 0,
+            operation_id: 0,
             request_kind: RequestKind::Records,
             rack,
             follower: None,
@@ -89,13 +88,13 @@ impl Reader {
     }
 
     fn on_fetched(&mut self, fetched: wire::FetchedData, shared: &mut SharedState) -> Outcome {
-        shared.redirects += u64::from(fetched.preferred.is_some());
+        shared.redirects += u64::from(fetched.preferred_read_replica.is_some());
         if self.follower.is_some() {
             shared.follower_records += fetched.records.len() as u64;
         }
         self.position = fetched.end.unwrap_or(0).max(self.position);
-        if self.rack.is_some() && fetched.preferred.is_some() {
-            self.follower = fetched.preferred;
+        if self.rack.is_some() && fetched.preferred_read_replica.is_some() {
+            self.follower = fetched.preferred_read_replica;
         }
         Outcome::Polled {
             records: fetched.records,
@@ -192,7 +191,7 @@ impl Task for Reader {
             }
         };
         let now = context.now.instant;
-        self.op = context.recorder.invoke(now, &self.name, operation);
+        self.operation_id = context.recorder.invoke(now, &self.name, operation);
         TaskAction::Send(ClientRequest {
             to: self.last_target.unwrap_or(leader).broker,
             frame,
@@ -235,13 +234,17 @@ impl Task for Reader {
                 if self.request_kind == RequestKind::End {
                     self.end_offset_epoch = self.last_target.map_or(-1, |target| target.epoch);
                 }
-                context.recorder.ok(now, &self.name, self.op, outcome);
+                context
+                    .recorder
+                    .record_success(now, &self.name, self.operation_id, outcome);
                 context.random.between(Duration::ZERO, self.pause_max)
             }
             Err(failure) => {
                 context.shared.record_failure("reader", &failure);
                 let reason = failure.to_string();
-                context.recorder.info(now, &self.name, self.op, reason);
+                context
+                    .recorder
+                    .record_unknown_result(now, &self.name, self.operation_id, reason);
                 // A follower may lag or no longer be a replica, so retry at the leader first.
                 if self.follower.take().is_none()
                     && failure == Failure::Code(ErrorCode::OffsetOutOfRange)
@@ -269,8 +272,7 @@ pub(super) struct FinalReader {
     end: Option<i64>,
     /// Whether the log start offset must be queried because a fetch was out of range.
     needs_log_start: bool,
-    // RENAME op operation_id
-    op: u64,
+    operation_id: u64,
 }
 
 impl FinalReader {
@@ -281,7 +283,7 @@ impl FinalReader {
             position: 0,
             end: None,
             needs_log_start: false,
-            op: 0,
+            operation_id: 0,
         }
     }
 
@@ -290,14 +292,16 @@ impl FinalReader {
     fn record_empty_poll(&mut self, context: &mut Context<'_>, end: i64) {
         let now = context.now.instant;
         let operation = poll_operation(&self.partition, self.position, true);
-        self.op = context.recorder.invoke(now, &self.name, operation);
+        self.operation_id = context.recorder.invoke(now, &self.name, operation);
         let empty_poll = Outcome::Polled {
             records: Vec::new(),
             high_watermark: end,
             log_start: self.position,
         };
         if end == self.position {
-            context.recorder.ok(now, &self.name, self.op, empty_poll);
+            context
+                .recorder
+                .record_success(now, &self.name, self.operation_id, empty_poll);
         }
     }
 
@@ -318,7 +322,7 @@ impl FinalReader {
 impl Task for FinalReader {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.end.is_some_and(|end| self.position >= end) {
-            context.shared.unfinished -= 1;
+            context.shared.unfinished_count -= 1;
             return TaskAction::Done;
         }
         let Some(leader) = context.shared.leader(&self.partition) else {
@@ -332,7 +336,7 @@ impl Task for FinalReader {
         } else {
             let now = context.now.instant;
             let operation = poll_operation(&self.partition, self.position, true);
-            self.op = context.recorder.invoke(now, &self.name, operation);
+            self.operation_id = context.recorder.invoke(now, &self.name, operation);
             wire::fetch(&self.partition, self.position, leader.epoch, None)
         };
         TaskAction::Send(ClientRequest {
@@ -365,7 +369,9 @@ impl Task for FinalReader {
                         high_watermark: fetched.high_watermark,
                         log_start: fetched.log_start,
                     };
-                    context.recorder.ok(now, &self.name, self.op, polled);
+                    context
+                        .recorder
+                        .record_success(now, &self.name, self.operation_id, polled);
                 }),
         };
         match result {

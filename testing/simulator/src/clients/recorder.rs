@@ -14,8 +14,7 @@ pub struct Recorder {
 #[derive(Debug, Default)]
 struct History {
     entries: Vec<Entry>,
-    // RENAME next last_operation_id
-    next: u64,
+    last_operation_id: u64,
 }
 
 impl Recorder {
@@ -36,25 +35,34 @@ impl Recorder {
     pub(crate) fn invoke(&self, now: Instant, client: &Arc<str>, operation: Operation) -> u64 {
         let op = {
             let mut history = self.history();
-            history.next += 1;
-            history.next
+            history.last_operation_id += 1;
+            history.last_operation_id
         };
         self.push(now, client, op, ClientEvent::Invoke(operation));
         op
     }
 
-    // RENAME ok record_success
-    pub(crate) fn ok(&self, now: Instant, client: &Arc<str>, op: u64, outcome: Outcome) {
+    pub(crate) fn record_success(
+        &self,
+        now: Instant,
+        client: &Arc<str>,
+        op: u64,
+        outcome: Outcome,
+    ) {
         self.push(now, client, op, ClientEvent::Ok(outcome));
     }
 
-    // RENAME fail record_failure
-    pub(crate) fn fail(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
+    pub(crate) fn record_failure(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
         self.push(now, client, op, ClientEvent::Fail(reason));
     }
 
-    // RENAME info record_unknown_result
-    pub(crate) fn info(&self, now: Instant, client: &Arc<str>, op: u64, reason: String) {
+    pub(crate) fn record_unknown_result(
+        &self,
+        now: Instant,
+        client: &Arc<str>,
+        op: u64,
+        reason: String,
+    ) {
         self.push(now, client, op, ClientEvent::Info(reason));
     }
 

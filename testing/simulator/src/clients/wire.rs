@@ -244,8 +244,7 @@ pub(super) struct FetchedData {
     pub(super) log_start: i64,
     /// The offset after the last batch.
     pub(super) end: Option<i64>,
-    // RENAME preferred preferred_read_replica
-    pub(super) preferred: Option<BrokerId>,
+    pub(super) preferred_read_replica: Option<BrokerId>,
 }
 
 pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Failure> {
@@ -265,7 +264,7 @@ pub(super) fn decode_fetch(response: Bytes, from: i64) -> Result<FetchedData, Fa
         high_watermark: partition.high_watermark,
         log_start: partition.log_start_offset,
         end: None,
-        preferred: (partition.preferred_read_replica >= 0)
+        preferred_read_replica: (partition.preferred_read_replica >= 0)
             .then_some(BrokerId(partition.preferred_read_replica)),
     };
     for batch in Batch::split_lenient(bytes.map_err(|error| malformed(&error))?) {
@@ -294,7 +293,7 @@ pub(super) fn list_latest_offset(
     key: &PartitionKey,
     leader_epoch: i32,
 ) -> Frame {
-    list_offsets(shared, key, leader_epoch, LATEST)
+    list_offsets(shared, key, leader_epoch, LATEST_TIMESTAMP)
 }
 
 pub(super) fn list_earliest_offset(
@@ -302,13 +301,11 @@ pub(super) fn list_earliest_offset(
     key: &PartitionKey,
     leader_epoch: i32,
 ) -> Frame {
-    list_offsets(shared, key, leader_epoch, EARLIEST)
+    list_offsets(shared, key, leader_epoch, EARLIEST_TIMESTAMP)
 }
 
-// RENAME LATEST LATEST_TIMESTAMP
-const LATEST: i64 = -1;
-// RENAME EARLIEST EARLIEST_TIMESTAMP
-const EARLIEST: i64 = -2;
+const LATEST_TIMESTAMP: i64 = -1;
+const EARLIEST_TIMESTAMP: i64 = -2;
 
 /// Builds a `ListOffsets` request. All versions in use have the same response format.
 fn list_offsets(

@@ -176,8 +176,8 @@ impl Workload {
                 until: Instant::NEVER,
             });
             let name = format!("consumer-{partition}");
-            clients.state().shared.unfinished += 1;
-            clients.add(Box::new(Consumer {
+            clients.state().shared.unfinished_count += 1;
+            clients.add_task(Box::new(Consumer {
                 topic: topic.clone(),
                 tail: Reader::new(&name, key.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
                 final_pass: FinalReader::new(&name, key),
@@ -188,8 +188,7 @@ impl Workload {
     }
 
     #[must_use]
-    // RENAME observed summary
-    pub fn observed(&self) -> WorkloadSummary {
+    pub fn summary(&self) -> WorkloadSummary {
         let observed = self.clients.recorder.inspect(WorkloadSummary::from_history);
         let shared = &self.clients.state().shared;
         WorkloadSummary {
@@ -219,7 +218,7 @@ impl Workload {
     /// Returns the high watermark of each partition during the final pass.
     #[must_use]
     pub fn high_watermarks(&self) -> BTreeMap<i32, i64> {
-        self.observed().high_watermarks
+        self.summary().high_watermarks
     }
 }
 

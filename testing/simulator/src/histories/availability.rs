@@ -8,7 +8,7 @@ use environment_sim::{Crash, DiskOperation, NameServer, Random, SimZookeeperSett
 
 use super::fault::{Target, random_target};
 use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
-use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, pick, random_millis};
+use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
 
 /// Seeds that are multiples of this number produce an availability plan.
 pub(super) const SEED_INTERVAL: u64 = 4;
@@ -46,12 +46,12 @@ impl Plan {
 
     /// Turns a base plan into an availability plan by replacing its cluster, clients and faults.
     pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
-        let (nodes, voters) = pick(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
+        let (nodes, voters) = random_choice(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
         let zookeeper_settings = (random.below(3) == 0).then(|| SimZookeeperSettings {
             seed: self.seed,
             ..SimZookeeperSettings::default()
         });
-        let durability = pick(
+        let durability = random_choice(
             random,
             &[
                 Durability::PageCache,
@@ -65,7 +65,7 @@ impl Plan {
         }
         let topic = TopicPlan {
             name: "t0".to_owned(),
-            partitions: pick(random, &[1, 2, 3]),
+            partitions: random_choice(random, &[1, 2, 3]),
             replication_factor: 3,
             configs,
         };
@@ -113,7 +113,7 @@ fn random_episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Epi
     )];
     // A DNS fault has an effect only if a second fault forces nodes to reconnect.
     if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
-        let pause_max = pick(random, &[0, 2_000, 8_000]);
+        let pause_max = random_choice(random, &[0, 2_000, 8_000]);
         faults.push((
             random_millis(random, 0, pause_max),
             random_lasting_fault(random, nodes, has_zookeeper),
@@ -131,9 +131,12 @@ fn random_lasting_fault(random: &mut Random, nodes: usize, has_zookeeper: bool) 
         Flow::IncomingConnections,
         Flow::OutgoingConnections,
     ];
-    let flow = pick(random, &flows);
+    let flow = random_choice(random, &flows);
     match random.below(20) {
-        0 | 1 => LastingFault::Crash(target, pick(random, &[Crash::Process, Crash::Machine])),
+        0 | 1 => LastingFault::Crash(
+            target,
+            random_choice(random, &[Crash::Process, Crash::Machine]),
+        ),
         2 => LastingFault::Pause(target),
         3 | 4 => LastingFault::Isolate(target, flow),
         5 | 6 => LastingFault::CutFromPeers(target, flow),
@@ -141,11 +144,12 @@ fn random_lasting_fault(random: &mut Random, nodes: usize, has_zookeeper: bool) 
         7..10 => LastingFault::CutLink(target, random_target(random, nodes), flow),
         10 | 11 => LastingFault::SilentConnections(target),
         12 => {
-            let bytes_per_second = NonZeroU32::new(pick(random, &[100, 2_000, 20_000, 200_000]));
+            let bytes_per_second =
+                NonZeroU32::new(random_choice(random, &[100, 2_000, 20_000, 200_000]));
             LastingFault::SlowLinks(target, bytes_per_second.unwrap_or(NonZeroU32::MIN))
         }
         13..16 => LastingFault::NameServer(NameServer {
-            delay: Duration::from_millis(pick(random, &[5, 5_000, 20_000])),
+            delay: Duration::from_millis(random_choice(random, &[5, 5_000, 20_000])),
             fails: random.below(3) > 0,
         }),
         _ => random_disk_fault(random, target),
@@ -160,9 +164,9 @@ fn random_disk_fault(random: &mut Random, target: Target) -> LastingFault {
     ];
     let fault = match random.below(8) {
         0 | 1 => LastingDiskFault::Full,
-        2 | 3 => LastingDiskFault::Errors(pick(random, &operations)),
+        2 | 3 => LastingDiskFault::Errors(random_choice(random, &operations)),
         4 | 5 => LastingDiskFault::HungFlushes,
-        _ => LastingDiskFault::SlowFlushes(Duration::from_millis(pick(
+        _ => LastingDiskFault::SlowFlushes(Duration::from_millis(random_choice(
             random,
             &[300, 1_000, 2_500, 5_000],
         ))),

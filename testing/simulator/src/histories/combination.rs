@@ -6,7 +6,7 @@ use std::time::Duration;
 use environment_sim::{Crash, Random};
 
 use super::fault::{Fault, Target, TransientDiskFault};
-use super::plan::{Durability, pick, random_millis};
+use super::plan::{Durability, random_choice, random_millis};
 
 /// Faults with their delays from the start of the sequence.
 pub(super) type FaultSequence = Vec<(Duration, Fault)>;
@@ -153,7 +153,7 @@ fn controller_crash_while_voter_lags(random: &mut Random) -> FaultSequence {
 /// The active controller is isolated from the other voters, or paused.
 fn isolated_controller(random: &mut Random) -> FaultSequence {
     let partition_time = random_millis(random, 2_000, 9_000);
-    let fault = pick(random, &[Fault::Isolate, Fault::Mute, Fault::Pause]);
+    let fault = random_choice(random, &[Fault::Isolate, Fault::Mute, Fault::Pause]);
     vec![(Duration::ZERO, fault(Target::Controller, partition_time))]
 }
 
@@ -312,7 +312,7 @@ fn deletion_while_follower_is_down(random: &mut Random, durability: Durability) 
     let delete_at = absence - random_millis(random, 20, 1_500);
     let kind = match durability {
         Durability::ProcessesOnly => Crash::Process,
-        _ => pick(random, &[Crash::Process, Crash::Machine]),
+        _ => random_choice(random, &[Crash::Process, Crash::Machine]),
     };
     vec![
         (
@@ -328,7 +328,7 @@ fn deletion_while_follower_is_down(random: &mut Random, durability: Durability) 
 fn deletion_while_follower_is_partitioned(random: &mut Random) -> FaultSequence {
     let partition_time = random_millis(random, 9_000, 16_000);
     let delete_at = partition_time - random_millis(random, 20, 1_500);
-    let percent = pick(random, &[100, 100, 95]);
+    let percent = random_choice(random, &[100, 100, 95]);
     vec![
         (Duration::ZERO, Fault::CutFollower(partition_time)),
         (delete_at, Fault::DeleteRecords(Some(percent))),

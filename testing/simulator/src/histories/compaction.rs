@@ -2,7 +2,7 @@
 
 use environment_sim::Random;
 
-use super::plan::{Plan, pick, random_millis};
+use super::plan::{Plan, random_choice, random_millis};
 
 /// The lowest `log.cleaner.io.max.bytes.per.second` that a plan uses.
 const THROTTLED_CLEANER_RATE: &str = "20000";
@@ -14,7 +14,7 @@ impl Plan {
     /// corrupt bytes being overwritten, and that may never happen if the replicas were compacted
     /// differently.
     pub(super) fn add_compaction(&mut self, random: &mut Random) {
-        let rate = pick(
+        let rate = random_choice(
             random,
             &[THROTTLED_CLEANER_RATE, "1000000", "1.7976931348623157E308"],
         );

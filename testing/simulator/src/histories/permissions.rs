@@ -9,7 +9,7 @@ use metadata::{Image, Position};
 use types::Instant;
 
 use super::fault::Fault;
-use super::plan::{Plan, pick, random_millis};
+use super::plan::{Plan, random_choice, random_millis};
 use super::run::Run;
 use crate::audit_log;
 use crate::checkers::AuditChecker;
@@ -86,7 +86,8 @@ impl Plan {
         let mut changes: Vec<Duration> = (0..changes)
             .map(|_| match random.below(2) {
                 0 => random.between(Duration::from_secs(2), last),
-                _ => (pick(random, &fault_times) + random_millis(random, 0, 4_000)).min(last),
+                _ => (random_choice(random, &fault_times) + random_millis(random, 0, 4_000))
+                    .min(last),
             })
             .collect();
         changes.sort_unstable();
@@ -104,15 +105,13 @@ impl Plan {
 pub(super) struct PermissionTracker {
     /// The newest metadata position of any controller, and whether the permission is granted at
     /// that position.
-    // RENAME newest latest_permission
-    newest: Option<(Position, bool)>,
+    latest_permission: Option<(Position, bool)>,
     /// The metadata position at which the current permission was first observed. Brokers must reach
     /// this position: one that is two changes behind would show the same permission by coincidence.
     changed_at: Option<Position>,
     /// The brokers that have applied the current permission. They remain in the set across
     /// restarts.
-    // RENAME nodes up_to_date_brokers
-    nodes: BTreeSet<usize>,
+    up_to_date_brokers: BTreeSet<usize>,
     applied: Option<AppliedPermission>,
 }
 
@@ -124,14 +123,14 @@ impl PermissionTracker {
     /// Updates the state from the newest controller image and the brokers' images.
     fn update(&mut self, newest: &Image, brokers: &[(usize, Image)], nodes: usize, now: Instant) {
         let (position, is_granted) = (newest.position(), allows_write(newest));
-        let before = self.newest;
+        let before = self.latest_permission;
         if before.is_some_and(|(before, _)| before > position) {
             return;
         }
-        self.newest = Some((position, is_granted));
+        self.latest_permission = Some((position, is_granted));
         if before.is_none_or(|(_, before)| before != is_granted) {
             self.changed_at = Some(position);
-            self.nodes.clear();
+            self.up_to_date_brokers.clear();
             self.applied = None;
         }
         if self.applied.is_some() {
@@ -141,8 +140,9 @@ impl PermissionTracker {
             Some(image.position()) >= self.changed_at && allows_write(image) == is_granted
         };
         let applied = brokers.iter().filter(|(_, image)| has_applied(image));
-        self.nodes.extend(applied.map(|(node, _)| *node));
-        if self.nodes.len() == nodes {
+        self.up_to_date_brokers
+            .extend(applied.map(|(node, _)| *node));
+        if self.up_to_date_brokers.len() == nodes {
             let since = now;
             self.applied = Some(AppliedPermission { is_granted, since });
         }
@@ -196,12 +196,14 @@ impl Run {
 
     /// Compares the audit log with the responses that the clients received.
     pub(super) fn check_audit_log(&mut self) {
-        let Some(checker) = &self.audit else { return };
+        let Some(checker) = &self.audit_checker else {
+            return;
+        };
         let events = audit_log::finish_capture();
         let violations = checker.check(&events, &self.clients.audited_requests());
         self.outcome.violations.extend(violations);
         // The other clients have all permissions that they need.
-        let group_errors = self.group.iter().flat_map(|it| it.observed().errors);
+        let group_errors = self.group.iter().flat_map(|it| it.summary().errors);
         for (error, _) in self.clients.errors().into_iter().chain(group_errors) {
             if error.to_lowercase().contains("authorization") && !error.starts_with("admin:") {
                 let violation = format!("a permitted request was denied: {error}");
@@ -224,9 +226,11 @@ impl Run {
         let (newest, brokers) = self.images();
         if let Some(newest) = newest {
             let (nodes, now) = (self.plan.nodes, self.now());
-            self.permission.update(&newest, &brokers, nodes, now);
+            self.permission_tracker
+                .update(&newest, &brokers, nodes, now);
         }
-        self.clients.set_applied_permission(self.permission.applied);
+        self.clients
+            .set_applied_permission(self.permission_tracker.applied);
     }
 
     pub(super) fn count_authorization_results(&mut self) {

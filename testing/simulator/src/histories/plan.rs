@@ -132,8 +132,7 @@ pub(super) fn random_millis(random: &mut Random, min: u64, max: u64) -> Duration
     Duration::from_millis(min + random.below(max - min + 1))
 }
 
-// RENAME pick random_choice
-pub(super) fn pick<T: Copy>(random: &mut Random, choices: &[T]) -> T {
+pub(super) fn random_choice<T: Copy>(random: &mut Random, choices: &[T]) -> T {
     choices[usize::try_from(random.below(choices.len() as u64)).unwrap_or(0)]
 }
 
@@ -148,7 +147,7 @@ impl Plan {
     #[must_use]
     pub fn from_edition(edition: u32, seed: u64) -> Self {
         let random = &mut Random::new(seed);
-        let mut plan = Self::first_edition(seed, random);
+        let mut plan = Self::base_plan(seed, random);
         if edition >= LastingFault::FIRST_EDITION
             && seed.is_multiple_of(availability::SEED_INTERVAL)
         {
@@ -212,11 +211,10 @@ impl Plan {
     }
 
     /// Returns the base plan, which later versions of the plan generator extend.
-    // RENAME first_edition base_plan
-    fn first_edition(seed: u64, random: &mut Random) -> Self {
-        let nodes = pick(random, &[3, 3, 3, 4, 5]);
-        let controllers = pick(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
-        let durability = pick(
+    fn base_plan(seed: u64, random: &mut Random) -> Self {
+        let nodes = random_choice(random, &[3, 3, 3, 4, 5]);
+        let controllers = random_choice(random, if nodes == 5 { &[1, 3, 5] } else { &[1, 3, 3] });
+        let durability = random_choice(
             random,
             &[
                 Durability::ProcessesOnly,
@@ -230,10 +228,10 @@ impl Plan {
         let producers = random_producers(random, &topics);
         let properties = random_properties(random, durability);
         let network = NetworkSettings {
-            delay_max: Duration::from_micros(pick(random, &[200, 500, 2_000])),
-            slow_per_million: pick(random, &[0, 500, 5_000]),
+            delay_max: Duration::from_micros(random_choice(random, &[200, 500, 2_000])),
+            slow_per_million: random_choice(random, &[0, 500, 5_000]),
             slow_max: random_millis(random, 5, 300),
-            split_per_million: pick(random, &[0, 20_000]),
+            split_per_million: random_choice(random, &[0, 20_000]),
             ..NetworkSettings::default()
         };
         let flush = (Duration::from_micros(200), random_millis(random, 1, 20));
@@ -330,7 +328,7 @@ impl Plan {
                 TransientDiskFault::Misdirected,
                 TransientDiskFault::LostWrite,
             ];
-            let disk_fault = pick(random, &choices);
+            let disk_fault = random_choice(random, &choices);
             let target = random_target(random, self.nodes);
             self.faults.push((at, Fault::Disk(target, disk_fault)));
         }
@@ -364,7 +362,7 @@ impl Plan {
         for _ in 0..1 + random.below(5) {
             let last = self.fault_duration - Duration::from_secs(1);
             let at = random.between(Duration::from_secs(5), last);
-            let percent = pick(random, &[None, None, Some(100)]);
+            let percent = random_choice(random, &[None, None, Some(100)]);
             self.faults.push((at, Fault::DeleteRecords(percent)));
         }
         for _ in 0..1 + random.below(2) {
@@ -434,7 +432,7 @@ fn random_producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPl
     for (topic, plan) in topics.iter().enumerate() {
         for partition in 0..plan.partitions {
             for _ in 0..1 + random.below(2) {
-                let (acks, idempotent) = pick(
+                let (acks, idempotent) = random_choice(
                     random,
                     &[(-1, true), (-1, true), (-1, false), (1, false), (0, false)],
                 );
@@ -444,7 +442,7 @@ fn random_producers(random: &mut Random, topics: &[TopicPlan]) -> Vec<ProducerPl
                     acks,
                     idempotent,
                     pause_max: random_millis(random, 200, 1_500),
-                    padding_max: pick(random, &[0, 100, 100, 5_000]),
+                    padding_max: random_choice(random, &[0, 100, 100, 5_000]),
                 });
             }
         }
@@ -457,20 +455,23 @@ fn random_properties(random: &mut Random, durability: Durability) -> Vec<String>
     let mut lines = vec![
         format!(
             "broker.session.timeout.ms={}",
-            pick(random, &[2_000, 3_000, 6_000])
+            random_choice(random, &[2_000, 3_000, 6_000])
         ),
         "broker.heartbeat.interval.ms=500".to_owned(),
         format!(
             "replica.lag.time.max.ms={}",
-            pick(random, &[2_000, 5_000, 10_000])
+            random_choice(random, &[2_000, 5_000, 10_000])
         ),
         "offsets.topic.num.partitions=2".to_owned(),
         "default.replication.factor=3".to_owned(),
         "group.initial.rebalance.delay.ms=500".to_owned(),
-        format!("replica.fetch.wait.max.ms={}", pick(random, &[100, 500])),
+        format!(
+            "replica.fetch.wait.max.ms={}",
+            random_choice(random, &[100, 500])
+        ),
         format!(
             "replica.high.watermark.checkpoint.interval.ms={}",
-            pick(random, &[5_000, 5_000, 60_000])
+            random_choice(random, &[5_000, 5_000, 60_000])
         ),
         "unclean.leader.election.enable=false".to_owned(),
         "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector"
@@ -559,9 +560,9 @@ fn random_fault(
         73..78 => Fault::BadNetwork(down),
         78..80 => Fault::ClockStep(
             target,
-            pick(random, &[-86_400_000, -5_000, 5_000, 3_600_000]),
+            random_choice(random, &[-86_400_000, -5_000, 5_000, 3_600_000]),
         ),
-        80..82 => Fault::Drift(target, pick(random, &[-50_000, -500, 500, 50_000])),
+        80..82 => Fault::Drift(target, random_choice(random, &[-50_000, -500, 500, 50_000])),
         82..90 => random_disk_fault(random, target, controllers, durability),
         90..93 => Fault::Reassign,
         93 => Fault::CancelReassignment,

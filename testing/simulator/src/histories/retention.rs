@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::plan::{Plan, pick, random_millis};
+use super::plan::{Plan, random_choice, random_millis};
 
 /// The topic whose producers exceed its retention limits.
 pub const RETENTION_TOPIC: &str = "retained";
@@ -67,7 +67,7 @@ impl Plan {
             }
         }
         if self.has_consumer_group && !self.has_corruption() {
-            let roll_ms = pick(random, &[2_000, 5_000, 9_000]);
+            let roll_ms = random_choice(random, &[2_000, 5_000, 9_000]);
             for line in [
                 format!("log.roll.ms={roll_ms}"),
                 "log.cleaner.min.cleanable.ratio=0.01".to_owned(),

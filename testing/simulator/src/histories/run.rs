@@ -74,8 +74,7 @@ enum Action {
     DeleteTopic(Arc<str>),
     ContinueRollingRestart(usize),
     CopyDisks,
-    // RENAME Recreate RecreateTopic
-    Recreate,
+    RecreateTopic,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -107,13 +106,11 @@ pub struct Run {
     recorder: Recorder,
     checker: ClusterChecker,
     scan_checker: ReplicasServeSameData,
-    // RENAME audit audit_checker
-    pub(super) audit: Option<AuditChecker>,
+    pub(super) audit_checker: Option<AuditChecker>,
     segment_caches: Vec<SegmentCache>,
     actions: BTreeMap<(Instant, u64), Action>,
     next_action_id: u64,
-    // RENAME stopping shutdowns
-    stopping: BTreeMap<usize, Shutdown>,
+    shutdowns: BTreeMap<usize, Shutdown>,
     /// The nodes that have lost data since the cluster was last fully in sync.
     data_losses: BTreeMap<usize, DataLoss>,
     disk_copies: BTreeMap<usize, DiskCopy>,
@@ -128,8 +125,7 @@ pub struct Run {
     /// The metadata position at which `traced_partitions` was last updated.
     traced_position: Option<Position>,
     random: Random,
-    // RENAME permission permission_tracker
-    pub(super) permission: PermissionTracker,
+    pub(super) permission_tracker: PermissionTracker,
     pub(super) outcome: Outcome,
 }
 
@@ -156,7 +152,7 @@ impl Run {
             network: plan.network.clone(),
             flush: plan.flush_latency,
             keeps_trace,
-            repeats: &[ALTER_PARTITION],
+            repeatable_apis: &[ALTER_PARTITION],
             request_bytes_in_flight_max: request_memory
                 .unwrap_or(defaults.request_bytes_in_flight_max),
             ..defaults
@@ -191,11 +187,11 @@ impl Run {
                 plan.allows_unclean_election,
                 has_wrong_clocks,
             ),
-            audit: plan.audit_checker(),
+            audit_checker: plan.audit_checker(),
             segment_caches: (0..plan.nodes).map(|_| SegmentCache::default()).collect(),
             actions: BTreeMap::new(),
             next_action_id: 0,
-            stopping: BTreeMap::new(),
+            shutdowns: BTreeMap::new(),
             data_losses: BTreeMap::new(),
             disk_copies: BTreeMap::new(),
             pending_index_losses: BTreeSet::new(),
@@ -204,7 +200,7 @@ impl Run {
             traced_partitions: BTreeMap::new(),
             traced_position: None,
             random,
-            permission: PermissionTracker::default(),
+            permission_tracker: PermissionTracker::default(),
             outcome: Outcome::default(),
         }
     }
@@ -333,7 +329,7 @@ impl Run {
         self.update_reported_losses();
         let mut checker = std::mem::take(&mut self.checker);
         let mut scan_checker = std::mem::take(&mut self.scan_checker);
-        let mut audit = self.audit.take();
+        let mut audit = self.audit_checker.take();
         let view = self.view();
         checker.check(&view);
         if let Some(audit) = &mut audit {
@@ -342,7 +338,7 @@ impl Run {
         let checked = self
             .clients
             .take_scans(|scans, history| scan_checker.check(&view, scans, history));
-        (self.checker, self.scan_checker, self.audit) = (checker, scan_checker, audit);
+        (self.checker, self.scan_checker, self.audit_checker) = (checker, scan_checker, audit);
         self.outcome.violations.extend(checked.err());
         self.recreate_during_cleaning();
         self.track_permission();
@@ -405,10 +401,10 @@ impl Run {
     /// Schedules a restart for each node that has exited on its own.
     fn restart_exited_nodes(&mut self) {
         for member in 0..self.plan.nodes {
-            if let Some(reason) = self.cluster.reap(member) {
+            if let Some(reason) = self.cluster.reap_exited_node(member) {
                 self.increment_counter("a process that ends itself");
                 self.note(format!("n{} ended: {reason}", member + 1));
-                self.stopping.remove(&member);
+                self.shutdowns.remove(&member);
                 let pause = self
                     .random
                     .between(Duration::from_millis(200), Duration::from_secs(3));
@@ -478,7 +474,7 @@ impl Run {
         outcome.events = self.cluster.simulation.event_count();
         outcome.simulated = self.now().since(Instant(1_000_000_000));
         outcome.acknowledged = self.clients.acknowledged();
-        outcome.leaderships = self.checker.leaderships();
+        outcome.leaderships = self.checker.leader_epoch_count();
         let lost = self.checker.lost_records();
         for (name, count) in [
             ("an unclean election", self.checker.unclean_elections()),

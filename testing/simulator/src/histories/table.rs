@@ -6,7 +6,7 @@ use std::time::Duration;
 use environment_sim::{Crash, Random};
 
 use super::fault::{Fault, Target, TransientDiskFault};
-use super::plan::{Durability, Plan, pick, random_millis};
+use super::plan::{Durability, Plan, random_choice, random_millis};
 use crate::clients::IDLE_PARTITION;
 
 /// Time that a leader needs to notice an open transaction and query its coordinator twice.
@@ -96,13 +96,14 @@ impl Plan {
         let mut add =
             |random: &mut Random, fault: fn(Target, Duration) -> Fault, down: Duration| {
                 let at = random.between(Duration::from_secs(4), self.fault_duration - down);
-                self.faults.push((at, fault(pick(random, &replicas), down)));
+                self.faults
+                    .push((at, fault(random_choice(random, &replicas), down)));
             };
         if random.below(2) == 0 {
             // The outage is long enough for a tombstone to be written, compacted and expired.
             let absence = random_millis(random, 10_000, 18_000);
             let crash = |target, down| Fault::Crash(target, Crash::Process, down);
-            let fault = pick(random, &[crash, Fault::Stop, Fault::Isolate]);
+            let fault = random_choice(random, &[crash, Fault::Stop, Fault::Isolate]);
             add(random, fault, absence);
         }
         // Keep these restarts short: after a long outage the replica is copied again, which would
@@ -134,7 +135,7 @@ impl Plan {
         let last = self.fault_duration - Duration::from_secs(8);
         let at = random.between(Duration::from_secs(2), last);
         let absence = random_millis(random, 2_000, 5_000);
-        let target = pick(random, &[Target::Leader, Target::Follower]);
+        let target = random_choice(random, &[Target::Leader, Target::Follower]);
         let remount = TransientDiskFault::Remounted(random_millis(random, 50, 1_000));
         self.faults.extend([
             (at, Fault::Crash(Target::Follower, Crash::Process, absence)),

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::plan::{Plan, pick, random_millis};
+use super::plan::{Plan, random_choice, random_millis};
 use super::run::Run;
 use crate::checkers::open_transactions;
 use crate::clients::{
@@ -45,7 +45,7 @@ impl Plan {
                 .push(TransactionalProducerPlan {
                     id: if has_zombie { 0 } else { number },
                     uses_transaction_v1: random.below(3) == 0,
-                    timeout: Duration::from_secs(pick(random, &[5, 10, 60])),
+                    timeout: Duration::from_secs(random_choice(random, &[5, 10, 60])),
                     pause_max: random_millis(random, 100, 1_000),
                 });
         }

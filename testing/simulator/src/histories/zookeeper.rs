@@ -5,7 +5,7 @@ use std::time::Duration;
 use environment_sim::{Random, SimZookeeperSettings};
 
 use super::fault::{Fault, ZookeeperFault, random_target};
-use super::plan::{pick, random_millis};
+use super::plan::{random_choice, random_millis};
 
 /// One in this many histories uses ZooKeeper.
 const ZOOKEEPER_ONE_IN: u64 = 5;
@@ -35,7 +35,7 @@ pub(super) fn plan_zookeeper(
     Some(SimZookeeperSettings {
         seed,
         lag: (model.lag.0, random_millis(random, 1, 40)),
-        breaks_one_in: pick(random, &[0, 0, 20_000]),
+        breaks_one_in: random_choice(random, &[0, 0, 20_000]),
         ..model
     })
 }

@@ -12,27 +12,26 @@ use simulator::histories::{
 const EDITION: u32 = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-// RENAME Batches BatchSize
-enum Batches {
+enum BatchSize {
     Small,
     Large,
 }
 
 /// Runs one episode in a quorum of three nodes with one partition.
-fn run_episode(durability: Durability, batches: Batches, faults: &[LastingFault]) -> Outcome {
+fn run_episode(durability: Durability, batches: BatchSize, faults: &[LastingFault]) -> Outcome {
     run_episode_with_pauses(durability, batches, faults, Duration::from_secs(3))
 }
 
 /// Like [`run_episode`], but waits for `pause` before each fault.
 fn run_episode_with_pauses(
     durability: Durability,
-    batches: Batches,
+    batches: BatchSize,
     faults: &[LastingFault],
     pause: Duration,
 ) -> Outcome {
     let is_suitable = |plan: &Plan| {
         let availability = plan.availability.as_ref();
-        availability.is_some_and(|it| it.request_memory.is_some() == (batches == Batches::Large))
+        availability.is_some_and(|it| it.request_memory.is_some() == (batches == BatchSize::Large))
             && (plan.nodes, plan.zookeeper, plan.durability) == (3, None, durability)
     };
     let mut plans = (0..).map(|seed| Plan::from_edition(EDITION, seed));
@@ -51,7 +50,7 @@ fn liveness_checker_skips_faults_that_leave_no_healthy_majority() {
         LastingFault::Isolate(Target::Leader, Flow::Both),
         LastingFault::Crash(Target::Follower, Crash::Process),
     ];
-    let outcome = run_episode(Durability::PageCache, Batches::Small, &faults);
+    let outcome = run_episode(Durability::PageCache, BatchSize::Small, &faults);
     assert!(outcome.longest_write_wait > Duration::from_secs(2));
     for counter in [
         "liveness checked: partition with a healthy majority",
@@ -66,7 +65,7 @@ fn follower_on_slow_link_leaves_isr_in_time() {
     let limit = NonZeroU32::new(2_000).expect("not zero");
     run_episode(
         Durability::PageCache,
-        Batches::Large,
+        BatchSize::Large,
         &[LastingFault::SlowLinks(Target::Follower, limit)],
     );
 }
@@ -77,7 +76,7 @@ fn writes_resume_when_two_consecutive_flushes_are_slow() {
     for target in [Target::Leader, Target::Follower] {
         run_episode(
             Durability::Flushed,
-            Batches::Large,
+            BatchSize::Large,
             &[LastingFault::Disk(target, fault)],
         );
     }
@@ -88,7 +87,7 @@ fn leader_with_read_errors_is_replaced() {
     let fault = LastingDiskFault::Errors(DiskOperation::Read);
     let outcome = run_episode(
         Durability::PageCache,
-        Batches::Small,
+        BatchSize::Small,
         &[LastingFault::Disk(Target::Leader, fault)],
     );
     assert_eq!(outcome.counters.get("lasting: disk errors"), Some(&1));
@@ -113,7 +112,7 @@ fn leader_with_full_disk_steps_down_after_isr_shrinks() {
         LastingFault::Disk(Target::Leader, LastingDiskFault::Full),
     ];
     let pause = Duration::from_secs(12);
-    let outcome = run_episode_with_pauses(Durability::PageCache, Batches::Large, &faults, pause);
+    let outcome = run_episode_with_pauses(Durability::PageCache, BatchSize::Large, &faults, pause);
     assert_eq!(outcome.counters.get("lasting: full disk"), Some(&1));
 }
 

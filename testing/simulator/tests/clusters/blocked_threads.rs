@@ -51,7 +51,7 @@ fn snapshots_on_slow_disk_cause_no_election_or_fencing() {
     set_latency(
         &mut fixture,
         active,
-        DiskLatency::of_flushes(Duration::from_secs(4)),
+        DiskLatency::with_flush_time(Duration::from_secs(4)),
     );
     for policy in ["compact,delete", "delete"] {
         fixture.run_for_secs(2);

@@ -180,8 +180,7 @@ fn registered_broker_keeps_running_without_controller_quorum() {
 }
 
 /// Crashes two of three nodes, and returns whether the third shuts down within `limit`.
-// RENAME stops_within last_node_stops_within
-fn stops_within(properties: &str, limit: Duration) -> bool {
+fn last_node_stops_within(properties: &str, limit: Duration) -> bool {
     let mut cluster = Cluster::new(&ClusterSettings {
         nodes: NODES,
         properties: properties.to_owned(),
@@ -199,6 +198,12 @@ fn stops_within(properties: &str, limit: Duration) -> bool {
 #[test]
 fn broker_without_controlled_shutdown_stops_immediately() {
     let limit = Duration::from_secs(1);
-    assert!(!stops_within("", limit), "it waits for a controller");
-    assert!(stops_within("controlled.shutdown.enable=false\n", limit));
+    assert!(
+        !last_node_stops_within("", limit),
+        "it waits for a controller"
+    );
+    assert!(last_node_stops_within(
+        "controlled.shutdown.enable=false\n",
+        limit
+    ));
 }

@@ -83,8 +83,7 @@ fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
     (cluster, created.topic_id)
 }
 
-// RENAME batch batch_of_size
-fn batch(bytes: usize) -> Records {
+fn batch_of_size(bytes: usize) -> Records {
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(1), None, Some(&vec![b'.'; bytes]), &[]);
     batch.build().into()
@@ -96,7 +95,7 @@ fn produce(
     partition: i32,
     bytes: usize,
 ) -> ProduceResponse {
-    let mut request = produce_request(1, "read", batch(bytes));
+    let mut request = produce_request(1, "read", batch_of_size(bytes));
     request.topic_data[0].partition_data[0].index = partition;
     start_request(cluster, at, PRODUCE_VERSION, &request).wait::<ProduceRequest>(cluster)
 }
@@ -358,11 +357,10 @@ fn fetch_session_with_topic_names_rejects_topic_ids() {
 
 #[test]
 fn rejected_batch_response_includes_log_start_offset() {
-    // RENAME FAR_AHEAD FAR_FUTURE
-    const FAR_AHEAD: Timestamp = Timestamp(i64::MAX / 2);
+    const FAR_FUTURE: Timestamp = Timestamp(i64::MAX / 2);
     let (mut cluster, _) = start_cluster(1, &[&[1]]);
     let mut batch = BatchBuilder::new(Offset(0));
-    batch.append(FAR_AHEAD, None, Some(b"late"), &[]);
+    batch.append(FAR_FUTURE, None, Some(b"late"), &[]);
     let request = produce_request(1, "read", batch.build().into());
     let rejected = send_request(&mut cluster, 0, PRODUCE_VERSION, &request);
     let rejected = &rejected.responses[0].partition_responses[0];
@@ -381,7 +379,7 @@ fn unknown_topic_takes_precedence_over_invalid_acks() {
             &mut cluster,
             0,
             PRODUCE_VERSION,
-            &produce_request(2, topic, batch(1)),
+            &produce_request(2, topic, batch_of_size(1)),
         );
         let response = &response.responses[0].partition_responses[0];
         assert_eq!(response.error_code, error.code(), "{topic}");
@@ -444,7 +442,7 @@ fn follower_describes_producers_of_partition() {
 fn invalid_batch_takes_precedence_over_not_leader_error() {
     let (mut cluster, _) = start_cluster(2, &[&[1]]);
     for (records, error) in [
-        (batch(1), ErrorCode::NotLeaderOrFollower),
+        (batch_of_size(1), ErrorCode::NotLeaderOrFollower),
         (Records::default(), ErrorCode::InvalidRecord),
     ] {
         let response = send_request(

@@ -32,7 +32,7 @@ fn wait_for_acks(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let written = cluster
         .simulation
         .run_until(TIMEOUT, |_| workload.acknowledged() >= target);
-    assert!(written, "{:?}", workload.observed().errors);
+    assert!(written, "{:?}", workload.summary().errors);
 }
 
 fn log_start_offset(cluster: &mut Cluster) -> i64 {

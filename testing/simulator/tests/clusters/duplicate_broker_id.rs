@@ -12,8 +12,7 @@ const BROKER: usize = 2;
 const DUPLICATE: usize = 3;
 /// The default of `broker.session.timeout.ms`.
 const SESSION_TIMEOUT: Duration = Duration::from_secs(3);
-// RENAME STEP POLL_INTERVAL
-const STEP: Duration = Duration::from_millis(5);
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Starts a controller, two brokers, and a second process with the ID of the last broker.
 fn start_with_duplicate(seed: u64) -> Cluster {
@@ -58,7 +57,7 @@ fn wait_for_owner(cluster: &mut Cluster, member: usize, limit: Duration) -> bool
         if id_owner(cluster) == Some(member) {
             return true;
         }
-        cluster.simulation.run_for(STEP);
+        cluster.simulation.run_for(POLL_INTERVAL);
     }
     false
 }
@@ -74,7 +73,7 @@ fn running_broker_keeps_id_despite_disconnects_and_pauses() {
                 _ => cluster.simulation.break_links(controller, broker),
             }
             for _ in 0..100 {
-                cluster.simulation.run_for(STEP);
+                cluster.simulation.run_for(POLL_INTERVAL);
                 assert_ne!(id_owner(&cluster), Some(DUPLICATE), "seed {seed}, {round}");
             }
         }

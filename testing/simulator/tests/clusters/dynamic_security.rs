@@ -24,8 +24,7 @@ const MECHANISMS: &str = "listener.name.users.sasl.enabled.mechanisms";
 const NODES: usize = 2;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Store MetadataStore
-enum Store {
+enum MetadataStore {
     Kraft,
     Zookeeper,
 }
@@ -39,8 +38,7 @@ fn plain_login_module(user: &str) -> String {
 
 /// Starts two brokers whose static configuration has the user `file`. With ZooKeeper, each has its
 /// own encoder secret.
-// RENAME start start_cluster
-fn start(store: Store) -> Cluster {
+fn start_cluster(store: MetadataStore) -> Cluster {
     let settings = ClusterSettings {
         nodes: NODES,
         properties: format!(
@@ -52,15 +50,17 @@ fn start(store: Store) -> Cluster {
         simulation: SimulationSettings::default(),
     };
     let mut cluster = match store {
-        Store::Kraft => Cluster::with_controllers(&settings, 1),
-        Store::Zookeeper => Cluster::on_zookeeper(&settings, SimZookeeperSettings::default()),
+        MetadataStore::Kraft => Cluster::with_controllers(&settings, 1),
+        MetadataStore::Zookeeper => {
+            Cluster::on_zookeeper(&settings, SimZookeeperSettings::default())
+        }
     };
     for member in 0..NODES {
         let id = member + 1;
         let extra = match (store, member) {
-            (Store::Kraft, 0) => ",CONTROLLER://n1:9093".to_owned(),
-            (Store::Kraft, _) => String::new(),
-            (Store::Zookeeper, _) => format!("\npassword.encoder.secret=secret{id}"),
+            (MetadataStore::Kraft, 0) => ",CONTROLLER://n1:9093".to_owned(),
+            (MetadataStore::Kraft, _) => String::new(),
+            (MetadataStore::Zookeeper, _) => format!("\npassword.encoder.secret=secret{id}"),
         };
         let lines = format!("listeners=PLAINTEXT://n{id}:9092,USERS://n{id}:9095{extra}");
         cluster.configure(member, &lines);
@@ -71,8 +71,7 @@ fn start(store: Store) -> Cluster {
 }
 
 /// Restarts all nodes, with additional settings for broker 2.
-// RENAME restart restart_cluster
-fn restart(cluster: &mut Cluster, lines: &str) {
+fn restart_cluster(cluster: &mut Cluster, lines: &str) {
     for member in (0..NODES).rev() {
         cluster.stop(member, Duration::from_secs(30));
     }
@@ -191,21 +190,21 @@ fn node_login_module(username: &str, users: &[&str]) -> String {
 }
 
 /// Starts two brokers whose inter-broker listener is `USERS`, with the user `a`.
-fn start_with_inter_broker_sasl(store: Store) -> Cluster {
-    let mut cluster = start(store);
+fn start_with_inter_broker_sasl(store: MetadataStore) -> Cluster {
+    let mut cluster = start_cluster(store);
     let lines = format!(
         "inter.broker.listener.name=USERS\nsasl.mechanism.inter.broker.protocol=PLAIN\n{JAAS}={}",
         node_login_module("a", &["a"])
     );
     cluster.configure(0, &lines);
-    restart(&mut cluster, &lines);
+    restart_cluster(&mut cluster, &lines);
     cluster
 }
 
 #[test]
 fn jaas_config_change_is_applied_only_if_valid() {
-    for store in [Store::Kraft, Store::Zookeeper] {
-        let cluster = &mut start(store);
+    for store in [MetadataStore::Kraft, MetadataStore::Zookeeper] {
+        let cluster = &mut start_cluster(store);
         let invalid = plain_login_module("alice").replace(';', "");
         for validate_only in [true, false] {
             let request = IncrementalAlterConfigsRequest {
@@ -230,7 +229,7 @@ fn jaas_config_change_is_applied_only_if_valid() {
         assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
         assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
         assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
-        restart(cluster, "");
+        restart_cluster(cluster, "");
         assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
         assert_eq!(plain_users(cluster, 0).as_deref(), Some("file"));
     }
@@ -238,7 +237,7 @@ fn jaas_config_change_is_applied_only_if_valid() {
 
 #[test]
 fn deletion_that_leaves_invalid_settings_is_rejected() {
-    let cluster = &mut start(Store::Kraft);
+    let cluster = &mut start_cluster(MetadataStore::Kraft);
     // The SCRAM login module is invalid, but it is unused while the listener enables only PLAIN.
     let plain = plain_login_module("alice");
     let request = alter_request(
@@ -255,11 +254,11 @@ fn deletion_that_leaves_invalid_settings_is_rejected() {
 #[test]
 fn security_settings_can_be_set_only_through_the_affected_broker() {
     for (store, port) in [
-        (Store::Kraft, 9092),
-        (Store::Kraft, 9093),
-        (Store::Zookeeper, 9092),
+        (MetadataStore::Kraft, 9092),
+        (MetadataStore::Kraft, 9093),
+        (MetadataStore::Zookeeper, 9092),
     ] {
-        let cluster = &mut start(store);
+        let cluster = &mut start_cluster(store);
         let alice = plain_login_module("alice");
         let both = alter_request("2", &[(JAAS, Some(&alice)), (MECHANISMS, Some("PLAIN"))]);
         assert_eq!(send(cluster, 1, &both), Ok(()));
@@ -291,11 +290,11 @@ fn security_settings_can_be_set_only_through_the_affected_broker() {
 
 #[test]
 fn unauthorized_change_is_denied_before_validation() {
-    let cluster = &mut start(Store::Kraft);
+    let cluster = &mut start_cluster(MetadataStore::Kraft);
     // Only broker 2 has an authorizer, so the controller would store whatever is forwarded.
     let authorizer =
         "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
-    restart(cluster, authorizer);
+    restart_cluster(cluster, authorizer);
     for jaas in [plain_login_module("alice"), "invalid".to_owned()] {
         let request = alter_request("2", &[(JAAS, Some(&jaas))]);
         let response = send_request(cluster, 1, 1, &request).responses.remove(0);
@@ -310,12 +309,12 @@ fn unauthorized_change_is_denied_before_validation() {
 
 #[test]
 fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
-    let cluster = &mut start(Store::Zookeeper);
+    let cluster = &mut start_cluster(MetadataStore::Zookeeper);
     let algorithms = "password.encoder.cipher.algorithm=AES/GCM/NoPadding\n\
                       password.encoder.key.length=256\n\
                       password.encoder.keyfactory.algorithm=PBKDF2WithHmacSHA256\n\
                       password.encoder.iterations=1024";
-    restart(cluster, algorithms);
+    restart_cluster(cluster, algorithms);
     for (member, fields) in [
         "PBKDF2WithHmacSHA512,cipherAlgorithm:AES/CBC/PKCS5Padding,keyLength:128,iterations:4096,",
         "PBKDF2WithHmacSHA256,cipherAlgorithm:AES/GCM/NoPadding,keyLength:256,iterations:1024,",
@@ -334,7 +333,7 @@ fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
 
     // With a wrong secret, the listener does not fall back to the static configuration. Setting the
     // value again repairs it.
-    restart(cluster, "password.encoder.secret=secret1");
+    restart_cluster(cluster, "password.encoder.secret=secret1");
     assert_eq!(plain_users(cluster, 1), None);
     assert_eq!(set_user(cluster, 1, "bob"), Ok(()));
     assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
@@ -342,23 +341,23 @@ fn zookeeper_passwords_are_encrypted_with_per_broker_secret() {
 
 #[test]
 fn old_encoder_secret_is_needed_for_one_restart_only() {
-    let cluster = &mut start(Store::Zookeeper);
+    let cluster = &mut start_cluster(MetadataStore::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
-    restart(
+    restart_cluster(
         cluster,
         "password.encoder.secret=new\npassword.encoder.old.secret=secret2",
     );
     assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
-    restart(cluster, "password.encoder.old.secret=");
+    restart_cluster(cluster, "password.encoder.old.secret=");
     assert_eq!(plain_users(cluster, 1).as_deref(), Some("alice"));
 }
 
 #[test]
 fn setting_a_password_is_rejected_without_encoder_secret() {
-    let cluster = &mut start(Store::Zookeeper);
+    let cluster = &mut start_cluster(MetadataStore::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
     store_unvalidated(cluster, &plain_login_module("bob"));
-    restart(cluster, "password.encoder.secret=");
+    restart_cluster(cluster, "password.encoder.secret=");
     assert_eq!(plain_users(cluster, 1).as_deref(), Some("bob"));
     assert_rejected(
         set_user(cluster, 1, "carol"),
@@ -377,7 +376,7 @@ fn setting_a_password_is_rejected_without_encoder_secret() {
 #[test]
 fn inter_broker_listener_ignores_invalid_stored_settings() {
     for invalid in ["invalid".to_owned(), node_login_module("a", &["b"])] {
-        let cluster = &mut start_with_inter_broker_sasl(Store::Zookeeper);
+        let cluster = &mut start_with_inter_broker_sasl(MetadataStore::Zookeeper);
         let valid = node_login_module("a", &["a", "b"]);
         assert_eq!(
             send(cluster, 1, &alter_request("2", &[(JAAS, Some(&valid))])),
@@ -386,7 +385,7 @@ fn inter_broker_listener_ignores_invalid_stored_settings() {
         store_unvalidated(cluster, &invalid);
         // A simulated broker has no locally cached copy of its settings, like a broker that has
         // just been upgraded.
-        restart(cluster, "");
+        restart_cluster(cluster, "");
         assert_eq!(plain_users(cluster, 1).as_deref(), Some("a"));
         assert_eq!(
             send(cluster, 1, &alter_request("2", &[(JAAS, None)])),
@@ -397,7 +396,7 @@ fn inter_broker_listener_ignores_invalid_stored_settings() {
 
 #[test]
 fn change_that_breaks_inter_broker_authentication_is_rejected() {
-    let cluster = &mut start_with_inter_broker_sasl(Store::Kraft);
+    let cluster = &mut start_with_inter_broker_sasl(MetadataStore::Kraft);
     let mut set = |jaas: String| send(cluster, 1, &alter_request("2", &[(JAAS, Some(&jaas))]));
     for jaas in [
         node_login_module("a", &["b"]),
@@ -414,7 +413,7 @@ fn change_that_breaks_inter_broker_authentication_is_rejected() {
 
 #[test]
 fn setting_for_unknown_listener_is_rejected() {
-    let cluster = &mut start(Store::Kraft);
+    let cluster = &mut start_cluster(MetadataStore::Kraft);
     for name in ["USERS", "user"] {
         let key = JAAS.replace("users", name);
         let request = alter_request("2", &[(&key, Some(&plain_login_module("alice")))]);
@@ -428,7 +427,7 @@ fn setting_for_unknown_listener_is_rejected() {
 
 #[test]
 fn concurrent_changes_are_validated_together() {
-    let cluster = &mut start(Store::Kraft);
+    let cluster = &mut start_cluster(MetadataStore::Kraft);
     let scram = "org.apache.kafka.common.security.scram.ScramLoginModule required;";
     let request = alter_request("2", &[(SCRAM_JAAS, Some(scram))]);
     assert_eq!(send(cluster, 1, &request), Ok(()));
@@ -444,15 +443,15 @@ fn concurrent_changes_are_validated_together() {
         to_result(response.error_code, response.error_message).is_ok()
     });
     assert_ne!(accepted[0], accepted[1]);
-    restart(cluster, "");
+    restart_cluster(cluster, "");
     assert_eq!(plain_users(cluster, 1).as_deref(), Some("file"));
 }
 
 #[test]
 fn broker_with_closed_listener_does_not_become_leader() {
-    let cluster = &mut start(Store::Zookeeper);
+    let cluster = &mut start_cluster(MetadataStore::Zookeeper);
     assert_eq!(set_user(cluster, 1, "alice"), Ok(()));
-    restart(cluster, "password.encoder.secret=wrong");
+    restart_cluster(cluster, "password.encoder.secret=wrong");
     assert_eq!(plain_users(cluster, 1), None);
     let request = CreateTopicsRequest {
         topics: vec![CreatableTopic {

@@ -17,8 +17,7 @@ use types::{BrokerId, Instant, Now};
 
 const NODES: usize = 3;
 const TOPIC: &str = "events";
-// RENAME STEP POLL_STEP
-const STEP: Duration = Duration::from_millis(1);
+const POLL_STEP: Duration = Duration::from_millis(1);
 
 fn broker_id(member: usize) -> BrokerId {
     BrokerId(i32::try_from(member + 1).expect("a small number"))
@@ -80,7 +79,7 @@ impl Fixture {
                 self.cluster.simulation.now().since(start) < limit,
                 "the condition was not met within {limit:?}"
             );
-            self.cluster.simulation.run_for(STEP);
+            self.cluster.simulation.run_for(POLL_STEP);
         }
     }
 
@@ -94,8 +93,7 @@ impl Fixture {
 
     /// Kills a node and returns how long it takes until the other nodes see that it is neither a
     /// leader nor in any ISR.
-    // RENAME kill measure_failover_after_kill
-    fn kill(&mut self, victim: usize) -> Duration {
+    fn measure_failover_after_kill(&mut self, victim: usize) -> Duration {
         self.cluster.crash(victim, Crash::Process);
         let others: Vec<_> = (0..NODES).filter(|member| *member != victim).collect();
         self.run_until(&others, Duration::from_secs(20), |image| {
@@ -115,7 +113,7 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
-        let elapsed = fixture.kill(victim);
+        let elapsed = fixture.measure_failover_after_kill(victim);
         // The bound allows for 50 ms of connection probes and one commit.
         assert!(
             elapsed < Duration::from_millis(100),
@@ -129,7 +127,7 @@ fn broker_of_killed_controller_is_fenced_right_after_election() {
     for seed in 0..20 {
         let mut fixture = Fixture::start(seed);
         let victim = fixture.active_controller();
-        let elapsed = fixture.kill(victim);
+        let elapsed = fixture.measure_failover_after_kill(victim);
         // The connection probes run concurrently with the controller election.
         assert!(
             elapsed < Duration::from_millis(150),
@@ -287,7 +285,7 @@ fn metadata_response_after_crash_never_lists_dead_leader() {
             .simulation
             .run_for(Duration::from_millis(200));
         let crashed_at = fixture.cluster.simulation.now();
-        fixture.kill(victim);
+        fixture.measure_failover_after_kill(victim);
         fixture
             .cluster
             .simulation

@@ -41,7 +41,7 @@ fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> Group
         assert!(
             has_progressed,
             "seed {seed}, round {round}: stuck after {:?}",
-            consumers.observed().errors
+            consumers.summary().errors
         );
         let extra_time = cluster
             .simulation
@@ -67,9 +67,9 @@ fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> Group
     assert!(
         read,
         "seed {seed}: offsets are not read, {:?}",
-        consumers.observed().errors
+        consumers.summary().errors
     );
-    consumers.observed()
+    consumers.summary()
 }
 
 #[test]

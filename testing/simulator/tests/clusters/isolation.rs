@@ -43,8 +43,7 @@ fn new_cluster(nodes: usize, controllers: usize, properties: &str) -> Cluster {
     Cluster::with_controllers(&settings, controllers)
 }
 
-// RENAME start start_all_nodes
-fn start(mut cluster: Cluster) -> Cluster {
+fn start_all_nodes(mut cluster: Cluster) -> Cluster {
     for member in 0..cluster.len() {
         cluster.start(member).expect("the node starts");
     }
@@ -54,7 +53,7 @@ fn start(mut cluster: Cluster) -> Cluster {
 
 /// Starts one controller and two brokers that replicate the topic `orders`.
 fn replicated_cluster(properties: &str) -> Cluster {
-    let mut cluster = start(new_cluster(3, 1, properties));
+    let mut cluster = start_all_nodes(new_cluster(3, 1, properties));
     create_topic(&mut cluster, "orders", &[2, 3]);
     cluster
 }
@@ -229,7 +228,7 @@ fn follower_reconnects_to_reregistered_leader() {
 
 #[test]
 fn forwarded_request_is_resent_to_new_controller() {
-    let mut cluster = start(new_cluster(4, 3, ""));
+    let mut cluster = start_all_nodes(new_cluster(4, 3, ""));
     let is_active = |member: &usize| cluster.controller(*member).is_some_and(|it| it.is_active());
     let active = cluster.process((0..3).find(is_active).unwrap());
     cluster.simulation.pause(active, 60 * SECOND);
@@ -243,7 +242,7 @@ fn forwarded_request_is_resent_to_new_controller() {
 fn new_replica_uses_separate_fetch_session_until_caught_up() {
     let mut cluster = new_cluster(3, 1, "");
     let observations = cluster.observe_nodes();
-    let mut cluster = start(cluster);
+    let mut cluster = start_all_nodes(cluster);
     create_topic(&mut cluster, "orders", &[2, 3]);
     create_topic(&mut cluster, "large", &[2]);
     for _ in 0..3 {

@@ -72,9 +72,9 @@ fn partition_below_min_isr_accepts_no_writes() {
             let replicas = (0..2).flat_map(|node| (0..3).map(move |partition| (node, partition)));
             replicas.map(length).collect::<Vec<_>>()
         };
-        let before = (lengths(&fixture), fixture.workload.observed());
+        let before = (lengths(&fixture), fixture.workload.summary());
         fixture.cluster.simulation.run_for(Duration::from_secs(6));
-        let after = (lengths(&fixture), fixture.workload.observed());
+        let after = (lengths(&fixture), fixture.workload.summary());
         assert_eq!(before.0, after.0, "seed {seed}: something was appended");
         assert_eq!(before.1.acknowledged, after.1.acknowledged);
         assert_eq!(before.1.read, after.1.read);

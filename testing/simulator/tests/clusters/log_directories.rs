@@ -65,7 +65,7 @@ fn start_with_workload(seed: u64) -> (Cluster, Arc<Workload>) {
     assert!(
         cluster
             .simulation
-            .run_until(TIMEOUT, |_| all_written(&workload.observed()))
+            .run_until(TIMEOUT, |_| all_written(&workload.summary()))
     );
     (cluster, workload)
 }
@@ -138,9 +138,9 @@ fn read_back(cluster: &mut Cluster, workload: &Workload) {
     assert!(
         read,
         "the consumer did not reach the log end, {:?}",
-        workload.observed().errors
+        workload.summary().errors
     );
-    assert_eq!(checkers::check_workload(&workload.observed()), [""; 0]);
+    assert_eq!(checkers::check_workload(&workload.summary()), [""; 0]);
 }
 
 #[test]
@@ -279,9 +279,9 @@ fn failed_directory_takes_only_its_own_replicas_offline() {
                 if is_lost { (-1, true) } else { (1, false) }
             );
         }
-        let before = workload.observed();
+        let before = workload.summary();
         cluster.simulation.run_for(Duration::from_secs(5));
-        let after = workload.observed();
+        let after = workload.summary();
         let written = |observed: &WorkloadSummary, index: i32| {
             observed
                 .acknowledged
@@ -339,10 +339,10 @@ fn broker_exits_if_directory_failure_cannot_be_reported_in_time() {
             ..WorkloadSettings::default()
         });
         let written = cluster.simulation.run_until(TIMEOUT, |_| {
-            let acknowledged = workload.observed().acknowledged;
+            let acknowledged = workload.summary().acknowledged;
             (0..6).all(|index| acknowledged.keys().any(|key| key.0 == index))
         });
-        assert!(written, "{:?}", workload.observed().errors);
+        assert!(written, "{:?}", workload.summary().errors);
         let process = cluster.process(0);
         cluster.crash(1, Crash::Process);
         if !has_quorum {

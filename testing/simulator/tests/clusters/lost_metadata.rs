@@ -66,7 +66,7 @@ impl Fixture {
         assert!(
             has_progressed,
             "stuck: {:?}",
-            self.workload.observed().errors
+            self.workload.summary().errors
         );
     }
 
@@ -101,14 +101,13 @@ impl Fixture {
         self.cluster.start(member).expect("the node starts");
     }
 
-    // RENAME verify assert_no_records_lost
-    fn verify(mut self) {
+    fn assert_no_records_lost(mut self) {
         self.wait_for_acks(50);
         self.workload.read_back();
         let workload = self.workload.clone();
         let simulation = &mut self.cluster.simulation;
         let read = simulation.run_until(TIMEOUT * 2, |_| workload.has_read_all());
-        let observed = workload.observed();
+        let observed = workload.summary();
         assert!(
             read,
             "the consumer did not reach the log end: {:?}",
@@ -134,7 +133,7 @@ fn single_node_without_metadata_log_fails_to_start() {
         }
         assert_eq!(fixture.segments(0), before, "seed {seed}");
         fixture.restore(0, &copy);
-        fixture.verify();
+        fixture.assert_no_records_lost();
     }
 }
 
@@ -156,7 +155,7 @@ fn directory_with_partitions_but_no_meta_properties_is_rejected() {
     let disk = fixture.disk(1);
     disk.write_atomically(&path, &content).expect("written");
     fixture.cluster.start(1).expect("the node starts");
-    fixture.verify();
+    fixture.assert_no_records_lost();
 }
 
 #[test]
@@ -191,7 +190,7 @@ fn voters_that_lost_their_metadata_do_not_bootstrap_a_new_cluster() {
             fixture.cluster.crash(member, Crash::Process);
             fixture.restore(member, copy);
         }
-        fixture.verify();
+        fixture.assert_no_records_lost();
     }
 }
 
@@ -221,6 +220,6 @@ fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
         fixture.cluster.crash(member, Crash::Process);
         let started = fixture.cluster.start(member);
         started.unwrap_or_else(|error| panic!("seed {seed}, snapshot: {error}"));
-        fixture.verify();
+        fixture.assert_no_records_lost();
     }
 }

@@ -26,8 +26,7 @@ fn jaas_config(listener: &str, user: &str, password: &str) -> String {
 }
 
 /// Starts a cluster whose nodes authenticate as the user `node` on the controller listener.
-// RENAME start start_fixture
-fn start() -> WorkloadFixture {
+fn start_fixture() -> WorkloadFixture {
     let properties = format!(
         "{SASL_PROPERTIES}{}",
         jaas_config("controller", "node", "old")
@@ -53,8 +52,7 @@ fn alter_credentials(
     results.iter().map(|result| result.error_code).collect()
 }
 
-// RENAME upsertion upsert_request
-fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
+fn upsert_request(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
     let iterations = NonZeroU32::new(4096).expect("not zero");
     AlterUserScramCredentialsRequest {
         deletions: Vec::new(),
@@ -70,8 +68,7 @@ fn upsertion(user: &str, password: &str) -> AlterUserScramCredentialsRequest {
     }
 }
 
-// RENAME deletion delete_request
-fn deletion(user: &str) -> AlterUserScramCredentialsRequest {
+fn delete_request(user: &str) -> AlterUserScramCredentialsRequest {
     AlterUserScramCredentialsRequest {
         deletions: vec![ScramCredentialDeletion {
             name: user.into(),
@@ -87,17 +84,17 @@ fn policy_violation_code() -> i16 {
 
 #[test]
 fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
-    let mut fixture = start();
+    let mut fixture = start_fixture();
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        alter_credentials(&mut fixture, &upsert_request("node", "old")),
         [0]
     );
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node2", "new")),
+        alter_credentials(&mut fixture, &upsert_request("node2", "new")),
         [0]
     );
     assert_eq!(
-        alter_credentials(&mut fixture, &deletion("node")),
+        alter_credentials(&mut fixture, &delete_request("node")),
         [policy_violation_code()]
     );
     for member in 0..NODES {
@@ -112,31 +109,34 @@ fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
             // still does.
             assert_ne!(fixture.active_controller(), Some(0));
             assert_eq!(
-                alter_credentials(&mut fixture, &deletion("node")),
+                alter_credentials(&mut fixture, &delete_request("node")),
                 [policy_violation_code()]
             );
         }
     }
-    assert_eq!(alter_credentials(&mut fixture, &deletion("node")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &delete_request("node")),
+        [0]
+    );
     fixture.finish_without_violations();
 }
 
 #[test]
 fn broker_rejects_deletion_of_its_own_user() {
-    let mut fixture = start();
+    let mut fixture = start_fixture();
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        alter_credentials(&mut fixture, &upsert_request("node", "old")),
         [0]
     );
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("first", "own")),
+        alter_credentials(&mut fixture, &upsert_request("first", "own")),
         [0]
     );
     restart(&mut fixture, 0, &jaas_config("controller", "first", "own"));
     assert_ne!(fixture.active_controller(), Some(0));
     let request = AlterUserScramCredentialsRequest {
-        deletions: deletion("first").deletions,
-        ..upsertion("alice", "secret")
+        deletions: delete_request("first").deletions,
+        ..upsert_request("alice", "secret")
     };
     assert_eq!(
         alter_credentials(&mut fixture, &request),
@@ -144,16 +144,16 @@ fn broker_rejects_deletion_of_its_own_user() {
     );
     let unknown = ErrorCode::ResourceNotFound.code();
     assert_eq!(
-        alter_credentials(&mut fixture, &deletion("alice")),
+        alter_credentials(&mut fixture, &delete_request("alice")),
         [unknown]
     );
 }
 
 #[test]
 fn configuring_new_user_recovers_from_lost_password() {
-    let mut fixture = start();
+    let mut fixture = start_fixture();
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "forgotten")),
+        alter_credentials(&mut fixture, &upsert_request("node", "forgotten")),
         [0]
     );
     for member in 0..NODES {
@@ -164,7 +164,10 @@ fn configuring_new_user_recovers_from_lost_password() {
         );
     }
     fixture.wait_for_acks(100, "with the new user");
-    assert_eq!(alter_credentials(&mut fixture, &deletion("node")), [0]);
+    assert_eq!(
+        alter_credentials(&mut fixture, &delete_request("node")),
+        [0]
+    );
     fixture.finish_without_violations();
 }
 
@@ -179,7 +182,7 @@ fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {
         assert_eq!(
-            alter_credentials(&mut fixture, &upsertion(user, password)),
+            alter_credentials(&mut fixture, &upsert_request(user, password)),
             [0]
         );
     }
@@ -209,7 +212,7 @@ fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
 fn quorum_forms_although_snapshot_has_old_password() {
     let mut fixture = start_with_snapshot_of(&[("node", "old")]);
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "new")),
+        alter_credentials(&mut fixture, &upsert_request("node", "new")),
         [0]
     );
     restart_all(&mut fixture, [("node", "new"); NODES]);
@@ -223,7 +226,7 @@ fn quorum_forms_with_per_node_users_in_snapshot() {
     for member in 0..NODES {
         restart(&mut fixture, member, "");
         assert_eq!(
-            alter_credentials(&mut fixture, &upsertion("alice", "secret")),
+            alter_credentials(&mut fixture, &upsert_request("alice", "secret")),
             [0]
         );
     }
@@ -243,9 +246,9 @@ fn quorum_forms_with_per_node_users_in_snapshot() {
 
 #[test]
 fn quorum_survives_mistyped_node_password() {
-    let mut fixture = start();
+    let mut fixture = start_fixture();
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "mistyped")),
+        alter_credentials(&mut fixture, &upsert_request("node", "mistyped")),
         [0]
     );
     for member in 0..NODES {
@@ -253,7 +256,7 @@ fn quorum_survives_mistyped_node_password() {
     }
     fixture.wait_for_acks(100, "with the mistyped password");
     assert_eq!(
-        alter_credentials(&mut fixture, &upsertion("node", "old")),
+        alter_credentials(&mut fixture, &upsert_request("node", "old")),
         [0]
     );
     fixture.finish_without_violations();

@@ -30,8 +30,7 @@ const ANY_TERMINATION: &[Termination] = &[
 
 struct RunResult {
     observed: WorkloadSummary,
-    // RENAME lines trace_lines
-    lines: Vec<String>,
+    trace_lines: Vec<String>,
     digest: u64,
 }
 
@@ -87,7 +86,7 @@ fn run_history(seed: u64, terminations: &[Termination], configs: &[(&str, &str)]
             .simulation
             .run_until(limit, |_| workload.acknowledged() >= target);
         let exited = cluster.simulation.exited(cluster.process(0));
-        let errors = workload.observed().errors;
+        let errors = workload.summary().errors;
         assert!(
             has_progressed,
             "seed {seed}, round {round}: stuck, {errors:?}, exited {exited:?}"
@@ -119,13 +118,13 @@ fn run_history(seed: u64, terminations: &[Termination], configs: &[(&str, &str)]
     assert!(
         read,
         "seed {seed}: the consumer did not reach the log end, {:?}",
-        workload.observed().errors
+        workload.summary().errors
     );
     let trace = cluster.simulation.trace();
     let (lines, digest) = (trace.lines().to_vec(), trace.digest());
     RunResult {
-        observed: workload.observed(),
-        lines,
+        observed: workload.summary(),
+        trace_lines: lines,
         digest,
     }
 }
@@ -183,10 +182,15 @@ fn same_seed_produces_same_trace() {
             run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
             run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
         );
-        for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
+        for (line, (one, other)) in first
+            .trace_lines
+            .iter()
+            .zip(&second.trace_lines)
+            .enumerate()
+        {
             assert_eq!(one, other, "line {line}");
         }
-        assert_eq!(first.lines.len(), second.lines.len());
+        assert_eq!(first.trace_lines.len(), second.trace_lines.len());
         assert_eq!(first.digest, second.digest);
     }
 }
@@ -232,10 +236,10 @@ fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
     assert!(
         read,
         "seed {seed}: the consumer did not reach the log end, {:?}",
-        workload.observed().errors
+        workload.summary().errors
     );
     assert_eq!(
-        checkers::check_workload(&workload.observed()),
+        checkers::check_workload(&workload.summary()),
         [""; 0],
         "seed {seed}"
     );
@@ -288,7 +292,7 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
             None,
             "seed {seed}"
         );
-        let errors = workload.observed().errors;
+        let errors = workload.summary().errors;
         assert!(
             errors.keys().any(|error| error.contains("Storage")),
             "seed {seed}: {errors:?}"

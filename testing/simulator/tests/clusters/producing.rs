@@ -101,8 +101,7 @@ fn produce(cluster: &mut Cluster, topic: &str, batch: Bytes) -> PartitionProduce
     produce_with_transactional_id(cluster, None, &[(topic, batch)]).remove(0)
 }
 
-// RENAME batch batch_with_keys
-fn batch(keys: &[Option<&[u8]>]) -> Bytes {
+fn batch_with_keys(keys: &[Option<&[u8]>]) -> Bytes {
     let mut builder = BatchBuilder::new(Offset::ZERO);
     for key in keys {
         builder.append(Timestamp(-1), *key, Some(b"value"), &[]);
@@ -170,7 +169,7 @@ fn clients_cannot_write_or_delete_records_of_internal_topics() {
     }
     let invalid = ErrorCode::InvalidTopicException.code();
     for name in [OFFSETS_TOPIC, "__transaction_state", "__share_group_state"] {
-        let response = produce(&mut cluster, name, batch(&[Some(b"key")]));
+        let response = produce(&mut cluster, name, batch_with_keys(&[Some(b"key")]));
         assert_eq!(response.error_code, invalid, "{name}: {response:?}");
         assert_eq!(delete_below(&mut cluster, name, 0), invalid, "{name}");
     }
@@ -182,7 +181,7 @@ fn transactional_batch_without_transactional_id_fails_whole_request() {
     create_topic(&mut cluster, "orders", &[]);
     create_topic(&mut cluster, "events", &[]);
     let rejected = ErrorCode::TransactionalIdAuthorizationFailed.code();
-    let plain = batch(&[Some(b"key")]);
+    let plain = batch_with_keys(&[Some(b"key")]);
     let both = [
         ("orders", plain.clone()),
         ("events", transactional_batch(0)),
@@ -200,7 +199,7 @@ fn delete_records_ends_open_transaction_recovered_from_log() {
     let mut cluster = start_broker();
     create_topic(&mut cluster, "orders", &[]);
     for _ in 0..6 {
-        let response = produce(&mut cluster, "orders", batch(&[Some(b"key")]));
+        let response = produce(&mut cluster, "orders", batch_with_keys(&[Some(b"key")]));
         assert_eq!(response.error_code, 0);
     }
     let disk = cluster.simulation.disk(cluster.process(0)).clone();
@@ -240,7 +239,7 @@ fn response_lists_every_invalid_record_of_batch() {
     let mut cluster = start_broker();
     create_topic(&mut cluster, "latest", &[("cleanup.policy", "compact")]);
     let keys = [Some(&b"a"[..]), None, Some(b"c"), None];
-    let response = produce(&mut cluster, "latest", batch(&keys));
+    let response = produce(&mut cluster, "latest", batch_with_keys(&keys));
     assert_eq!(response.error_code, ErrorCode::InvalidRecord.code());
     let errors = response.record_errors.iter();
     let indexes: Vec<i32> = errors.map(|error| error.batch_index).collect();
@@ -263,7 +262,7 @@ fn response_lists_every_invalid_record_of_batch() {
 }
 
 fn produce_many_keyless_records(cluster: &mut Cluster) -> Vec<bool> {
-    let response = produce(cluster, "latest", batch(&[None; 500]));
+    let response = produce(cluster, "latest", batch_with_keys(&[None; 500]));
     let errors = response.record_errors.iter();
     errors
         .map(|error| error.batch_index_error_message.is_some())

@@ -114,10 +114,15 @@ fn same_seed_produces_same_trace() {
             run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
             run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
         );
-        for (line, (one, other)) in first.lines.iter().zip(&second.lines).enumerate() {
+        for (line, (one, other)) in first
+            .trace_lines
+            .iter()
+            .zip(&second.trace_lines)
+            .enumerate()
+        {
             assert_eq!(one, other, "line {line}");
         }
-        assert_eq!(first.lines.len(), second.lines.len());
+        assert_eq!(first.trace_lines.len(), second.trace_lines.len());
         assert_eq!(first.digest, second.digest);
         assert!(!first.observed.acknowledged.is_empty());
     }

@@ -64,9 +64,9 @@ fn upgrade_and_downgrade(seed: u64) {
     assert!(
         read,
         "the consumer did not reach the log end, {:?}",
-        workload.observed().errors
+        workload.summary().errors
     );
-    assert_eq!(checkers::check_workload(&workload.observed()), [""; 0]);
+    assert_eq!(checkers::check_workload(&workload.summary()), [""; 0]);
 }
 
 #[test]

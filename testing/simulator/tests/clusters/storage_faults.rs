@@ -87,7 +87,7 @@ impl Fixture {
             .cluster
             .simulation
             .run_until(TIMEOUT, |_| workload.acknowledged() >= target);
-        let errors = workload.observed().errors;
+        let errors = workload.summary().errors;
         assert!(has_progressed, "seed {}: stuck, {errors:?}", self.seed);
     }
 
@@ -192,8 +192,7 @@ impl Fixture {
 
     /// Reads all records back, waits until all replicas are complete and intact, and checks the
     /// invariants.
-    // RENAME verify assert_fully_recovered
-    fn verify(mut self) {
+    fn assert_fully_recovered(mut self) {
         // The CRC does not cover the base offset, so consumers may see wrong offsets until the
         // scrubber has checked the batch.
         self.cluster.simulation.run_for(Duration::from_secs(6));
@@ -203,7 +202,7 @@ impl Fixture {
             .cluster
             .simulation
             .run_until(TIMEOUT * 2, |_| workload.has_read_all());
-        let observed = workload.observed();
+        let observed = workload.summary();
         assert!(
             read,
             "seed {}: the consumer did not reach the log end, {:?}",
@@ -253,7 +252,7 @@ fn corruption_is_repaired_from_another_replica_under_load() {
             fixture.corrupt_batch(member, partition);
             fixture.wait_for_acks(50);
         }
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -282,7 +281,7 @@ fn corrupt_leader_transfers_leadership_before_repair() {
                 "seed {seed}"
             );
         }
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -302,7 +301,7 @@ fn corruption_found_at_startup_is_repaired() {
             .start(member)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
         fixture.wait_for_acks(50);
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -356,7 +355,7 @@ fn metadata_changes_succeed_on_full_disk_by_using_reserved_space() {
         let space = 150_000;
         disk.set_free_space(space);
         fixture.cluster.simulation.run_for(Duration::from_secs(20));
-        let errors = fixture.workload.observed().errors;
+        let errors = fixture.workload.summary().errors;
         assert!(
             errors.keys().any(|error| error.contains("Storage")),
             "{errors:?}"
@@ -383,7 +382,7 @@ fn metadata_changes_succeed_on_full_disk_by_using_reserved_space() {
         assert_eq!(deleted.responses[0].error_code, 0);
         disk.set_free_space(1 << 30);
         fixture.wait_for_acks(100);
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -418,7 +417,7 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
         };
         fixture.cluster.simulation.run_for(Duration::from_secs(2));
         assert!(is_caught_up(&fixture.cluster), "seed {seed}");
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -445,7 +444,7 @@ fn broker_restored_from_old_backup_does_not_lead_until_caught_up() {
             .cluster
             .start(victim)
             .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -462,7 +461,7 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
             fixture.cluster.simulation.run_for(Duration::from_secs(10));
         }
         fixture.cluster.simulation.set_wall_error_ms(process, 0);
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -478,7 +477,7 @@ fn leader_with_slow_disk_steps_down_until_disk_recovers() {
         // Writes continue at full speed without the slow broker.
         fixture.wait_for_acks(500);
         fixture.slow_down_flushes(leader, Duration::ZERO);
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }
 
@@ -497,6 +496,6 @@ fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
         assert_eq!(fixture.leader(leader, 1), leader, "seed {seed}");
         fixture.slow_down_flushes(leader, Duration::ZERO);
         fixture.cluster.start(follower).expect("the node restarts");
-        fixture.verify();
+        fixture.assert_fully_recovered();
     }
 }

@@ -51,5 +51,5 @@ fn topic_deletion_during_first_flush_does_not_stop_broker() {
         0
     );
     cluster.simulation.run_for(Duration::from_secs(5));
-    assert_eq!(cluster.reap(1), None);
+    assert_eq!(cluster.reap_exited_node(1), None);
 }

@@ -20,8 +20,7 @@ const NOW: Now = Now {
     wall: Timestamp(1_000_000),
 };
 
-// RENAME open open_log
-fn open(disk: &SimDisk, topic: u128) -> (LogDirectory, PartitionLog) {
+fn open_log(disk: &SimDisk, topic: u128) -> (LogDirectory, PartitionLog) {
     let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 4));
     let identity = ClusterIdentity {
         cluster_id: Some("cluster".into()),
@@ -46,7 +45,7 @@ fn recreated_topic_never_inherits_old_records() {
         let disk = SimDisk::new();
         disk.create_dir_all(Path::new(DATA)).expect("created");
         disk.sync_dir(Path::new("/")).expect("flushed");
-        let (directory, mut log) = open(&disk, 1);
+        let (directory, mut log) = open_log(&disk, 1);
         disk.sync_dir(Path::new(DATA)).expect("flushed");
         let mut builder = BatchBuilder::new(Offset(0));
         builder.append(NOW.wall, None, Some(b"first"), &[]);
@@ -58,7 +57,7 @@ fn recreated_topic_never_inherits_old_records() {
         disk.crash(Crash::Machine, &mut Random::new(seed));
         let path = Path::new(DATA).join("orders-0/00000000000000000000.log");
         survived += usize::from(disk.exists(&path));
-        let (_directory, log) = open(&disk, 2);
+        let (_directory, log) = open_log(&disk, 2);
         assert_eq!(log.log_end_offset(), Offset(0), "seed {seed}");
     }
     assert!(survived > 10, "{survived} of 200 logs outlived the crash");

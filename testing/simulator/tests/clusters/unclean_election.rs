@@ -83,7 +83,7 @@ fn wait_for_acks(cluster: &mut Cluster, workload: &Workload, records: usize) {
     let has_progressed = cluster
         .simulation
         .run_until(limit, |_| workload.acknowledged() >= target);
-    assert!(has_progressed, "stuck, {:?}", workload.observed().errors);
+    assert!(has_progressed, "stuck, {:?}", workload.summary().errors);
 }
 
 /// Stops both followers, lets the leader acknowledge more records alone, crashes it, and restarts
@@ -151,7 +151,7 @@ fn former_leader_reports_records_lost_in_unclean_election() {
         wait_for_partition(&mut cluster, "another leader", |it| {
             it.has_leader() && it.leader.0 != i32::try_from(old_leader).expect("a small number") + 1
         });
-        let reported = workload.observed().acknowledged;
+        let reported = workload.summary().acknowledged;
         wait_for_acks(&mut cluster, &workload, 30);
         cluster.start(old_leader).expect("the node starts");
         wait_for_partition(&mut cluster, "a full ISR again", |it| it.in_sync.len() == 3);
@@ -167,7 +167,7 @@ fn former_leader_reports_records_lost_in_unclean_election() {
                 .run_until(limit, |_| workload.has_read_all())
         );
         cluster.simulation.run_for(Duration::from_secs(2));
-        let last_read = workload.observed().final_read;
+        let last_read = workload.summary().final_read;
         let lost: BTreeSet<i64> = reported
             .iter()
             .filter(|(key, value)| last_read.get(key) != Some(value))
@@ -296,7 +296,7 @@ fn partition_stays_offline_if_unclean_election_is_disabled() {
                 .run_until(limit, |_| workload.has_read_all())
         );
         assert_eq!(
-            checkers::check_workload(&workload.observed()),
+            checkers::check_workload(&workload.summary()),
             [""; 0],
             "seed {seed}"
         );

@@ -9,16 +9,17 @@ use simulator::{Cluster, ClusterSettings};
 use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member_index, seeds};
 
 #[derive(Clone, Copy)]
-// RENAME Store MetadataStore
-enum Store {
+enum MetadataStore {
     Kraft,
     Zookeeper,
 }
 
-fn start_cluster(seed: u64, store: Store) -> WorkloadFixture {
+fn start_cluster(seed: u64, store: MetadataStore) -> WorkloadFixture {
     let cluster = |settings: &ClusterSettings| match store {
-        Store::Zookeeper => Cluster::on_zookeeper(settings, SimZookeeperSettings::default()),
-        Store::Kraft => Cluster::new(settings),
+        MetadataStore::Zookeeper => {
+            Cluster::on_zookeeper(settings, SimZookeeperSettings::default())
+        }
+        MetadataStore::Kraft => Cluster::new(settings),
     };
     let configs = [("min.insync.replicas", "2")];
     let mut fixture =
@@ -31,7 +32,7 @@ fn start_cluster(seed: u64, store: Store) -> WorkloadFixture {
 
 fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
     let acknowledged = |fixture: &WorkloadFixture| {
-        let acknowledged_records = fixture.workload.observed().acknowledged;
+        let acknowledged_records = fixture.workload.summary().acknowledged;
         [0, 1, 2].map(|partition| {
             acknowledged_records
                 .keys()
@@ -108,8 +109,8 @@ fn assert_nothing_lost(mut fixture: WorkloadFixture) {
 
 fn on_both_stores(test: impl Fn(WorkloadFixture)) {
     for seed in seeds(2) {
-        test(start_cluster(seed, Store::Kraft));
-        test(start_cluster(seed, Store::Zookeeper));
+        test(start_cluster(seed, MetadataStore::Kraft));
+        test(start_cluster(seed, MetadataStore::Zookeeper));
     }
 }
 

@@ -16,8 +16,7 @@ const BASE_PROPERTIES: &str = "log.cleanup.policy=compact\n\
 const SHORT_BACKOFF: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 
-// RENAME Case SettingCase
-struct Case {
+struct SettingCase {
     key: &'static str,
     value: &'static str,
     /// Additional lines of `server.properties`.
@@ -29,8 +28,8 @@ const fn case(
     key: &'static str,
     value: &'static str,
     has_effect: fn(&mut Fixture) -> bool,
-) -> Case {
-    Case {
+) -> SettingCase {
+    SettingCase {
         key,
         value,
         extra_properties: "",
@@ -38,14 +37,13 @@ const fn case(
     }
 }
 
-impl Case {
+impl SettingCase {
     const fn with_properties(mut self, properties: &'static str) -> Self {
         self.extra_properties = properties;
         self
     }
 
-    // RENAME check assert_takes_effect
-    fn check(&self, sources: Vec<ConfigSource>) {
+    fn assert_takes_effect(&self, sources: Vec<ConfigSource>) {
         let backoff = if self.key == "log.cleaner.backoff.ms" {
             ""
         } else {
@@ -79,7 +77,7 @@ fn compaction_settings_apply_from_every_config_source() {
         }),
     ];
     for case in cases {
-        case.check(ConfigSource::for_topic_setting(case.key, case.value));
+        case.assert_takes_effect(ConfigSource::for_topic_setting(case.key, case.value));
     }
 }
 
@@ -109,7 +107,7 @@ fn log_cleaner_settings_apply_from_every_config_source() {
             .with_properties("log.cleaner.io.max.bytes.per.second=100\n"),
     ];
     for case in cases {
-        case.check(ConfigSource::for_broker_setting(case.key, case.value));
+        case.assert_takes_effect(ConfigSource::for_broker_setting(case.key, case.value));
     }
 }
 

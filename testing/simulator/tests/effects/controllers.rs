@@ -28,7 +28,7 @@ fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64
 #[test]
 fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
     let failover_ms = |line: &str| {
-        let mut fixture = Fixture::running(Layout::Combined(3), line);
+        let mut fixture = Fixture::start_new(Layout::Combined(3), line);
         fixture.run_for_ms(2000);
         let old = fixture.active_controller().expect("an active controller");
         let process = fixture.cluster.process(old);
@@ -58,7 +58,7 @@ fn candidate_retries_after_election_timeout_if_no_voter_responds() {
     let count_attempts = |line: &str| {
         // The long backoff prevents vote requests from being retried within one election.
         let no_retries = "controller.quorum.retry.backoff.ms=60000\n";
-        let mut fixture = Fixture::running(Layout::Combined(3), &format!("{no_retries}{line}"));
+        let mut fixture = Fixture::start_new(Layout::Combined(3), &format!("{no_retries}{line}"));
         fixture.run_for_ms(2000);
         for member in [1, 2] {
             fixture.cluster.crash(member, Crash::Process);
@@ -100,7 +100,7 @@ fn election_backoff_max_is_read_from_config() {
 #[test]
 fn controller_backs_off_before_reconnecting_to_voter() {
     let count_connection_attempts = |line: &str| {
-        let mut fixture = Fixture::running(Layout::Combined(3), line);
+        let mut fixture = Fixture::start_new(Layout::Combined(3), line);
         fixture.run_for_ms(2000);
         for member in [1, 2] {
             fixture.cluster.crash(member, Crash::Process);
@@ -120,7 +120,7 @@ fn controller_backs_off_before_reconnecting_to_voter() {
 /// Creates topics for ten seconds, and returns the number of metadata log files with the given
 /// suffix.
 fn count_metadata_files(line: &str, suffix: &str) -> usize {
-    let mut fixture = Fixture::running(Layout::Combined(1), line);
+    let mut fixture = Fixture::start_new(Layout::Combined(1), line);
     for number in 0..20 {
         fixture.create_topic(&format!("topic-{number}"), 1, &[]);
         fixture.run_for_ms(500);
@@ -148,7 +148,7 @@ fn metadata_segment_rolls_by_time_or_size() {
     // Writes 9 MB of metadata, with snapshots disabled so that no segment is deleted.
     let no_snapshots = "metadata.log.max.record.bytes.between.snapshots=1000000000\n";
     for (line, segments) in [("", 1), ("metadata.log.segment.bytes=8388608\n", 2)] {
-        let mut fixture = Fixture::running(Layout::Combined(1), &format!("{no_snapshots}{line}"));
+        let mut fixture = Fixture::start_new(Layout::Combined(1), &format!("{no_snapshots}{line}"));
         let value = "x".repeat(30_000);
         for _ in 0..300 {
             fixture.apply(&ConfigSource::AllBrokers(
@@ -170,7 +170,7 @@ enum Failure {
 
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
 fn millis_until_fenced(layout: Layout, lines: &str, failure: Failure) -> u64 {
-    let mut fixture = Fixture::running(layout, lines);
+    let mut fixture = Fixture::start_new(layout, lines);
     fixture.run_for_ms(2000);
     let active = fixture.active_controller().expect("an active controller");
     let brokers = fixture.first_broker..fixture.cluster.len();

@@ -107,7 +107,7 @@ fn stray_log_is_kept_for_configured_retention() {
 #[test]
 fn open_log_files_stay_below_configured_limit() {
     let open = |line: &str| {
-        let mut fixture = Fixture::running(Layout::Combined(1), line);
+        let mut fixture = Fixture::start_new(Layout::Combined(1), line);
         for number in 0..150 {
             let name = format!("topic-{number}");
             fixture.create_topic(&name, 1, &[]);

@@ -49,10 +49,11 @@ fn connection_limits_apply_from_every_config_source() {
 
 #[test]
 fn thread_count_update_is_limited_to_factor_of_two() {
-    let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
+    let mut fixture = Fixture::start_new(Layout::Separate(1), "num.io.threads=10\n");
     let rejected = ErrorCode::InvalidRequest.code();
-    let mut change =
-        |broker, value| fixture.try_alter((BROKER_RESOURCE, broker), "num.io.threads", value);
+    let mut change = |broker, value| {
+        fixture.try_alter_config((BROKER_RESOURCE, broker), "num.io.threads", value)
+    };
     for broker in ["", "2"] {
         let (error, message) = change(broker, "21");
         assert_eq!(error, rejected);
@@ -69,7 +70,7 @@ fn thread_count_update_is_limited_to_factor_of_two() {
 
 #[test]
 fn invalid_thread_count_does_not_fail_other_resources() {
-    let mut fixture = Fixture::running(Layout::Separate(1), "num.io.threads=10\n");
+    let mut fixture = Fixture::start_new(Layout::Separate(1), "num.io.threads=10\n");
     let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
         resource_type: BROKER_RESOURCE,
         resource_name: name.into(),
@@ -96,13 +97,12 @@ fn invalid_thread_count_does_not_fail_other_resources() {
 
 #[test]
 fn describe_configs_rejects_empty_group_name() {
-    // RENAME GROUPS GROUP_RESOURCE_TYPE
-    const GROUPS: i8 = 32;
-    let mut fixture = Fixture::running(Layout::Combined(1), "");
+    const GROUP_RESOURCE_TYPE: i8 = 32;
+    let mut fixture = Fixture::start_new(Layout::Combined(1), "");
     let mut describe = |name: &str| {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
-                resource_type: GROUPS,
+                resource_type: GROUP_RESOURCE_TYPE,
                 resource_name: name.into(),
                 configuration_keys: None,
             }],

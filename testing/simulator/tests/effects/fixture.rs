@@ -48,8 +48,7 @@ pub(crate) enum ConfigSource {
 }
 
 impl ConfigSource {
-    // RENAME line properties_line
-    pub(crate) fn line(&self) -> &str {
+    pub(crate) fn properties_line(&self) -> &str {
         match self {
             Self::File(line) => line,
             _ => "",
@@ -132,8 +131,7 @@ impl Fixture {
         }
     }
 
-    // RENAME running start_new
-    pub(crate) fn running(layout: Layout, properties: &str) -> Self {
+    pub(crate) fn start_new(layout: Layout, properties: &str) -> Self {
         let mut fixture = Self::new(layout, properties);
         fixture.start();
         fixture
@@ -167,7 +165,8 @@ impl Fixture {
         properties: &str,
         source: &ConfigSource,
     ) -> Self {
-        let mut fixture = Self::running(layout, &format!("{properties}{}", source.line()));
+        let mut fixture =
+            Self::start_new(layout, &format!("{properties}{}", source.properties_line()));
         fixture.create_topic(TOPIC, replicas, &[]);
         fixture.apply(source);
         fixture
@@ -205,26 +204,28 @@ impl Fixture {
     pub(crate) fn apply(&mut self, source: &ConfigSource) {
         match source {
             ConfigSource::Unset | ConfigSource::File(_) => {}
-            ConfigSource::AllBrokers(key, value) => self.alter((BROKER_RESOURCE, ""), key, value),
+            ConfigSource::AllBrokers(key, value) => {
+                self.alter_config((BROKER_RESOURCE, ""), key, value)
+            }
             ConfigSource::OneBroker(key, value) => {
                 let broker = (self.configured_node + 1).to_string();
-                self.alter((BROKER_RESOURCE, &broker), key, value);
+                self.alter_config((BROKER_RESOURCE, &broker), key, value);
             }
-            ConfigSource::Topic(key, value) => self.alter((TOPIC_RESOURCE, TOPIC), key, value),
+            ConfigSource::Topic(key, value) => {
+                self.alter_config((TOPIC_RESOURCE, TOPIC), key, value)
+            }
         }
         // Wait for the change to reach the brokers.
         self.run_for_ms(1000);
     }
 
-    // RENAME alter alter_config
-    fn alter(&mut self, resource: (i8, &str), key: &str, value: &str) {
-        let (error, message) = self.try_alter(resource, key, value);
+    fn alter_config(&mut self, resource: (i8, &str), key: &str, value: &str) {
+        let (error, message) = self.try_alter_config(resource, key, value);
         assert_eq!(error, 0, "{key}: {message}");
     }
 
     /// Sends an IncrementalAlterConfigs request. Returns the error code and message.
-    // RENAME try_alter try_alter_config
-    pub(crate) fn try_alter(
+    pub(crate) fn try_alter_config(
         &mut self,
         (kind, name): (i8, &str),
         key: &str,

@@ -226,7 +226,7 @@ fn offset_commit_times_out_waiting_for_replicas() {
                          offsets.topic.replication.factor=2\n";
     for (line, limit_ms) in [("", 5000), ("offsets.commit.timeout.ms=1500\n", 1500)] {
         let properties = format!("{SINGLE_OFFSETS_PARTITION}{long_timeouts}{line}");
-        let mut fixture = Fixture::running(Layout::Separate(2), &properties);
+        let mut fixture = Fixture::start_new(Layout::Separate(2), &properties);
         fixture.create_topic(TOPIC, 1, &[]);
         let leader = usize::try_from(find_coordinator(&mut fixture)).expect("a broker") - 1;
         fixture.run_for_ms(2000);

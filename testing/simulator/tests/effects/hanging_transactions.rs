@@ -27,8 +27,7 @@ const PROPERTIES: &str = "authorizer.class.name=org.apache.kafka.metadata.author
 const OTHER_TOPIC: &str = "other";
 const TIMEOUT_MS: i32 = 600_000;
 /// Long enough for the leader to query the coordinator several times.
-// RENAME DETECTION_MS DETECTION_TIME_MS
-const DETECTION_MS: u64 = 80_000;
+const DETECTION_TIME_MS: u64 = 80_000;
 
 /// An ACL resource type and name.
 type Resource = (i8, &'static str);
@@ -47,19 +46,18 @@ enum Outcome {
 /// Starts a cluster whose first broker is the coordinator and whose second broker leads the test
 /// topic.
 fn start_cluster() -> Fixture {
-    let mut fixture = Fixture::running(
+    let mut fixture = Fixture::start_new(
         Layout::Separate(2),
         &format!("{SINGLE_STATE_PARTITION}{PROPERTIES}"),
     );
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     fixture.create_topic(OTHER_TOPIC, 1, &[]);
-    with_leader_as_target(&mut fixture, |fixture| fixture.create_topic(TOPIC, 1, &[]));
+    send_to_leader(&mut fixture, |fixture| fixture.create_topic(TOPIC, 1, &[]));
     fixture.run_for_ms(1000);
     wait_for_coordinator(fixture)
 }
 
-// RENAME with_leader_as_target send_to_leader
-fn with_leader_as_target(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
+fn send_to_leader(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture)) {
     fixture.first_broker += 1;
     action(fixture);
     fixture.first_broker -= 1;
@@ -67,7 +65,7 @@ fn with_leader_as_target(fixture: &mut Fixture, action: impl FnOnce(&mut Fixture
 
 fn write_record(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
     let producer = (producer.producer_id, producer.producer_epoch);
-    with_leader_as_target(fixture, |fixture| {
+    send_to_leader(fixture, |fixture| {
         assert_eq!(write_transactional(fixture, 9, producer, START_TIME_MS), 0);
     });
 }
@@ -118,7 +116,7 @@ fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse
 
 /// Gives the leader time to end the first transaction in the test topic, and returns its outcome.
 fn wait_for_outcome(fixture: &mut Fixture) -> Outcome {
-    fixture.run_for_ms(DETECTION_MS);
+    fixture.run_for_ms(DETECTION_TIME_MS);
     current_outcome(fixture)
 }
 
@@ -267,7 +265,7 @@ fn hanging_transaction_is_aborted_even_if_later_epoch_commits() {
     let producer = init_producer(&mut fixture, TIMEOUT_MS);
     write_record(&mut fixture, &producer);
     let restarted = begin_transaction(&mut fixture, TIMEOUT_MS);
-    fixture.run_for_ms(DETECTION_MS);
+    fixture.run_for_ms(DETECTION_TIME_MS);
     commit(&mut fixture, 3, &restarted);
     assert_eq!(wait_for_outcome(&mut fixture), Outcome::Aborted);
 }

@@ -40,7 +40,7 @@ fn broker_uses_configured_id_and_rack() {
 
 #[test]
 fn node_runs_configured_roles() {
-    let separate = Fixture::running(Layout::Separate(1), "");
+    let separate = Fixture::start_new(Layout::Separate(1), "");
     let (controller, broker) = (0, 1);
     assert!(separate.cluster.broker(controller).is_none());
     assert!(separate.cluster.controller(controller).is_some());

@@ -60,7 +60,7 @@ fn fetch_session_is_not_created_without_cache_slots() {
 fn describe_topic_partitions_response_respects_partition_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
         let mut fixture =
-            Fixture::running(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
+            Fixture::start_new(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
         let request = CreateTopicsRequest {
             topics: vec![CreatableTopic {
                 name: TOPIC.into(),
@@ -86,7 +86,7 @@ fn describe_topic_partitions_response_respects_partition_limit() {
 #[test]
 fn forwarded_request_fails_after_request_timeout() {
     for (line, limit_ms) in [("", 30_000), ("request.timeout.ms=4000\n", 4000)] {
-        let mut fixture = Fixture::running(Layout::Separate(1), line);
+        let mut fixture = Fixture::start_new(Layout::Separate(1), line);
         fixture.cluster.crash(0, Crash::Process);
         let request = CreateTopicsRequest {
             timeout_ms: 60_000,

@@ -14,7 +14,7 @@ fn metadata_fetches_use_configured_max_bytes() {
         ("", 1 << 20),
         ("controller.quorum.fetch.max.bytes=300\n", 300),
     ] {
-        let fixture = Fixture::running(Layout::Combined(3), line);
+        let fixture = Fixture::start_new(Layout::Combined(3), line);
         let active = fixture.active_controller().expect("an active controller");
         let fetches = fixture.observations.requests::<FetchRequest>(active);
         // The broker of a combined node fetches without a replica id.
@@ -32,7 +32,7 @@ fn snapshot_fetches_use_configured_max_bytes() {
     let properties = "controller.quorum.fetch.snapshot.max.bytes=400\n\
                       metadata.log.max.record.bytes.between.snapshots=1000\n\
                       metadata.log.segment.ms=500\n";
-    let mut fixture = Fixture::running(Layout::Combined(3), properties);
+    let mut fixture = Fixture::start_new(Layout::Combined(3), properties);
     let lagging = if fixture.active_controller() == Some(2) {
         1
     } else {

@@ -530,7 +530,7 @@ pub(crate) fn send_requests(fixture: &mut Fixture, api: ApiKey, access: Access) 
 
 #[test]
 fn every_api_denies_unauthorized_client() {
-    let mut fixture = Fixture::running(
+    let mut fixture = Fixture::start_new(
         Layout::Combined(1),
         &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
     );
@@ -554,7 +554,7 @@ fn every_api_denies_unauthorized_client() {
 #[test]
 fn super_user_needs_no_acl() {
     let properties = format!("{AUTHORIZER}super.users=User:ANONYMOUS\n");
-    let mut fixture = Fixture::running(Layout::Combined(1), &properties);
+    let mut fixture = Fixture::start_new(Layout::Combined(1), &properties);
     fixture.create_topic(TOPIC, 1, &[]);
     deny_test_client(&mut fixture);
     assert!(fixture.write(0, 10));
@@ -562,7 +562,7 @@ fn super_user_needs_no_acl() {
 
 #[test]
 fn list_offsets_from_follower_needs_only_cluster_action() {
-    let mut fixture = Fixture::running(
+    let mut fixture = Fixture::start_new(
         Layout::Combined(1),
         &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
     );
@@ -596,7 +596,7 @@ fn list_offsets_from_follower_needs_only_cluster_action() {
 
 #[test]
 fn repair_fetch_needs_cluster_action_but_not_read() {
-    let mut fixture = Fixture::running(
+    let mut fixture = Fixture::start_new(
         Layout::Combined(1),
         &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
     );

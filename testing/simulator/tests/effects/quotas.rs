@@ -123,7 +123,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
             .observations
             .connection_rates(fixture.first_broker, "broker");
         let rates = rates.expect("rates were set");
-        assert_eq!(rates.all, Some(70.0), "{source:?}");
+        assert_eq!(rates.node_rate, Some(70.0), "{source:?}");
         assert_eq!(rates.by_listener.get("PLAINTEXT"), Some(&7.0));
     }
     let mut fixture = Fixture::single_node("", &ConfigSource::Unset);
@@ -132,7 +132,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
             .observations
             .connection_rates(fixture.first_broker, "broker")
     };
-    assert_eq!(rates(&fixture).expect("rates were set").all, None);
+    assert_eq!(rates(&fixture).expect("rates were set").node_rate, None);
     let request = AlterClientQuotasRequest {
         entries: vec![EntryData {
             entity: vec![EntityData {
@@ -163,9 +163,9 @@ fn start_reassignment(
 ) -> Fixture {
     let all = format!(
         "replica.fetch.max.bytes=50000\n{properties}{}",
-        source.line()
+        source.properties_line()
     );
-    let mut fixture = Fixture::running(Layout::Separate(2), &all);
+    let mut fixture = Fixture::start_new(Layout::Separate(2), &all);
     fixture.configured_node = configured_node;
     fixture.create_topic(
         TOPIC,

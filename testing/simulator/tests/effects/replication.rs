@@ -187,8 +187,8 @@ fn min_isr_applies_from_every_config_source() {
             if let ConfigSource::OneBroker(key, value) = &source {
                 // As in Kafka, the change is rejected: the ELR requires that the leader and the
                 // controller use the same value.
-                let mut fixture = Fixture::running(layout, "");
-                let (error, message) = fixture.try_alter((BROKER_RESOURCE, "2"), key, value);
+                let mut fixture = Fixture::start_new(layout, "");
+                let (error, message) = fixture.try_alter_config((BROKER_RESOURCE, "2"), key, value);
                 assert_eq!(error, ErrorCode::InvalidConfig.code(), "{message}");
                 continue;
             }
@@ -213,7 +213,7 @@ fn unclean_election_setting_applies_from_every_config_source() {
                 .map(|source| (source, true)),
         );
         for (source, is_elected) in sources {
-            let mut fixture = Fixture::running(layout, source.line());
+            let mut fixture = Fixture::start_new(layout, source.properties_line());
             fixture.configured_node = fixture.active_controller().expect("an active controller");
             if fixture.configured_node == fixture.first_broker
                 || fixture.configured_node == fixture.first_broker + 1

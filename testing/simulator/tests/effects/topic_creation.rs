@@ -61,7 +61,7 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
             ("num.partitions=3\n", (3, 1)),
             ("default.replication.factor=2\n", (1, 2)),
         ] {
-            let mut fixture = Fixture::running(layout, line);
+            let mut fixture = Fixture::start_new(layout, line);
             assert_eq!(
                 create_with_defaults(&mut fixture, "asked"),
                 expected,
@@ -79,7 +79,7 @@ fn new_topic_uses_default_partition_count_and_replication_factor() {
 #[test]
 fn unknown_topic_is_auto_created_unless_disabled() {
     for (line, expected) in [("", 1), ("auto.create.topics.enable=false\n", 0)] {
-        let mut fixture = Fixture::running(Layout::Separate(1), line);
+        let mut fixture = Fixture::start_new(Layout::Separate(1), line);
         assert_eq!(
             partition_and_replica_counts(&mut fixture, "used").0,
             expected,
@@ -136,7 +136,7 @@ fn internal_topics_use_configured_settings() {
     ];
     let defaults = configured.map(|(name, ..)| (name, (50, 3), "104857600"));
     for (lines, expected) in [("", defaults), (lines, configured)] {
-        let mut fixture = Fixture::running(Layout::Separate(3), lines);
+        let mut fixture = Fixture::start_new(Layout::Separate(3), lines);
         for (name, counts, segment_bytes) in expected {
             assert_eq!(
                 partition_and_replica_counts(&mut fixture, name),
@@ -159,7 +159,7 @@ fn internal_topics_use_configured_settings() {
 
 #[test]
 fn internal_topics_get_all_replicas_despite_broker_outage() {
-    let mut fixture = Fixture::running(Layout::Separate(3), "");
+    let mut fixture = Fixture::start_new(Layout::Separate(3), "");
     let names = ["__consumer_offsets", "__transaction_state"];
     assert!(fixture.cluster.stop(3, Duration::from_secs(30)));
     fixture.run_for_ms(1000);
@@ -179,7 +179,7 @@ fn internal_topics_get_all_replicas_despite_broker_outage() {
 
 #[test]
 fn internal_topics_are_created_in_single_broker_cluster() {
-    let mut fixture = Fixture::running(Layout::Combined(1), "");
+    let mut fixture = Fixture::start_new(Layout::Combined(1), "");
     for name in ["__consumer_offsets", "__transaction_state"] {
         assert_eq!(
             partition_and_replica_counts(&mut fixture, name),

@@ -13,8 +13,7 @@ const SEGMENT: &str = "00000000000000000000.log";
 const INDEX: &str = "00000000000000000000.index";
 
 /// A non-default value of a setting, and a check for its effect.
-// RENAME Case SettingCase
-struct Case {
+struct SettingCase {
     key: &'static str,
     value: &'static str,
     /// Additional lines of `server.properties`.
@@ -26,8 +25,8 @@ const fn case(
     key: &'static str,
     value: &'static str,
     has_effect: fn(&mut Fixture) -> bool,
-) -> Case {
-    Case {
+) -> SettingCase {
+    SettingCase {
         key,
         value,
         extra_properties: "",
@@ -35,7 +34,7 @@ const fn case(
     }
 }
 
-impl Case {
+impl SettingCase {
     const fn with_properties(mut self, properties: &'static str) -> Self {
         self.extra_properties = properties;
         self

@@ -231,7 +231,7 @@ fn partition_verification_can_be_disabled_from_every_config_source() {
 #[test]
 fn leader_retries_add_partitions_with_configured_backoff() {
     let count_requests = |lines: &str| {
-        let mut fixture = Fixture::running(Layout::Separate(2), lines);
+        let mut fixture = Fixture::start_new(Layout::Separate(2), lines);
         fixture.create_topic(TOPIC, 2, &[]);
         fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
         let mut fixture = wait_for_coordinator(fixture);
@@ -309,7 +309,7 @@ fn idle_transaction_is_counted_in_late_transactions_metric() {
 /// The abort marker arrives while the leader waits for the coordinator to verify the batch.
 #[test]
 fn batch_is_rejected_if_transaction_aborts_during_verification() {
-    let mut fixture = Fixture::running(Layout::Separate(2), SINGLE_STATE_PARTITION);
+    let mut fixture = Fixture::start_new(Layout::Separate(2), SINGLE_STATE_PARTITION);
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     let coordinator = fixture.cluster.process(fixture.first_broker);
     fixture.first_broker += 1;

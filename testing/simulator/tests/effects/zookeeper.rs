@@ -84,7 +84,7 @@ fn zookeeper_client_uses_configured_timeout_and_tls_protocols() {
         let zookeeper = config.expect("accepted").0.zookeeper.expect("an ensemble");
         let settings = node::zookeeper_client_settings(&zookeeper);
         let tls = settings.tls.expect("encrypted");
-        (settings.connection_timeout.as_secs(), tls.allows_1_2)
+        (settings.connection_timeout.as_secs(), tls.allows_tls_1_2)
     };
     assert_eq!(client_settings(""), (50, true));
     assert_eq!(

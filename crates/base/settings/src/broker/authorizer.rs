@@ -7,24 +7,20 @@ use types::Principal;
 use crate::error::ConfigError;
 use crate::read::SettingsReader;
 
-// RENAME CLASS CLASS_KEY
-const CLASS: &str = "authorizer.class.name";
+const CLASS_KEY: &str = "authorizer.class.name";
 const SUPER_USERS: &str = "super.users";
 const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found";
 /// Kafka's KRaft authorizer, which stores ACLs in the cluster metadata.
-// RENAME STANDARD STANDARD_AUTHORIZER
-const STANDARD: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
+const STANDARD_AUTHORIZER: &str = "org.apache.kafka.metadata.authorizer.StandardAuthorizer";
 /// Kafka's ZooKeeper-mode authorizer, which stores ACLs in znodes.
 const ACL_AUTHORIZER: &str = "kafka.security.authorizer.AclAuthorizer";
 /// Makes Kafka's `AclAuthorizer` use a different ZooKeeper ensemble, which is not supported.
 const AUTHORIZER_ZOOKEEPER_URL: &str = "authorizer.zookeeper.url";
 
-// RENAME CONNECT ZOOKEEPER_CONNECT
-const CONNECT: &str = "zookeeper.connect";
+const ZOOKEEPER_CONNECT: &str = "zookeeper.connect";
 
 /// Selects a custom mapping from clients to principals.
-// RENAME BUILDER PRINCIPAL_BUILDER
-const BUILDER: &str = "principal.builder.class";
+const PRINCIPAL_BUILDER: &str = "principal.builder.class";
 const DEFAULT_BUILDER: &str =
     "org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder";
 
@@ -36,34 +32,33 @@ pub struct AuthorizerConfig {
 
 /// Reads the authorizer settings. An unsupported authorizer is an error, because ignoring it would
 /// grant access to everyone.
-// RENAME authorizer read_authorizer
-pub(crate) fn authorizer(
+pub(crate) fn read_authorizer(
     read: &SettingsReader<'_, '_>,
     is_zookeeper_mode: bool,
     errors: &mut Vec<ConfigError>,
 ) -> Option<AuthorizerConfig> {
-    let class = read.static_text(CLASS)?;
+    let class = read.static_text(CLASS_KEY)?;
     let (expected, reason) = match (is_zookeeper_mode, class) {
-        (true, STANDARD) => (
+        (true, STANDARD_AUTHORIZER) => (
             ACL_AUTHORIZER,
             "It is for clusters in KRaft mode, and zookeeper.connect keeps this one in ZooKeeper",
         ),
         (true, _) => (ACL_AUTHORIZER, "Highwater has no such authorizer"),
         (false, ACL_AUTHORIZER) => (
-            STANDARD,
+            STANDARD_AUTHORIZER,
             "It is for clusters that are kept in ZooKeeper, and zookeeper.connect is missing",
         ),
-        (false, _) => (STANDARD, "Highwater has no such authorizer"),
+        (false, _) => (STANDARD_AUTHORIZER, "Highwater has no such authorizer"),
     };
     if class != expected {
-        let error = ConfigError::new(CLASS, Some(class), reason);
-        errors.push(error.remedy(format!("Set {CLASS}={expected}")));
+        let error = ConfigError::new(CLASS_KEY, Some(class), reason);
+        errors.push(error.remedy(format!("Set {CLASS_KEY}={expected}")));
     }
     let url = read
         .static_settings
         .get(AUTHORIZER_ZOOKEEPER_URL)
         .map(String::as_str);
-    if let Some(url) = url.filter(|it| Some(it.trim()) != read.static_text(CONNECT)) {
+    if let Some(url) = url.filter(|it| Some(it.trim()) != read.static_text(ZOOKEEPER_CONNECT)) {
         let reason = "ACLs are kept where zookeeper.connect points";
         let error = ConfigError::new(AUTHORIZER_ZOOKEEPER_URL, Some(url), reason);
         errors.push(error.remedy(format!(
@@ -72,7 +67,7 @@ pub(crate) fn authorizer(
     }
     // Ignoring a custom principal builder would make existing ACLs match the wrong clients.
     let builders = read.static_settings.iter().filter(|(name, value)| {
-        name.ends_with(BUILDER) && !value.is_empty() && *value != DEFAULT_BUILDER
+        name.ends_with(PRINCIPAL_BUILDER) && !value.is_empty() && *value != DEFAULT_BUILDER
     });
     errors.extend(builders.map(|(name, value)| {
         let reason = "Clients are named as Kafka does by default";
@@ -109,8 +104,7 @@ fn super_users(
 mod tests {
     use crate::{BrokerConfig, Properties};
 
-    // RENAME check parse_config
-    fn check(text: &str) -> Result<BrokerConfig, String> {
+    fn parse_config(text: &str) -> Result<BrokerConfig, String> {
         let properties = Properties::parse(text).expect("well formed");
         let checked = BrokerConfig::from_properties(&properties, "box");
         checked
@@ -120,17 +114,25 @@ mod tests {
 
     #[test]
     fn standard_authorizer_settings_are_read_only_if_enabled() {
-        let class = super::STANDARD;
+        let class = super::STANDARD_AUTHORIZER;
         let text = format!("authorizer.class.name={class}\nsuper.users=User:a;User:CN=b,O=c");
-        let config = check(&text).expect("accepted").authorizer.expect("one");
+        let config = parse_config(&text)
+            .expect("accepted")
+            .authorizer
+            .expect("one");
         let users: Vec<_> = config.super_users.iter().map(ToString::to_string).collect();
         assert_eq!(users, ["User:CN=b,O=c", "User:a"]);
         assert!(!config.allow_everyone_if_no_acl_found);
         let text = format!("authorizer.class.name={class}\nallow.everyone.if.no.acl.found=true");
-        let config = check(&text).expect("accepted").authorizer.expect("one");
+        let config = parse_config(&text)
+            .expect("accepted")
+            .authorizer
+            .expect("one");
         assert!(config.allow_everyone_if_no_acl_found);
         assert_eq!(
-            check("super.users=User:a").expect("accepted").authorizer,
+            parse_config("super.users=User:a")
+                .expect("accepted")
+                .authorizer,
             None
         );
     }
@@ -141,17 +143,17 @@ mod tests {
                         zookeeper.connect=zk/a\n\
                         authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n";
         for more in ["", "authorizer.zookeeper.url=zk/a"] {
-            let config = check(&format!("{kafka_config}{more}")).expect("accepted");
+            let config = parse_config(&format!("{kafka_config}{more}")).expect("accepted");
             assert!(config.authorizer.is_some());
         }
-        let error = check(&format!("{kafka_config}authorizer.zookeeper.url=other"));
+        let error = parse_config(&format!("{kafka_config}authorizer.zookeeper.url=other"));
         let error = error.expect_err("another ensemble");
         assert!(error.contains("where zookeeper.connect points"), "{error}");
     }
 
     #[test]
     fn unsupported_authorizer_settings_are_rejected() {
-        let standard = format!("authorizer.class.name={}\n", super::STANDARD);
+        let standard = format!("authorizer.class.name={}\n", super::STANDARD_AUTHORIZER);
         for (text, expected_message) in [
             ("authorizer.class.name=a.B", "has no such authorizer"),
             (
@@ -168,7 +170,7 @@ mod tests {
                 "Set authorizer.class.name=kafka.security.authorizer.AclAuthorizer",
             ),
         ] {
-            let error = check(text).expect_err(text);
+            let error = parse_config(text).expect_err(text);
             assert!(error.contains(expected_message), "{error}");
         }
     }

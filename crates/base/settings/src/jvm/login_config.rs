@@ -138,7 +138,7 @@ impl<'a> LoginConfig<'a> {
             ));
         }
         let module = LoginModule::merge(modules, mechanism);
-        self.expand(name, module).map(Some)
+        self.expand_properties(name, module).map(Some)
     }
 
     fn apply_to_zookeeper(&self, properties: &mut Properties) -> Result<(), ConfigError> {
@@ -162,7 +162,7 @@ impl<'a> LoginConfig<'a> {
         if module.is_kerberos() {
             return Err(error("uses Kerberos, which is not supported"));
         }
-        let module = self.expand(name, module.clone())?;
+        let module = self.expand_properties(name, module.clone())?;
         let (Some(user), Some(password)) = (module.option("username"), module.option("password"))
         else {
             return Err(error("has no username or no password"));
@@ -172,8 +172,11 @@ impl<'a> LoginConfig<'a> {
         Ok(())
     }
 
-    // RENAME expand expand_properties
-    fn expand(&self, section: &str, mut module: LoginModule) -> Result<LoginModule, ConfigError> {
+    fn expand_properties(
+        &self,
+        section: &str,
+        mut module: LoginModule,
+    ) -> Result<LoginModule, ConfigError> {
         for (key, value) in module.options_mut() {
             value.0 = self.options.expand(&value.0).map_err(|cause| {
                 invalid_jaas_file_error(

@@ -27,13 +27,11 @@ enum Splitting {
 }
 
 /// Only `kafka-server-start.sh` passes this variable.
-// RENAME SERVER_ONLY SERVER_ONLY_VARIABLE
-const SERVER_ONLY: &str = "EXTRA_ARGS";
+const SERVER_ONLY_VARIABLE: &str = "EXTRA_ARGS";
 
 /// The environment variables that hold JVM options, in the order in which the JVM sees them. The
 /// last definition of a property wins.
-// RENAME VARIABLES OPTION_VARIABLES
-const VARIABLES: [(&str, Splitting); 10] = [
+const OPTION_VARIABLES: [(&str, Splitting); 10] = [
     ("JAVA_TOOL_OPTIONS", Splitting::Java),
     ("JDK_JAVA_OPTIONS", Splitting::Java),
     ("KAFKA_HEAP_OPTS", Splitting::Shell),
@@ -42,7 +40,7 @@ const VARIABLES: [(&str, Splitting); 10] = [
     ("KAFKA_JMX_OPTS", Splitting::Shell),
     ("KAFKA_LOG4J_OPTS", Splitting::Shell),
     ("KAFKA_OPTS", Splitting::Shell),
-    (SERVER_ONLY, Splitting::Shell),
+    (SERVER_ONLY_VARIABLE, Splitting::Shell),
     ("_JAVA_OPTIONS", Splitting::Java),
 ];
 
@@ -64,8 +62,8 @@ impl JvmOptions {
         errors: &mut Vec<ConfigError>,
     ) -> Self {
         let mut options = Self::default();
-        for (variable, splitting) in VARIABLES {
-            let applies = program == Program::Server || variable != SERVER_ONLY;
+        for (variable, splitting) in OPTION_VARIABLES {
+            let applies = program == Program::Server || variable != SERVER_ONLY_VARIABLE;
             if let Some(text) = host.variable(variable).filter(|_| applies)
                 && let Err(cause) = options.add_variable(variable, &text, splitting, host)
             {

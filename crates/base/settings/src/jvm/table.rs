@@ -41,9 +41,8 @@ const fn reject(unless: fn(&str) -> bool, remedy: &'static str) -> Action {
     Action::Reject { unless, remedy }
 }
 
-// RENAME REMOVE REMOVE_REMEDY
-const REMOVE: &str = "Remove the option to run without it";
-const UNSUPPORTED: Action = reject(str::is_empty, REMOVE);
+const REMOVE_REMEDY: &str = "Remove the option to run without it";
+const UNSUPPORTED: Action = reject(str::is_empty, REMOVE_REMEDY);
 const PROTOCOLS: Action = reject(
     allows_tls_1_2,
     "Remove the option, and choose the TLS versions with ssl.enabled.protocols",
@@ -64,7 +63,8 @@ const LOGIN_CONFIG: Action = reject(
     str::is_empty,
     "Remove the option, and name the JAAS file in java.security.auth.login.config",
 );
-const SECURITY_MANAGER: Action = reject(|value| matches!(value, "allow" | "disallow"), REMOVE);
+const SECURITY_MANAGER: Action =
+    reject(|value| matches!(value, "allow" | "disallow"), REMOVE_REMEDY);
 const NON_CA_ANCHOR: Action = reject(
     is_off,
     "Only a CA can sign certificates. Reissue the signing certificates in the trust store with \
@@ -87,7 +87,7 @@ const TABLE: &[(&str, Feature, Action)] = &[
     ("java.security.auth.login.config", Login, Allow),
     ("login.config.url.*", Login, LOGIN_CONFIG),
     ("login.configuration.provider", Login,
-        reject(|class| class == "sun.security.provider.ConfigFile", REMOVE)),
+        reject(|class| class == "sun.security.provider.ConfigFile", REMOVE_REMEDY)),
     ("java.security.krb5.*", Any, Kerberos),
     ("sun.security.krb5.*", Any, Kerberos),
     ("sun.security.jgss.*", Any, Kerberos),

@@ -30,10 +30,9 @@ const SASL: &str = "broker.id=1\n\
 const ZOOKEEPER: &str = "broker.id=1\nzookeeper.connect=zk\n";
 
 /// Environment variables, and the content of `/file`.
-// RENAME Host FakeHost
-struct Host<'a>(&'a [(&'a str, &'a str)], &'a str);
+struct FakeHost<'a>(&'a [(&'a str, &'a str)], &'a str);
 
-impl HostEnvironment for Host<'_> {
+impl HostEnvironment for FakeHost<'_> {
     fn file(&self, path: &Path) -> Result<String, String> {
         match path == Path::new("/file") {
             true => Ok(self.1.to_owned()),
@@ -51,31 +50,32 @@ fn parse(text: &str) -> Properties {
     Properties::parse(text).expect("properties")
 }
 
-// RENAME join join_errors
-fn join(errors: &[ConfigError]) -> String {
+fn join_errors(errors: &[ConfigError]) -> String {
     let lines: Vec<String> = errors.iter().map(ToString::to_string).collect();
     lines.join("\n")
 }
 
-// RENAME apply apply_options
-fn apply(settings: &str, options: &str, file: &str) -> AppliedJvmOptions {
-    apply_jvm_options(&parse(settings), &Host(&[("KAFKA_OPTS", options)], file))
+fn apply_options(settings: &str, options: &str, file: &str) -> AppliedJvmOptions {
+    apply_jvm_options(
+        &parse(settings),
+        &FakeHost(&[("KAFKA_OPTS", options)], file),
+    )
 }
 
-// RENAME start server_config
-fn start(settings: &str, options: &str, file: &str) -> Result<BrokerConfig, String> {
-    let applied = apply(settings, options, file);
+fn server_config(settings: &str, options: &str, file: &str) -> Result<BrokerConfig, String> {
+    let applied = apply_options(settings, options, file);
     if !applied.errors.is_empty() {
-        return Err(join(&applied.errors));
+        return Err(join_errors(&applied.errors));
     }
     let config = BrokerConfig::from_properties(&applied.properties, "box");
-    config.map(|(config, _)| config).map_err(|it| join(&it))
+    config
+        .map(|(config, _)| config)
+        .map_err(|it| join_errors(&it))
 }
 
-// RENAME client client_properties
-fn client(settings: &str, options: &str, file: &str) -> Result<Properties, String> {
-    let host = Host(&[("KAFKA_OPTS", options), ("PASSWORD", "hunter2")], file);
-    resolve_client(&parse(settings), &host).map_err(|errors| join(&errors))
+fn client_properties(settings: &str, options: &str, file: &str) -> Result<Properties, String> {
+    let host = FakeHost(&[("KAFKA_OPTS", options), ("PASSWORD", "hunter2")], file);
+    resolve_client(&parse(settings), &host).map_err(|errors| join_errors(&errors))
 }
 
 #[track_caller]
@@ -97,10 +97,10 @@ fn users(config: &BrokerConfig, listener: &str) -> Vec<String> {
 fn options_are_split_and_ordered_like_shell_and_java() {
     let read = |variables: &[(&str, &str)], file| {
         let mut errors = Vec::new();
-        let options = JvmOptions::read(Program::Server, &Host(variables, file), &mut errors);
+        let options = JvmOptions::read(Program::Server, &FakeHost(variables, file), &mut errors);
         match errors.is_empty() {
             true => Ok(options.get("a").map(str::to_owned)),
-            false => Err(join(&errors)),
+            false => Err(join_errors(&errors)),
         }
     };
     for (variables, expected) in [
@@ -147,7 +147,7 @@ fn harmless_options_are_ignored() {
                    -Djdk.tls.rejectClientInitiatedRenegotiation=true -Dcom.redhat.fips=false \
                    -Dcom.sun.net.ssl.checkRevocation=FALSE -Djava.security.manager=allow \
                    -Dzookeeper.ssl.crl=true -Djava.security.properties=/file";
-    let applied = apply(TLS, options, "networkaddress.cache.ttl=30\n");
+    let applied = apply_options(TLS, options, "networkaddress.cache.ttl=30\n");
     assert_eq!(applied, AppliedJvmOptions::new(&parse(TLS)));
 }
 
@@ -172,28 +172,32 @@ fn unsupported_tls_option_is_rejected_only_if_tls_is_used() {
             ("-Djava.security.properties==/file".to_owned(), "/file"),
         ] {
             let expected = format!("{name} in {source}");
-            assert_rejected(start(TLS, &options, option), &expected);
-            assert_rejected(client("security.protocol=ssl", &options, option), &expected);
-            start("", &options, option).expect("no TLS");
-            client("", &options, option).expect("no TLS");
+            assert_rejected(server_config(TLS, &options, option), &expected);
+            assert_rejected(
+                client_properties("security.protocol=ssl", &options, option),
+                &expected,
+            );
+            server_config("", &options, option).expect("no TLS");
+            client_properties("", &options, option).expect("no TLS");
         }
     }
     let missing = "-Djava.security.properties=/missing";
     assert_rejected(
-        start(TLS, missing, ""),
+        server_config(TLS, missing, ""),
         "/missing in KAFKA_OPTS cannot be read",
     );
     assert_rejected(
-        start("", "-Djava.security.manager", ""),
+        server_config("", "-Djava.security.manager", ""),
         "java.security.manager",
     );
     let https = "sasl.oauthbearer.jwks.endpoint.url=https://login/keys";
-    assert_rejected(start(https, REVOCATION, ""), "checkRevocation");
+    assert_rejected(server_config(https, REVOCATION, ""), "checkRevocation");
 }
 
 #[test]
 fn revocation_options_need_crl_on_every_tls_listener() {
-    let errors = |more: String| join(&apply(&format!("{TLS}{more}"), REVOCATION, "").errors);
+    let errors =
+        |more: String| join_errors(&apply_options(&format!("{TLS}{more}"), REVOCATION, "").errors);
     assert!(errors(String::new()).contains(CRL));
     assert!(errors(format!("{CRL}=")).contains(CRL));
     assert!(errors(format!("listener.name.a.{CRL}=/crl")).contains(CRL));
@@ -208,7 +212,7 @@ fn revocation_options_need_crl_on_every_tls_listener() {
 
 #[test]
 fn kerberos_options_are_ignored_with_warning() {
-    let applied = apply("", "-Djava.security.krb5.conf=/etc/krb5.conf", "");
+    let applied = apply_options("", "-Djava.security.krb5.conf=/etc/krb5.conf", "");
     assert_eq!(applied.errors, []);
     assert_eq!(
         applied.warnings[0].ignored_reason(),
@@ -221,7 +225,7 @@ fn default_trust_store_applies_if_no_other_is_set() {
     let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2 \
                    -Djavax.net.ssl.trustStoreType=jks";
     let file = |path: &str| Some(TrustSource::File(path.into()));
-    let config = start(TLS, options, "").expect("accepted");
+    let config = server_config(TLS, options, "").expect("accepted");
     assert_eq!(config.tls["B"].trust, file("/jvm"));
     assert!(
         config.tls["B"]
@@ -233,24 +237,24 @@ fn default_trust_store_applies_if_no_other_is_set() {
     assert_eq!(changed.tls["B"].trust, file("/new"));
 
     let own = format!("{TLS}listener.name.a.ssl.truststore.certificates=PEM");
-    let config = start(&own, options, "").expect("accepted");
+    let config = server_config(&own, options, "").expect("accepted");
     assert_eq!(
         config.tls["A"].trust,
         Some(TrustSource::Text("PEM".to_owned()))
     );
     assert_eq!(config.tls["A"].trust_store_password, None);
     assert_eq!(config.tls["B"].trust, file("/jvm"));
-    let config = start(&format!("{TLS}ssl.truststore.location=/own"), options, "");
+    let config = server_config(&format!("{TLS}ssl.truststore.location=/own"), options, "");
     assert_eq!(config.expect("accepted").tls["B"].trust, file("/own"));
 
     let in_file =
         format!("{TLS}\njavax.net.ssl.trustStore=/set\njavax.net.ssl.trustStorePassword=set");
-    let config = start(&in_file, options, "").expect("accepted");
+    let config = server_config(&in_file, options, "").expect("accepted");
     assert_eq!(config.tls["B"].trust, file("/set"));
     let password = config.tls["B"].trust_store_password.as_ref();
     assert!(password.is_some_and(|it| it.matches("set")));
 
-    let properties = client("security.protocol=SSL", options, "").expect("accepted");
+    let properties = client_properties("security.protocol=SSL", options, "").expect("accepted");
     assert_eq!(properties.get("ssl.truststore.location"), Some("/jvm"));
 
     let oauth = "listeners=SASL_PLAINTEXT://:1\n\
@@ -260,7 +264,7 @@ fn default_trust_store_applies_if_no_other_is_set() {
          sasl.oauthbearer.jwks.endpoint.url=https://login/keys";
     let options =
         format!("{options} -Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=https://login/keys");
-    let config = start(oauth, &options, "").expect("accepted");
+    let config = server_config(oauth, &options, "").expect("accepted");
     let keys = config.sasl["SASL_PLAINTEXT"]
         .tokens
         .as_ref()
@@ -275,7 +279,7 @@ fn default_trust_store_applies_if_no_other_is_set() {
 #[test]
 fn dynamic_trust_store_replaces_default_store_and_password() {
     let options = "-Djavax.net.ssl.trustStore=/jvm -Djavax.net.ssl.trustStorePassword=hunter2";
-    let config = start(TLS, options, "").expect("accepted");
+    let config = server_config(TLS, options, "").expect("accepted");
     let dynamic = [("listener.name.a.ssl.truststore.certificates", "PEM")];
     let tls = with_security(&config, &dynamic).expect("valid").tls;
     assert_eq!(tls["A"].trust, Some(TrustSource::Text("PEM".to_owned())));
@@ -286,7 +290,7 @@ fn dynamic_trust_store_replaces_default_store_and_password() {
 #[test]
 fn zookeeper_tls_options_become_settings() {
     let options = "-Dzookeeper.client.secure=true -Dzookeeper.ssl.trustStore.location=/ca.pem";
-    let config = start(ZOOKEEPER, options, "").expect("accepted");
+    let config = server_config(ZOOKEEPER, options, "").expect("accepted");
     let tls = config.zookeeper.and_then(|it| it.tls).expect("TLS");
     assert_eq!(tls.trust, Path::new("/ca.pem"));
     for (option, expected) in [
@@ -298,7 +302,7 @@ fn zookeeper_tls_options_become_settings() {
         ("-Djdk.tls.namedGroups=secp384r1", "namedGroups"),
     ] {
         assert_rejected(
-            start(ZOOKEEPER, &format!("{options} {option}"), ""),
+            server_config(ZOOKEEPER, &format!("{options} {option}"), ""),
             expected,
         );
     }
@@ -314,7 +318,7 @@ fn listener_specific_jaas_config_overrides_kafka_server_section() {
          b.KafkaServer {{ }};\r\n"
     );
     for option in [JAAS_OPTION, "-Djava.security.auth.login.config==file:/file"] {
-        let config = start(SASL, option, &file).expect("accepted");
+        let config = server_config(SASL, option, &file).expect("accepted");
         assert_eq!(users(&config, "A"), ["alice:a"]);
         assert_eq!(users(&config, "B"), ["node:n"]);
         assert_eq!(
@@ -327,7 +331,7 @@ fn listener_specific_jaas_config_overrides_kafka_server_section() {
     }
     let own =
         format!("{SASL}listener.name.a.plain.sasl.jaas.config={PLAIN} required user_bob=\"b\";");
-    let config = start(&own, JAAS_OPTION, &file).expect("accepted");
+    let config = server_config(&own, JAAS_OPTION, &file).expect("accepted");
     assert_eq!(users(&config, "A"), ["bob:b"]);
 }
 
@@ -339,7 +343,8 @@ fn login_modules_of_one_jaas_section_are_merged() {
          user_alice=\"a\";\n{PLAIN} optional user_alice=\"other\" \
          user_bob=\"${{secret}}${{/}}${{{{b}}}}\"; }};"
     );
-    let config = start(SASL, &format!("{JAAS_OPTION} -Dsecret=s"), &file).expect("accepted");
+    let config =
+        server_config(SASL, &format!("{JAAS_OPTION} -Dsecret=s"), &file).expect("accepted");
     let dynamic = [
         ("sasl.enabled.mechanisms", "PLAIN,SCRAM-SHA-512"),
         ("sasl.mechanism.inter.broker.protocol", "SCRAM-SHA-512"),
@@ -368,7 +373,7 @@ fn plain_takes_only_client_credentials_from_scram_login_module() {
     let file = format!(
         "KafkaServer {{ {SCRAM} required username=\"node\" password=\"n\" user_eve=\"e\"; }};"
     );
-    let config = start(SASL, JAAS_OPTION, &file).expect("accepted");
+    let config = server_config(SASL, JAAS_OPTION, &file).expect("accepted");
     assert_eq!(users(&config, "B"), [""; 0]);
     assert_eq!(
         config.sasl["B"]
@@ -410,9 +415,9 @@ fn unusable_jaas_file_is_rejected_only_if_needed() {
             "option user_a",
         ),
     ] {
-        assert_rejected(start(SASL, option, &file), expected);
-        start(&complete, option, &file).expect("the settings are complete");
-        start("", option, &file).expect("no SASL");
+        assert_rejected(server_config(SASL, option, &file), expected);
+        server_config(&complete, option, &file).expect("the settings are complete");
+        server_config("", option, &file).expect("no SASL");
     }
 }
 
@@ -430,7 +435,7 @@ fn jaas_client_section_provides_zookeeper_credentials() {
         digest("other")
     );
     let user = |settings: &str, options: &str| {
-        let config = start(
+        let config = server_config(
             &format!("{ZOOKEEPER}{settings}"),
             &format!("{JAAS_OPTION} {options}"),
             &file,
@@ -465,11 +470,11 @@ fn kafka_client_section_applies_unless_jaas_config_is_set() {
         "KafkaClient {{ {SCRAM} required username=\"id\" password=\"hmac\" tokenauth=true; }};"
     );
     let settings = "security.protocol=sasl_plaintext\nsasl.mechanism=SCRAM-SHA-256\n";
-    let properties = client(settings, JAAS_OPTION, &file).expect("accepted");
+    let properties = client_properties(settings, JAAS_OPTION, &file).expect("accepted");
     let module =
         LoginModule::parse(properties.get("sasl.jaas.config").expect("set")).expect("a module");
     assert!(module.option("tokenauth").is_some() && module.option("username").is_some());
-    let own = client(&format!("{settings}sasl.jaas.config=own"), JAAS_OPTION, "{");
+    let own = client_properties(&format!("{settings}sasl.jaas.config=own"), JAAS_OPTION, "{");
     assert_eq!(
         own.expect("the file is not read").get("sasl.jaas.config"),
         Some("own")
@@ -481,7 +486,7 @@ fn login_module_lists_restrict_mechanisms() {
     let file = format!(
         "KafkaServer {{ {PLAIN} required username=\"node\" password=\"n\" user_node=\"n\"; }};"
     );
-    let start = |options: String| start(SASL, &format!("{JAAS_OPTION} {options}"), &file);
+    let start = |options: String| server_config(SASL, &format!("{JAAS_OPTION} {options}"), &file);
     let (allowed, disallowed) = (
         "org.apache.kafka.allowed.login.modules",
         "org.apache.kafka.disallowed.login.modules",
@@ -504,10 +509,13 @@ fn provider_allowlist_applies_to_clients_but_not_server_file() {
     let reference = format!("{settings}ssl.key.password=${{env:PASSWORD}}");
     let key = "org.apache.kafka.automatic.config.providers";
     for options in [String::new(), format!("-D{key}={class}")] {
-        let properties = client(&reference, &options, "").expect("allowed");
+        let properties = client_properties(&reference, &options, "").expect("allowed");
         assert_eq!(properties.get("ssl.key.password"), Some("hunter2"));
     }
-    assert_rejected(client(&reference, &format!("-D{key}=none"), ""), key);
-    let config = start(&settings, &format!("-D{key}=none"), "").expect("accepted");
+    assert_rejected(
+        client_properties(&reference, &format!("-D{key}=none"), ""),
+        key,
+    );
+    let config = server_config(&settings, &format!("-D{key}=none"), "").expect("accepted");
     assert_eq!(config.static_value(key), Some("none"));
 }

@@ -6,8 +6,7 @@ use super::*;
 use crate::broker::dynamic_security::tests::with_security;
 use crate::{BrokerConfig, Properties, SigningKeys};
 
-// RENAME NODE BASE_PROPERTIES
-const NODE: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
+const BASE_PROPERTIES: &str = "listeners=CLIENTS://:9092,INSIDE://:9094\n\
                     listener.security.protocol.map=CLIENTS:SASL_PLAINTEXT,INSIDE:PLAINTEXT\n\
                     inter.broker.listener.name=INSIDE\n";
 const PLAIN: &str = "sasl.enabled.mechanisms=PLAIN\n\
@@ -23,15 +22,14 @@ const SCRAM: &str = "sasl.enabled.mechanisms=SCRAM-SHA-512\n\
                      listener.name.sasl_plaintext.scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                      required username=\"node\" password=\"hunter2\";\n";
 
-// RENAME check parse_config
-fn check(text: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
+fn parse_config(text: &str) -> Result<BrokerConfig, Vec<ConfigError>> {
     let properties = Properties::parse(text).expect("properties");
     BrokerConfig::from_properties(&properties, "box").map(|(config, _)| config)
 }
 
 #[test]
 fn sasl_settings_apply_from_file_and_dynamically() {
-    let config = check(&format!("{NODE}{PLAIN}")).expect("accepted");
+    let config = parse_config(&format!("{BASE_PROPERTIES}{PLAIN}")).expect("accepted");
     let clients = &config.sasl["CLIENTS"];
     assert_eq!(clients.mechanisms, [Mechanism::Plain]);
     assert_eq!(clients.users["alice"].0, "hunter2");
@@ -41,10 +39,10 @@ fn sasl_settings_apply_from_file_and_dynamically() {
     assert!(!format!("{config:?}").contains("hunter2"));
 
     let limited = format!(
-        "{NODE}{PLAIN}connections.max.reauth.ms=60000\n\
+        "{BASE_PROPERTIES}{PLAIN}connections.max.reauth.ms=60000\n\
          listener.name.clients.plain.connections.max.reauth.ms=5000\n"
     );
-    let config = check(&limited).expect("accepted");
+    let config = parse_config(&limited).expect("accepted");
     let limit = Duration::from_secs(5);
     assert_eq!(
         config.sasl["CLIENTS"].session_lifetimes[&Mechanism::Plain],
@@ -71,7 +69,7 @@ fn sasl_settings_apply_from_file_and_dynamically() {
 
 #[test]
 fn inter_broker_credentials_come_from_listener_login_module() {
-    let config = check(&format!("{INTER_BROKER}{SCRAM}")).expect("accepted");
+    let config = parse_config(&format!("{INTER_BROKER}{SCRAM}")).expect("accepted");
     let credentials = config.sasl["SASL_PLAINTEXT"]
         .client_credentials
         .as_ref()
@@ -109,7 +107,7 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
         listener.name.clients.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerValidatorCallbackHandler\n\
         sasl.oauthbearer.clock.skew.seconds=5\n\
         sasl.oauthbearer.sub.claim.name=client\n";
-    let config = check(&format!("{NODE}{tokens}")).expect("accepted");
+    let config = parse_config(&format!("{BASE_PROPERTIES}{tokens}")).expect("accepted");
     let token_config = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
     assert_eq!(
         token_config.keys,
@@ -129,7 +127,7 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "sasl.oauthbearer.expected.issuer=https://login",
             "sasl.oauthbearer.allow.unverified.issuer=true",
         );
-    let config = check(&format!("{NODE}{any}")).expect("accepted");
+    let config = parse_config(&format!("{BASE_PROPERTIES}{any}")).expect("accepted");
     let token_config = config.sasl["CLIENTS"].tokens.as_ref().expect("tokens");
     assert!(token_config.rules.audiences.is_empty() && token_config.rules.issuer.is_none());
 
@@ -158,8 +156,11 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "Java class",
         ),
     ] {
-        let errors =
-            check(&format!("{NODE}{}", tokens.replace(original, replacement))).expect_err(expected);
+        let errors = parse_config(&format!(
+            "{BASE_PROPERTIES}{}",
+            tokens.replace(original, replacement)
+        ))
+        .expect_err(expected);
         let is_reported = errors
             .iter()
             .any(|error| error.to_string().contains(expected));
@@ -184,10 +185,10 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
             "a client id and its secret only",
         ),
     ] {
-        let errors = check(&format!("{inter_broker}{more}")).expect_err(expected);
+        let errors = parse_config(&format!("{inter_broker}{more}")).expect_err(expected);
         assert!(errors[0].to_string().contains(expected), "{errors:?}");
     }
-    let config = check(&format!("{inter_broker}{module}{tokens}")).expect("accepted");
+    let config = parse_config(&format!("{inter_broker}{module}{tokens}")).expect("accepted");
     let endpoint = config.sasl["SASL_PLAINTEXT"].token_endpoint.as_ref();
     assert_eq!(endpoint.map(|endpoint| &*endpoint.client_id), Some("node"));
     assert!(!format!("{config:?}").contains("hunter2"));
@@ -197,7 +198,7 @@ fn oauthbearer_requires_keys_audience_and_issuer() {
 fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
     let jaas = "listener.name.clients.plain.sasl.jaas.config=";
     let module = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-    let clients = |more: &str| format!("{NODE}{more}");
+    let clients = |more: &str| format!("{BASE_PROPERTIES}{more}");
     let cases = [
         (clients(""), "its default is GSSAPI"),
         (clients("sasl.enabled.mechanisms=GSSAPI"), "Kerberos"),
@@ -276,7 +277,7 @@ fn missing_empty_or_conflicting_sasl_settings_are_rejected() {
         ),
     ];
     for (file, expected) in cases {
-        let errors = check(&file).expect_err(expected);
+        let errors = parse_config(&file).expect_err(expected);
         let messages: Vec<String> = errors.iter().map(ToString::to_string).collect();
         let messages = messages.join("\n");
         assert!(messages.contains(expected), "{file}: {messages}");
@@ -292,9 +293,12 @@ fn warnings_of(text: &str) -> Vec<String> {
 
 #[test]
 fn plain_without_users_causes_warning() {
-    let file = format!("{NODE}{}", PLAIN.replace("user_alice=\"hunter2\"", ""));
+    let file = format!(
+        "{BASE_PROPERTIES}{}",
+        PLAIN.replace("user_alice=\"hunter2\"", "")
+    );
     assert!(
-        check(&file).expect("accepted").sasl["CLIENTS"]
+        parse_config(&file).expect("accepted").sasl["CLIENTS"]
             .users
             .is_empty()
     );
@@ -308,7 +312,7 @@ fn plain_without_users_causes_warning() {
 #[test]
 fn inter_broker_listener_error_is_reported_once() {
     let plain = "sasl.enabled.mechanisms=PLAIN\nsasl.mechanism.inter.broker.protocol=PLAIN";
-    let errors = check(&format!("{INTER_BROKER}{plain}")).expect_err("no login module");
+    let errors = parse_config(&format!("{INTER_BROKER}{plain}")).expect_err("no login module");
     assert_eq!(errors.len(), 1, "{errors:?}");
     assert!(errors[0].remedy.contains("java.security.auth.login.config"));
 }
@@ -321,7 +325,8 @@ fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
                     required useKeyTab=true;\n";
     // GSSAPI is the default for all listeners.
     for global_setting in ["", "sasl.enabled.mechanisms=GSSAPI\n"] {
-        let file = format!("{NODE}{kerberos}{global_setting}listener.name.clients.{PLAIN}");
+        let file =
+            format!("{BASE_PROPERTIES}{kerberos}{global_setting}listener.name.clients.{PLAIN}");
         let warnings = warnings_of(&file);
         assert_eq!(warnings.len(), 2, "{warnings:?}");
         assert!(
@@ -329,8 +334,8 @@ fn kerberos_settings_are_ignored_unless_gssapi_is_enabled() {
                 .iter()
                 .all(|it| it.contains("has no effect") && it.contains("Kerberos"))
         );
-        let errors =
-            check(&format!("{NODE}{kerberos}{global_setting}")).expect_err("GSSAPI is enabled");
+        let errors = parse_config(&format!("{BASE_PROPERTIES}{kerberos}{global_setting}"))
+            .expect_err("GSSAPI is enabled");
         assert!(errors[0].reason.contains("Kerberos"), "{errors:?}");
     }
 }
@@ -344,11 +349,11 @@ fn built_in_oauth_classes_cause_no_warning() {
     for prefix in ["", "listener.name.clients.oauthbearer."] {
         for (validator, login) in TOKEN_HANDLERS.into_iter().zip(LOGIN_HANDLERS) {
             let file = format!(
-                "{NODE}{tokens}{prefix}{HANDLER}={validator}\n{prefix}{LOGIN_HANDLER}={login}"
+                "{BASE_PROPERTIES}{tokens}{prefix}{SERVER_HANDLER}={validator}\n{prefix}{LOGIN_HANDLER}={login}"
             );
             assert_eq!(warnings_of(&file), [""; 0]);
         }
-        let custom = format!("{NODE}{tokens}{prefix}{LOGIN_HANDLER}=com.example.Login");
+        let custom = format!("{BASE_PROPERTIES}{tokens}{prefix}{LOGIN_HANDLER}=com.example.Login");
         assert_eq!(warnings_of(&custom).len(), 1);
     }
 }

@@ -1,25 +1,19 @@
 //! Settings that Kafka 3 or 4 removed, and their replacements.
 
-// RENAME ADDRESS ADDRESS_REASON
-const ADDRESS: &str = "Kafka 3 removed it: set listeners instead";
-// RENAME ADVERTISED ADVERTISED_REASON
-const ADVERTISED: &str = "Kafka 3 removed it: set advertised.listeners instead";
-// RENAME FORMAT FORMAT_REASON
-const FORMAT: &str = "Kafka 4 removed it: records are always stored in message format v2";
-// RENAME QUOTAS QUOTAS_REASON
-const QUOTAS: &str = "Kafka 3 removed it: use quotas of users and client ids, which \
+const ADDRESS_REASON: &str = "Kafka 3 removed it: set listeners instead";
+const ADVERTISED_REASON: &str = "Kafka 3 removed it: set advertised.listeners instead";
+const FORMAT_REASON: &str = "Kafka 4 removed it: records are always stored in message format v2";
+const QUOTAS_REASON: &str = "Kafka 3 removed it: use quotas of users and client ids, which \
                       `kafka-configs` and `highwater quota` set";
-// RENAME SHUTDOWN SHUTDOWN_REASON
-const SHUTDOWN: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has \
+const SHUTDOWN_REASON: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has \
                         answered, at most for one session";
-// RENAME TIMESTAMPS TIMESTAMPS_REASON
-const TIMESTAMPS: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and \
+const TIMESTAMPS_REASON: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and \
                           log.message.timestamp.after.max.ms instead";
 
 /// Removed keys, each with the reason for its warning.
 pub(crate) const REMOVED: &[(&str, &str)] = &[
-    ("advertised.host.name", ADVERTISED),
-    ("advertised.port", ADVERTISED),
+    ("advertised.host.name", ADVERTISED_REASON),
+    ("advertised.port", ADVERTISED_REASON),
     (
         "auto.include.jmx.reporter",
         "Kafka 4 removed it: set highwater.metrics.listener for metrics",
@@ -28,8 +22,8 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "control.plane.listener.name",
         "Kafka 4 removed it: set controller.listener.names instead",
     ),
-    ("controlled.shutdown.max.retries", SHUTDOWN),
-    ("controlled.shutdown.retry.backoff.ms", SHUTDOWN),
+    ("controlled.shutdown.max.retries", SHUTDOWN_REASON),
+    ("controlled.shutdown.retry.backoff.ms", SHUTDOWN_REASON),
     (
         "delegation.token.master.key",
         "Kafka 4 removed it: set delegation.token.secret.key instead",
@@ -51,7 +45,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "group.share.max.groups",
         "Kafka 4 removed it: share groups are not supported yet",
     ),
-    ("host.name", ADDRESS),
+    ("host.name", ADDRESS_REASON),
     (
         "inter.broker.protocol.version",
         "Kafka 4 removed it: the feature metadata.version decides, which kafka-features changes",
@@ -60,9 +54,9 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "leader.imbalance.per.broker.percentage",
         "Kafka 4 removed it: leadership returns to preferred replicas whatever the share",
     ),
-    ("log.message.downconversion.enable", FORMAT),
-    ("log.message.format.version", FORMAT),
-    ("log.message.timestamp.difference.max.ms", TIMESTAMPS),
+    ("log.message.downconversion.enable", FORMAT_REASON),
+    ("log.message.format.version", FORMAT_REASON),
+    ("log.message.timestamp.difference.max.ms", TIMESTAMPS_REASON),
     (
         "metadata.log.segment.min.bytes",
         "Kafka 4 removed it: set metadata.log.segment.bytes instead",
@@ -71,9 +65,9 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
         "offsets.commit.required.acks",
         "Kafka 4 removed it: a commit always waits for all in-sync replicas",
     ),
-    ("port", ADDRESS),
-    ("quota.consumer.default", QUOTAS),
-    ("quota.producer.default", QUOTAS),
+    ("port", ADDRESS_REASON),
+    ("quota.consumer.default", QUOTAS_REASON),
+    ("quota.producer.default", QUOTAS_REASON),
     (
         "zookeeper.metadata.migration.min.batch.size",
         "Kafka 4 removed it: a cluster that is kept in ZooKeeper stays there",

@@ -13,7 +13,7 @@ use std::path::Path;
 
 use proof::Coverage;
 use settings::{Scope, Setting, Treatment, UpdateMode, broker_settings, topic_settings};
-use table::PROOFS;
+use table::COVERAGE;
 
 /// A level at which a setting can be set.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -34,11 +34,11 @@ fn every_supported_setting_has_test_of_its_effect() {
     let read = |path: &str| fs::read_to_string(root.join(path)).ok();
     let settings: Vec<&Setting> = broker_settings().chain(topic_settings()).collect();
     let proofs = [
-        PROOFS,
-        permissions::PROOFS,
-        quotas::PROOFS,
-        security::PROOFS,
-        transactions::PROOFS,
+        COVERAGE,
+        permissions::COVERAGE,
+        quotas::COVERAGE,
+        security::COVERAGE,
+        transactions::COVERAGE,
     ]
     .concat();
     let problems = find_coverage_problems(&settings, &proofs, read);
@@ -88,14 +88,13 @@ fn find_coverage_problems(
         }
     }
     for proof in proofs {
-        problems.extend(check_proof(proof, settings, &read));
+        problems.extend(check_coverage_entry(proof, settings, &read));
     }
     problems
 }
 
 /// Returns the problems of one entry: tests that do not exist, and keys that the tests do not set.
-// RENAME check_proof check_coverage_entry
-fn check_proof(
+fn check_coverage_entry(
     proof: &Coverage,
     settings: &[&Setting],
     read: impl Fn(&str) -> Option<String>,
@@ -165,8 +164,7 @@ fn problems_for(settings: &[&str], proof: &Coverage) -> Vec<String> {
     find_coverage_problems(&settings, std::slice::from_ref(proof), read)
 }
 
-// RENAME proof coverage_entry
-fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Coverage {
+fn coverage_entry(test: &'static [&'static str], keys: &'static [&'static str]) -> Coverage {
     Coverage {
         tests: test,
         levels: &[Level::File],
@@ -176,7 +174,7 @@ fn proof(test: &'static [&'static str], keys: &'static [&'static str]) -> Covera
 
 #[test]
 fn setting_without_test_is_reported() {
-    let good = proof(&["a.rs::it_ends"], &["group.max.size"]);
+    let good = coverage_entry(&["a.rs::it_ends"], &["group.max.size"]);
     assert_eq!(problems_for(&["group.max.size"], &good), [""; 0]);
     // `planted` is a supported setting that no test mentions.
     let size = broker_settings().find(|setting| setting.name == "group.max.size");
@@ -187,7 +185,7 @@ fn setting_without_test_is_reported() {
     let read = |_: &str| Some(TEST_SOURCE.to_owned());
     let missing = find_coverage_problems(&[&planted], &[], read);
     assert!(missing[0].contains("effect of planted"), "{missing:?}");
-    let claimed = proof(&["a.rs::it_ends"], &["planted"]);
+    let claimed = coverage_entry(&["a.rs::it_ends"], &["planted"]);
     let claimed = find_coverage_problems(&[&planted], &[claimed], read);
     assert!(claimed[0].contains("do not set planted"), "{claimed:?}");
     // An ignored setting needs no test.
@@ -199,7 +197,7 @@ fn setting_without_test_is_reported() {
 
 #[test]
 fn dynamic_setting_needs_test_at_every_level() {
-    let file = proof(&["a.rs::it_ends"], &["group.max.size"]);
+    let file = coverage_entry(&["a.rs::it_ends"], &["group.max.size"]);
     let problems = problems_for(&["group.max.size", "max.connections"], &file);
     let levels = "[File, AllBrokers, OneBroker]";
     assert!(
@@ -210,12 +208,12 @@ fn dynamic_setting_needs_test_at_every_level() {
 
 #[test]
 fn invalid_coverage_entry_is_reported() {
-    let missing_test = proof(&["a.rs::it_ended"], &["group.max.size"]);
+    let missing_test = coverage_entry(&["a.rs::it_ended"], &["group.max.size"]);
     assert_eq!(
         problems_for(&["group.max.size"], &missing_test),
         ["a.rs::it_ended: there is no such test"]
     );
-    let ignored = proof(&["a.rs::it_ends"], &["num.io.threads"]);
+    let ignored = coverage_entry(&["a.rs::it_ends"], &["num.io.threads"]);
     let problems = problems_for(&["num.io.threads"], &ignored);
     assert!(
         problems[0].contains("not a supported setting"),

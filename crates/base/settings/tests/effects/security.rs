@@ -3,8 +3,7 @@
 use super::Level::{File, OneBroker};
 use super::proof::{Coverage, static_settings};
 
-// RENAME PROOFS COVERAGE
-pub(super) const PROOFS: &[Coverage] = &[
+pub(super) const COVERAGE: &[Coverage] = &[
     Coverage {
         tests: &[
             "crates/base/settings/src/tls.rs::tls_settings_apply_from_file_and_dynamically",

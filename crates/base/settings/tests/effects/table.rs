@@ -6,28 +6,21 @@
 
 use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
 
-// RENAME TOPICS TOPICS_TEST
-const TOPICS: &str =
+const TOPICS_TEST: &str =
     "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
-// RENAME COMPACTED COMPACTION_TEST
-const COMPACTED: &str = "testing/simulator/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
-// RENAME CLEANER CLEANER_TEST
-const CLEANER: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
-// RENAME MINIMUM MIN_ISR_TEST
-const MINIMUM: &str =
+const COMPACTION_TEST: &str = "testing/simulator/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
+const CLEANER_TEST: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
+const MIN_ISR_TEST: &str =
     "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
-// RENAME UNCLEAN UNCLEAN_ELECTION_TEST
-const UNCLEAN: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
-// RENAME LIMITS CONNECTION_LIMITS_TEST
-const LIMITS: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
+const UNCLEAN_ELECTION_TEST: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
+const CONNECTION_LIMITS_TEST: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
 
-// RENAME DRIVER NETWORK_SETTINGS_TEST
-const DRIVER: &str = "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
+const NETWORK_SETTINGS_TEST: &str =
+    "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
 
-// RENAME PROOFS COVERAGE
-pub(super) const PROOFS: &[Coverage] = &[
+pub(super) const COVERAGE: &[Coverage] = &[
     topic_overrides(
-        &[TOPICS],
+        &[TOPICS_TEST],
         &[
             "cleanup.policy",
             "compression.gzip.level",
@@ -53,7 +46,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     dynamic_settings(
-        &[TOPICS],
+        &[TOPICS_TEST],
         &[
             "compression.gzip.level",
             "compression.type",
@@ -78,7 +71,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &[TOPICS],
+        &[TOPICS_TEST],
         &[
             "log.flush.scheduler.interval.ms",
             "log.retention.hours",
@@ -88,7 +81,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     topic_overrides(
-        &[COMPACTED],
+        &[COMPACTION_TEST],
         &[
             "delete.retention.ms",
             "max.compaction.lag.ms",
@@ -97,7 +90,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     dynamic_settings(
-        &[COMPACTED],
+        &[COMPACTION_TEST],
         &[
             "log.cleaner.delete.retention.ms",
             "log.cleaner.max.compaction.lag.ms",
@@ -106,7 +99,7 @@ pub(super) const PROOFS: &[Coverage] = &[
         ],
     ),
     dynamic_settings(
-        &[CLEANER],
+        &[CLEANER_TEST],
         &[
             "log.cleaner.backoff.ms",
             "log.cleaner.dedupe.buffer.size",
@@ -115,11 +108,17 @@ pub(super) const PROOFS: &[Coverage] = &[
             "log.cleaner.threads",
         ],
     ),
-    static_settings(&[CLEANER], &["log.cleaner.enable"]),
-    topic_overrides(&[MINIMUM], &["min.insync.replicas"]),
-    dynamic_settings(&[MINIMUM], &["min.insync.replicas"]),
-    topic_overrides(&[UNCLEAN], &["unclean.leader.election.enable"]),
-    dynamic_settings(&[UNCLEAN], &["unclean.leader.election.enable"]),
+    static_settings(&[CLEANER_TEST], &["log.cleaner.enable"]),
+    topic_overrides(&[MIN_ISR_TEST], &["min.insync.replicas"]),
+    dynamic_settings(&[MIN_ISR_TEST], &["min.insync.replicas"]),
+    topic_overrides(
+        &[UNCLEAN_ELECTION_TEST],
+        &["unclean.leader.election.enable"],
+    ),
+    dynamic_settings(
+        &[UNCLEAN_ELECTION_TEST],
+        &["unclean.leader.election.enable"],
+    ),
     static_settings(
         &[
             "testing/simulator/tests/effects/groups.rs::join_is_rejected_for_invalid_session_timeout_or_full_group",
@@ -460,21 +459,21 @@ pub(super) const PROOFS: &[Coverage] = &[
     ),
     dynamic_settings(
         &[
-            LIMITS,
+            CONNECTION_LIMITS_TEST,
             "crates/runtime/environment-os/src/driver/tests.rs::connection_above_total_limit_waits_for_free_slot",
         ],
         &["max.connections"],
     ),
     dynamic_settings(
         &[
-            LIMITS,
+            CONNECTION_LIMITS_TEST,
             "crates/runtime/environment-os/src/driver/tests.rs::connection_above_per_ip_limit_is_closed",
         ],
         &["max.connections.per.ip"],
     ),
     dynamic_settings(
         &[
-            LIMITS,
+            CONNECTION_LIMITS_TEST,
             "crates/runtime/environment-os/src/driver/quotas.rs::per_ip_limit_rejects_excess_connections",
         ],
         &["max.connections.per.ip.overrides"],
@@ -524,35 +523,35 @@ pub(super) const PROOFS: &[Coverage] = &[
     ),
     static_settings(
         &[
-            DRIVER,
+            NETWORK_SETTINGS_TEST,
             "crates/runtime/environment-os/src/driver/listen.rs::accepted_connections_inherit_configured_buffer_sizes",
         ],
         &["socket.send.buffer.bytes", "socket.receive.buffer.bytes"],
     ),
     static_settings(
         &[
-            DRIVER,
+            NETWORK_SETTINGS_TEST,
             "crates/runtime/environment-os/src/driver/listen.rs::backlog_limits_pending_connections",
         ],
         &["socket.listen.backlog.size"],
     ),
     static_settings(
         &[
-            DRIVER,
+            NETWORK_SETTINGS_TEST,
             "crates/runtime/peers/src/peer/tests.rs::dial_is_abandoned_after_timeout",
         ],
         &["socket.connection.setup.timeout.ms"],
     ),
     static_settings(
         &[
-            DRIVER,
+            NETWORK_SETTINGS_TEST,
             "crates/runtime/environment-os/src/driver/tests.rs::requests_above_memory_limit_eventually_complete",
         ],
         &["queued.max.request.bytes"],
     ),
     static_settings(
         &[
-            DRIVER,
+            NETWORK_SETTINGS_TEST,
             "crates/runtime/environment-os/src/driver/pool.rs::concurrent_jobs_are_limited_to_parallelism",
         ],
         &["highwater.flush.parallelism"],

@@ -2,8 +2,7 @@
 
 use super::proof::{Coverage, dynamic_settings, static_settings};
 
-// RENAME PROOFS COVERAGE
-pub(super) const PROOFS: &[Coverage] = &[
+pub(super) const COVERAGE: &[Coverage] = &[
     static_settings(
         &[
             "testing/simulator/tests/effects/transactions.rs::transaction_timeout_above_maximum_is_rejected",

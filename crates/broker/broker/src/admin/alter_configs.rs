@@ -182,7 +182,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
     // Leave unauthorized clients to the controller, which denies them without revealing any config
     // values.
     let allowed = (request.access(&shared.image.load()))
-        .may(Operation::AlterConfigs, access::Resource::CLUSTER);
+        .is_allowed(Operation::AlterConfigs, access::Resource::CLUSTER);
     // Forward both entries of a duplicate resource, so that the controller rejects them.
     let mut occurrences: BTreeMap<(i8, Text), u32> = BTreeMap::new();
     for Resource { kind, name, .. } in &resources {
@@ -205,7 +205,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
             Err(rejection) => refused.extend([(index, rejection)]),
         }
     }
-    let mut pending = PendingAlter {
+    let mut pending = PendingAlterRequest {
         from: request.from.clone(),
         to: request.to,
         client_id: request.client_id.clone(),
@@ -218,7 +218,13 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
     let (shared, security, forwarding) = (shared.clone(), security.clone(), forwarding.clone());
     background.defer(cx, move |_, cx| {
         let validate_only = pending.body.is_validate_only();
-        match alter_security::validate(&shared, &security, cx.now.instant, &values, validate_only) {
+        match alter_security::validate_change(
+            &shared,
+            &security,
+            cx.now.instant,
+            &values,
+            validate_only,
+        ) {
             Ok(encoded) => pending.body.replace_passwords(index, &encoded),
             Err(reason) => pending
                 .refused
@@ -269,8 +275,7 @@ fn security_values_to_validate(
 }
 
 /// A request that has not been forwarded yet.
-// RENAME PendingAlter PendingAlterRequest
-struct PendingAlter<R> {
+struct PendingAlterRequest<R> {
     from: ConnectionInfo,
     to: ReturnAddress,
     client_id: Option<Text>,
@@ -278,7 +283,7 @@ struct PendingAlter<R> {
     refused: Rejections,
 }
 
-impl<R: AlterRequest> PendingAlter<R> {
+impl<R: AlterRequest> PendingAlterRequest<R> {
     fn forward(mut self, forwarding: &Forwarding, cx: &mut Context<'_>) -> Reply {
         self.body.remove_rejected(&self.refused);
         let client = self.client_id.as_ref().map(Text::as_str);
@@ -309,7 +314,7 @@ fn thread_count_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> 
         let setting = broker_setting(key)?;
         let current = dynamic(key).or_else(|| shared.config.static_value(key));
         let current = current.or(setting.default)?;
-        let checked = setting.validate_thread_step(current, value);
+        let checked = setting.validate_thread_count_change(current, value);
         checked.err().map(|error| error.to_string())
     })
 }

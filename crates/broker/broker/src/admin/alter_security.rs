@@ -18,8 +18,7 @@ use crate::security::listeners::stored::security_values;
 /// which they are stored.
 ///
 /// Reads files and derives keys, so it must not run on a request thread.
-// RENAME validate validate_change
-pub(super) fn validate(
+pub(super) fn validate_change(
     shared: &Shared,
     security: &ListenerSecurity,
     now: Instant,
@@ -39,7 +38,7 @@ pub(super) fn validate(
         validate_broker_dynamic(key, value, DynamicScope::OneBroker)
             .map_err(|error| error.to_string())?;
         check_listener_name(&shared.config, key)?;
-        *value = security.encode(key, value, &*shared.entropy)?;
+        *value = security.encode_value(key, value, &*shared.entropy)?;
         if value.len() > VALUE_BYTES_MAX {
             return Err(AlterConfigError::ValueTooLong(key.clone()).to_string());
         }

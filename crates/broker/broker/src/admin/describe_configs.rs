@@ -172,7 +172,7 @@ fn describe_resource(
             Ok(stored
                 .into_iter()
                 .flatten()
-                .map(|(key, value)| stored_setting(key, value))
+                .map(|(key, value)| describe_stored_setting(key, value))
                 .collect())
         }
         BROKER_LOGGER if name == shared.id.to_string() => Ok(Vec::new()),
@@ -372,8 +372,7 @@ fn is_key_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
 
 /// Describes a stored config of a group or client metrics resource, for which there is no config
 /// definition.
-// RENAME stored_setting describe_stored_setting
-fn stored_setting(key: &str, value: &str) -> SettingDescription {
+fn describe_stored_setting(key: &str, value: &str) -> SettingDescription {
     SettingDescription {
         name: key.to_owned(),
         value: Some(value.to_owned()),

@@ -64,7 +64,7 @@ pub(crate) fn describe_log_dirs(
         }
     });
     // The contents of an offline directory are unknown.
-    let offline = replicas.offline.paths().into_iter();
+    let offline = replicas.offline_directories.paths().into_iter();
     let offline = offline.map(|path| DescribeLogDirsResult {
         error_code: ErrorCode::KafkaStorageError.code(),
         log_dir: Text::from(path.display().to_string()),

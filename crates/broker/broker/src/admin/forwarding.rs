@@ -48,8 +48,7 @@ pub(crate) enum RequestKind {
 }
 
 /// Builds the client's reply from the controller's response frame.
-// RENAME Respond ReplyBuilder
-type Respond = Box<dyn Fn(Bytes) -> Reply + Send>;
+type ReplyBuilder = Box<dyn Fn(Bytes) -> Reply + Send>;
 
 #[derive(Default)]
 struct State {
@@ -67,8 +66,7 @@ struct ForwardedRequest {
     /// The controller's response, and the metadata end offset that this broker must reach before
     /// sending it. The offset is `None` until it has been fetched.
     held_response: Option<(Reply, Option<Offset>)>,
-    // RENAME respond build_reply
-    respond: Respond,
+    build_reply: ReplyBuilder,
 }
 
 impl Forwarding {
@@ -106,7 +104,7 @@ impl Forwarding {
         to: ReturnAddress,
         frame: Bytes,
         kind: RequestKind,
-        respond: Respond,
+        respond: ReplyBuilder,
     ) -> Reply {
         let principal = match encode_principal(&from.principal) {
             Ok(principal) => principal,
@@ -129,7 +127,7 @@ impl Forwarding {
                 deadline,
                 needs_retry: false,
                 held_response: None,
-                respond,
+                build_reply: respond,
             };
             state.pending.insert(number, forwarded);
             number
@@ -192,7 +190,7 @@ impl Forwarding {
         let Some(forwarded) = state.pending.get_mut(&number) else {
             return;
         };
-        let reply = (forwarded.respond)(frame);
+        let reply = (forwarded.build_reply)(frame);
         if forwarded.kind == RequestKind::ReadOnly {
             let id = forwarded.to.id;
             state.pending.remove(&number);
@@ -276,8 +274,7 @@ impl Forwarding {
 
     /// Releases the responses that are due and resends the requests that found no active
     /// controller.
-    // RENAME resend resend_pending
-    pub(crate) fn resend(&self, cx: &mut Context<'_>) {
+    pub(crate) fn resend_pending(&self, cx: &mut Context<'_>) {
         self.send_ready_responses(cx);
         let retries: Vec<(u64, EnvelopeRequest, Instant)> = {
             let mut state = locked(&self.state);

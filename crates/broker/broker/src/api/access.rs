@@ -28,7 +28,7 @@ pub(crate) fn authorizer(config: &BrokerConfig) -> Option<Authorizer<'_>> {
 
 /// Identifies the sender of a request for authorization. Requests from this process are trusted.
 pub(crate) fn requester(config: &BrokerConfig, from: &ConnectionInfo, api: ApiKey) -> Requester {
-    if authorizer(config).is_none() || from.login == AuthenticationState::OwnProcess {
+    if authorizer(config).is_none() || from.authentication == AuthenticationState::OwnProcess {
         return Requester::Trusted;
     }
     Requester::client(Origin::new(&from.principal, &from.host, api.name()))
@@ -71,8 +71,7 @@ impl<'a> Access<'a> {
 
     /// Returns whether the client has a permission, without recording a denial. Use
     /// [`Access::check`] to reject a request.
-    // RENAME may is_allowed
-    pub(crate) fn may(self, operation: Operation, resource: Resource<'_>) -> bool {
+    pub(crate) fn is_allowed(self, operation: Operation, resource: Resource<'_>) -> bool {
         self.access.may(operation, resource)
     }
 
@@ -88,15 +87,13 @@ impl<'a> Access<'a> {
     }
 
     /// Returns whether the client may perform `operation` on at least one topic.
-    // RENAME may_on_any_topic is_allowed_on_any_topic
-    pub(crate) fn may_on_any_topic(self, operation: Operation) -> bool {
+    pub(crate) fn is_allowed_on_any_topic(self, operation: Operation) -> bool {
         self.access.may_any(operation, ResourceType::Topic)
     }
 
     /// Returns the authorized operations on `resource` as a bit set, indexed by Kafka's
     /// `AclOperation` code.
-    // RENAME operations authorized_operations
-    pub(crate) fn operations(self, resource: Resource<'_>) -> i32 {
+    pub(crate) fn authorized_operations(self, resource: Resource<'_>) -> i32 {
         self.access.authorized_operations(resource)
     }
 
@@ -136,8 +133,7 @@ impl<'a> Topics<'a> {
     }
 
     /// Looks up an internal topic without an ACL check.
-    // RENAME internal internal_topic
-    pub(crate) fn internal(self, name: &str) -> Option<&'a Arc<Topic>> {
+    pub(crate) fn internal_topic(self, name: &str) -> Option<&'a Arc<Topic>> {
         self.0.image.topic(name)
     }
 
@@ -166,8 +162,7 @@ impl<'a> Topics<'a> {
     }
 
     /// Like [`Topics::by_name`], but also fails if the partition does not exist.
-    // RENAME with_partition by_name_and_partition
-    pub(crate) fn with_partition(
+    pub(crate) fn by_name_and_partition(
         self,
         name: &str,
         partition: PartitionIndex,
@@ -185,7 +180,7 @@ impl<'a> Topics<'a> {
         let topics = self.0.image.topics().iter();
         topics.filter(move |topic| {
             let resource = Resource::topic(topic.name.as_str());
-            self.0.may(Operation::Describe, resource)
+            self.0.is_allowed(Operation::Describe, resource)
         })
     }
 }

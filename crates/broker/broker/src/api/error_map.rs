@@ -112,7 +112,7 @@ pub(crate) fn ack_error(
             );
             (ErrorCode::NotLeaderOrFollower, Some(message))
         }
-        AckOutcome::DoneBelowMinimum { in_sync, required } => {
+        AckOutcome::DoneUnderMinIsr { in_sync, required } => {
             let message = format!(
                 "the record was written to {partition}, but only {in_sync} in-sync replicas are \
                  left, fewer than min.insync.replicas={required}"

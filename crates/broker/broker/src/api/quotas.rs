@@ -17,22 +17,20 @@ use settings::QuotaWindows;
 use types::{Instant, Principal};
 
 /// Maximum number of clients per quota type that appear in the metrics.
-// RENAME REPORTED_CLIENTS_MAX METRIC_CLIENTS_MAX
-const REPORTED_CLIENTS_MAX: usize = 1000;
+const METRIC_CLIENTS_MAX: usize = 1000;
 
 /// Limits and usage for one quota type. Its mutex is a leaf lock.
 #[derive(Debug)]
 struct Quota {
     /// Whether any limit is configured. If not, requests skip the lock.
-    // RENAME is_set has_limits
-    is_set: AtomicBool,
+    has_limits: AtomicBool,
     usage: Mutex<RateQuota>,
 }
 
 impl Quota {
     fn new(windows: Windows) -> Self {
         Self {
-            is_set: AtomicBool::new(false),
+            has_limits: AtomicBool::new(false),
             usage: Mutex::new(RateQuota::new(windows)),
         }
     }
@@ -41,17 +39,16 @@ impl Quota {
         let limits = ClientLimits::from_metadata(quotas, quota_type);
         let is_set = !limits.is_empty();
         locked(&self.usage).set_limits(limits);
-        self.is_set.store(is_set, Ordering::Relaxed);
+        self.has_limits.store(is_set, Ordering::Relaxed);
     }
 
-    // RENAME is_set has_limits
-    fn is_set(&self) -> bool {
-        self.is_set.load(Ordering::Relaxed)
+    fn has_limits(&self) -> bool {
+        self.has_limits.load(Ordering::Relaxed)
     }
 
     /// Runs `act` under the lock, or returns `T::default()` if no limit is configured.
     fn with_quota<T: Default>(&self, act: impl FnOnce(&mut RateQuota) -> T) -> T {
-        match self.is_set() {
+        match self.has_limits() {
             true => act(&mut locked(&self.usage)),
             false => T::default(),
         }
@@ -128,9 +125,8 @@ impl ClientQuotas {
     }
 
     /// Returns whether consumer fetches must call [`ClientQuotas::record_fetch`].
-    // RENAME limits_fetches has_fetch_quota
-    pub(crate) fn limits_fetches(&self) -> bool {
-        self.fetch.is_set() || self.request_time.is_set()
+    pub(crate) fn has_fetch_quota(&self) -> bool {
+        self.fetch.has_limits() || self.request_time.has_limits()
     }
 
     /// Records the size of a fetch response and returns the throttle time. A throttled consumer
@@ -181,7 +177,7 @@ impl ClientQuotas {
         ];
         for (quota, rate, throttle_time) in types {
             quota.with_quota(|quota| {
-                for usage in quota.usage(now).take(REPORTED_CLIENTS_MAX) {
+                for usage in quota.usage(now).take(METRIC_CLIENTS_MAX) {
                     let labels = [usage.shared_by.user, usage.shared_by.client_id];
                     text.labelled(rate, &labels, usage.rate);
                     let throttled = usage.throttle_time.as_secs_f64() * 1000.0;

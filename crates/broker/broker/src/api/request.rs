@@ -20,8 +20,7 @@ use super::quotas;
 pub(crate) struct Request<'a> {
     pub(crate) from: &'a ConnectionInfo,
     pub(crate) to: ReturnAddress,
-    // RENAME bytes size_bytes
-    pub(crate) bytes: usize,
+    pub(crate) size_bytes: usize,
     /// Whether the handling time counts towards the client's request time quota.
     pub(crate) counts_toward_time_quota: Cell<bool>,
     pub(crate) client_id: Option<Text>,
@@ -65,7 +64,7 @@ impl Request<'_> {
                 throttle_time_ms,
                 ..self.to
             },
-            bytes: self.bytes,
+            size_bytes: self.size_bytes,
             counts_toward_time_quota: self.counts_toward_time_quota.clone(),
             client_id: self.client_id.clone(),
             metadata: self.metadata,

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use records::{Batch, ControlRecordType, Record};
 use replica_core::Isolation;
-use replicas::partitions::{Consumer, HostedPartition, ReadFailure, ReadRequest, Reader};
+use replicas::partitions::{ConsumerOptions, HostedPartition, ReadFailure, ReadRequest, Reader};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::{ImageView, Shared};
 use types::{LeaderEpoch, Offset};
@@ -20,11 +20,9 @@ use crate::api::error_map;
 /// Delay between loading steps, which is also how often a lagging high watermark is polled.
 pub(super) const LOAD_STEP_INTERVAL: Duration = Duration::from_millis(10);
 /// Maximum decompressed size of a batch.
-// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
-const INFLATED_BYTES_MAX: u64 = 256 << 20;
+const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 
-// RENAME Progress LoadProgress
-pub(super) enum Progress {
+pub(super) enum LoadProgress {
     Incomplete,
     Loaded,
 }
@@ -33,19 +31,17 @@ pub(super) enum Progress {
 pub(super) struct ShardLoader<S> {
     shard: S,
     /// Next offset to read, or `None` before the first step.
-    // RENAME next next_offset
-    next: Option<Offset>,
+    next_offset: Option<Offset>,
     /// Log end offset at the start of the leadership.
-    // RENAME end end_offset
-    end: Offset,
+    end_offset: Offset,
 }
 
 impl<S: StoredShard> ShardLoader<S> {
     pub(super) fn new(shard: S) -> Self {
         Self {
             shard,
-            next: None,
-            end: Offset::ZERO,
+            next_offset: None,
+            end_offset: Offset::ZERO,
         }
     }
 
@@ -53,32 +49,31 @@ impl<S: StoredShard> ShardLoader<S> {
         self.shard
     }
 
-    // RENAME advance load_next_chunk
-    pub(super) fn advance(
+    pub(super) fn load_next_chunk(
         &mut self,
         cx: &mut Context<'_>,
         shared: &Shared,
         partition: &Arc<HostedPartition>,
-    ) -> Result<Progress, String> {
-        if self.next.is_none() {
+    ) -> Result<LoadProgress, String> {
+        if self.next_offset.is_none() {
             let offsets = partition.lock().replica.offsets();
-            self.next = Some(offsets.log_start);
-            self.end = offsets.log_end;
+            self.next_offset = Some(offsets.log_start);
+            self.end_offset = offsets.log_end;
         }
-        let offset = self.next.unwrap_or_default();
-        if offset >= self.end {
-            return Ok(Progress::Loaded);
+        let offset = self.next_offset.unwrap_or_default();
+        if offset >= self.end_offset {
+            return Ok(LoadProgress::Loaded);
         }
         let request = ReadRequest {
-            reader: Reader::Consumer(Consumer {
+            reader: Reader::Consumer(ConsumerOptions {
                 isolation: Isolation::ReadUncommitted,
                 from_follower: false,
                 is_repair: false,
             }),
             offset,
             // Limit each step so that the thread can do other work in between.
-            max_bytes: S::storage(&shared.config).read_bytes_max,
-            at_least_one: true,
+            max_bytes: S::storage_config(&shared.config).read_bytes_max,
+            min_one_batch: true,
             current_leader_epoch: LeaderEpoch::NONE,
             last_fetched_epoch: LeaderEpoch::NONE,
         };
@@ -87,7 +82,7 @@ impl<S: StoredShard> ShardLoader<S> {
         let read = match partition.read(cx.now, &request, None, None, &view, &mut cx.effects) {
             Ok(read) => read,
             Err(ReadFailure::OutOfRange { log_start }) if offset < log_start => {
-                self.next = Some(log_start);
+                self.next_offset = Some(log_start);
                 return Ok(self.progress());
             }
             Err(ReadFailure::Log(error)) => return Err(error.to_string()),
@@ -103,11 +98,11 @@ impl<S: StoredShard> ShardLoader<S> {
         Ok(self.progress())
     }
 
-    fn progress(&self) -> Progress {
-        if self.next >= Some(self.end) {
-            Progress::Loaded
+    fn progress(&self) -> LoadProgress {
+        if self.next_offset >= Some(self.end_offset) {
+            LoadProgress::Loaded
         } else {
-            Progress::Incomplete
+            LoadProgress::Incomplete
         }
     }
 
@@ -115,7 +110,7 @@ impl<S: StoredShard> ShardLoader<S> {
         let header = *batch.header();
         batch.verify_crc().map_err(|error| error.to_string())?;
         for record in batch
-            .records(INFLATED_BYTES_MAX)
+            .records(DECOMPRESSED_BYTES_MAX)
             .map_err(|error| error.to_string())?
         {
             let record = record.map_err(|error| error.to_string())?;
@@ -129,7 +124,7 @@ impl<S: StoredShard> ShardLoader<S> {
                 self.shard.replay(&record, transaction);
             }
         }
-        self.next = Some(header.next_offset());
+        self.next_offset = Some(header.next_offset());
         Ok(())
     }
 }

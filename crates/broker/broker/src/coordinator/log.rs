@@ -47,7 +47,7 @@ impl<S: StoredShard> Log<S> for PartitionWriter<'_> {
         let marker = Marker {
             producer_id: end.producer.id,
             producer_epoch: end.producer.epoch,
-            new_epoch: end.new_epoch,
+            is_epoch_bumped: end.is_epoch_bumped,
             coordinator_epoch: end.coordinator_epoch,
             committed: end.committed,
         };
@@ -69,7 +69,7 @@ impl PartitionWriter<'_> {
         records: &[S::Record],
         builder: BatchBuilder,
     ) -> Result<AppendedBatch, WriteFailure> {
-        let storage = S::storage(&self.shared.config);
+        let storage = S::storage_config(&self.shared.config);
         let batch = build_batch::<S>(self.now, &storage, builder, records);
         let batch = batch.ok_or(WriteFailure::Rejected)?;
         let new = NewBatch {
@@ -96,14 +96,14 @@ impl PartitionWriter<'_> {
     ) -> Result<AppendedBatch, WriteFailure> {
         match appended {
             Ok(appended) => Ok(AppendedBatch {
-                end: appended.base_offset + records,
+                end_offset: appended.base_offset + records,
                 is_committed: is_committed(appended.outcome),
             }),
             Err(failure) => {
                 let partition = &self.partition.name;
                 let (_, reason) = error_map::append_error(partition, &failure);
                 if !matches!(failure, AppendFailure::Sequence(_)) {
-                    tracing::warn!(%partition, "cannot store {}: {reason}", S::CONTENT);
+                    tracing::warn!(%partition, "cannot store {}: {reason}", S::CONTENT_DESCRIPTION);
                 }
                 if let AppendFailure::Log(error) = &failure {
                     self.effects.note_disk_failure(self.partition, error);
@@ -132,7 +132,7 @@ fn build_batch<S: StoredShard>(
 pub(super) fn is_committed(outcome: AckOutcome) -> bool {
     matches!(
         outcome,
-        AckOutcome::Done | AckOutcome::DoneBelowMinimum { .. }
+        AckOutcome::Done | AckOutcome::DoneUnderMinIsr { .. }
     )
 }
 

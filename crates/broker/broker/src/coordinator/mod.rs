@@ -33,19 +33,17 @@ use replicas::runtime::sync::{AtomicU64, Ordering};
 use settings::BrokerConfig;
 use types::{Instant, Offset, TopicName};
 
-pub(crate) use runtime::{CoordinatorRuntime, Leadership, Unavailable, partition_of};
+pub(crate) use runtime::{CoordinatorRuntime, Leadership, Unavailable, partition_for_key};
 
 /// Coordinator state that is stored in an internal topic, together with its record format.
 pub(crate) trait StoredShard: Shard {
     /// Name of the internal topic.
     const TOPIC: &'static str;
     /// Description of the topic's contents, for log messages.
-    // RENAME CONTENT CONTENT_DESCRIPTION
-    const CONTENT: &'static str;
+    const CONTENT_DESCRIPTION: &'static str;
 
     /// Returns the settings for reading and writing the topic.
-    // RENAME storage storage_config
-    fn storage(config: &BrokerConfig) -> StorageConfig;
+    fn storage_config(config: &BrokerConfig) -> StorageConfig;
 
     fn encode(record: &Self::Record) -> Result<(Bytes, Option<Bytes>), EncodeError>;
 
@@ -77,14 +75,14 @@ pub(crate) struct StorageConfig {
 /// Passes timer, commit and metadata events to all registered coordinator runtimes.
 pub(crate) struct Coordinators {
     runtimes: Vec<Arc<dyn AnyRuntime + Send + Sync>>,
-    schedule: Arc<Schedule>,
+    schedule: Arc<CoordinatorTimer>,
 }
 
 impl Coordinators {
     pub(crate) fn new(shared: &Arc<Shared>) -> Self {
-        let schedule = Arc::new(Schedule {
+        let schedule = Arc::new(CoordinatorTimer {
             shared: Arc::clone(shared),
-            next: AtomicU64::new(Instant::NEVER.0),
+            next_deadline: AtomicU64::new(Instant::NEVER.0),
         });
         Self {
             runtimes: Vec::new(),
@@ -170,17 +168,15 @@ trait AnyRuntime {
 }
 
 /// The earliest deadline of all coordinators. They share one timer.
-// RENAME Schedule CoordinatorTimer
-struct Schedule {
+struct CoordinatorTimer {
     shared: Arc<Shared>,
-    // RENAME next next_deadline
-    next: AtomicU64,
+    next_deadline: AtomicU64,
 }
 
-impl Schedule {
+impl CoordinatorTimer {
     /// Ensures that the coordinators are ticked no later than `at`.
     fn wake_at(&self, at: Instant, out: &mut Vec<Output>) {
-        if at < Instant(self.next.fetch_min(at.0, Ordering::Relaxed)) {
+        if at < Instant(self.next_deadline.fetch_min(at.0, Ordering::Relaxed)) {
             let event = TimerEvent::Task(Task::Coordinators);
             self.shared.deadlines.schedule(at, event, out);
         }
@@ -189,9 +185,10 @@ impl Schedule {
     /// Clears the deadline and returns `true` if it has passed. Returns `false` if the timer that
     /// fired is obsolete because an earlier timer replaced it.
     fn take_if_due(&self, now: Instant) -> bool {
-        let is_due = Instant(self.next.load(Ordering::Relaxed)) <= now;
+        let is_due = Instant(self.next_deadline.load(Ordering::Relaxed)) <= now;
         if is_due {
-            self.next.store(Instant::NEVER.0, Ordering::Relaxed);
+            self.next_deadline
+                .store(Instant::NEVER.0, Ordering::Relaxed);
         }
         is_due
     }

@@ -20,9 +20,9 @@ use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::sync::Mutex;
 use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
 
-use super::loading::{LOAD_STEP_INTERVAL, Progress, ShardLoader};
+use super::loading::{LOAD_STEP_INTERVAL, LoadProgress, ShardLoader};
 use super::log::PartitionWriter;
-use super::{AnyRuntime, Schedule, StoredShard};
+use super::{AnyRuntime, CoordinatorTimer, StoredShard};
 
 /// The reason why this broker cannot currently serve a group or transactional ID.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -44,20 +44,18 @@ impl Unavailable {
 
 /// Builds the reply from a coordinator's result. Returns [`Reply::Later`] while other parts of the
 /// request are outstanding.
-// RENAME Respond ReplyBuilder
-type Respond<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
+type ReplyBuilder<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
 
 /// The coordinators for the partitions of one internal topic that this broker leads.
 pub(crate) struct CoordinatorRuntime<S: StoredShard> {
-    schedule: Arc<Schedule>,
+    schedule: Arc<CoordinatorTimer>,
     new_shard: Box<dyn Fn() -> S + Send + Sync>,
     /// A leaf lock.
-    partitions: Mutex<BTreeMap<PartitionIndex, Arc<LedPartition<S>>>>,
+    partitions: Mutex<BTreeMap<PartitionIndex, Arc<PartitionCoordinator<S>>>>,
 }
 
 /// The coordinator of one partition for one leader epoch.
-// RENAME LedPartition PartitionCoordinator
-pub(super) struct LedPartition<S: StoredShard> {
+pub(super) struct PartitionCoordinator<S: StoredShard> {
     pub(super) partition: Arc<HostedPartition>,
     leader_epoch: LeaderEpoch,
     state: Mutex<State<S>>,
@@ -84,11 +82,11 @@ struct ActiveCoordinator<S: StoredShard> {
 
 struct ParkedRequests<A> {
     last_ticket: u64,
-    requests: BTreeMap<Ticket, (RequestId, Respond<A>)>,
+    requests: BTreeMap<Ticket, (RequestId, ReplyBuilder<A>)>,
 }
 
 impl<A> ParkedRequests<A> {
-    fn park(&mut self, request: RequestId, respond: Respond<A>) -> Ticket {
+    fn park(&mut self, request: RequestId, respond: ReplyBuilder<A>) -> Ticket {
         self.last_ticket += 1;
         let ticket = Ticket(self.last_ticket);
         self.requests.insert(ticket, (request, respond));
@@ -127,8 +125,7 @@ fn send_reply(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
 
 /// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
 /// modulo the partition count.
-// RENAME partition_of partition_for_key
-pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
+pub(crate) fn partition_for_key(key: &str, partitions: usize) -> PartitionIndex {
     let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
         hash.wrapping_mul(31).wrapping_add(i32::from(unit))
     });
@@ -139,7 +136,7 @@ pub(crate) fn partition_of(key: &str, partitions: usize) -> PartitionIndex {
 
 impl<S: StoredShard> CoordinatorRuntime<S> {
     pub(super) fn new(
-        schedule: &Arc<Schedule>,
+        schedule: &Arc<CoordinatorTimer>,
         new_shard: impl Fn() -> S + Send + Sync + 'static,
     ) -> Self {
         Self {
@@ -149,16 +146,15 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
-    // RENAME led_partitions coordinators
-    fn led_partitions(&self) -> Vec<Arc<LedPartition<S>>> {
+    fn coordinators(&self) -> Vec<Arc<PartitionCoordinator<S>>> {
         locked(&self.partitions).values().cloned().collect()
     }
 
-    fn coordinator_for_key(&self, key: &str) -> Option<Arc<LedPartition<S>>> {
+    fn coordinator_for_key(&self, key: &str) -> Option<Arc<PartitionCoordinator<S>>> {
         let image = self.schedule.shared.image.load();
         let partitions = image.topic(S::TOPIC)?.partition_count();
         let led = locked(&self.partitions);
-        led.get(&partition_of(key, partitions)).cloned()
+        led.get(&partition_for_key(key, partitions)).cloned()
     }
 
     /// Runs `act` on the coordinator for `key`, and builds the response from its result with
@@ -221,7 +217,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         &self,
         cx: &mut Context<'_>,
         to: ReturnAddress,
-        led: Option<Arc<LedPartition<S>>>,
+        led: Option<Arc<PartitionCoordinator<S>>>,
         verification: Verification,
         act: impl FnOnce(&mut S, Ticket, &mut Step<'_, S>),
         respond: impl FnOnce(Result<S::Response, Unavailable>) -> Option<M> + Send + 'static,
@@ -237,7 +233,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
             State::Active(active) => {
                 let ticket = active.waiting.park(to.id, Box::new(respond));
                 let requester = Some((ticket, verification));
-                self.run(cx, &led, active, requester, |coordinator, now, log| {
+                self.call_coordinator(cx, &led, active, requester, |coordinator, now, log| {
                     coordinator.execute(now, log, |shard, step| act(shard, ticket, step))
                 })
             }
@@ -269,7 +265,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         &self,
         mut visit: impl FnMut(Leadership, &S),
     ) -> Result<(), Unavailable> {
-        for led in self.led_partitions() {
+        for led in self.coordinators() {
             match &*locked(&led.state) {
                 State::Active(active) => visit(led.leadership(), active.coordinator.shard()),
                 State::Loading(_) => return Err(Unavailable::Loading),
@@ -291,30 +287,28 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         if let Some(led) = led
             && let State::Active(active) = &mut *locked(&led.state)
         {
-            self.write(cx, &led, active, act);
+            self.run_internal(cx, &led, active, act);
         }
     }
 
-    // RENAME write run_internal
-    fn write(
+    fn run_internal(
         &self,
         cx: &mut Context<'_>,
-        led: &LedPartition<S>,
+        led: &PartitionCoordinator<S>,
         active: &mut ActiveCoordinator<S>,
         act: impl FnOnce(&mut S, &mut Step<'_, S>),
     ) {
-        self.run(cx, led, active, None, |coordinator, now, log| {
+        self.call_coordinator(cx, led, active, None, |coordinator, now, log| {
             coordinator.execute(now, log, act)
         });
     }
 
     /// Calls the coordinator with a writer for its log, sends the resulting responses and schedules
     /// its next deadline. Returns the reply to the `current` request.
-    // RENAME run call_coordinator
-    fn run(
+    fn call_coordinator(
         &self,
         cx: &mut Context<'_>,
-        led: &LedPartition<S>,
+        led: &PartitionCoordinator<S>,
         active: &mut ActiveCoordinator<S>,
         current: Option<(Ticket, Verification)>,
         call: impl FnOnce(&mut Coordinator<S>, Now, &mut PartitionWriter<'_>) -> Responses<S>,
@@ -342,12 +336,12 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         cx: &mut Context<'_>,
         mut act: impl FnMut(Leadership, &mut S),
     ) {
-        for led in self.led_partitions() {
+        for led in self.coordinators() {
             if let State::Active(active) = &mut *locked(&led.state)
                 && active.coordinator.shard().has_work()
             {
                 let leadership = led.leadership();
-                self.write(cx, &led, active, |shard, _| act(leadership, shard));
+                self.run_internal(cx, &led, active, |shard, _| act(leadership, shard));
             }
         }
     }
@@ -363,7 +357,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         if let Some(led) = led.filter(|led| led.leadership() == leadership)
             && let State::Active(active) = &mut *locked(&led.state)
         {
-            self.write(cx, &led, active, act);
+            self.run_internal(cx, &led, active, act);
         }
     }
 
@@ -378,7 +372,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         let mut started = Vec::new();
         {
             let mut all = locked(&self.partitions);
-            let is_wanted = |index: &PartitionIndex, led: &LedPartition<S>| {
+            let is_wanted = |index: &PartitionIndex, led: &PartitionCoordinator<S>| {
                 wanted.get(index).is_some_and(|(partition, epoch)| {
                     Arc::ptr_eq(partition, &led.partition) && *epoch == led.leader_epoch
                 })
@@ -393,7 +387,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
             for (index, (partition, leader_epoch)) in wanted {
                 all.entry(index).or_insert_with(|| {
                     let shard = (self.new_shard)();
-                    let led = Arc::new(LedPartition {
+                    let led = Arc::new(PartitionCoordinator {
                         partition,
                         leader_epoch,
                         state: Mutex::new(State::Loading(ShardLoader::new(shard))),
@@ -407,21 +401,20 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
             led.resign(cx);
         }
         for led in started {
-            self.load(cx, &led);
+            self.continue_loading(cx, &led);
         }
     }
 
     /// Loads the next chunk of the partition, and activates the coordinator when loading is
     /// complete.
-    // RENAME load continue_loading
-    fn load(&self, cx: &mut Context<'_>, led: &LedPartition<S>) {
+    fn continue_loading(&self, cx: &mut Context<'_>, led: &PartitionCoordinator<S>) {
         let mut state = locked(&led.state);
         let State::Loading(loading) = &mut *state else {
             return;
         };
         let shared = &self.schedule.shared;
-        match loading.advance(cx, shared, &led.partition) {
-            Ok(Progress::Loaded) => {
+        match loading.load_next_chunk(cx, shared, &led.partition) {
+            Ok(LoadProgress::Loaded) => {
                 let State::Loading(loading) = std::mem::replace(&mut *state, State::Resigned)
                 else {
                     return;
@@ -429,9 +422,9 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                 tracing::debug!(
                     name: "a coordinator is loaded", partition = %led.partition.name,
                     epoch = %led.leader_epoch,
-                    "loaded the {} of a partition", S::CONTENT
+                    "loaded the {} of a partition", S::CONTENT_DESCRIPTION
                 );
-                let commit_timeout = S::storage(&shared.config).commit_timeout;
+                let commit_timeout = S::storage_config(&shared.config).commit_timeout;
                 let mut active = ActiveCoordinator {
                     coordinator: Coordinator::new(loading.into_shard(), commit_timeout),
                     waiting: ParkedRequests {
@@ -440,7 +433,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                     },
                 };
                 let image = shared.image.load_full();
-                self.write(cx, led, &mut active, |shard, step| {
+                self.run_internal(cx, led, &mut active, |shard, step| {
                     shard.set_features(&image);
                     shard.on_loaded(step);
                 });
@@ -448,13 +441,13 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                 drop(state);
                 self.log_if_all_loaded();
             }
-            Ok(Progress::Incomplete) => self
+            Ok(LoadProgress::Incomplete) => self
                 .schedule
                 .wake_at(cx.now.instant + LOAD_STEP_INTERVAL, cx.out),
             Err(why) => {
                 tracing::error!(
                     partition = %led.partition.name, %why,
-                    "cannot load the {} of a partition: trying again", S::CONTENT
+                    "cannot load the {} of a partition: trying again", S::CONTENT_DESCRIPTION
                 );
                 self.schedule
                     .wake_at(cx.now.instant + LOAD_STEP_INTERVAL * 100, cx.out);
@@ -465,14 +458,14 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
     /// Logs one message once all partitions are loaded. The caller must not hold a coordinator's
     /// lock.
     fn log_if_all_loaded(&self) {
-        let all = self.led_partitions();
+        let all = self.coordinators();
         let is_loading =
-            |led: &Arc<LedPartition<S>>| matches!(*locked(&led.state), State::Loading(_));
+            |led: &Arc<PartitionCoordinator<S>>| matches!(*locked(&led.state), State::Loading(_));
         if !all.iter().any(is_loading) {
             tracing::info!(
                 partitions = all.len(),
                 "loaded the {} that this broker coordinates",
-                S::CONTENT
+                S::CONTENT_DESCRIPTION
             );
         }
     }
@@ -503,9 +496,9 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
             self.update_leaderships(cx, led);
         }
         if !delta.features.is_empty() {
-            for led in self.led_partitions() {
+            for led in self.coordinators() {
                 if let State::Active(active) = &mut *locked(&led.state) {
-                    self.write(cx, &led, active, |shard, _| shard.set_features(image));
+                    self.run_internal(cx, &led, active, |shard, _| shard.set_features(image));
                 }
             }
         }
@@ -517,9 +510,9 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         if removed.is_empty() {
             return;
         }
-        for led in self.led_partitions() {
+        for led in self.coordinators() {
             if let State::Active(active) = &mut *locked(&led.state) {
-                self.write(cx, &led, active, |shard, step| {
+                self.run_internal(cx, &led, active, |shard, step| {
                     shard.topics_deleted(&removed, step);
                 });
             }
@@ -533,7 +526,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
         if let Some(led) = led.filter(|led| Arc::ptr_eq(&led.partition, partition))
             && let State::Active(active) = &mut *locked(&led.state)
         {
-            self.run(cx, &led, active, None, |coordinator, now, log| {
+            self.call_coordinator(cx, &led, active, None, |coordinator, now, log| {
                 coordinator.on_high_watermark(now, until, log)
             });
         }
@@ -553,12 +546,12 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
     }
 
     fn tick(&self, cx: &mut Context<'_>) {
-        for led in self.led_partitions() {
+        for led in self.coordinators() {
             let mut state = locked(&led.state);
             match &mut *state {
                 State::Active(active) => {
                     if active.coordinator.next_deadline() <= cx.now.instant {
-                        self.run(cx, &led, active, None, |coordinator, now, log| {
+                        self.call_coordinator(cx, &led, active, None, |coordinator, now, log| {
                             coordinator.tick(now, log)
                         });
                     } else {
@@ -568,7 +561,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
                 }
                 State::Loading(_) => {
                     drop(state);
-                    self.load(cx, &led);
+                    self.continue_loading(cx, &led);
                 }
                 State::Resigned => {}
             }
@@ -576,7 +569,7 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
     }
 }
 
-impl<S: StoredShard> LedPartition<S> {
+impl<S: StoredShard> PartitionCoordinator<S> {
     fn leadership(&self) -> Leadership {
         Leadership {
             partition: self.partition.name.partition,
@@ -610,9 +603,15 @@ mod tests {
     fn key_partitioning_matches_kafka() {
         // Java's String.hashCode is 3242 for "g1", 0 for "" and Integer.MIN_VALUE for
         // "polygenelubricants".
-        assert_eq!(partition_of("g1", 50), PartitionIndex(3242 % 50));
-        assert_eq!(partition_of("", 50), PartitionIndex(0));
-        assert_eq!(partition_of("polygenelubricants", 50), PartitionIndex(0));
-        assert_eq!(partition_of("console-consumer-12345", 1), PartitionIndex(0));
+        assert_eq!(partition_for_key("g1", 50), PartitionIndex(3242 % 50));
+        assert_eq!(partition_for_key("", 50), PartitionIndex(0));
+        assert_eq!(
+            partition_for_key("polygenelubricants", 50),
+            PartitionIndex(0)
+        );
+        assert_eq!(
+            partition_for_key("console-consumer-12345", 1),
+            PartitionIndex(0)
+        );
     }
 }

@@ -14,10 +14,8 @@ use super::metadata::advertised_controller;
 use crate::api::access::OPERATIONS_OMITTED;
 use crate::api::request::Request;
 
-// RENAME BROKERS ENDPOINT_TYPE_BROKER
-const BROKERS: i8 = 1;
-// RENAME CONTROLLERS ENDPOINT_TYPE_CONTROLLER
-const CONTROLLERS: i8 = 2;
+const ENDPOINT_TYPE_BROKER: i8 = 1;
+const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
 
 pub(crate) fn describe_cluster(
     shared: &Shared,
@@ -25,9 +23,9 @@ pub(crate) fn describe_cluster(
     request: &Request<'_>,
     body: DescribeClusterRequest,
 ) -> Reply {
-    if request.version() >= 1 && body.endpoint_type != BROKERS {
+    if request.version() >= 1 && body.endpoint_type != ENDPOINT_TYPE_BROKER {
         let (error, message) = match body.endpoint_type {
-            CONTROLLERS => (
+            ENDPOINT_TYPE_CONTROLLER => (
                 ErrorCode::MismatchedEndpointType,
                 "only controllers describe controllers: connect to the listener of one with \
                  --bootstrap-controller",
@@ -59,7 +57,7 @@ pub(crate) fn describe_cluster(
         })
     });
     request.reply(&DescribeClusterResponse {
-        endpoint_type: BROKERS,
+        endpoint_type: ENDPOINT_TYPE_BROKER,
         cluster_id: Text::from(shared.cluster_id().unwrap_or_default()),
         controller_id: advertised_controller(shared, &image).0,
         brokers: brokers.collect(),

@@ -3,7 +3,7 @@
 
 use codec::Text;
 use environment::Reply;
-use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
 use metadata::{Image, PartitionRegistration, Topic};
 use protocol::ErrorCode;
 use protocol::messages::describe_topic_partitions::response::Cursor;
@@ -76,7 +76,8 @@ pub(crate) fn describe_topic_partitions(
         };
         let (mut described, next) =
             describe_page(&image, &request.from.listener, topic, from, remaining);
-        described.topic_authorized_operations = access.operations(Resource::topic(&name));
+        described.topic_authorized_operations =
+            access.authorized_operations(Resource::topic(&name));
         remaining -= described.partitions.len();
         response.topics.push(described);
         if let Some(partition_index) = next {
@@ -127,8 +128,8 @@ fn topic_error(
     };
     DescribeTopicPartitionsResponseTopic {
         error_code: error.code(),
-        is_internal: WRITTEN_BY_BROKERS.contains(&&*name),
-        topic_authorized_operations: access.operations(Resource::topic(&name)),
+        is_internal: BROKER_WRITTEN_TOPICS.contains(&&*name),
+        topic_authorized_operations: access.authorized_operations(Resource::topic(&name)),
         name: Some(name),
         ..DescribeTopicPartitionsResponseTopic::default()
     }
@@ -153,7 +154,7 @@ fn describe_page(
     let described = DescribeTopicPartitionsResponseTopic {
         name: Some(Text::from(topic.name.as_str())),
         topic_id: topic.id,
-        is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
+        is_internal: BROKER_WRITTEN_TOPICS.contains(&topic.name.as_str()),
         partitions,
         ..DescribeTopicPartitionsResponseTopic::default()
     };

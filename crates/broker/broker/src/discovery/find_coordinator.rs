@@ -19,13 +19,11 @@ use super::leader_queries::{self, LeaderQuery, WaitingRequest};
 use super::{Discovery, topic_creation};
 use crate::api::access::{Access, Operation, Resource, Topics};
 use crate::api::request::Request;
-use crate::coordinator::partition_of;
+use crate::coordinator::partition_for_key;
 use crate::transactions::availability::{self, RejectedTransactions};
 
-// RENAME GROUP KEY_TYPE_GROUP
-const GROUP: i8 = 0;
-// RENAME TRANSACTION KEY_TYPE_TRANSACTION
-const TRANSACTION: i8 = 1;
+const KEY_TYPE_GROUP: i8 = 0;
+const KEY_TYPE_TRANSACTION: i8 = 1;
 /// First version that supports multiple keys per request.
 const BATCHED_VERSION: i16 = 4;
 /// Maximum number of error messages per response. Without a limit, a request with one-byte keys
@@ -50,11 +48,11 @@ pub(crate) fn find_coordinator(
     let single_key = (request.version() < BATCHED_VERSION).then_some(&body.key);
     let keys = || single_key.into_iter().chain(&body.coordinator_keys);
     let may_find = |key: &Text| match acl_resource(body.key_type, key) {
-        Some(resource) => access.may(Operation::Describe, resource),
+        Some(resource) => access.is_allowed(Operation::Describe, resource),
         None => true,
     };
     let has_coordinator = |key: &Text| {
-        body.key_type != TRANSACTION
+        body.key_type != KEY_TYPE_TRANSACTION
             || availability::check_transaction_support(
                 &discovery.shared,
                 rejected_transactions,
@@ -75,7 +73,7 @@ pub(crate) fn find_coordinator(
         return request.reply(&response);
     }
     let missing = internal_topic_for(body.key_type);
-    let missing = missing.filter(|topic| request.topics(&image).internal(topic).is_none());
+    let missing = missing.filter(|topic| request.topics(&image).internal_topic(topic).is_none());
     drop(image);
     if let Some(topic) = missing {
         let topics = vec![TopicName::trusted(topic)];
@@ -90,16 +88,16 @@ pub(crate) fn find_coordinator(
 /// Returns the resource on which the client needs DESCRIBE permission.
 fn acl_resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
     match key_type {
-        GROUP => Some(Resource::group(key)),
-        TRANSACTION => Some(Resource::transactional_id(key)),
+        KEY_TYPE_GROUP => Some(Resource::group(key)),
+        KEY_TYPE_TRANSACTION => Some(Resource::transactional_id(key)),
         _ => None,
     }
 }
 
 pub(crate) fn internal_topic_for(key_type: i8) -> Option<&'static str> {
     match key_type {
-        GROUP => Some(CONSUMER_OFFSETS),
-        TRANSACTION => Some(TRANSACTION_STATE),
+        KEY_TYPE_GROUP => Some(CONSUMER_OFFSETS),
+        KEY_TYPE_TRANSACTION => Some(TRANSACTION_STATE),
         _ => None,
     }
 }
@@ -178,7 +176,7 @@ fn find_for_key(
     key_type: i8,
     key: &str,
 ) -> Result<CoordinatorAddress, (ErrorCode, Text)> {
-    if key_type == TRANSACTION
+    if key_type == KEY_TYPE_TRANSACTION
         && let Err(unavailable) = image.transaction_version()
     {
         let reason = availability::unavailable_message(unavailable);
@@ -198,9 +196,9 @@ fn locate_coordinator(
     topic: &str,
     key: &str,
 ) -> Result<CoordinatorAddress, ErrorCode> {
-    let topic = Topics::new(image).internal(topic);
+    let topic = Topics::new(image).internal_topic(topic);
     let partition =
-        topic.and_then(|topic| topic.partition(partition_of(key, topic.partition_count())));
+        topic.and_then(|topic| topic.partition(partition_for_key(key, topic.partition_count())));
     let leader = partition
         .filter(|partition| partition.has_leader())
         .map(|partition| partition.leader);

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use authorizer_core::Requester;
 use codec::Text;
 use environment::Reply;
-use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
 use metadata::{BrokerRegistration, Image, PartitionRegistration, Topic};
 use protocol::ErrorCode;
 use protocol::messages::metadata::{
@@ -174,7 +174,7 @@ fn add_authorized_operations(access: Access<'_>, topics: &mut [MetadataResponseT
     let topics = topics.iter_mut();
     for topic in topics.filter(|it| !excluded_errors.contains(&it.error_code)) {
         let name = topic.name.as_deref().unwrap_or_default();
-        topic.topic_authorized_operations = access.operations(Resource::topic(name));
+        topic.topic_authorized_operations = access.authorized_operations(Resource::topic(name));
     }
 }
 
@@ -230,7 +230,7 @@ fn describe_requested_topic(
     }
     let error = match &requested.name {
         _ if by_id => ErrorCode::UnknownTopicId,
-        Some(name) if auto_create && !is_creatable(access, name) => {
+        Some(name) if auto_create && !may_create_topic(access, name) => {
             ErrorCode::TopicAuthorizationFailed
         }
         Some(name) if TopicName::new(name).is_err() => ErrorCode::InvalidTopicException,
@@ -246,7 +246,7 @@ fn describe_requested_topic(
         is_internal: requested
             .name
             .as_ref()
-            .is_some_and(|name| WRITTEN_BY_BROKERS.contains(&&**name)),
+            .is_some_and(|name| BROKER_WRITTEN_TOPICS.contains(&&**name)),
         topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()
     }
@@ -271,10 +271,9 @@ fn error_response(body: &MetadataRequest, error: ErrorCode) -> MetadataResponse 
     }
 }
 
-// RENAME is_creatable may_create_topic
-fn is_creatable(access: Access<'_>, name: &str) -> bool {
+fn may_create_topic(access: Access<'_>, name: &str) -> bool {
     let topic = Resource::topic(name);
-    access.may(Operation::Create, Resource::CLUSTER)
+    access.is_allowed(Operation::Create, Resource::CLUSTER)
         || access.check(Operation::Create, topic).is_ok()
 }
 
@@ -292,7 +291,8 @@ fn missing_topics(access: Access<'_>, version: i16, body: &MetadataRequest) -> B
         .filter_map(|topic| topic.name.as_ref())
         .filter(|name| {
             let lookup = topics.by_name(name, Operation::Describe);
-            lookup.err() == Some(ErrorCode::UnknownTopicOrPartition) && is_creatable(access, name)
+            lookup.err() == Some(ErrorCode::UnknownTopicOrPartition)
+                && may_create_topic(access, name)
         })
         .filter_map(|name| TopicName::new(name).ok())
         .collect()
@@ -352,7 +352,7 @@ fn describe_topic(image: &Image, listener: &str, topic: &Topic) -> MetadataRespo
     MetadataResponseTopic {
         name: Some(Text::from(topic.name.as_str())),
         topic_id: topic.id,
-        is_internal: WRITTEN_BY_BROKERS.contains(&topic.name.as_str()),
+        is_internal: BROKER_WRITTEN_TOPICS.contains(&topic.name.as_str()),
         partitions: partitions.collect(),
         topic_authorized_operations: OPERATIONS_OMITTED,
         ..MetadataResponseTopic::default()

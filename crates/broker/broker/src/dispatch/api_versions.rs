@@ -61,8 +61,8 @@ fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVers
         .chain(controller_keys)
         .map(|served| ApiVersion {
             api_key: served.api.code(),
-            min_version: served.lowest,
-            max_version: served.highest,
+            min_version: served.min_version,
+            max_version: served.max_version,
         });
     // Version 3 clients fail on a minimum level of 0, so such features are omitted for them, as in
     // Kafka.

@@ -46,15 +46,14 @@ pub(crate) enum Route {
     Here(Handler),
     /// Forwarded to the active controller. The response is held until this broker has applied the
     /// change.
-    Controller(Prepare),
+    Controller(PrepareForwarding),
     /// Forwarded to the active controller as a read-only request.
     ControllerReads,
 }
 
 type Handler = fn(&Broker, &mut Context<'_>, &Request<'_>, Body<'_>) -> Reply;
 /// Rewrites a request before it is forwarded, or rejects it with a reply.
-// RENAME Prepare PrepareForwarding
-type Prepare = fn(&Broker, &Request<'_>, Bytes) -> Result<Bytes, Reply>;
+type PrepareForwarding = fn(&Broker, &Request<'_>, Bytes) -> Result<Bytes, Reply>;
 
 fn unchanged(_: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
     Ok(frame)

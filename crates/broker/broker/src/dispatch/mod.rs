@@ -45,7 +45,7 @@ pub(crate) fn dispatch(
     // Requests from this process and WriteTxnMarkers are exempt from quotas. Produce and Fetch
     // apply their own quotas.
     let is_limited =
-        from.login != AuthenticationState::OwnProcess && key != ApiKey::WriteTxnMarkers;
+        from.authentication != AuthenticationState::OwnProcess && key != ApiKey::WriteTxnMarkers;
     let throttle_time = match key {
         _ if !is_limited => Duration::ZERO,
         ApiKey::Produce | ApiKey::Fetch => Duration::ZERO,
@@ -64,7 +64,7 @@ pub(crate) fn dispatch(
             correlation_id: header.correlation_id,
             throttle_time_ms: quotas::milliseconds(throttle_time),
         },
-        bytes: frame.len(),
+        size_bytes: frame.len(),
         counts_toward_time_quota: Cell::new(is_limited),
         client_id: header.client_id.clone(),
         metadata: &broker.shared.image,

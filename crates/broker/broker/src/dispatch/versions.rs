@@ -7,10 +7,8 @@ use super::apis::{APIS, Api};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ApiVersionRange {
     pub(crate) api: ApiKey,
-    // RENAME lowest min_version
-    pub(crate) lowest: i16,
-    // RENAME highest max_version
-    pub(crate) highest: i16,
+    pub(crate) min_version: i16,
+    pub(crate) max_version: i16,
 }
 
 pub(crate) fn supported_versions() -> impl Iterator<Item = ApiVersionRange> {
@@ -22,8 +20,8 @@ fn stable_range(api: ApiKey) -> ApiVersionRange {
     let versions = api.versions();
     ApiVersionRange {
         api,
-        lowest: versions.lowest,
-        highest: versions.highest,
+        min_version: versions.lowest,
+        max_version: versions.highest,
     }
 }
 
@@ -70,7 +68,7 @@ pub(crate) fn controller_apis() -> impl Iterator<Item = ApiVersionRange> {
 pub(crate) fn advertised_versions() -> impl Iterator<Item = ApiVersionRange> {
     supported_versions().map(|served| match served.api {
         ApiKey::Produce => ApiVersionRange {
-            lowest: 0,
+            min_version: 0,
             ..served
         },
         _ => served,

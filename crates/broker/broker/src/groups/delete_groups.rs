@@ -56,7 +56,7 @@ pub(crate) fn delete_groups(
             request.to,
             group,
             |groups, ticket, step| {
-                started.start();
+                started.mark_started();
                 groups.delete_group(ticket, &id, step);
             },
             move |group_response| {

@@ -24,8 +24,7 @@ impl DeletionAudit {
     }
 
     /// Notes that the deletion reached an active coordinator, which may write its records.
-    // RENAME start mark_started
-    pub(super) fn start(&self) {
+    pub(super) fn mark_started(&self) {
         self.is_started.store(true, Ordering::Relaxed);
     }
 

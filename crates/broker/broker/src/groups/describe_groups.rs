@@ -37,7 +37,7 @@ pub(crate) fn describe_groups(
         let described = describe_group(group_coordinator, request.version(), group);
         let includes_operations = body.include_authorized_operations && described.error_code == 0;
         let authorized_operations = if includes_operations {
-            access.operations(Resource::group(group))
+            access.authorized_operations(Resource::group(group))
         } else {
             described.authorized_operations
         };
@@ -75,7 +75,7 @@ fn describe_group(
         .into_iter()
         .map(|member| DescribedGroupMember {
             member_id: Text::from(member.member.as_str()),
-            group_instance_id: instance_text(member.instance.as_ref()),
+            group_instance_id: instance_text(member.instance_id.as_ref()),
             client_id: Text::from(&*member.client_id),
             client_host: Text::from(&*member.client_host),
             member_metadata: member.metadata,

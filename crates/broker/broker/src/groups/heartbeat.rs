@@ -27,7 +27,7 @@ pub(crate) fn heartbeat(
     let heartbeat = Heartbeat {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: to_instance_id(body.group_instance_id.as_ref()),
+        instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
     };
     group_coordinator.submit(

@@ -47,7 +47,7 @@ pub(crate) fn join_group(
     let join = Join {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: to_instance_id(body.group_instance_id.as_ref()),
+        instance_id: to_instance_id(body.group_instance_id.as_ref()),
         client_id: request
             .client_id
             .as_ref()
@@ -64,7 +64,7 @@ pub(crate) fn join_group(
         protocols: protocols.collect(),
         requires_known_member_id: version >= KNOWN_MEMBER_ID_VERSION,
         supports_skipping_assignment: version >= SKIP_ASSIGNMENT_VERSION,
-        random: shared.random_id(),
+        member_id_entropy: shared.random_id(),
     };
     let member = body.member_id.detached();
     release_buffer(group_coordinator.submit(
@@ -117,7 +117,7 @@ fn joined_response(version: i16, joined: JoinSuccess) -> JoinGroupResponse {
         .into_iter()
         .map(|member| JoinGroupResponseMember {
             member_id: Text::from(member.member.as_str()),
-            group_instance_id: instance_text(member.instance.as_ref()),
+            group_instance_id: instance_text(member.instance_id.as_ref()),
             metadata: member.metadata,
         });
     JoinGroupResponse {

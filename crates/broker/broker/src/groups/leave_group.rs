@@ -34,12 +34,12 @@ pub(crate) fn leave_group(
     let members = if version < BATCHED_VERSION {
         vec![LeavingMember {
             member: (&*body.member_id).into(),
-            instance: None,
+            instance_id: None,
         }]
     } else {
         let members = body.members.iter().map(|member| LeavingMember {
             member: (&*member.member_id).into(),
-            instance: to_instance_id(member.group_instance_id.as_ref()),
+            instance_id: to_instance_id(member.group_instance_id.as_ref()),
         });
         members.collect()
     };
@@ -78,7 +78,7 @@ fn build_response(version: i16, result: Result<GroupResponse, Unavailable>) -> L
         Ok(outcomes) => {
             let members = outcomes.iter().map(|outcome| MemberResponse {
                 member_id: Text::from(outcome.member.as_str()),
-                group_instance_id: instance_text(outcome.instance.as_ref()),
+                group_instance_id: instance_text(outcome.instance_id.as_ref()),
                 error_code: code(outcome),
             });
             LeaveGroupResponse {

@@ -12,8 +12,7 @@ use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
 /// The only supported group type.
-// RENAME CLASSIC CLASSIC_GROUP_TYPE
-const CLASSIC: &str = "classic";
+const CLASSIC_GROUP_TYPE: &str = "classic";
 
 pub(crate) fn list_groups(
     shared: &Shared,
@@ -30,22 +29,23 @@ pub(crate) fn list_groups(
     };
     let image = shared.image.load();
     let access = request.access(&image);
-    let may_describe_all = access.may(Operation::Describe, Resource::CLUSTER);
-    let may_describe =
-        |group: &str| may_describe_all || access.may(Operation::Describe, Resource::group(group));
+    let may_describe_all = access.is_allowed(Operation::Describe, Resource::CLUSTER);
+    let may_describe = |group: &str| {
+        may_describe_all || access.is_allowed(Operation::Describe, Resource::group(group))
+    };
     let mut listed = Vec::new();
     let result = group_coordinator.read_all(|groups| {
         let groups = groups.list();
         let matching = groups.filter(|group| {
             matches_filter(&body.states_filter, group.state.name())
-                && matches_filter(&body.types_filter, CLASSIC)
+                && matches_filter(&body.types_filter, CLASSIC_GROUP_TYPE)
                 && may_describe(group.group.as_str())
         });
         listed.extend(matching.map(|group| ListedGroup {
             group_id: Text::from(group.group.as_str()),
             protocol_type: Text::from(&*group.protocol_type),
             group_state: Text::from(group.state.name()),
-            group_type: Text::from(CLASSIC),
+            group_type: Text::from(CLASSIC_GROUP_TYPE),
         }));
     });
     let response = match result {

@@ -82,7 +82,7 @@ pub(crate) fn offset_commit(
     let commit = Commit {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: to_instance_id(body.group_instance_id.as_ref()),
+        instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
         retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
         offsets,

@@ -75,7 +75,7 @@ pub(crate) fn offset_delete(
         request.to,
         &body.group_id,
         |groups, ticket, step| {
-            started.start();
+            started.mark_started();
             groups.delete_offsets(ticket, &delete, step);
         },
         move |result| {

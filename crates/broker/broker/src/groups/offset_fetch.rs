@@ -154,7 +154,7 @@ fn to_batched_group(body: OffsetFetchRequest) -> OffsetFetchRequestGroup {
 /// Returns whether the client may describe `topic`. A request for all offsets omits the topics that
 /// the client may not describe.
 fn may_describe(access: Access<'_>, topic: &TopicName) -> bool {
-    access.may(Operation::Describe, Resource::topic(topic.as_str()))
+    access.is_allowed(Operation::Describe, Resource::topic(topic.as_str()))
 }
 
 fn topic_to_fetch(

@@ -48,9 +48,9 @@ pub(crate) fn new(config: &BrokerConfig) -> Groups {
 
 impl StoredShard for Groups {
     const TOPIC: &'static str = CONSUMER_OFFSETS;
-    const CONTENT: &'static str = "consumer groups";
+    const CONTENT_DESCRIPTION: &'static str = "consumer groups";
 
-    fn storage(config: &BrokerConfig) -> StorageConfig {
+    fn storage_config(config: &BrokerConfig) -> StorageConfig {
         let codec = config.offsets.topic_compression_codec;
         StorageConfig {
             compression: Compression::from_id(codec).unwrap_or(Compression::None),
@@ -128,7 +128,7 @@ fn group_value(value: &GroupMetadata) -> GroupMetadataValue {
     let members = value.members.iter().map(|member| WireMember {
         member_id: Text::from(member.member.as_str()),
         group_instance_id: member
-            .instance
+            .instance_id
             .as_ref()
             .map(|instance| Text::from(instance.as_str())),
         client_id: Text::from(&*member.client_id),
@@ -194,7 +194,7 @@ fn committed_offset(value: OffsetCommitValue) -> CommittedOffset {
 fn group_metadata(value: GroupMetadataValue) -> GroupMetadata {
     let members = value.members.into_iter().map(|member| MemberMetadata {
         member: MemberId::new(&member.member_id),
-        instance: member
+        instance_id: member
             .group_instance_id
             .map(|instance| InstanceId::new(&instance)),
         client_id: Arc::from(&*member.client_id),
@@ -246,7 +246,7 @@ mod tests {
     fn group_and_offset_records_round_trip() {
         let member = MemberMetadata {
             member: MemberId::new("c-1"),
-            instance: Some(InstanceId::new("i")),
+            instance_id: Some(InstanceId::new("i")),
             client_id: "c".into(),
             client_host: "/127.0.0.1".into(),
             rebalance_timeout_ms: 300_000,

@@ -14,8 +14,7 @@ use crate::api::request::Request;
 use crate::coordinator::Unavailable;
 
 /// First version that requires the protocol type and name (KIP-559).
-// RENAME PROTOCOL_VERSION PROTOCOL_REQUIRED_VERSION
-const PROTOCOL_VERSION: i16 = 5;
+const PROTOCOL_REQUIRED_VERSION: i16 = 5;
 
 pub(crate) fn sync_group(
     group_coordinator: &GroupCoordinator,
@@ -24,7 +23,7 @@ pub(crate) fn sync_group(
     body: SyncGroupRequest,
 ) -> Reply {
     let has_protocol = body.protocol_type.is_some() && body.protocol_name.is_some();
-    if request.version() >= PROTOCOL_VERSION && !has_protocol {
+    if request.version() >= PROTOCOL_REQUIRED_VERSION && !has_protocol {
         return request.reply(&error_response(ErrorCode::InconsistentGroupProtocol));
     }
     if let Err(error) = request.check(Operation::Read, Resource::group(&body.group_id)) {
@@ -36,7 +35,7 @@ pub(crate) fn sync_group(
     let sync = Sync {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: to_instance_id(body.group_instance_id.as_ref()),
+        instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id),
         protocol_type: body.protocol_type.as_ref().map(shared_str),
         protocol: body.protocol_name.as_ref().map(shared_str),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use authorizer_core::Change;
 use environment::{Output, Reply};
-use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
 use protocol::ErrorCode;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest,
@@ -18,7 +18,7 @@ use replicas::partitions::{HostedPartition, PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::Shared;
-use replicas::waiting::{Pending, PendingDelete, Slot, Waiter};
+use replicas::waiting::{PendingDelete, PendingRequest, Slot, Waiter};
 use types::{Now, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource};
@@ -27,8 +27,7 @@ use crate::api::parts::PartitionResult;
 use crate::api::request::Request;
 
 /// Special offset that means the high watermark.
-// RENAME TO_HIGH_WATERMARK HIGH_WATERMARK_OFFSET
-const TO_HIGH_WATERMARK: i64 = -1;
+const HIGH_WATERMARK_OFFSET: i64 = -1;
 
 pub(crate) fn delete_records(
     shared: &Shared,
@@ -38,7 +37,7 @@ pub(crate) fn delete_records(
     body: DeleteRecordsRequest,
 ) -> Reply {
     let image = shared.image.load();
-    let pending = Arc::new(Pending::new(
+    let pending = Arc::new(PendingRequest::new(
         request.to,
         &request.from.listener,
         response_template(&body),
@@ -48,14 +47,14 @@ pub(crate) fn delete_records(
         for (partition_index, requested) in topic.partitions.iter().enumerate() {
             let index = PartitionIndex(requested.partition_index);
             let topics = request.topics(&image);
-            let resolved = topics.with_partition(&topic.name, index, Operation::Delete);
+            let resolved = topics.by_name_and_partition(&topic.name, index, Operation::Delete);
             let slot = Slot {
                 topic: topic_index,
                 partition: partition_index,
             };
             let result = match resolved {
                 Err(error) => Err(error),
-                Ok(_) if WRITTEN_BY_BROKERS.contains(&&*topic.name) => {
+                Ok(_) if BROKER_WRITTEN_TOPICS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
                 Ok(resolved) => delete_from_partition(
@@ -123,7 +122,7 @@ fn delete_from_partition(
             let outcome = hosted.complete_or_wait(condition, below, epoch, || {
                 // Register the waiter under the partition lock. Once the lock is released, a
                 // follower fetch may complete the wait.
-                pending.open(slot);
+                pending.mark_waiting(slot);
                 Waiter::Delete(pending.clone(), slot)
             });
             let is_waiting = outcome == AckOutcome::Waiting;
@@ -202,7 +201,7 @@ fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Of
         return Err(ReadFailure::NotLeader);
     }
     let offsets = hosted.replica.offsets();
-    let below = if offset == TO_HIGH_WATERMARK {
+    let below = if offset == HIGH_WATERMARK_OFFSET {
         offsets.high_watermark
     } else {
         Offset(offset)

@@ -53,8 +53,7 @@ fn is_timestamp_supported(version: i16, timestamp: i64) -> bool {
 struct Visibility {
     isolation: Isolation,
     /// Whether a follower also responds, as it does for debugging tools.
-    // RENAME any_replica allows_followers
-    any_replica: bool,
+    allows_followers: bool,
 }
 
 enum LookupError {
@@ -104,7 +103,7 @@ pub(crate) fn list_offsets(
     // have only the ClusterAction permission.
     let access = request.access(&image);
     let is_follower =
-        body.replica_id >= 0 && access.may(Operation::ClusterAction, Resource::CLUSTER);
+        body.replica_id >= 0 && access.is_allowed(Operation::ClusterAction, Resource::CLUSTER);
     let visible = if is_follower {
         Topics::new(&image)
     } else {
@@ -118,7 +117,7 @@ pub(crate) fn list_offsets(
             }
             let visibility = Visibility {
                 isolation,
-                any_replica,
+                allows_followers: any_replica,
             };
             list_offset(
                 replicas,
@@ -155,7 +154,7 @@ fn list_offset(
     if !is_timestamp_supported(version, requested.timestamp) {
         return failed(ErrorCode::UnsupportedVersion);
     }
-    let resolved = match topics.with_partition(topic, index, Operation::Describe) {
+    let resolved = match topics.by_name_and_partition(topic, index, Operation::Describe) {
         Ok(resolved) => resolved,
         Err(error) => return failed(error),
     };
@@ -195,7 +194,7 @@ fn find_offset(
     visibility: Visibility,
 ) -> Result<Option<TimestampAndOffset>, LookupError> {
     hosted.check_epoch(epoch).map_err(LookupError::Read)?;
-    if !visibility.any_replica && !matches!(hosted.replica.role(), Role::Leader(_)) {
+    if !visibility.allows_followers && !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(LookupError::Read(ReadFailure::NotLeader));
     }
     let log_failed = |error| LookupError::Read(ReadFailure::Log(error));

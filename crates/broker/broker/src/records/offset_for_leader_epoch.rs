@@ -26,7 +26,7 @@ pub(crate) fn offset_for_leader_epoch(
 ) -> Reply {
     let image = shared.image.load();
     let access = request.access(&image);
-    let is_broker = access.may(Operation::ClusterAction, Resource::CLUSTER);
+    let is_broker = access.is_allowed(Operation::ClusterAction, Resource::CLUSTER);
     let topics = body.topics.iter().map(|topic| {
         let partitions = topic.partitions.iter().map(|requested| {
             let index = PartitionIndex(requested.partition);
@@ -36,7 +36,7 @@ pub(crate) fn offset_for_leader_epoch(
                     .ok_or(ErrorCode::UnknownTopicOrPartition),
                 false => {
                     let topics = access.topics();
-                    topics.with_partition(&topic.topic, index, Operation::Describe)
+                    topics.by_name_and_partition(&topic.topic, index, Operation::Describe)
                 }
             };
             match resolved {

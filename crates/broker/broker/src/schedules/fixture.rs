@@ -41,10 +41,8 @@ pub(super) const FOLLOWER_EPOCH: i64 = 102;
 pub(super) const TOPIC_ID: Uuid = Uuid::from_u128(0x7000);
 
 const CONTROLLER: i32 = 9;
-// RENAME EPOCH CONTROLLER_EPOCH
-const EPOCH: ControllerEpoch = ControllerEpoch(1);
-// RENAME DIRECTORY DIRECTORY_ID
-const DIRECTORY: Uuid = Uuid::from_u128(0x1_0000_0000);
+const CONTROLLER_EPOCH: ControllerEpoch = ControllerEpoch(1);
+const DIRECTORY_ID: Uuid = Uuid::from_u128(0x1_0000_0000);
 const SETTINGS: &str = "node.id=1\n\
                         process.roles=broker\n\
                         listeners=PLAINTEXT://localhost:9092\n\
@@ -78,8 +76,7 @@ impl Clock for FakeEnvironment {
 
 /// Outputs of the broker that a test completes or checks later.
 #[derive(Default)]
-// RENAME Pending PendingOutputs
-pub(super) struct Pending {
+pub(super) struct PendingOutputs {
     pub(super) calls: Vec<Call>,
     pub(super) flushes: VecDeque<(JobId, Vec<Arc<dyn File>>)>,
     pub(super) jobs: VecDeque<(JobId, Arc<dyn Job>)>,
@@ -90,7 +87,7 @@ pub(super) struct Pending {
 pub(super) struct Fixture {
     pub(super) broker: Broker,
     pub(super) disk: Arc<SimDisk>,
-    pending: Mutex<Pending>,
+    pending: Mutex<PendingOutputs>,
     responses: Mutex<BTreeMap<RequestId, Vec<(TestRequest, Bytes)>>>,
     requests: Mutex<BTreeMap<RequestId, TestRequest>>,
 }
@@ -102,8 +99,7 @@ fn time_after(after: Duration) -> Now {
     }
 }
 
-// RENAME broker new_broker
-fn broker(disk: Arc<SimDisk>) -> Broker {
+fn new_broker(disk: Arc<SimDisk>) -> Broker {
     let properties = Properties::parse(SETTINGS).expect("properties");
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").expect("settings");
     let entropy = Arc::new(FakeEnvironment::default());
@@ -154,14 +150,13 @@ fn registration_record(id: i32, epoch: i64, incarnation_id: Uuid) -> Record {
         incarnation_id,
         end_points: vec![end_point],
         fenced: false,
-        log_dirs: vec![DIRECTORY],
+        log_dirs: vec![DIRECTORY_ID],
         ..Default::default()
     }
     .into()
 }
 
-// RENAME topic topic_records
-pub(super) fn topic(name: &str, id: Uuid) -> [Record; 2] {
+pub(super) fn topic_records(name: &str, id: Uuid) -> [Record; 2] {
     let topic = TopicRecord {
         name: name.into(),
         topic_id: id,
@@ -174,7 +169,7 @@ pub(super) fn topic(name: &str, id: Uuid) -> [Record; 2] {
         leader: LEADER,
         leader_epoch: LEADER_EPOCH,
         partition_epoch: 0,
-        directories: vec![DIRECTORY, DIRECTORY],
+        directories: vec![DIRECTORY_ID, DIRECTORY_ID],
         ..Default::default()
     };
     [topic.into(), partition.into()]
@@ -185,7 +180,7 @@ impl Fixture {
     pub(super) fn new() -> Arc<Self> {
         let disk = Arc::new(SimDisk::new());
         let fixture = Self {
-            broker: broker(Arc::clone(&disk)),
+            broker: new_broker(Arc::clone(&disk)),
             disk,
             pending: Mutex::default(),
             responses: Mutex::default(),
@@ -196,9 +191,9 @@ impl Fixture {
             registration_record(LEADER, 101, incarnation),
             registration_record(FOLLOWER, FOLLOWER_EPOCH, Uuid::from_u128(2)),
         ];
-        records.extend(topic("topic", TOPIC_ID));
+        records.extend(topic_records("topic", TOPIC_ID));
         fixture.tick(Duration::ZERO);
-        fixture.commit(&records);
+        fixture.commit_metadata(&records);
         let mut out = Vec::new();
         fixture
             .broker
@@ -208,11 +203,10 @@ impl Fixture {
     }
 
     /// Delivers `records` to the broker as committed metadata.
-    // RENAME commit commit_metadata
-    pub(super) fn commit(&self, records: &[Record]) {
+    pub(super) fn commit_metadata(&self, records: &[Record]) {
         let call = self.take_call(Lane::Metadata).expect("a metadata fetch");
         let offset = Offset(self.broker.image().position().offset.0 + 1);
-        let mut batch = BatchBuilder::new(offset).leader_epoch(LeaderEpoch(EPOCH.0));
+        let mut batch = BatchBuilder::new(offset).leader_epoch(LeaderEpoch(CONTROLLER_EPOCH.0));
         for record in records {
             let value = record.encode().expect("an encodable record");
             batch.append(Timestamp(1), None, Some(&value), &[]);
@@ -228,15 +222,15 @@ impl Fixture {
             leader,
             ..Default::default()
         };
-        self.commit(&[change.into()]);
+        self.commit_metadata(&[change.into()]);
     }
 
     pub(super) fn create_topic(&self, name: &str) {
-        self.commit(&topic(name, Uuid::from_u128(0x8000)));
+        self.commit_metadata(&topic_records(name, Uuid::from_u128(0x8000)));
     }
 
     pub(super) fn delete_topic(&self) {
-        self.commit(&[RemoveTopicRecord { topic_id: TOPIC_ID }.into()]);
+        self.commit_metadata(&[RemoveTopicRecord { topic_id: TOPIC_ID }.into()]);
     }
 
     pub(super) fn expire_deadlines(&self) {
@@ -298,7 +292,7 @@ impl Fixture {
         };
         fetch.max_wait_ms = 0;
         self.send_and_receive(100, &TestRequest::Fetch(fetch))
-            .session()
+            .session_id()
     }
 
     fn record_response(&self, id: RequestId, reply: Reply) {
@@ -381,15 +375,14 @@ impl Fixture {
         let correlation_id = i32::try_from(call.id.0).expect("few calls");
         let frame = encode_response(api, version, correlation_id, response);
         let frame = frame.expect("it fits").into_bytes().expect("in memory");
-        self.deliver(Event::CallCompleted(
+        self.deliver_event(Event::CallCompleted(
             call.id,
             Ok(Response { version, frame }),
         ));
     }
 
     /// Delivers an event on the calling thread.
-    // RENAME deliver deliver_event
-    pub(super) fn deliver(&self, event: Event) {
+    pub(super) fn deliver_event(&self, event: Event) {
         self.deliver_at(Duration::ZERO, event);
     }
 
@@ -407,7 +400,7 @@ impl Fixture {
     }
 
     /// The outputs that await a completion. The guard must be dropped before the broker is called.
-    pub(super) fn pending(&self) -> MutexGuard<'_, Pending> {
+    pub(super) fn pending(&self) -> MutexGuard<'_, PendingOutputs> {
         self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -435,7 +428,7 @@ impl Fixture {
         let next = || self.pending().flushes.pop_front();
         while let Some((id, files)) = next() {
             let result = files.iter().try_for_each(|file| file.sync_data());
-            self.deliver(Event::JobCompleted(id, result));
+            self.deliver_event(Event::JobCompleted(id, result));
         }
     }
 
@@ -444,7 +437,7 @@ impl Fixture {
         let next = || self.pending().jobs.pop_front();
         while let Some((id, job)) = next() {
             shuttle::thread::sleep(Duration::ZERO);
-            self.deliver(Event::JobCompleted(id, job.run()));
+            self.deliver_event(Event::JobCompleted(id, job.run()));
         }
     }
 

@@ -13,8 +13,8 @@ use types::Uuid;
 
 use super::fixture::{Fixture, LEADER};
 use super::partition::{
-    COMPACTED, add_topic, consume, fetch, fixture_with_records, produce, request, segment_files,
-    spawn, with_offsets,
+    COMPACTED_SETTINGS, add_topic, consume, fetch, fixture_with_records, produce, segment_files,
+    send_and_receive, spawn, with_offsets,
 };
 use super::requests::TestRequest;
 use super::{explore_interleavings, join_all};
@@ -25,7 +25,7 @@ const SHORT_DELAY: Duration = Duration::from_millis(500);
 #[test]
 fn compaction_keeps_the_latest_record_of_each_key() {
     explore_interleavings("compaction, produce and fetch", || {
-        let fixture = fixture_with_records(&COMPACTED, b"abab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"abab");
         join_all(vec![
             spawn(&fixture, |fixture| {
                 fixture.fire_timer(Task::Compact);
@@ -77,7 +77,7 @@ fn retention_deletes_only_a_prefix_of_the_log() {
                     if response.error() == ErrorCode::OffsetOutOfRange {
                         assert!(fetch(fixture, 4).offset() > offset);
                     } else {
-                        assert_eq!(response.keys().first(), Some(&(offset, key)));
+                        assert_eq!(response.offsets_and_keys().first(), Some(&(offset, key)));
                     }
                 }
             }),
@@ -152,7 +152,7 @@ fn scrub(fixture: &Fixture) {
 #[test]
 fn scrubbing_finds_no_corruption_in_a_log_that_is_being_compacted() {
     explore_interleavings("scrubbing, compaction, produce and fetch", || {
-        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
         join_all(vec![
             spawn(&fixture, scrub),
             spawn(&fixture, |fixture| {
@@ -219,7 +219,7 @@ fn corrupt_records_are_never_served_during_repair() {
                 for _ in 0..2 {
                     let response = fetch(fixture, 1);
                     if response.error() == ErrorCode::None {
-                        assert_eq!(response.keys().first(), Some(&(1, b'b')));
+                        assert_eq!(response.offsets_and_keys().first(), Some(&(1, b'b')));
                     }
                 }
             }),
@@ -232,10 +232,10 @@ fn corrupt_records_are_never_served_during_repair() {
 #[test]
 fn topic_deletion_during_maintenance_removes_all_segments() {
     explore_interleavings("topic deletion, maintenance, produce and fetch", || {
-        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
         let succeeds_or_is_unknown = |test_request: TestRequest| {
             move |fixture: &Fixture| {
-                let error = request(fixture, &test_request).error();
+                let error = send_and_receive(fixture, &test_request).error();
                 let expected = [
                     ErrorCode::None,
                     ErrorCode::UnknownTopicId,
@@ -292,7 +292,7 @@ fn loading_coordinator() -> Arc<Fixture> {
     );
     for offset in 1..=3 {
         assert_eq!(
-            request(&fixture, &TestRequest::commit_offset(offset)).error(),
+            send_and_receive(&fixture, &TestRequest::commit_offset(offset)).error(),
             ErrorCode::None
         );
     }
@@ -302,8 +302,8 @@ fn loading_coordinator() -> Arc<Fixture> {
         leader: LEADER,
         ..Default::default()
     };
-    fixture.commit(&[new_epoch.into()]);
-    let error = request(&fixture, &TestRequest::fetch_offsets()).error();
+    fixture.commit_metadata(&[new_epoch.into()]);
+    let error = send_and_receive(&fixture, &TestRequest::fetch_offsets()).error();
     assert_eq!(error, ErrorCode::CoordinatorLoadInProgress);
     fixture
 }
@@ -322,7 +322,7 @@ fn coordinator_serves_no_offsets_until_loading_completes() {
                 }),
                 spawn(&fixture, |fixture| {
                     for _ in 0..3 {
-                        let response = request(fixture, &TestRequest::fetch_offsets());
+                        let response = send_and_receive(fixture, &TestRequest::fetch_offsets());
                         if response.error() != ErrorCode::CoordinatorLoadInProgress {
                             assert_eq!(response.error(), ErrorCode::None);
                             assert!(response.offset() >= 3, "stale offset {}", response.offset());
@@ -341,7 +341,7 @@ fn coordinator_serves_no_offsets_until_loading_completes() {
                 error => panic!("the commit failed with {error:?}"),
             };
             assert_eq!(
-                request(&fixture, &TestRequest::fetch_offsets()).offset(),
+                send_and_receive(&fixture, &TestRequest::fetch_offsets()).offset(),
                 expected
             );
         },

@@ -23,8 +23,7 @@ use fixture::{FOLLOWER, Fixture, LEADER, LEADER_EPOCH};
 use requests::TestRequest;
 
 /// Number of interleavings per scenario for each scheduler (random and PCT).
-// RENAME INTERLEAVINGS INTERLEAVING_COUNT
-const INTERLEAVINGS: usize = 400;
+const INTERLEAVING_COUNT: usize = 400;
 /// Bug depth of the PCT scheduler, which bounds the number of forced preemptions.
 const PCT_DEPTH: usize = 3;
 /// Stack size of a test thread, which must be large enough to handle requests.
@@ -34,7 +33,7 @@ const STACK_BYTES: usize = 1 << 20;
 fn explore_interleavings(name: &str, scenario: fn()) {
     let factor = std::env::var("HIGHWATER_ORDERS").ok();
     let factor = factor.and_then(|text| text.parse().ok()).unwrap_or(1_usize);
-    let iterations = INTERLEAVINGS * factor;
+    let iterations = INTERLEAVING_COUNT * factor;
     let schedulers: [Box<dyn Scheduler + Send>; 2] = [
         Box::new(RandomScheduler::new_from_seed(17, iterations)),
         Box::new(PctScheduler::new_from_seed(17, PCT_DEPTH, iterations)),

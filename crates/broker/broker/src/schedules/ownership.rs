@@ -13,8 +13,8 @@ use types::Uuid;
 
 use super::fixture::Fixture;
 use super::partition::{
-    COMPACTED, add_topic, consume, fixture_with_records, produce, segment_files, send, spawn,
-    with_offsets,
+    COMPACTED_SETTINGS, add_topic, consume, fixture_with_records, produce, segment_files, send,
+    spawn, with_offsets,
 };
 use super::requests::TestRequest;
 use super::{explore_interleavings, join_all, run_single_threaded};
@@ -30,7 +30,7 @@ fn finish_cleaning(fixture: &Fixture) {
         jobs.remove(index)
     };
     while let Some((id, step)) = next_step() {
-        fixture.deliver(Event::JobCompleted(id, step.run()));
+        fixture.deliver_event(Event::JobCompleted(id, step.run()));
     }
 }
 
@@ -39,13 +39,13 @@ fn concurrent_compaction_triggers_respect_cleaner_thread_limit() {
     explore_interleavings(
         "a cleaning completes while the compaction timer fires",
         || {
-            let fixture = fixture_with_records(&COMPACTED, b"aab");
+            let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
             fixture.fire_timer(Task::Compact);
             add_topic(
                 &fixture,
                 "other",
                 Uuid::from_u128(0x8000),
-                &COMPACTED,
+                &COMPACTED_SETTINGS,
                 b"aab",
             );
             produce(&fixture, b"bcc");
@@ -77,7 +77,7 @@ fn has_checkpoint(fixture: &Fixture) -> bool {
 #[test]
 fn background_work_is_queued_while_another_task_runs() {
     run_single_threaded(|| {
-        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
         fixture.fire_timer(Task::Compact);
         fixture.while_background_is_busy(|fixture| {
             fixture.fire_timer(Task::Checkpoint);
@@ -99,7 +99,7 @@ fn shutdown_closes_logs_after_the_running_task() {
     run_single_threaded(|| {
         let fixture = fixture_with_records(&[], b"ab");
         fixture.while_background_is_busy(|fixture| {
-            fixture.deliver(Event::Stop);
+            fixture.deliver_event(Event::Stop);
             assert!(!fixture.pending().has_stopped);
         });
         assert!(fixture.pending().has_stopped);

@@ -10,12 +10,11 @@ use protocol::ErrorCode;
 use shuttle::thread::{self, JoinHandle};
 use types::Uuid;
 
-use super::fixture::{Fixture, LEADER, TOPIC_ID, topic};
+use super::fixture::{Fixture, LEADER, TOPIC_ID, topic_records};
 use super::requests::{ResponseSummary, TestRequest};
 
 /// Settings of a topic that is compacted as soon as any closed segment is dirty.
-// RENAME COMPACTED COMPACTED_SETTINGS
-pub(super) const COMPACTED: [(&str, &str); 2] = [
+pub(super) const COMPACTED_SETTINGS: [(&str, &str); 2] = [
     ("cleanup.policy", "compact"),
     ("min.cleanable.dirty.ratio", "0"),
 ];
@@ -36,7 +35,7 @@ pub(super) fn add_topic(
     settings: &[(&str, &str)],
     keys: &[u8],
 ) {
-    fixture.commit(&topic(name, id));
+    fixture.commit_metadata(&topic_records(name, id));
     configure_and_fill(fixture, (name, id), settings, keys);
 }
 
@@ -54,8 +53,8 @@ fn configure_and_fill(
     let mut records: Vec<_> = settings
         .map(|(name, value)| config_record(topic, name, value))
         .collect();
-    records.push(shrink_isr(id));
-    fixture.commit(&records);
+    records.push(shrink_isr_record(id));
+    fixture.commit_metadata(&records);
     produce_to(fixture, id, keys);
     fixture.run_flushes();
 }
@@ -72,8 +71,7 @@ fn config_record(topic: &str, name: &str, value: &str) -> Record {
 }
 
 /// Builds the metadata record that removes the follower from the ISR.
-// RENAME shrink_isr shrink_isr_record
-fn shrink_isr(topic_id: Uuid) -> Record {
+fn shrink_isr_record(topic_id: Uuid) -> Record {
     PartitionChangeRecord {
         topic_id,
         partition_id: 0,
@@ -92,8 +90,7 @@ pub(super) fn send(fixture: &Fixture, request: &TestRequest) -> u64 {
 }
 
 /// Sends a request that must complete without waiting.
-// RENAME request send_and_receive
-pub(super) fn request(fixture: &Fixture, request: &TestRequest) -> ResponseSummary {
+pub(super) fn send_and_receive(fixture: &Fixture, request: &TestRequest) -> ResponseSummary {
     fixture.only_response(send(fixture, request), 0)
 }
 
@@ -105,7 +102,7 @@ pub(super) fn produce(fixture: &Fixture, keys: &[u8]) {
 fn produce_to(fixture: &Fixture, topic_id: Uuid, keys: &[u8]) {
     for key in keys {
         assert_eq!(
-            request(fixture, &TestRequest::produce_key(topic_id, *key)).error(),
+            send_and_receive(fixture, &TestRequest::produce_key(topic_id, *key)).error(),
             ErrorCode::None
         );
     }
@@ -117,7 +114,7 @@ pub(super) fn fetch(fixture: &Fixture, offset: i64) -> ResponseSummary {
         unreachable!("a fetch");
     };
     fetch.max_wait_ms = 0;
-    request(fixture, &TestRequest::Fetch(fetch))
+    send_and_receive(fixture, &TestRequest::Fetch(fetch))
 }
 
 /// Returns the offset and key of every record from `offset` to the high watermark.
@@ -130,7 +127,12 @@ pub(super) fn consume(fixture: &Fixture, mut offset: i64) -> Vec<(i64, u8)> {
         let Some(last) = batches.last() else {
             return all;
         };
-        all.extend(response.keys().into_iter().filter(|(at, _)| *at >= offset));
+        all.extend(
+            response
+                .offsets_and_keys()
+                .into_iter()
+                .filter(|(at, _)| *at >= offset),
+        );
         offset = last.expect("a batch").header().next_offset().0;
     }
 }

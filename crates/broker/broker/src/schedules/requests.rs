@@ -18,12 +18,10 @@ use super::fixture::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
 const PRODUCE_VERSION: i16 = 13;
 const FETCH_VERSION: i16 = 17;
 const METADATA_VERSION: i16 = 12;
-// RENAME OFFSETS_VERSION OFFSET_API_VERSION
-const OFFSETS_VERSION: i16 = 7;
+const OFFSET_API_VERSION: i16 = 7;
 const GROUP: &str = "group";
 /// Request timeout. It expires only when a test advances the clock.
-// RENAME WAIT_MS TIMEOUT_MS
-const WAIT_MS: i32 = 1_000;
+const TIMEOUT_MS: i32 = 1_000;
 /// Fetch size limit, larger than any test's data.
 const FETCHED_BYTES_MAX: i32 = 1 << 20;
 
@@ -52,7 +50,7 @@ impl TestRequest {
         };
         Self::Produce(ProduceRequest {
             acks: -1,
-            timeout_ms: WAIT_MS,
+            timeout_ms: TIMEOUT_MS,
             topic_data: vec![TopicProduceData {
                 topic_id,
                 partition_data: vec![data],
@@ -64,12 +62,12 @@ impl TestRequest {
 
     /// A sessionless consumer fetch that waits for records at `offset`.
     pub(super) fn consumer_fetch(offset: i64) -> Self {
-        Self::Fetch(fetch(0, -1, &[offset], WAIT_MS))
+        Self::Fetch(fetch_request(0, -1, &[offset], TIMEOUT_MS))
     }
 
     /// Like [`Self::consumer_fetch`], with a current leader epoch.
     pub(super) fn consumer_fetch_in_epoch(leader_epoch: i32, offset: i64) -> Self {
-        let mut request = fetch(0, -1, &[offset], WAIT_MS);
+        let mut request = fetch_request(0, -1, &[offset], TIMEOUT_MS);
         for partition in request.topics.iter_mut().flat_map(|it| &mut it.partitions) {
             partition.current_leader_epoch = leader_epoch;
         }
@@ -84,7 +82,7 @@ impl TestRequest {
         };
         Self::Fetch(FetchRequest {
             replica_state,
-            ..fetch(0, -1, &[offset], 0)
+            ..fetch_request(0, -1, &[offset], 0)
         })
     }
 
@@ -98,7 +96,7 @@ impl TestRequest {
         Self::Fetch(FetchRequest {
             replica_state,
             min_bytes: FETCHED_BYTES_MAX,
-            ..fetch(session_id, session_epoch, offsets, WAIT_MS)
+            ..fetch_request(session_id, session_epoch, offsets, TIMEOUT_MS)
         })
     }
 
@@ -145,8 +143,8 @@ impl TestRequest {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
             Self::Fetch(request) => encode(FETCH_VERSION, request),
             Self::Metadata(request) => encode(METADATA_VERSION, request),
-            Self::OffsetCommit(request) => encode(OFFSETS_VERSION, request),
-            Self::OffsetFetch(request) => encode(OFFSETS_VERSION, request),
+            Self::OffsetCommit(request) => encode(OFFSET_API_VERSION, request),
+            Self::OffsetFetch(request) => encode(OFFSET_API_VERSION, request),
         };
         encoded.into_bytes().expect("bytes in memory")
     }
@@ -177,11 +175,11 @@ impl TestRequest {
                         .map(|it| it.into_bytes().expect("in memory"))
                         .unwrap_or_default(),
                     offset: partition.log_start_offset,
-                    session: response.session_id,
+                    session_id: response.session_id,
                 }
             }
             Self::OffsetCommit(_) => {
-                let response = decode::<OffsetCommitRequest>(OFFSETS_VERSION, frame);
+                let response = decode::<OffsetCommitRequest>(OFFSET_API_VERSION, frame);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
                 ResponseSummary {
                     error: partitions.next().expect("a partition").error_code,
@@ -189,7 +187,7 @@ impl TestRequest {
                 }
             }
             Self::OffsetFetch(_) => {
-                let response = decode::<OffsetFetchRequest>(OFFSETS_VERSION, frame);
+                let response = decode::<OffsetFetchRequest>(OFFSET_API_VERSION, frame);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
                 ResponseSummary {
                     error: response.error_code,
@@ -211,8 +209,12 @@ impl TestRequest {
     }
 }
 
-// RENAME fetch fetch_request
-fn fetch(session_id: i32, session_epoch: i32, offsets: &[i64], max_wait_ms: i32) -> FetchRequest {
+fn fetch_request(
+    session_id: i32,
+    session_epoch: i32,
+    offsets: &[i64],
+    max_wait_ms: i32,
+) -> FetchRequest {
     let partitions = offsets.iter().map(|offset| FetchPartition {
         partition: 0,
         fetch_offset: *offset,
@@ -255,8 +257,7 @@ pub(super) struct ResponseSummary {
     leader: i32,
     batches: Bytes,
     offset: i64,
-    // RENAME session session_id
-    session: i32,
+    session_id: i32,
 }
 
 impl ResponseSummary {
@@ -279,8 +280,7 @@ impl ResponseSummary {
     }
 
     /// The offset and key of each fetched record. Panics if a batch is corrupt.
-    // RENAME keys offsets_and_keys
-    pub(super) fn keys(&self) -> Vec<(i64, u8)> {
+    pub(super) fn offsets_and_keys(&self) -> Vec<(i64, u8)> {
         let mut keys = Vec::new();
         for batch in Batch::split_stored(self.batches()) {
             let batch = batch.expect("a complete batch");
@@ -299,8 +299,7 @@ impl ResponseSummary {
         self.offset
     }
 
-    // RENAME session session_id
-    pub(super) fn session(&self) -> i32 {
-        self.session
+    pub(super) fn session_id(&self) -> i32 {
+        self.session_id
     }
 }

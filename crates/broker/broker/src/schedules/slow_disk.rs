@@ -15,15 +15,14 @@ use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use types::{Instant, Now, PartitionIndex, Timestamp, Uuid};
 
-use super::fixture::{Fixture, topic};
+use super::fixture::{Fixture, topic_records};
 use super::maintenance::read_checkpoint;
 use super::partition::{
-    COMPACTED, add_topic, consume, fetch, fixture_with_records, produce, with_offsets,
+    COMPACTED_SETTINGS, add_topic, consume, fetch, fixture_with_records, produce, with_offsets,
 };
 use super::run_single_threaded;
 
-// RENAME HIGH_WATERMARKS HIGH_WATERMARK_FILE
-const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
+const HIGH_WATERMARK_FILE: &str = "replication-offset-checkpoint";
 const PERIODIC_TASKS: [Task; 7] = [
     Task::Flush,
     Task::Lag,
@@ -53,7 +52,7 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
             &fixture,
             "other",
             Uuid::from_u128(0x8000),
-            &COMPACTED,
+            &COMPACTED_SETTINGS,
             b"aab",
         );
         // The fixture panics if the broker takes its log directory offline.
@@ -69,7 +68,7 @@ fn periodic_tasks_do_not_flush_on_the_calling_thread() {
         assert_eq!(fetch(&fixture, 3).offset(), 2, "the log start offset");
         fixture.disk.clear_faults();
         fixture.run_jobs();
-        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(4));
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARK_FILE), Some(4));
     });
 }
 
@@ -82,7 +81,7 @@ fn log_directory_has_at_most_one_checkpoint_in_flight() {
         fixture.fire_timer(Task::Checkpoint);
         assert_eq!(fixture.pending().jobs.len(), 1);
         fixture.run_jobs();
-        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(3));
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARK_FILE), Some(3));
         fixture.fire_timer(Task::Checkpoint);
         assert_eq!(fixture.pending().jobs.len(), 1);
     });
@@ -91,7 +90,7 @@ fn log_directory_has_at_most_one_checkpoint_in_flight() {
 #[test]
 fn locked_partition_does_not_block_periodic_tasks() {
     run_single_threaded(|| {
-        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
         let limits = [("retention.bytes", "140"), ("retention.ms", "-1")];
         add_topic(&fixture, "other", Uuid::from_u128(0x8000), &limits, b"abcd");
         fixture.fire_timer(Task::Checkpoint);
@@ -111,8 +110,8 @@ fn locked_partition_does_not_block_periodic_tasks() {
                 .0,
             2
         );
-        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARKS), Some(3));
-        fixture.commit(&topic("late", Uuid::from_u128(0x9000)));
+        assert_eq!(read_checkpoint(&fixture, HIGH_WATERMARK_FILE), Some(3));
+        fixture.commit_metadata(&topic_records("late", Uuid::from_u128(0x9000)));
         assert!(fixture.broker.image().topic("late").is_some());
         drop(stalled);
         assert_eq!(consume(&fixture, 0), with_offsets(b"aab"));
@@ -125,7 +124,7 @@ fn locked_partition_does_not_block_periodic_tasks() {
 #[test]
 fn cleaning_and_scrubbing_resume_after_partition_is_unlocked() {
     run_single_threaded(|| {
-        let fixture = fixture_with_records(&COMPACTED, b"aab");
+        let fixture = fixture_with_records(&COMPACTED_SETTINGS, b"aab");
         let partition = hosted_partition(&fixture, "topic");
         fixture.fire_timer(Task::Scrub);
         fixture.fire_timer(Task::Compact);
@@ -135,7 +134,7 @@ fn cleaning_and_scrubbing_resume_after_partition_is_unlocked() {
             drop(stalled);
             fixture.fire_timer(Task::CompactStep);
             let (id, step) = fixture.pending().jobs.pop_front().expect("a repeated step");
-            fixture.deliver(environment::Event::JobCompleted(id, step.run()));
+            fixture.deliver_event(environment::Event::JobCompleted(id, step.run()));
         }
         assert_eq!(consume(&fixture, 0), [(1, b'a'), (2, b'b')]);
         fixture.fire_timer(Task::Scrub);

@@ -22,7 +22,7 @@ pub(crate) fn prepare(
     // Let the controller deny unauthorized clients, so that they do not learn the user's name.
     if !request
         .access(&image)
-        .may(Operation::Alter, Resource::CLUSTER)
+        .is_allowed(Operation::Alter, Resource::CLUSTER)
     {
         return Ok(frame);
     }

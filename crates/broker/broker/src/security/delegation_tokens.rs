@@ -162,11 +162,11 @@ pub(crate) fn describe(
     };
     let may_describe = |token: &DelegationTokenRecord| {
         belongs_to(token, &principal)
-            || access.may(
+            || access.is_allowed(
                 Operation::Describe,
                 Resource::delegation_token(&token.token_id),
             )
-            || access.may(Operation::DescribeTokens, Resource::user(&token.owner))
+            || access.is_allowed(Operation::DescribeTokens, Resource::user(&token.owner))
     };
     let key = DelegationTokenKey::new(&config.secret);
     let tokens = image.security_and_quotas().delegation_tokens.values();

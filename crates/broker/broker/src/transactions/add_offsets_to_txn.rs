@@ -14,7 +14,7 @@ use super::convert::{
     CoordinatorResult, authorize_offset_commit, error_code_for_version, flatten_result, producer,
 };
 use crate::api::request::Request;
-use crate::coordinator::partition_of;
+use crate::coordinator::partition_for_key;
 
 /// First version that supports PRODUCER_FENCED.
 const FENCED_VERSION: i16 = 2;
@@ -29,10 +29,10 @@ pub(crate) fn add_offsets_to_txn(
     let version = request.version();
 
     if let Err(error) = authorize_offset_commit(request, &body.transactional_id, &body.group_id) {
-        return request.reply(&failed(version, error));
+        return request.reply(&error_response(version, error));
     }
     let image = shared.image.load();
-    let offsets = request.topics(&image).internal(CONSUMER_OFFSETS);
+    let offsets = request.topics(&image).internal_topic(CONSUMER_OFFSETS);
     let error = match offsets {
         _ if body.transactional_id.is_empty() => ErrorCode::InvalidRequest,
         // The topic normally exists, because the consumer's FindCoordinator request has created it.
@@ -40,18 +40,18 @@ pub(crate) fn add_offsets_to_txn(
         Some(_) => ErrorCode::None,
     };
     let Some(offsets) = offsets.filter(|_| error == ErrorCode::None) else {
-        return request.reply(&failed(version, error));
+        return request.reply(&error_response(version, error));
     };
     let add = AddPartitions {
         id: (&*body.transactional_id).into(),
         producer: producer(body.producer_id, body.producer_epoch),
         partitions: vec![TopicPartition {
             topic: TopicName::trusted(CONSUMER_OFFSETS),
-            partition: partition_of(&body.group_id, offsets.partition_count()),
+            partition: partition_for_key(&body.group_id, offsets.partition_count()),
         }],
         // Only older clients send this request. For newer ones, the group coordinator adds the
         // partition.
-        version: TransactionVersion::FIRST,
+        version: TransactionVersion::INITIAL,
     };
     txn_coordinator.submit(
         cx,
@@ -63,14 +63,13 @@ pub(crate) fn add_offsets_to_txn(
 }
 
 fn build_response(version: i16, result: CoordinatorResult) -> AddOffsetsToTxnResponse {
-    failed(
+    error_response(
         version,
         flatten_result(result).err().unwrap_or(ErrorCode::None),
     )
 }
 
-// RENAME failed error_response
-fn failed(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
+fn error_response(version: i16, error: ErrorCode) -> AddOffsetsToTxnResponse {
     AddOffsetsToTxnResponse {
         error_code: error_code_for_version(version, FENCED_VERSION, error),
         ..AddOffsetsToTxnResponse::default()

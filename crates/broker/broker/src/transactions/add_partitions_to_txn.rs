@@ -120,7 +120,7 @@ fn submit_to_coordinator(
         partitions,
         version: match request.version() {
             BATCHED_VERSION.. => TransactionVersion::EPOCH_BUMP,
-            _ => TransactionVersion::FIRST,
+            _ => TransactionVersion::INITIAL,
         },
     };
     txn_coordinator.submit_part(
@@ -178,7 +178,7 @@ fn validation_errors(
         return all(ErrorCode::InvalidRequest);
     }
     let find = |partition: &TopicPartition| {
-        topics.with_partition(
+        topics.by_name_and_partition(
             partition.topic.as_str(),
             partition.partition,
             Operation::Write,
@@ -203,7 +203,7 @@ fn to_topic_results(
 ) -> Vec<AddPartitionsToTxnTopicResult> {
     let codes = match flatten_result(result) {
         Ok(granted) => {
-            let code = |partition| match granted.missing.contains(partition) {
+            let code = |partition| match granted.missing_partitions.contains(partition) {
                 true => ErrorCode::TransactionAbortable.code(),
                 false => ErrorCode::None.code(),
             };

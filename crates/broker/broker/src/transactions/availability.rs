@@ -38,17 +38,15 @@ pub(crate) fn check_transaction_support(
 /// Maximum number of transactional IDs that are logged.
 const LOGGED_IDS_MAX: usize = 1000;
 /// Maximum number of characters logged per transactional ID.
-// RENAME ID_CHARS_MAX LOGGED_ID_CHARS_MAX
-const ID_CHARS_MAX: usize = 100;
+const LOGGED_ID_CHARS_MAX: usize = 100;
 /// First FindCoordinator version in which clients show the error message for any error code.
 /// Clients on older versions, including librdkafka, retry forever unless they get an authorization
 /// error.
-// RENAME SHOWS_MESSAGES_VERSION ERROR_MESSAGE_VERSION
-const SHOWS_MESSAGES_VERSION: i16 = 3;
+const ERROR_MESSAGE_VERSION: i16 = 3;
 
 /// Returns a FindCoordinator error code that makes a client of this version fail immediately.
 pub(crate) fn fatal_find_coordinator_error(version: i16) -> ErrorCode {
-    if version >= SHOWS_MESSAGES_VERSION {
+    if version >= ERROR_MESSAGE_VERSION {
         ErrorCode::UnsupportedVersion
     } else {
         ErrorCode::TransactionalIdAuthorizationFailed
@@ -58,8 +56,7 @@ pub(crate) fn fatal_find_coordinator_error(version: i16) -> ErrorCode {
 /// The rejected transactional IDs that have been logged. Its mutex is a leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct RejectedTransactions {
-    // RENAME logged logged_ids
-    logged: Mutex<BTreeSet<String>>,
+    logged_ids: Mutex<BTreeSet<String>>,
 }
 
 /// The log entry to write for a rejected ID.
@@ -74,8 +71,8 @@ enum LogEntry {
 
 impl RejectedTransactions {
     fn record(&self, id: &str) -> LogEntry {
-        let id: String = id.chars().take(ID_CHARS_MAX).collect();
-        let mut logged = locked(&self.logged);
+        let id: String = id.chars().take(LOGGED_ID_CHARS_MAX).collect();
+        let mut logged = locked(&self.logged_ids);
         if logged.len() >= LOGGED_IDS_MAX || !logged.insert(id.clone()) {
             LogEntry::None
         } else if logged.len() == LOGGED_IDS_MAX {
@@ -122,7 +119,7 @@ mod tests {
         assert_eq!(rejected.record("orders"), LogEntry::Id("orders".into()));
         assert_eq!(rejected.record("orders"), LogEntry::None);
         let long = "x".repeat(30_000);
-        let truncated = "x".repeat(ID_CHARS_MAX);
+        let truncated = "x".repeat(LOGGED_ID_CHARS_MAX);
         assert_eq!(rejected.record(&long), LogEntry::Id(truncated));
         for n in 2..LOGGED_IDS_MAX - 1 {
             assert_eq!(rejected.record(&n.to_string()), LogEntry::Id(n.to_string()));

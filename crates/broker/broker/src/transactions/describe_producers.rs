@@ -29,7 +29,8 @@ pub(crate) fn describe_producers(
         let partitions = topic.partition_indexes.iter().map(|&partition_index| {
             let index = PartitionIndex(partition_index);
             let topics = request.topics(&image);
-            let producers = match topics.with_partition(&topic.name, index, Operation::Read) {
+            let producers = match topics.by_name_and_partition(&topic.name, index, Operation::Read)
+            {
                 Ok(resolved) => active_producers(replicas, resolved.id, index),
                 Err(_) if !is_valid_name => Err(ErrorCode::InvalidTopicException),
                 Err(error) => Err(error),

@@ -25,7 +25,7 @@ pub(crate) fn describe_transactions(
 ) -> Reply {
     let image = shared.image.load();
     let access = request.access(&image);
-    let is_unfiltered = unfiltered::is_granted(access, &body.transactional_ids);
+    let is_unfiltered = unfiltered::grants_unfiltered(access, &body.transactional_ids);
     let filter = (!is_unfiltered).then_some(access);
     let ids = body.transactional_ids.iter();
     let transaction_states = ids.map(|id| {
@@ -75,7 +75,7 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
     let partitions = transaction.partitions.iter();
     let visible = partitions.filter(|partition| {
         let topic = Resource::topic(partition.topic.as_str());
-        filter.is_none_or(|access| access.may(Operation::Describe, topic))
+        filter.is_none_or(|access| access.is_allowed(Operation::Describe, topic))
     });
     for partition in visible {
         match topics.last_mut() {
@@ -97,7 +97,7 @@ fn describe(filter: Option<Access<'_>>, transaction: &Transaction) -> Transactio
         transactional_id: Text::default(),
         transaction_state: Text::from(state_name),
         transaction_timeout_ms: transaction.timeout_ms,
-        transaction_start_time_ms: transaction.started.0,
+        transaction_start_time_ms: transaction.started_at.0,
         producer_id: transaction.producer.id.0,
         producer_epoch: transaction.producer.epoch.0,
         topics,

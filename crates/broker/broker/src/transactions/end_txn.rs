@@ -42,14 +42,14 @@ pub(crate) fn end_txn(
         is_commit: body.committed,
         version: match version {
             EPOCH_BUMP_VERSION.. => TransactionVersion::EPOCH_BUMP,
-            _ => TransactionVersion::FIRST,
+            _ => TransactionVersion::INITIAL,
         },
     };
     txn_coordinator.submit(
         cx,
         request.to,
         &body.transactional_id,
-        |transactions, ticket, step| transactions.end(ticket, &end, step),
+        |transactions, ticket, step| transactions.end_transaction(ticket, &end, step),
         move |result| build_response(version, result),
     )
 }

@@ -10,7 +10,7 @@ use transaction_core::{InitProducer, Producer};
 
 use super::availability::{self, RejectedTransactions};
 use super::convert::producer;
-use super::producer_ids::{InitProducerId, ProducerIdAllocator, failed};
+use super::producer_ids::{InitProducerId, ProducerIdAllocator, error_response};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -23,25 +23,25 @@ pub(crate) fn init_producer_id(
     body: InitProducerIdRequest,
 ) -> Reply {
     if let Err(error) = authorize(shared, request, &body) {
-        return request.reply(&failed(error.code()));
+        return request.reply(&error_response(error.code()));
     }
     let expected = producer(body.producer_id, body.producer_epoch);
     let is_partially_set =
         (expected.id == Producer::NONE.id) != (expected.epoch == Producer::NONE.epoch);
     let id = body.transactional_id.as_deref();
     if is_partially_set || id.is_some_and(str::is_empty) {
-        return request.reply(&failed(ErrorCode::InvalidRequest.code()));
+        return request.reply(&error_response(ErrorCode::InvalidRequest.code()));
     }
     if let Some(id) = id
         && let Err(error) =
             availability::check_transaction_support(shared, rejected_transactions, request, id)
     {
-        return request.reply(&failed(error.code()));
+        return request.reply(&error_response(error.code()));
     }
     let transactional = id.map(|id| InitProducer {
         id: id.into(),
         timeout_ms: body.transaction_timeout_ms,
-        expected: (expected != Producer::NONE).then_some(expected),
+        expected_producer: (expected != Producer::NONE).then_some(expected),
     });
     let request = InitProducerId {
         to: request.to,
@@ -67,7 +67,7 @@ fn authorize(
     }
     let image = shared.image.load();
     let access = request.access(&image);
-    if access.may_on_any_topic(Operation::Write) {
+    if access.is_allowed_on_any_topic(Operation::Write) {
         return Ok(());
     }
     access.check(Operation::IdempotentWrite, Resource::CLUSTER)

@@ -43,10 +43,10 @@ pub(crate) fn list_transactions(
     };
     let image = shared.image.load();
     let access = request.access(&image);
-    let is_unfiltered = unfiltered::is_granted(access, &body.state_filters);
+    let is_unfiltered = unfiltered::grants_unfiltered(access, &body.state_filters);
     let may_describe = |id: &TransactionalId| {
         let id = Resource::transactional_id(id.as_str());
-        is_unfiltered || access.may(Operation::Describe, id)
+        is_unfiltered || access.is_allowed(Operation::Describe, id)
     };
     let mut transaction_states = Vec::new();
     let mut coverage = Vec::new();
@@ -61,7 +61,7 @@ pub(crate) fn list_transactions(
         }));
     });
     let unknown = body.state_filters.iter();
-    let unknown = unknown.filter(|name| !State::is_name(name));
+    let unknown = unknown.filter(|name| !State::is_known_name(name));
     request.reply(&match result {
         Ok(()) => ListTransactionsResponse {
             unknown_state_filters: unknown.cloned().chain(coverage).collect(),
@@ -91,7 +91,7 @@ fn matches_filters(
     let states = &filter.state_filters;
     let producers = &filter.producer_id_filters;
     let mut names = states.iter();
-    let duration = now.0.saturating_sub(transaction.started.0);
+    let duration = now.0.saturating_sub(transaction.started_at.0);
     (states.is_empty() || names.any(|name| **name == *transaction.state.name()))
         && (producers.is_empty() || producers.contains(&transaction.producer.id.0))
         && (filter.duration_filter < 0 || duration > filter.duration_filter)

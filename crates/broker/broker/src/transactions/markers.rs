@@ -101,7 +101,7 @@ impl MarkerSender {
             return self.on_response(cx, markers, Err(CallError::Refused));
         };
         let request = WriteTxnMarkersRequest {
-            markers: markers.iter().map(wire_marker).collect(),
+            markers: markers.iter().map(to_wire_marker).collect(),
         };
         self.calls
             .send(cx, target, request, move |this, cx, response| {
@@ -161,8 +161,7 @@ fn find_leader(image: &Image, partition: &TopicPartition) -> Result<BrokerId, Ma
     }
 }
 
-// RENAME wire_marker to_wire_marker
-fn wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
+fn to_wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
     let mut topics: Vec<WritableTxnMarkerTopic> = Vec::new();
     for partition in &marker.partitions {
         match topics.last_mut() {
@@ -186,8 +185,7 @@ fn wire_marker((leadership, marker): &PendingMarker) -> WritableTxnMarker {
 }
 
 /// The error codes of a response, by producer ID.
-// RENAME Errors ErrorsByProducer
-type Errors = BTreeMap<i64, Vec<PartitionError>>;
+type ErrorsByProducer = BTreeMap<i64, Vec<PartitionError>>;
 
 struct PartitionError {
     topic: Text,
@@ -195,8 +193,8 @@ struct PartitionError {
     code: i16,
 }
 
-fn collect_errors(response: WriteTxnMarkersResponse) -> Errors {
-    let mut errors = Errors::new();
+fn collect_errors(response: WriteTxnMarkersResponse) -> ErrorsByProducer {
+    let mut errors = ErrorsByProducer::new();
     for marker in response.markers {
         let producer_errors = errors.entry(marker.producer_id).or_default();
         for topic in marker.topics {

@@ -79,10 +79,9 @@ pub(crate) struct InitProducerId {
 
 impl InitProducerId {
     /// Returns a retriable error for when no IDs are available.
-    // RENAME fail unavailable_reply
-    pub(crate) fn fail(&self) -> Reply {
+    pub(crate) fn unavailable_reply(&self) -> Reply {
         self.to
-            .reply(&failed(ErrorCode::CoordinatorNotAvailable.code()))
+            .reply(&error_response(ErrorCode::CoordinatorNotAvailable.code()))
     }
 }
 
@@ -144,7 +143,9 @@ impl ProducerIdAllocator {
             |transactions, ticket, step| transactions.init_producer(ticket, init, step),
             move |result| match flatten_result(result) {
                 Ok(granted) => success_response(granted.producer),
-                Err(error) => failed(error_code_for_version(to.version, FENCED_VERSION, error)),
+                Err(error) => {
+                    error_response(error_code_for_version(to.version, FENCED_VERSION, error))
+                }
             },
         )
     }
@@ -181,12 +182,11 @@ impl ProducerIdAllocator {
         let to = self.shared.controllers.update_request_target();
         let controller = to.node;
         self.calls.send(cx, to, request, move |this, cx, result| {
-            this.on_block(cx, controller, result);
+            this.on_block_allocated(cx, controller, result);
         });
     }
 
-    // RENAME on_block on_block_allocated
-    fn on_block(
+    fn on_block_allocated(
         &self,
         cx: &mut Context<'_>,
         controller: BrokerId,
@@ -214,7 +214,7 @@ impl ProducerIdAllocator {
         for request in waiting {
             let to = request.to;
             let reply = match is_failed {
-                true => request.fail(),
+                true => request.unavailable_reply(),
                 false => self.init_with_ids(cx, request),
             };
             if !matches!(reply, Reply::Later) {
@@ -232,8 +232,7 @@ fn success_response(producer: Producer) -> InitProducerIdResponse {
     }
 }
 
-// RENAME failed error_response
-pub(super) fn failed(error_code: i16) -> InitProducerIdResponse {
+pub(super) fn error_response(error_code: i16) -> InitProducerIdResponse {
     InitProducerIdResponse {
         error_code,
         producer_epoch: -1,

@@ -38,9 +38,9 @@ pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
 
 impl StoredShard for Transactions {
     const TOPIC: &'static str = TRANSACTION_STATE;
-    const CONTENT: &'static str = "transactions";
+    const CONTENT_DESCRIPTION: &'static str = "transactions";
 
-    fn storage(config: &BrokerConfig) -> StorageConfig {
+    fn storage_config(config: &BrokerConfig) -> StorageConfig {
         StorageConfig {
             compression: Compression::None,
             read_bytes_max: config.transactions.load_buffer_bytes as usize,
@@ -52,9 +52,10 @@ impl StoredShard for Transactions {
         let key = encode_key(&TransactionLogKey {
             transactional_id: Text::from(record.id.as_str()),
         })?;
-        let has_tags = record.version >= TransactionVersion::TAGGED;
+        let has_tags = record.version >= TransactionVersion::TAGGED_FIELDS;
         let value = record.value.as_ref();
-        let value = value.map(|value| encode_value(&wire_value(value, has_tags), has_tags.into()));
+        let value =
+            value.map(|value| encode_value(&to_log_value(value, has_tags), has_tags.into()));
         Ok((key, value.transpose()?))
     }
 
@@ -72,7 +73,7 @@ impl StoredShard for Transactions {
         Ok(Some(TransactionRecord {
             id: (&*key.transactional_id).into(),
             value: value.map(Arc::new),
-            version: TransactionVersion::FIRST,
+            version: TransactionVersion::INITIAL,
         }))
     }
 
@@ -86,8 +87,7 @@ impl StoredShard for Transactions {
     }
 }
 
-// RENAME wire_value to_log_value
-fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
+fn to_log_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue {
     let mut topics: Vec<PartitionsSchema> = Vec::new();
     for partition in &transaction.partitions {
         match topics.last_mut() {
@@ -104,18 +104,18 @@ fn wire_value(transaction: &Transaction, has_tags: bool) -> TransactionLogValue 
         producer_id: transaction.producer.id.0,
         producer_epoch: transaction.producer.epoch.0,
         transaction_timeout_ms: transaction.timeout_ms,
-        transaction_status: transaction.state.number(),
+        transaction_status: transaction.state.code(),
         transaction_partitions: (transaction.state != State::Empty).then_some(topics),
-        transaction_last_update_timestamp_ms: transaction.updated.0,
-        transaction_start_timestamp_ms: transaction.started.0,
+        transaction_last_update_timestamp_ms: transaction.updated_at.0,
+        transaction_start_timestamp_ms: transaction.started_at.0,
         ..TransactionLogValue::default()
     };
     if !has_tags {
         return value;
     }
     TransactionLogValue {
-        previous_producer_id: transaction.previous_id.0,
-        next_producer_id: transaction.next_id.0,
+        previous_producer_id: transaction.previous_producer_id.0,
+        next_producer_id: transaction.next_producer_id.0,
         client_transaction_version: transaction.client_version.0,
         ..value
     }
@@ -138,13 +138,13 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
             epoch: ProducerEpoch(value.producer_epoch),
         },
         last_epoch: ProducerEpoch::NONE,
-        previous_id: ProducerId(value.previous_producer_id),
-        next_id: ProducerId(value.next_producer_id),
+        previous_producer_id: ProducerId(value.previous_producer_id),
+        next_producer_id: ProducerId(value.next_producer_id),
         timeout_ms: value.transaction_timeout_ms,
-        state: State::from_number(value.transaction_status)?,
+        state: State::from_code(value.transaction_status)?,
         partitions: partitions.collect(),
-        started: Timestamp(value.transaction_start_timestamp_ms),
-        updated: Timestamp(value.transaction_last_update_timestamp_ms),
+        started_at: Timestamp(value.transaction_start_timestamp_ms),
+        updated_at: Timestamp(value.transaction_last_update_timestamp_ms),
         client_version: TransactionVersion(value.client_transaction_version),
     })
 }
@@ -153,8 +153,7 @@ fn decode_transaction(value: TransactionLogValue) -> Option<Transaction> {
 mod tests {
     use super::*;
 
-    // RENAME ongoing ongoing_transaction
-    fn ongoing() -> Transaction {
+    fn ongoing_transaction() -> Transaction {
         let partition = |topic, index| TopicPartition {
             topic: TopicName::trusted(topic),
             partition: PartitionIndex(index),
@@ -165,20 +164,20 @@ mod tests {
                 epoch: ProducerEpoch(3),
             },
             last_epoch: ProducerEpoch::NONE,
-            previous_id: ProducerId(7),
-            next_id: ProducerId::NONE,
+            previous_producer_id: ProducerId(7),
+            next_producer_id: ProducerId::NONE,
             timeout_ms: 60_000,
             state: State::Ongoing,
             partitions: [partition("a", 0), partition("a", 2), partition("b", 1)].into(),
-            started: Timestamp(100),
-            updated: Timestamp(200),
+            started_at: Timestamp(100),
+            updated_at: Timestamp(200),
             client_version: TransactionVersion::EPOCH_BUMP,
         }
     }
 
     #[test]
     fn transaction_records_round_trip() {
-        for value in [Some(ongoing()), None] {
+        for value in [Some(ongoing_transaction()), None] {
             let record = TransactionRecord {
                 id: "t".into(),
                 value: value.map(Arc::new),
@@ -195,8 +194,8 @@ mod tests {
     fn transaction_version_0_writes_record_without_tagged_fields() {
         let record = TransactionRecord {
             id: "t".into(),
-            value: Some(Arc::new(ongoing())),
-            version: TransactionVersion::FIRST,
+            value: Some(Arc::new(ongoing_transaction())),
+            version: TransactionVersion::INITIAL,
         };
         let (_, value) = Transactions::encode(&record).expect("encodes");
         let value = value.expect("a value");

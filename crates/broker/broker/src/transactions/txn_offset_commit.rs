@@ -27,7 +27,7 @@ use super::verification::{
 use crate::api::access::{Operation, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
-use crate::coordinator::{Unavailable, partition_of};
+use crate::coordinator::{Unavailable, partition_for_key};
 use crate::groups::GroupCoordinator;
 use crate::groups::convert::{extract_outcome, to_instance_id};
 use crate::groups::offset_commit::offset_to_commit;
@@ -35,14 +35,11 @@ use crate::groups::offset_commit::offset_to_commit;
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 6;
 /// First version in which the group coordinator adds the offsets partition to the transaction.
-// RENAME LEADER_ADDS_VERSION IMPLICIT_ADD_VERSION
-const LEADER_ADDS_VERSION: i16 = 5;
+const IMPLICIT_ADD_VERSION: i16 = 5;
 /// First version that supports `TRANSACTION_ABORTABLE`.
-// RENAME KNOWS_ABORTABLE_VERSION ABORTABLE_ERROR_VERSION
-const KNOWS_ABORTABLE_VERSION: i16 = 4;
+const ABORTABLE_ERROR_VERSION: i16 = 4;
 /// First version whose clients retry COORDINATOR_LOAD_IN_PROGRESS.
-// RENAME KNOWS_LOADING_VERSION LOADING_ERROR_VERSION
-const KNOWS_LOADING_VERSION: i16 = 2;
+const LOADING_ERROR_VERSION: i16 = 2;
 /// Batches written by a coordinator have no sequence number.
 const NO_SEQUENCE: i32 = -1;
 
@@ -68,7 +65,7 @@ pub(crate) fn txn_offset_commit(
     let commit = Commit {
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
-        instance: to_instance_id(body.group_instance_id.as_ref()),
+        instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
         retention_ms: None,
         offsets,
@@ -150,11 +147,11 @@ impl UnverifiedCommit {
     /// transactional write, and then commits.
     fn verify(self, verifications: &Verifications, cx: &mut Context<'_>) -> JobOutcome {
         let support = match self.to.version {
-            LEADER_ADDS_VERSION.. => ClientTransactionProtocol::LeaderAdds,
-            KNOWS_ABORTABLE_VERSION => ClientTransactionProtocol::KnowsAbortable,
+            IMPLICIT_ADD_VERSION.. => ClientTransactionProtocol::LeaderAddsPartitions,
+            ABORTABLE_ERROR_VERSION => ClientTransactionProtocol::SupportsAbortable,
             _ => ClientTransactionProtocol::AddsPartitions,
         };
-        let has_epoch_per_txn = support == ClientTransactionProtocol::LeaderAdds;
+        let has_epoch_per_txn = support == ClientTransactionProtocol::LeaderAddsPartitions;
         let image = verifications.shared.image.load();
         if !has_epoch_per_txn && !verifications.is_enabled(&image) {
             return JobOutcome::Done(self.commit(cx, Verification::Off));
@@ -164,9 +161,9 @@ impl UnverifiedCommit {
             producer_epoch: self.producer.epoch,
             base_sequence: NO_SEQUENCE,
         };
-        let topic = Topics::new(&image).internal(CONSUMER_OFFSETS);
+        let topic = Topics::new(&image).internal_topic(CONSUMER_OFFSETS);
         let hosted = topic.and_then(|topic| {
-            let index = partition_of(&self.group_id, topic.partition_count());
+            let index = partition_for_key(&self.group_id, topic.partition_count());
             verifications.replicas.partitions.get(topic.id, index)
         });
         let Some(hosted) = hosted else {
@@ -191,7 +188,7 @@ impl UnverifiedCommit {
             producer_id: self.producer.id,
             producer_epoch: self.producer.epoch,
             partitions: vec![partition],
-            support,
+            client_protocol: support,
         };
         let request = self.to.id;
         verifications.verify(
@@ -256,7 +253,7 @@ fn to_producer_error(error: ErrorCode) -> ErrorCode {
 
 fn error_for_version(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
-        ErrorCode::CoordinatorLoadInProgress if version < KNOWS_LOADING_VERSION => {
+        ErrorCode::CoordinatorLoadInProgress if version < LOADING_ERROR_VERSION => {
             ErrorCode::CoordinatorNotAvailable
         }
         other => other,

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use codec::Text;
-use environment::{CallError, Connections, Output, Reply, RequestId, Role};
+use environment::{CallError, ConnectionSelector, Output, Reply, RequestId, Role};
 use metadata::internal_topics::TRANSACTION_STATE;
 use metadata::{Delta, Image};
 use protocol::ErrorCode;
@@ -26,7 +26,7 @@ use replicas::{Replicas, locked};
 use types::{Instant, PartitionIndex, ProducerEpoch, ProducerId, TopicName};
 
 use crate::api::access::Topics;
-use crate::coordinator::partition_of;
+use crate::coordinator::partition_for_key;
 
 /// The setting that enables verification for producers that add partitions themselves.
 const VERIFICATION_ENABLE_KEY: &str = "transaction.partition.verification.enable";
@@ -37,12 +37,10 @@ pub(crate) enum ClientTransactionProtocol {
     /// The client adds partitions to the transaction itself.
     AddsPartitions,
     /// Like `AddsPartitions`, and the client also supports `TRANSACTION_ABORTABLE`.
-    // RENAME KnowsAbortable SupportsAbortable
-    KnowsAbortable,
+    SupportsAbortable,
     /// The partition leader adds the partition, and each transaction has its own epoch
     /// (`transaction.version=2`).
-    // RENAME LeaderAdds LeaderAddsPartitions
-    LeaderAdds,
+    LeaderAddsPartitions,
 }
 
 /// A request to the transaction coordinator to verify or add partitions.
@@ -53,8 +51,7 @@ pub(crate) struct VerificationRequest {
     pub(crate) producer_epoch: ProducerEpoch,
     /// The partitions that must be in the transaction.
     pub(crate) partitions: Vec<(TopicName, PartitionIndex)>,
-    // RENAME support client_protocol
-    pub(crate) support: ClientTransactionProtocol,
+    pub(crate) client_protocol: ClientTransactionProtocol,
 }
 
 /// The result of running a queued request.
@@ -69,8 +66,7 @@ pub(crate) enum JobOutcome {
 pub(crate) type RejectedPartitions = BTreeMap<(TopicName, PartitionIndex), ErrorCode>;
 
 /// A request that runs when no verification is in flight for its transactional ID.
-// RENAME Job QueuedRequest
-type Job = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send>;
+type QueuedRequest = Box<dyn FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send>;
 type VerificationCallback =
     Box<dyn FnOnce(&Verifications, &mut Context<'_>, RejectedPartitions) -> Reply + Send>;
 
@@ -81,18 +77,16 @@ pub(crate) struct Verifications {
     pub(crate) replicas: Arc<Replicas>,
     pub(crate) calls: Calls<Self>,
     /// A leaf lock.
-    // RENAME waiting queues
-    waiting: Mutex<Queues>,
+    queues: Mutex<Queues>,
 }
 
 #[derive(Default)]
 struct Queues {
     /// Queued requests in arrival order, for each transactional ID with a verification in flight.
-    by_transactional_id: BTreeMap<Text, VecDeque<(RequestId, Job)>>,
+    by_transactional_id: BTreeMap<Text, VecDeque<(RequestId, QueuedRequest)>>,
     /// Verifications that are waiting for their retry backoff.
     retries: BTreeMap<u64, PendingVerification>,
-    // RENAME last_number last_retry_id
-    last_number: u64,
+    last_retry_id: u64,
 }
 
 /// A verification in flight, with its callback.
@@ -110,7 +104,7 @@ impl Verifications {
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
-            waiting: Mutex::default(),
+            queues: Mutex::default(),
         }
     }
 
@@ -122,7 +116,7 @@ impl Verifications {
         request: RequestId,
         job: impl FnOnce(&Verifications, &mut Context<'_>) -> JobOutcome + Send + 'static,
     ) -> Reply {
-        if let Some(waiting) = locked(&self.waiting)
+        if let Some(waiting) = locked(&self.queues)
             .by_transactional_id
             .get_mut(transactional_id)
         {
@@ -151,7 +145,7 @@ impl Verifications {
             return JobOutcome::Done(then(self, cx, rejected));
         };
         let id = verification.transactional_id.detached();
-        locked(&self.waiting)
+        locked(&self.queues)
             .by_transactional_id
             .entry(id)
             .or_default();
@@ -176,21 +170,21 @@ impl Verifications {
                 let is_concurrent = rejected
                     .values()
                     .any(|error| *error == ErrorCode::ConcurrentTransactions);
-                let may_wait =
-                    pending.verification.support == ClientTransactionProtocol::LeaderAdds;
+                let may_wait = pending.verification.client_protocol
+                    == ClientTransactionProtocol::LeaderAddsPartitions;
                 if is_concurrent && may_wait && cx.now.instant < pending.retry_deadline {
                     this.schedule_retry(cx, pending);
                 } else {
-                    this.finish(cx, pending, rejected);
+                    this.finish_verification(cx, pending, rejected);
                 }
             });
     }
 
     fn schedule_retry(&self, cx: &mut Context<'_>, pending: PendingVerification) {
         let number = {
-            let mut waiting = locked(&self.waiting);
-            waiting.last_number += 1;
-            let number = waiting.last_number;
+            let mut waiting = locked(&self.queues);
+            waiting.last_retry_id += 1;
+            let number = waiting.last_retry_id;
             waiting.retries.insert(number, pending);
             number
         };
@@ -201,9 +195,8 @@ impl Verifications {
     }
 
     /// Retries a verification after its backoff.
-    // RENAME resume retry_verification
-    pub(crate) fn resume(&self, cx: &mut Context<'_>, number: u64) {
-        let pending = locked(&self.waiting).retries.remove(&number);
+    pub(crate) fn retry_verification(&self, cx: &mut Context<'_>, number: u64) {
+        let pending = locked(&self.queues).retries.remove(&number);
         let Some(pending) = pending else {
             return;
         };
@@ -212,15 +205,14 @@ impl Verifications {
             None => {
                 let rejected =
                     reject_all(&pending.verification, ErrorCode::CoordinatorNotAvailable);
-                self.finish(cx, pending, rejected);
+                self.finish_verification(cx, pending, rejected);
             }
         }
     }
 
     /// Completes the verified request, and then runs the queued ones until one starts another
     /// verification.
-    // RENAME finish finish_verification
-    fn finish(
+    fn finish_verification(
         &self,
         cx: &mut Context<'_>,
         pending: PendingVerification,
@@ -237,8 +229,8 @@ impl Verifications {
         }
     }
 
-    fn next_job(&self, id: &Text) -> Option<(RequestId, Job)> {
-        let mut waiting = locked(&self.waiting);
+    fn next_job(&self, id: &Text) -> Option<(RequestId, QueuedRequest)> {
+        let mut waiting = locked(&self.queues);
         let next = waiting.by_transactional_id.get_mut(id)?.pop_front();
         if next.is_none() {
             waiting.by_transactional_id.remove(id);
@@ -259,8 +251,8 @@ impl Verifications {
 /// Returns the coordinator of a transactional ID as a request target.
 fn coordinator_target(shared: &Shared, transactional_id: &str) -> Option<Target> {
     let image = shared.image.load();
-    let topic = Topics::new(&image).internal(TRANSACTION_STATE)?;
-    let index = partition_of(transactional_id, topic.partition_count());
+    let topic = Topics::new(&image).internal_topic(TRANSACTION_STATE)?;
+    let index = partition_for_key(transactional_id, topic.partition_count());
     let leader = topic.partition(index)?.leader;
     let timeout = shared.config.request_timeout;
     shared.broker_target(&image, leader, LANE_TRANSACTIONS, timeout)
@@ -280,7 +272,7 @@ pub(crate) fn disconnect_former_coordinators(delta: &Delta, out: &mut Vec<Output
     });
     for peer in former.collect::<BTreeSet<_>>() {
         let (role, lane) = (Role::Broker, Some(LANE_TRANSACTIONS));
-        out.push(Output::Disconnect(Connections { peer, role, lane }));
+        out.push(Output::Disconnect(ConnectionSelector { peer, role, lane }));
     }
 }
 
@@ -305,7 +297,8 @@ fn build_request(verification: &VerificationRequest) -> AddPartitionsToTxnReques
             transactional_id: verification.transactional_id.clone(),
             producer_id: verification.producer_id.0,
             producer_epoch: verification.producer_epoch.0,
-            verify_only: verification.support != ClientTransactionProtocol::LeaderAdds,
+            verify_only: verification.client_protocol
+                != ClientTransactionProtocol::LeaderAddsPartitions,
             topics: topics.collect(),
         }],
         ..AddPartitionsToTxnRequest::default()
@@ -340,7 +333,9 @@ fn rejected_partitions(
             let key = (name.clone(), PartitionIndex(partition.partition_index));
             match parse_error_code(partition.partition_error_code) {
                 ErrorCode::None => rejected.remove(&key),
-                error => rejected.insert(key, to_producer_error(error, verification.support)),
+                error => {
+                    rejected.insert(key, to_producer_error(error, verification.client_protocol))
+                }
             };
         }
     }

@@ -27,8 +27,7 @@ use crate::groups::GroupCoordinator;
 use crate::groups::convert::extract_outcome;
 
 /// First `transaction.version` level in which markers carry a bumped producer epoch.
-// RENAME NEW_EPOCH_VERSION EPOCH_BUMP_VERSION
-const NEW_EPOCH_VERSION: i8 = 2;
+const EPOCH_BUMP_VERSION: i8 = 2;
 
 pub(crate) fn write_txn_markers(
     shared: &Shared,
@@ -42,7 +41,7 @@ pub(crate) fn write_txn_markers(
     let access = request.access(&image);
     // As in Kafka, ALTER on the cluster also suffices, so that operators can abort hanging
     // transactions.
-    if !access.may(Operation::Alter, Resource::CLUSTER)
+    if !access.is_allowed(Operation::Alter, Resource::CLUSTER)
         && let Err(error) = access.check(Operation::ClusterAction, Resource::CLUSTER)
     {
         return request.reply(&MarkerResults::rejected(body, error).into_response());
@@ -59,7 +58,7 @@ pub(crate) fn write_txn_markers(
     };
     let mut partition = 0;
     for requested in &body.markers {
-        let marker = marker(requested);
+        let marker = to_marker(requested);
         for topic in &requested.topics {
             for &index in &topic.partition_indexes {
                 let slot = Slot {
@@ -83,12 +82,11 @@ pub(crate) fn write_txn_markers(
     }
 }
 
-// RENAME marker to_marker
-fn marker(requested: &WritableTxnMarker) -> Marker {
+fn to_marker(requested: &WritableTxnMarker) -> Marker {
     Marker {
         producer_id: ProducerId(requested.producer_id),
         producer_epoch: ProducerEpoch(requested.producer_epoch),
-        new_epoch: requested.transaction_version >= NEW_EPOCH_VERSION,
+        is_epoch_bumped: requested.transaction_version >= EPOCH_BUMP_VERSION,
         coordinator_epoch: requested.coordinator_epoch,
         committed: requested.transaction_result,
     }
@@ -139,7 +137,7 @@ impl MarkerWriter<'_> {
         let waiter = || {
             // Register the waiter under the partition lock. Once the lock is released, a follower
             // fetch on another thread may complete the wait.
-            self.pending.open(slot);
+            self.pending.mark_waiting(slot);
             Waiter::Markers(Arc::clone(self.pending), slot)
         };
         let view = ImageView(self.image);
@@ -177,11 +175,11 @@ impl MarkerWriter<'_> {
                 id: marker.producer_id,
                 epoch: marker.producer_epoch,
             },
-            new_epoch: marker.new_epoch,
+            is_epoch_bumped: marker.is_epoch_bumped,
             coordinator_epoch: marker.coordinator_epoch,
             committed: marker.committed,
         };
-        self.pending.open(slot);
+        self.pending.mark_waiting(slot);
         let pending = Arc::clone(self.pending);
         let to = self.request.to;
         let reply = self.group_coordinator.submit_to_partition(

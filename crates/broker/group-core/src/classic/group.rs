@@ -54,20 +54,17 @@ impl GroupState {
 }
 
 #[derive(Clone, Copy, Debug)]
-// RENAME JoinWait JoinPhaseTimer
-pub(crate) struct JoinWait {
+pub(crate) struct JoinPhaseTimer {
     pub(crate) until: Instant,
     /// Set only during the first rebalance of an empty group.
-    pub(crate) initial: Option<InitialWait>,
+    pub(crate) initial: Option<InitialDelay>,
 }
 
 /// The initial rebalance delay. While new members keep arriving, the delay is extended in steps of
 /// `increment` until `remaining` is used up.
 #[derive(Clone, Copy, Debug)]
-// RENAME InitialWait InitialDelay
-pub(crate) struct InitialWait {
-    // RENAME slice increment
-    pub(crate) slice: Duration,
+pub(crate) struct InitialDelay {
+    pub(crate) increment: Duration,
     pub(crate) remaining: Duration,
 }
 
@@ -78,8 +75,7 @@ pub(crate) struct Group {
     /// Whether the current rebalance started from the empty state.
     pub(crate) is_initial_rebalance: bool,
     /// Time of the last state change, or `None` if the log does not record it.
-    // RENAME state_since state_changed_at
-    pub(crate) state_since: Option<Timestamp>,
+    pub(crate) state_changed_at: Option<Timestamp>,
     pub(crate) protocol_type: Option<Arc<str>>,
     pub(crate) protocol: Option<Arc<str>>,
     pub(crate) generation: Generation,
@@ -95,7 +91,7 @@ pub(crate) struct Group {
     pub(crate) subscribed_topics: Option<BTreeSet<TopicName>>,
     /// Whether a member has joined since the initial rebalance delay was last extended.
     pub(crate) new_member_added: bool,
-    pub(crate) join_wait: Option<JoinWait>,
+    pub(crate) join_wait: Option<JoinPhaseTimer>,
     pub(crate) sync_deadline: Option<Instant>,
     /// Whether a record for the group has been committed. The group is hidden until then.
     pub(crate) is_durable: bool,
@@ -110,7 +106,7 @@ impl Group {
             id,
             state: GroupState::Empty,
             is_initial_rebalance: false,
-            state_since: now,
+            state_changed_at: now,
             protocol_type: None,
             protocol: None,
             generation: Generation(0),
@@ -141,7 +137,7 @@ impl Group {
             };
             group.insert(Member {
                 id: member.member,
-                instance: member.instance,
+                instance: member.instance_id,
                 client_id: member.client_id,
                 client_host: member.client_host,
                 rebalance_timeout_ms,
@@ -166,7 +162,7 @@ impl Group {
         } else {
             GroupState::Stable
         };
-        group.state_since = (value.current_state_timestamp != Timestamp::NONE)
+        group.state_changed_at = (value.current_state_timestamp != Timestamp::NONE)
             .then_some(value.current_state_timestamp);
         group.protocol_type = (!value.protocol_type.is_empty()).then_some(value.protocol_type);
         group.protocol = value.protocol;
@@ -198,7 +194,7 @@ impl Group {
             self.state.name()
         );
         self.state = state;
-        self.state_since = Some(now);
+        self.state_changed_at = Some(now);
     }
 
     pub(crate) fn can_rebalance(&self) -> bool {
@@ -251,8 +247,12 @@ impl Group {
 
     /// Changes a static member's ID from `old` to `new`, keeping its assignment and leadership. The
     /// session is cleared; the pending JoinGroup request that follows keeps the member alive.
-    // RENAME rename_static change_static_member_id
-    pub(crate) fn rename_static(&mut self, instance: &InstanceId, old: &MemberId, new: &MemberId) {
+    pub(crate) fn change_static_member_id(
+        &mut self,
+        instance: &InstanceId,
+        old: &MemberId,
+        new: &MemberId,
+    ) {
         let Some(mut member) = self.members.remove(old) else {
             return;
         };
@@ -351,8 +351,7 @@ impl Group {
     }
 
     /// Returns whether the group's size limit lets this member join the next generation.
-    // RENAME has_space has_room_for
-    pub(crate) fn has_space(&self, member: &MemberId, members_max: usize) -> bool {
+    pub(crate) fn has_room_for(&self, member: &MemberId, members_max: usize) -> bool {
         let existing = self.members.get(member);
         match self.state {
             GroupState::Empty | GroupState::Dead => true,
@@ -379,7 +378,7 @@ impl Group {
         for choice in self
             .members
             .values()
-            .filter_map(|member| member.vote(&candidates))
+            .filter_map(|member| member.preferred_protocol(&candidates))
         {
             *votes.entry(choice).or_default() += 1;
         }
@@ -481,7 +480,7 @@ impl Group {
         let protocol = self.protocol.as_deref().unwrap_or_default();
         self.members
             .values()
-            .map(|member| member.as_joined(protocol))
+            .map(|member| member.to_joined_member(protocol))
             .collect()
     }
 
@@ -501,7 +500,7 @@ impl Group {
         let members = self
             .members
             .values()
-            .map(|member| member.as_metadata(protocol, assignment(member)));
+            .map(|member| member.to_metadata(protocol, assignment(member)));
         GroupRecord::Group {
             group: self.id.clone(),
             value: Some(GroupMetadata {
@@ -509,7 +508,7 @@ impl Group {
                 generation: self.generation,
                 protocol: self.protocol.clone(),
                 leader: self.leader.clone(),
-                current_state_timestamp: self.state_since.unwrap_or(Timestamp::NONE),
+                current_state_timestamp: self.state_changed_at.unwrap_or(Timestamp::NONE),
                 members: members.collect(),
             }),
         }
@@ -524,7 +523,7 @@ impl Group {
                 generation: Generation(0),
                 protocol: None,
                 leader: None,
-                current_state_timestamp: self.state_since.unwrap_or(Timestamp::NONE),
+                current_state_timestamp: self.state_changed_at.unwrap_or(Timestamp::NONE),
                 members: Vec::new(),
             }),
         }

@@ -4,7 +4,7 @@ use coordinator_core::Ticket;
 use types::Instant;
 
 use super::GroupStep;
-use super::member::{Member, Replacement, Session, distinct_protocols};
+use super::member::{Member, MemberReplacement, Session, distinct_protocols};
 use super::timers::Timer;
 use crate::settings::milliseconds;
 use crate::{GroupError, GroupResponse, GroupState, InstanceId, Join, JoinSuccess, MemberId};
@@ -17,7 +17,7 @@ impl GroupStep<'_, '_> {
             Some(GroupError::NotAvailable)
         } else if !self
             .group
-            .has_space(&request.member, self.settings.members_max)
+            .has_room_for(&request.member, self.settings.members_max)
         {
             let member = std::mem::take(&mut request.member);
             self.remove_member(&member, GroupError::UnknownMember);
@@ -44,7 +44,7 @@ impl GroupStep<'_, '_> {
         } else {
             match self
                 .group
-                .check_member(&request.member, request.instance.as_ref())
+                .check_member(&request.member, request.instance_id.as_ref())
             {
                 Ok(()) => self.rejoin(ticket, request),
                 Err(error) => self.reject_join(ticket, request.member, error),
@@ -55,16 +55,16 @@ impl GroupStep<'_, '_> {
     fn join_without_id(&mut self, ticket: Ticket, request: Join) {
         let member = MemberId::generate(
             &request.client_id,
-            request.instance.as_ref(),
-            request.random,
+            request.instance_id.as_ref(),
+            request.member_id_entropy,
         );
-        let static_member = request.instance.as_ref().and_then(|instance| {
+        let static_member = request.instance_id.as_ref().and_then(|instance| {
             let old = self.group.static_members.get(instance)?;
             Some((instance.clone(), old.clone()))
         });
         if let Some((instance, old)) = static_member {
-            self.replace_static(ticket, request, &instance, &old, member);
-        } else if request.instance.is_none() && request.requires_known_member_id {
+            self.replace_static_member(ticket, request, &instance, &old, member);
+        } else if request.instance_id.is_none() && request.requires_known_member_id {
             let deadline = self.step.now.instant + milliseconds(request.session_timeout_ms);
             self.group.pending_joins.insert(member.clone(), deadline);
             self.timers.add(
@@ -80,7 +80,7 @@ impl GroupStep<'_, '_> {
     /// Adds a member that returns with the ID it was given (KIP-394). Only dynamic members get an
     /// ID this way, so a request with an instance ID is rejected.
     fn join_pending_member(&mut self, ticket: Ticket, request: Join) {
-        if request.instance.is_some() {
+        if request.instance_id.is_some() {
             self.reject_join(ticket, request.member, GroupError::UnknownMember);
         } else {
             let member = request.member.clone();
@@ -97,7 +97,7 @@ impl GroupStep<'_, '_> {
         }
         self.group.insert(Member {
             id: id.clone(),
-            instance: request.instance,
+            instance: request.instance_id,
             client_id: request.client_id,
             client_host: request.client_host,
             rebalance_timeout_ms: request.rebalance_timeout_ms,
@@ -186,8 +186,7 @@ impl GroupStep<'_, '_> {
 
     /// Replaces a restarted static member's ID. This causes no rebalance if the group is stable and
     /// the selected protocol is unchanged.
-    // RENAME replace_static replace_static_member
-    fn replace_static(
+    fn replace_static_member(
         &mut self,
         ticket: Ticket,
         request: Join,
@@ -197,7 +196,7 @@ impl GroupStep<'_, '_> {
     ) {
         let leader = self.group.leader.clone();
         self.fail_member(old, GroupError::FencedInstance);
-        self.group.rename_static(instance, old, &new);
+        self.group.change_static_member_id(instance, old, &new);
         self.restart_session(&new);
         self.group.update(
             &new,
@@ -212,10 +211,10 @@ impl GroupStep<'_, '_> {
                     .group
                     .metadata_record(|member| member.assignment.clone());
                 if let Some(member) = self.group.members.get_mut(&new) {
-                    member.replacement = Some(Replacement {
-                        old: old.clone(),
+                    member.replacement = Some(MemberReplacement {
+                        old_id: old.clone(),
                         ticket,
-                        leader,
+                        previous_leader: leader,
                         supports_skipping_assignment: request.supports_skipping_assignment,
                     });
                 }
@@ -234,7 +233,7 @@ impl GroupStep<'_, '_> {
 
     /// Takes the member's pending replacement. Returns `None` if a rebalance has completed its
     /// JoinGroup request in the meantime.
-    fn take_replacement(&mut self, id: &MemberId) -> Option<Replacement> {
+    fn take_replacement(&mut self, id: &MemberId) -> Option<MemberReplacement> {
         let member = self.group.members.get_mut(id)?;
         let replacement = member.replacement.take()?;
         (member.awaiting_join == Some(replacement.ticket)).then_some(replacement)
@@ -255,7 +254,7 @@ impl GroupStep<'_, '_> {
         let leader = if replacement.supports_skipping_assignment {
             self.group.leader.clone()
         } else {
-            replacement.leader
+            replacement.previous_leader
         };
         let joined = JoinSuccess {
             generation: self.group.generation,
@@ -283,8 +282,9 @@ impl GroupStep<'_, '_> {
         self.reject_join(replacement.ticket, MemberId::default(), error);
         let member = self.group.members.get(id);
         if let Some(instance) = member.and_then(|member| member.instance.clone()) {
-            self.group.rename_static(&instance, id, &replacement.old);
-            self.restart_session(&replacement.old);
+            self.group
+                .change_static_member_id(&instance, id, &replacement.old_id);
+            self.restart_session(&replacement.old_id);
         }
     }
 }

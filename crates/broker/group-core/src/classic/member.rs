@@ -22,14 +22,11 @@ pub(crate) struct Session {
 
 /// State of a restarted static member whose new ID is not committed yet.
 #[derive(Clone, Debug)]
-// RENAME Replacement MemberReplacement
-pub(crate) struct Replacement {
-    // RENAME old old_id
-    pub(crate) old: MemberId,
+pub(crate) struct MemberReplacement {
+    pub(crate) old_id: MemberId,
     /// The member's pending JoinGroup request.
     pub(crate) ticket: Ticket,
-    // RENAME leader previous_leader
-    pub(crate) leader: Option<MemberId>,
+    pub(crate) previous_leader: Option<MemberId>,
     pub(crate) supports_skipping_assignment: bool,
 }
 
@@ -53,7 +50,7 @@ pub(crate) struct Member {
     /// The pending SyncGroup request.
     pub(crate) awaiting_sync: Option<Ticket>,
     pub(crate) session: Session,
-    pub(crate) replacement: Option<Replacement>,
+    pub(crate) replacement: Option<MemberReplacement>,
 }
 
 impl Member {
@@ -86,27 +83,27 @@ impl Member {
     }
 
     /// Returns the member's preferred protocol among `candidates`.
-    // RENAME vote preferred_protocol
-    pub(crate) fn vote<'a>(&self, candidates: &BTreeSet<&'a Arc<str>>) -> Option<&'a Arc<str>> {
+    pub(crate) fn preferred_protocol<'a>(
+        &self,
+        candidates: &BTreeSet<&'a Arc<str>>,
+    ) -> Option<&'a Arc<str>> {
         self.protocols
             .iter()
             .find_map(|protocol| candidates.get(&protocol.name).copied())
     }
 
-    // RENAME as_joined to_joined_member
-    pub(crate) fn as_joined(&self, protocol: &str) -> JoinedMember {
+    pub(crate) fn to_joined_member(&self, protocol: &str) -> JoinedMember {
         JoinedMember {
             member: self.id.clone(),
-            instance: self.instance.clone(),
+            instance_id: self.instance.clone(),
             metadata: self.metadata(protocol),
         }
     }
 
-    // RENAME as_metadata to_metadata
-    pub(crate) fn as_metadata(&self, protocol: &str, assignment: Bytes) -> MemberMetadata {
+    pub(crate) fn to_metadata(&self, protocol: &str, assignment: Bytes) -> MemberMetadata {
         MemberMetadata {
             member: self.id.clone(),
-            instance: self.instance.clone(),
+            instance_id: self.instance.clone(),
             client_id: self.client_id.clone(),
             client_host: self.client_host.clone(),
             rebalance_timeout_ms: self.rebalance_timeout_ms,

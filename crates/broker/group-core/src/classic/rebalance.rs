@@ -8,7 +8,7 @@ use std::time::Duration;
 use types::Instant;
 
 use super::GroupStep;
-use super::group::{InitialWait, JoinWait};
+use super::group::{InitialDelay, JoinPhaseTimer};
 use super::timers::Timer;
 use crate::{GroupError, GroupResponse, GroupState, MemberId};
 
@@ -38,7 +38,13 @@ impl GroupStep<'_, '_> {
             let slice = self.settings.initial_rebalance_delay;
             let remaining = self.group.rebalance_timeout().saturating_sub(slice);
             self.group.new_member_added = false;
-            self.wait_for_joins(slice, Some(InitialWait { slice, remaining }));
+            self.wait_for_joins(
+                slice,
+                Some(InitialDelay {
+                    increment: slice,
+                    remaining,
+                }),
+            );
         } else if self.group.has_all_joined() {
             self.complete_join();
         } else {
@@ -46,10 +52,10 @@ impl GroupStep<'_, '_> {
         }
     }
 
-    fn wait_for_joins(&mut self, delay: Duration, initial: Option<InitialWait>) {
+    fn wait_for_joins(&mut self, delay: Duration, initial: Option<InitialDelay>) {
         self.cancel_join_wait();
         let deadline = self.step.now.instant + delay;
-        self.group.join_wait = Some(JoinWait {
+        self.group.join_wait = Some(JoinPhaseTimer {
             until: deadline,
             initial,
         });
@@ -142,7 +148,11 @@ impl GroupStep<'_, '_> {
 
     fn on_join_timeout(&mut self) {
         let initial = self.group.join_wait.take().and_then(|wait| wait.initial);
-        let Some(InitialWait { slice, remaining }) = initial else {
+        let Some(InitialDelay {
+            increment: slice,
+            remaining,
+        }) = initial
+        else {
             return self.complete_join();
         };
         if self.group.new_member_added && !remaining.is_zero() {
@@ -151,8 +161,8 @@ impl GroupStep<'_, '_> {
             let remaining = remaining.saturating_sub(slice);
             self.wait_for_joins(
                 next,
-                Some(InitialWait {
-                    slice: next,
+                Some(InitialDelay {
+                    increment: next,
                     remaining,
                 }),
             );

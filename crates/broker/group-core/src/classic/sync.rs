@@ -8,7 +8,7 @@ use coordinator_core::Ticket;
 use super::GroupStep;
 use crate::{
     Generation, GroupError, GroupMetadata, GroupResponse, GroupState, Heartbeat, Leave,
-    LeaveOutcome, LeavingMember, MemberId, Sync, SyncedMember,
+    LeaveOutcome, LeavingMember, MemberId, Sync, SyncSuccess,
 };
 
 impl GroupStep<'_, '_> {
@@ -31,7 +31,7 @@ impl GroupStep<'_, '_> {
                     );
                 }
                 if self.group.is_leader(&request.member) {
-                    self.assign(request.assignments);
+                    self.append_assignment(request.assignments);
                 }
             }
             GroupState::Stable => {
@@ -49,7 +49,7 @@ impl GroupStep<'_, '_> {
 
     fn check_sync(&self, request: &Sync) -> Result<(), GroupError> {
         let group = &self.group;
-        group.check_member(&request.member, request.instance.as_ref())?;
+        group.check_member(&request.member, request.instance_id.as_ref())?;
         if request.generation != group.generation {
             return Err(GroupError::IllegalGeneration);
         }
@@ -72,8 +72,7 @@ impl GroupStep<'_, '_> {
     }
 
     /// Appends the leader's assignment. Members receive it only after it is committed.
-    // RENAME assign append_assignment
-    fn assign(&mut self, assignments: Vec<(MemberId, Bytes)>) {
+    fn append_assignment(&mut self, assignments: Vec<(MemberId, Bytes)>) {
         let mut by_member: BTreeMap<MemberId, Bytes> = assignments.into_iter().collect();
         by_member.retain(|member, _| self.group.members.contains_key(member));
         let record = self
@@ -148,7 +147,7 @@ impl GroupStep<'_, '_> {
             .get(member)
             .map(|member| member.assignment.clone())
             .unwrap_or_default();
-        let synced = SyncedMember {
+        let synced = SyncSuccess {
             protocol_type: self.group.protocol_type.clone(),
             protocol: self.group.protocol.clone(),
             assignment,
@@ -159,7 +158,7 @@ impl GroupStep<'_, '_> {
 
     pub(crate) fn heartbeat(&mut self, request: &Heartbeat) -> Result<(), GroupError> {
         self.group
-            .check_member(&request.member, request.instance.as_ref())?;
+            .check_member(&request.member, request.instance_id.as_ref())?;
         if request.generation != self.group.generation {
             return Err(GroupError::IllegalGeneration);
         }
@@ -174,7 +173,7 @@ impl GroupStep<'_, '_> {
     pub(crate) fn leave(&mut self, request: &Leave) -> Vec<LeaveOutcome> {
         let outcomes = request.members.iter().map(|leaving| LeaveOutcome {
             member: leaving.member.clone(),
-            instance: leaving.instance.clone(),
+            instance_id: leaving.instance_id.clone(),
             error: self.remove_leaving_member(leaving).err(),
         });
         let outcomes: Vec<LeaveOutcome> = outcomes.collect();
@@ -186,13 +185,13 @@ impl GroupStep<'_, '_> {
 
     fn remove_leaving_member(&mut self, leaving: &LeavingMember) -> Result<(), GroupError> {
         let id = if leaving.member.is_empty() {
-            let instance = leaving.instance.as_ref();
+            let instance = leaving.instance_id.as_ref();
             let current = instance.and_then(|instance| self.group.static_members.get(instance));
             current.cloned().ok_or(GroupError::UnknownMember)?
         } else {
             if !self.group.pending_joins.contains_key(&leaving.member) {
                 self.group
-                    .check_member(&leaving.member, leaving.instance.as_ref())?;
+                    .check_member(&leaving.member, leaving.instance_id.as_ref())?;
             }
             leaving.member.clone()
         };
@@ -205,7 +204,7 @@ impl GroupStep<'_, '_> {
 pub(crate) fn unknown_group_outcomes(request: &Leave) -> Vec<LeaveOutcome> {
     let outcomes = request.members.iter().map(|leaving| LeaveOutcome {
         member: leaving.member.clone(),
-        instance: leaving.instance.clone(),
+        instance_id: leaving.instance_id.clone(),
         error: Some(GroupError::UnknownMember),
     });
     outcomes.collect()

@@ -33,15 +33,13 @@ impl Timers {
         self.queue.remove(&(at, timer));
     }
 
-    // RENAME pop pop_expired
-    pub(crate) fn pop(&mut self, now: Instant) -> Option<(Instant, Timer)> {
-        (self.next() <= now)
+    pub(crate) fn pop_expired(&mut self, now: Instant) -> Option<(Instant, Timer)> {
+        (self.next_deadline() <= now)
             .then(|| self.queue.pop_first())
             .flatten()
     }
 
-    // RENAME next next_deadline
-    pub(crate) fn next(&self) -> Instant {
+    pub(crate) fn next_deadline(&self) -> Instant {
         self.queue.first().map_or(Instant::NEVER, |(at, _)| *at)
     }
 }

@@ -58,7 +58,7 @@ fn collect_expired_offsets(
     };
     let had_members = group.protocol_type.is_some();
     let empty_since = group
-        .state_since
+        .state_changed_at
         .filter(|_| had_members && group.state == GroupState::Empty);
     let may_expire = match group.state {
         GroupState::Empty => true,
@@ -85,7 +85,7 @@ fn collect_expired_offsets(
             let OffsetEntry {
                 committed: Some(offset),
                 writes_pending: 0,
-                transactions: 0,
+                open_transactions: 0,
                 ..
             } = slot
             else {

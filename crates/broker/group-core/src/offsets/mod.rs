@@ -10,7 +10,7 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
-use transactions::Transactions;
+use transactions::TransactionalOffsets;
 
 /// Offset state of one group and partition. It exists while there is a committed offset, an open
 /// transaction or a pending write.
@@ -23,8 +23,7 @@ pub(crate) struct OffsetEntry {
     /// Number of writes that are appended but not yet committed.
     pub(crate) writes_pending: u32,
     /// Number of open transactions with an offset for this partition.
-    // RENAME transactions open_transactions
-    pub(crate) transactions: u32,
+    pub(crate) open_transactions: u32,
 }
 
 /// The source of a replicated record.
@@ -42,7 +41,7 @@ pub(crate) type GroupOffsets = BTreeMap<TopicName, BTreeMap<PartitionIndex, Offs
 #[derive(Default, Debug)]
 pub(crate) struct Offsets {
     groups: BTreeMap<GroupId, GroupOffsets>,
-    transactions: Transactions,
+    transactions: TransactionalOffsets,
     /// Sequence number of the last replayed record.
     last_sequence: u64,
 }
@@ -148,7 +147,7 @@ impl Offsets {
         require_stable: bool,
     ) -> Vec<FetchedTopic> {
         let group_offsets = self.group_offsets(group);
-        let is_unstable = |entry: &OffsetEntry| require_stable && entry.transactions > 0;
+        let is_unstable = |entry: &OffsetEntry| require_stable && entry.open_transactions > 0;
         let Some(topics) = topics else {
             let all = group_offsets
                 .into_iter()
@@ -196,7 +195,7 @@ impl Offsets {
 
 impl OffsetEntry {
     fn is_empty(&self) -> bool {
-        self.committed.is_none() && self.writes_pending == 0 && self.transactions == 0
+        self.committed.is_none() && self.writes_pending == 0 && self.open_transactions == 0
     }
 }
 

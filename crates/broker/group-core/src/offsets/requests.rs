@@ -27,7 +27,7 @@ impl Groups {
             return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
         }
         let now = step.now.wall;
-        if let Some(mut group) = self.group(&request.group, step)
+        if let Some(mut group) = self.group_step(&request.group, step)
             && matches!(
                 group.group.state,
                 GroupState::Stable | GroupState::PreparingRebalance
@@ -202,14 +202,14 @@ fn check_commit(group: &Group, request: &Commit, kind: CommitKind) -> Result<(),
     if !claims_generation && group.state == GroupState::Empty {
         return Ok(());
     }
-    if !claims_generation && request.member.is_empty() && request.instance.is_none() {
+    if !claims_generation && request.member.is_empty() && request.instance_id.is_none() {
         // The client is not a member, but the group has members.
         return match kind {
             CommitKind::Transactional => Ok(()),
             CommitKind::Plain => Err(GroupError::UnknownMember),
         };
     }
-    group.check_member(&request.member, request.instance.as_ref())?;
+    group.check_member(&request.member, request.instance_id.as_ref())?;
     if request.generation != group.generation {
         return Err(GroupError::IllegalGeneration);
     }

@@ -7,12 +7,11 @@ use types::{PartitionIndex, ProducerId, TopicName};
 use super::{Offsets, RecordOrigin};
 use crate::{CommittedOffset, GroupId, GroupRecord};
 
-// RENAME Key OffsetKey
-type Key = (GroupId, TopicName, PartitionIndex);
+type OffsetKey = (GroupId, TopicName, PartitionIndex);
 
 /// The offsets of each open transaction, with the sequence numbers of their records.
-// RENAME Transactions TransactionalOffsets
-pub(super) type Transactions = BTreeMap<ProducerId, BTreeMap<Key, (u64, CommittedOffset)>>;
+pub(super) type TransactionalOffsets =
+    BTreeMap<ProducerId, BTreeMap<OffsetKey, (u64, CommittedOffset)>>;
 
 impl Offsets {
     /// Holds a replicated record back until its producer's transaction ends.
@@ -37,7 +36,7 @@ impl Offsets {
         let earlier = offsets.insert(key, (self.last_sequence, value.clone()));
         let slot = self.entry_mut(group, topic, *partition);
         slot.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
-        slot.transactions += u32::from(earlier.is_none());
+        slot.open_transactions += u32::from(earlier.is_none());
     }
 
     /// Ends a transaction. On commit its offsets take effect, unless a later record has superseded
@@ -46,7 +45,7 @@ impl Offsets {
         let offsets = self.transactions.remove(&producer).unwrap_or_default();
         for ((group, topic, partition), (sequence, value)) in offsets {
             let slot = self.entry_mut(&group, &topic, partition);
-            slot.transactions -= 1;
+            slot.open_transactions -= 1;
             if is_committed && sequence > slot.sequence {
                 slot.sequence = sequence;
                 slot.committed = Some(value);
@@ -67,6 +66,6 @@ impl Offsets {
             offsets.remove(&key);
         }
         self.transactions.retain(|_, offsets| !offsets.is_empty());
-        self.entry_mut(group, topic, partition).transactions = 0;
+        self.entry_mut(group, topic, partition).open_transactions = 0;
     }
 }

@@ -114,7 +114,7 @@ impl History {
             }
             _ => {
                 let client = usize::try_from(self.random.below(6)).expect("small");
-                self.act(client);
+                self.step_client(client);
             }
         }
         for generation in std::mem::take(&mut self.simulation.generations) {
@@ -143,8 +143,7 @@ impl History {
         self.last_generation = generation;
     }
 
-    // RENAME act step_client
-    fn act(&mut self, number: usize) {
+    fn step_client(&mut self, number: usize) {
         let state = self.clients[number].state.clone();
         match state {
             ClientState::Idle => self.start_join(number),
@@ -182,8 +181,8 @@ impl History {
     fn start_join(&mut self, number: usize) {
         let client = &self.clients[number];
         let mut request = join_request(&format!("client{number}"), client.member.as_str());
-        request.instance.clone_from(&client.instance);
-        request.random = Uuid::from_u128(u128::from(self.random.next()));
+        request.instance_id.clone_from(&client.instance);
+        request.member_id_entropy = Uuid::from_u128(u128::from(self.random.next()));
         if self.random.one_in(4) {
             request.protocols[0].metadata = subscription(&["t", "u"]);
         }

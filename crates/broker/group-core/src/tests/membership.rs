@@ -8,8 +8,8 @@ use crate::*;
 /// Builds a JoinGroup request for a static member. `member` may be empty.
 fn join_static(instance: &str, member: &str, random: u128) -> Join {
     let mut request = join_request("client", member);
-    request.instance = Some(instance.into());
-    request.random = types::Uuid::from_u128(random);
+    request.instance_id = Some(instance.into());
+    request.member_id_entropy = types::Uuid::from_u128(random);
     request
 }
 
@@ -25,7 +25,7 @@ fn form_group_with_static_members(simulation: &mut Simulation) -> Vec<JoinSucces
         .iter()
         .map(|ticket| simulation.expect_joined(*ticket))
         .collect();
-    simulation.assign(&members);
+    simulation.sync_all(&members);
     members
 }
 
@@ -65,7 +65,7 @@ fn new_member_triggers_rebalance_of_stable_group() {
             .iter()
             .all(|member| member.generation == Generation(2))
     );
-    simulation.assign(&members);
+    simulation.sync_all(&members);
     assert_eq!(
         simulation.heartbeat(&members[3].member, Generation(2)),
         Ok(())

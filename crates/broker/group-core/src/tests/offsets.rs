@@ -137,7 +137,7 @@ fn oversized_metadata_fails_only_its_partition() {
     let request = Commit {
         group: GROUP.into(),
         member: "".into(),
-        instance: None,
+        instance_id: None,
         generation: Generation::NONE,
         retention_ms: None,
         offsets: vec![long, wide],
@@ -346,7 +346,7 @@ fn client_retention_overrides_broker_retention() {
     let request = Commit {
         group: GROUP.into(),
         member: "".into(),
-        instance: None,
+        instance_id: None,
         generation: Generation::NONE,
         retention_ms: Some(60_000),
         offsets: vec![offset_to_commit("t", 0, 1)],

@@ -43,7 +43,7 @@ impl Log<Groups> for MemoryLog {
             return Err(failure);
         }
         self.records.extend_from_slice(records);
-        Ok(self.written())
+        Ok(self.last_append())
     }
 
     fn append_in_transaction(
@@ -73,10 +73,9 @@ impl Log<Groups> for MemoryLog {
 }
 
 impl MemoryLog {
-    // RENAME written last_append
-    fn written(&self) -> AppendedBatch {
+    fn last_append(&self) -> AppendedBatch {
         AppendedBatch {
-            end: offset(self.records.len()),
+            end_offset: offset(self.records.len()),
             is_committed: false,
         }
     }
@@ -191,8 +190,7 @@ impl Simulation {
         self.advance(Duration::from_secs(seconds));
     }
 
-    // RENAME ticket new_ticket
-    fn ticket(&mut self) -> Ticket {
+    fn new_ticket(&mut self) -> Ticket {
         self.next_ticket += 1;
         Ticket(self.next_ticket)
     }
@@ -226,7 +224,7 @@ impl Simulation {
     }
 
     pub(super) fn join(&mut self, join: Join) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         self.run(|groups, step| groups.join(ticket, join, step));
         ticket
     }
@@ -236,7 +234,7 @@ impl Simulation {
         member: &JoinSuccess,
         assignments: &[(&MemberId, &str)],
     ) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let assignments = assignments
             .iter()
             .map(|(member, text)| ((*member).clone(), bytes(text)))
@@ -244,7 +242,7 @@ impl Simulation {
         let request = Sync {
             group: GROUP.into(),
             member: member.member.clone(),
-            instance: None,
+            instance_id: None,
             generation: member.generation,
             protocol_type: member.protocol_type.clone(),
             protocol: member.protocol.clone(),
@@ -259,11 +257,11 @@ impl Simulation {
         member: &MemberId,
         generation: Generation,
     ) -> Result<(), GroupError> {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let request = Heartbeat {
             group: GROUP.into(),
             member: member.clone(),
-            instance: None,
+            instance_id: None,
             generation,
         };
         self.run(|groups, step| groups.heartbeat(ticket, &request, step));
@@ -274,10 +272,10 @@ impl Simulation {
     }
 
     pub(super) fn leave(&mut self, members: &[(&str, Option<&str>)]) -> Vec<Option<GroupError>> {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let to_member = |(member, instance): &(&str, Option<&str>)| LeavingMember {
             member: (*member).into(),
-            instance: instance.map(InstanceId::new),
+            instance_id: instance.map(InstanceId::new),
         };
         let request = Leave {
             group: GROUP.into(),
@@ -298,11 +296,11 @@ impl Simulation {
         generation: i32,
         offsets: &[(&str, i32, i64)],
     ) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let request = Commit {
             group: GROUP.into(),
             member: member.into(),
-            instance: None,
+            instance_id: None,
             generation: Generation(generation),
             retention_ms: None,
             offsets: offsets
@@ -321,11 +319,11 @@ impl Simulation {
         (member, generation): (&str, i32),
         offset: (&str, i32, i64),
     ) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let request = Commit {
             group: GROUP.into(),
             member: member.into(),
-            instance: None,
+            instance_id: None,
             generation: Generation(generation),
             retention_ms: None,
             offsets: vec![offset_to_commit(offset.0, offset.1, offset.2)],
@@ -336,10 +334,10 @@ impl Simulation {
     }
 
     pub(super) fn end_transaction(&mut self, producer: i64, committed: bool) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let end = TransactionEnd {
             producer: producer_with_id(producer),
-            new_epoch: true,
+            is_epoch_bumped: true,
             coordinator_epoch: 1,
             committed,
         };
@@ -379,7 +377,7 @@ impl Simulation {
         partition: i32,
         require_stable: bool,
     ) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let topics = vec![TopicToFetch {
             topic: TopicName::trusted(topic),
             topic_id: Uuid::ZERO,
@@ -411,7 +409,7 @@ impl Simulation {
         topic: &str,
         partition: i32,
     ) -> Result<Option<GroupError>, GroupError> {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         let topics = vec![(TopicName::trusted(topic), vec![PartitionIndex(partition)])];
         let request = DeleteOffsets {
             group: GROUP.into(),
@@ -426,7 +424,7 @@ impl Simulation {
     }
 
     pub(super) fn delete_group(&mut self) -> Ticket {
-        let ticket = self.ticket();
+        let ticket = self.new_ticket();
         self.run(|groups, step| groups.delete_group(ticket, &GROUP.into(), step));
         ticket
     }
@@ -495,14 +493,13 @@ impl Simulation {
             .iter()
             .map(|ticket| self.expect_joined(*ticket))
             .collect();
-        self.assign(&members);
+        self.sync_all(&members);
         assert_eq!(self.state(), Some(GroupState::Stable));
         members
     }
 
     /// Syncs all members, the leader last. Each member's assignment is its own ID.
-    // RENAME assign sync_all
-    pub(super) fn assign(&mut self, members: &[JoinSuccess]) {
+    pub(super) fn sync_all(&mut self, members: &[JoinSuccess]) {
         let (leader, others): (Vec<_>, Vec<_>) = members
             .iter()
             .partition(|member| member.member == member.leader);
@@ -555,7 +552,7 @@ pub(super) fn join_request(client: &str, member: &str) -> Join {
     Join {
         group: GROUP.into(),
         member: member.into(),
-        instance: None,
+        instance_id: None,
         client_id: client.into(),
         client_host: "/127.0.0.1".into(),
         session_timeout_ms: 10_000,
@@ -567,7 +564,7 @@ pub(super) fn join_request(client: &str, member: &str) -> Join {
         }],
         requires_known_member_id: true,
         supports_skipping_assignment: true,
-        random: Uuid::from_u128(random),
+        member_id_entropy: Uuid::from_u128(random),
     }
 }
 

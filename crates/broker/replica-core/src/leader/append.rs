@@ -49,8 +49,7 @@ pub enum AckOutcome {
     Done,
     /// The records are committed, but the ISR has shrunk below `min.insync.replicas` in the
     /// meantime.
-    // RENAME DoneBelowMinimum DoneUnderMinIsr
-    DoneBelowMinimum {
+    DoneUnderMinIsr {
         in_sync: usize,
         required: usize,
     },
@@ -118,7 +117,7 @@ impl Replica {
             leader.effective_min_in_sync(self.settings.min_in_sync),
         );
         if condition == AckCondition::Committed && in_sync < required {
-            return AckOutcome::DoneBelowMinimum { in_sync, required };
+            return AckOutcome::DoneUnderMinIsr { in_sync, required };
         }
         AckOutcome::Done
     }

@@ -32,10 +32,10 @@ impl Leader {
         }
         let mut lowest = leader_end;
         for (&id, progress) in &self.followers {
-            let member = self.in_sync.maximal_contains(id) || self.leaving.contains(&id);
+            let member = self.in_sync.maximal_contains(id) || self.leaving_followers.contains(&id);
             let joining = || {
                 progress.is_caught_up(now, leader_end, settings.commit_delay_max)
-                    && self.may_join(id, brokers)
+                    && self.may_join_isr(id, brokers)
                     && !self.is_excluded_from_isr(id, leader_end, settings.min_in_sync)
             };
             if member || (progress.log_end().is_some() && joining()) {

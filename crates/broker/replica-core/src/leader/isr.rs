@@ -20,8 +20,7 @@ impl Leader {
     /// Returns whether `broker` is eligible for the ISR and last fetched with its current broker
     /// epoch. A follower that the controller has removed must fetch again first, because it may be
     /// unable to reach this leader.
-    // RENAME may_join may_join_isr
-    pub(crate) fn may_join(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
+    pub(crate) fn may_join_isr(&self, broker: BrokerId, brokers: &dyn BrokerView) -> bool {
         let (Some(progress), Some(epoch)) =
             (self.followers.get(&broker), brokers.eligible_epoch(broker))
         else {
@@ -72,13 +71,13 @@ impl Leader {
         if committed.contains(broker)
             || !is_caught_up
             || !has_log_start
-            || !self.may_join(broker, brokers)
+            || !self.may_join_isr(broker, brokers)
         {
             return None;
         }
         // A follower whose removal is still pending holds back the high watermark, so reaching the
         // high watermark does not prove that it has caught up.
-        if self.leaving.contains(&broker) {
+        if self.leaving_followers.contains(&broker) {
             return None;
         }
         let committed = committed.clone();
@@ -95,7 +94,7 @@ impl Leader {
     /// `min.insync.replicas` that made the controller keep those followers in the ELR.
     fn apply_committed_isr(&mut self, in_sync: CommittedIsr) {
         let before = self.in_sync.committed().members().iter().copied();
-        self.leaving
+        self.leaving_followers
             .extend(before.filter(|&id| !in_sync.contains(id)));
         self.in_sync = IsrState::Committed(in_sync);
     }
@@ -131,7 +130,7 @@ impl Leader {
     ) -> Vec<BrokerId> {
         let committed = self.in_sync.committed();
         let behind = |id: &BrokerId| {
-            *id != self.local
+            *id != self.local_id
                 && self
                     .followers
                     .get(id)

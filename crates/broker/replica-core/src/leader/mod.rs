@@ -19,8 +19,7 @@ use crate::{Assignment, CommittedIsr, IsrState, LeaderRecovery};
 /// The state of a leader. It is kept across consecutive epochs in which this broker leads.
 #[derive(Clone, Debug)]
 pub struct Leader {
-    // RENAME local local_id
-    local: BrokerId,
+    local_id: BrokerId,
     leader_epoch: LeaderEpoch,
     /// First epoch of this uninterrupted leadership.
     first_epoch: LeaderEpoch,
@@ -31,8 +30,7 @@ pub struct Leader {
     in_sync: IsrState,
     /// Followers that an AlterPartition response has removed from the ISR. They limit the high
     /// watermark until the metadata confirms the removal.
-    // RENAME leaving leaving_followers
-    leaving: Vec<BrokerId>,
+    leaving_followers: Vec<BrokerId>,
     recovery: LeaderRecovery,
 }
 
@@ -44,7 +42,7 @@ impl Leader {
         log_end: Offset,
     ) -> Self {
         let mut leader = Self {
-            local,
+            local_id: local,
             leader_epoch: assignment.leader_epoch,
             first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
@@ -52,7 +50,7 @@ impl Leader {
             withdrawn: Vec::new(),
             followers: BTreeMap::new(),
             in_sync: IsrState::Committed(CommittedIsr::default()),
-            leaving: Vec::new(),
+            leaving_followers: Vec::new(),
             recovery: assignment.recovery,
         };
         leader.load_assignment(local, assignment);
@@ -95,7 +93,7 @@ impl Leader {
             }
         }
         self.in_sync = IsrState::Committed(CommittedIsr::new(assignment.in_sync.clone()));
-        self.leaving.clear();
+        self.leaving_followers.clear();
         self.followers
             .retain(|id, _| assignment.replicas.contains(id));
         for &id in assignment.replicas.iter().filter(|&&id| id != local) {
@@ -108,7 +106,7 @@ impl Leader {
     fn reset_followers(&mut self, now: Instant) {
         let committed = self.in_sync.committed();
         for (id, progress) in &mut self.followers {
-            progress.restart(committed.contains(*id).then_some(now));
+            progress.reset(committed.contains(*id).then_some(now));
         }
     }
 

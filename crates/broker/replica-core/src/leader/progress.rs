@@ -50,8 +50,7 @@ pub struct FollowerFetch {
 }
 
 impl FollowerProgress {
-    // RENAME restart reset
-    pub(crate) fn restart(&mut self, caught_up_at: Option<Instant>) {
+    pub(crate) fn reset(&mut self, caught_up_at: Option<Instant>) {
         *self = Self {
             caught_up_at,
             ..Self::default()
@@ -97,8 +96,7 @@ impl FollowerProgress {
     }
 
     /// Records a fetch. `leader_end` is the leader's end offset *before* it reads for this fetch.
-    // RENAME record record_fetch
-    fn record(&mut self, now: Instant, fetch: &FollowerFetch, leader_end: Offset) {
+    fn record_fetch(&mut self, now: Instant, fetch: &FollowerFetch, leader_end: Offset) {
         if fetch.offset >= leader_end {
             self.caught_up_at = self.caught_up_at.max(Some(now));
         } else if let Some((at, previous_end)) = self.last_fetch
@@ -149,7 +147,7 @@ impl Replica {
         if fetch.broker_epoch != BrokerEpoch::NONE && fetch.broker_epoch < current_epoch {
             return None;
         }
-        progress.record(now, fetch, leader_end);
+        progress.record_fetch(now, fetch, leader_end);
         let (min_in_sync, epoch) = (self.settings.min_in_sync, self.partition_epoch);
         let proposal =
             leader.decide_expand(fetch.broker, self.offsets, min_in_sync, epoch, brokers);

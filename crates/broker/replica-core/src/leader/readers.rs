@@ -27,7 +27,7 @@ impl Replica {
         nearby: &dyn ReplicaSelector,
     ) -> Option<BrokerId> {
         let leader = self.leader()?;
-        if nearby.contains(self.local) {
+        if nearby.contains(self.local_id) {
             return None;
         }
         let in_sync = leader.in_sync().committed();

@@ -18,18 +18,16 @@ fn epochs(entries: &[(i32, i64)]) -> LeaderEpochs {
     epochs
 }
 
-// RENAME decide decide_action
-fn decide(
+fn decide_action(
     fixture: &Fixture,
     diverging: Option<(i32, i64)>,
     local_epochs: &[(i32, i64)],
 ) -> FollowerAction {
-    decide_from(fixture, diverging, None, 0, local_epochs)
+    decide_with_log_start(fixture, diverging, None, 0, local_epochs)
 }
 
 /// Returns the action for a response from a leader with the given log start offset.
-// RENAME decide_from decide_with_log_start
-fn decide_from(
+fn decide_with_log_start(
     fixture: &Fixture,
     diverging: Option<(i32, i64)>,
     first: Option<i64>,
@@ -58,35 +56,35 @@ fn follower_discards_log_that_ends_before_leader_log_start() {
     let restart = |at| FollowerAction::Restart(Offset(at));
     let diverging = Some((5, 16));
     assert_eq!(
-        decide_from(&fixture, diverging, None, 16, &local_epochs),
+        decide_with_log_start(&fixture, diverging, None, 16, &local_epochs),
         restart(16),
         "the leader's next epoch may have begun below 16"
     );
     assert_eq!(
-        decide_from(&fixture, diverging, None, 15, &local_epochs),
+        decide_with_log_start(&fixture, diverging, None, 15, &local_epochs),
         FollowerAction::Truncate(Offset(16))
     );
     assert_eq!(
-        decide_from(&fixture, None, None, 20, &local_epochs),
+        decide_with_log_start(&fixture, None, None, 20, &local_epochs),
         restart(20)
     );
     assert_eq!(
-        decide_from(&fixture, None, Some(20), 20, &local_epochs),
+        decide_with_log_start(&fixture, None, Some(20), 20, &local_epochs),
         restart(20)
     );
     assert_eq!(
-        decide_from(&fixture, None, Some(18), 20, &local_epochs),
+        decide_with_log_start(&fixture, None, Some(18), 20, &local_epochs),
         restart(18)
     );
     assert_eq!(
-        decide_from(&fixture, None, Some(20), 19, &local_epochs),
+        decide_with_log_start(&fixture, None, Some(20), 19, &local_epochs),
         FollowerAction::Append
     );
     // The log was validated against the leader's before the leader deleted those records.
     let mut fixture = fixture;
     let _ = fixture.replica.on_leader_watermark(Offset(20), Offset(19));
     assert_eq!(
-        decide_from(&fixture, None, None, 20, &local_epochs),
+        decide_with_log_start(&fixture, None, None, 20, &local_epochs),
         FollowerAction::Append
     );
 }
@@ -95,7 +93,7 @@ fn follower_discards_log_that_ends_before_leader_log_start() {
 fn diverging_epoch_truncates_to_leader_end_offset() {
     let fixture = follower_fixture(20);
     assert_eq!(
-        decide(&fixture, Some((5, 15)), &[(5, 0)]),
+        decide_action(&fixture, Some((5, 15)), &[(5, 0)]),
         FollowerAction::Truncate(Offset(15))
     );
 }
@@ -105,7 +103,7 @@ fn unknown_diverging_epoch_truncates_to_end_of_previous_epoch() {
     let fixture = follower_fixture(20);
     let local_epochs = [(3, 0), (5, 12)];
     assert_eq!(
-        decide(&fixture, Some((4, 18)), &local_epochs),
+        decide_action(&fixture, Some((4, 18)), &local_epochs),
         FollowerAction::Truncate(Offset(12)),
         "KIP-279"
     );

@@ -12,7 +12,7 @@ use std::time::Duration;
 use environment::Output;
 use metrics::{Exposition, metric};
 use partition_log::{
-    Cleanable, Cleaning, CleaningOptions, CleaningProgress, CleaningStats, LogError,
+    CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats, LogError,
 };
 use replica_core::ReplicaEffects;
 use settings::CleanerConfig;
@@ -30,13 +30,11 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of bytes that a step reads and writes.
 const STEP_BYTES: u64 = 4 << 20;
 /// Maximum fraction of the per-second I/O budget that one step may use.
-// RENAME STEP_SHARE STEP_BUDGET_FRACTION
-const STEP_SHARE: f64 = 0.1;
+const STEP_BUDGET_FRACTION: f64 = 0.1;
 /// Backoff for a log whose cleaning has failed.
 const FAILURE_BACKOFF: Duration = Duration::from_secs(600);
 /// Delay before continuing a cleaning whose partition is locked by a slow disk operation.
-// RENAME STALLED_PAUSE STALL_RETRY_DELAY
-const STALLED_PAUSE: Duration = Duration::from_millis(100);
+const STALL_RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Metadata younger than this always counts as recent enough for the cleaner, even if
 /// `delete.retention.ms` is shorter. Equals the duration of three idle metadata fetches.
@@ -57,8 +55,7 @@ struct State {
     /// Cleanings that are waiting to run their next step.
     paused: Vec<CleaningRun>,
     /// Earliest time at which the I/O throttle allows the next step.
-    // RENAME next_step next_step_at
-    next_step: Instant,
+    next_step_at: Instant,
     /// End of the backoff for each log whose cleaning failed, by partition serial number.
     backoff_until: BTreeMap<u64, Instant>,
     has_warned: bool,
@@ -73,8 +70,7 @@ struct State {
 #[derive(Clone, Copy, Debug, Default)]
 struct LastCleaning {
     duration: Duration,
-    // RENAME recopied retained_ratio
-    recopied: f64,
+    retained_ratio: f64,
 }
 
 impl State {
@@ -98,7 +94,7 @@ impl State {
         let started_at = self.running.get(&serial).copied().unwrap_or(now);
         self.last_cleaning = LastCleaning {
             duration: now.since(started_at),
-            recopied: cleaned.bytes_after as f64 / cleaned.bytes_before.max(1) as f64,
+            retained_ratio: cleaned.bytes_after as f64 / cleaned.bytes_before.max(1) as f64,
         };
     }
 }
@@ -217,7 +213,7 @@ impl Replicas {
             let mut hash_key = [0; 16];
             self.shared.entropy.fill(&mut hash_key);
             let options = CleaningOptions {
-                keys_bytes_max: settings.dedupe_buffer_bytes / cleanings_max as u64,
+                offset_map_bytes_max: settings.dedupe_buffer_bytes / cleanings_max as u64,
                 load_factor: settings.load_factor,
                 hash_key,
                 keeps_tombstones: !self.is_fully_replicated(cx.now, &hosted),
@@ -241,7 +237,7 @@ impl Replicas {
 
     /// Returns the log with the highest dirty ratio among those that are due for cleaning.
     fn find_dirtiest_log(&self, cx: &mut Context<'_>) -> Option<Arc<HostedPartition>> {
-        let mut dirtiest: Option<(Arc<HostedPartition>, Cleanable)> = None;
+        let mut dirtiest: Option<(Arc<HostedPartition>, CleanableRange)> = None;
         let mut dirty_ratio_max = 0.0_f64;
         for hosted in self.partitions.all() {
             let may_clean = locked(&self.log_cleaner.state).may_clean(cx.now.instant, &hosted);
@@ -251,7 +247,7 @@ impl Replicas {
             let Some(mut state) = hosted.lock_unless_stalled() else {
                 continue;
             };
-            if state.retired || !state.settings.topic.cleanup_policy.compact {
+            if state.is_retired || !state.settings.topic.cleanup_policy.compact {
                 continue;
             }
             let stable_end = state.last_stable_offset();
@@ -284,7 +280,7 @@ impl Replicas {
     fn run_step(&self, cx: &mut Context<'_>, (hosted, cleaning): CleaningRun) {
         let at = {
             let mut state = locked(&self.log_cleaner.state);
-            let at = state.next_step;
+            let at = state.next_step_at;
             if at > cx.now.instant {
                 state.paused.push((hosted, cleaning));
                 Some(at)
@@ -322,7 +318,7 @@ impl Replicas {
                 .paused
                 .push((hosted, cleaning));
             let (at, event) = (
-                cx.now.instant + STALLED_PAUSE,
+                cx.now.instant + STALL_RETRY_DELAY,
                 TimerEvent::Task(Task::CompactStep),
             );
             return self.shared.deadlines.schedule(at, event, cx.out);
@@ -332,8 +328,8 @@ impl Replicas {
                 let pause = bytes as f64 / settings.bytes_per_second_max.max(1.0);
                 {
                     let mut state = locked(&self.log_cleaner.state);
-                    let from = state.next_step.max(cx.now.instant);
-                    state.next_step = from + Duration::from_secs_f64(pause);
+                    let from = state.next_step_at.max(cx.now.instant);
+                    state.next_step_at = from + Duration::from_secs_f64(pause);
                 }
                 cleaning.set_step_bytes(step_bytes(&settings));
                 return self.run_step(cx, (hosted, cleaning));
@@ -404,7 +400,7 @@ impl Replicas {
         };
         text.value(&metric::MAX_DIRTY, dirty * 100.0);
         text.value(&metric::MAX_CLEAN_TIME, last.duration.as_secs_f64());
-        text.value(&metric::RECOPIED, last.recopied * 100.0);
+        text.value(&metric::RECOPIED, last.retained_ratio * 100.0);
         for (index, directory) in self.online_directories() {
             let path = directory.path().display().to_string();
             let is_uncleanable = |hosted: &&Arc<HostedPartition>| {
@@ -447,7 +443,7 @@ impl PartitionState {
 }
 
 fn step_bytes(settings: &CleanerConfig) -> u64 {
-    let share = (settings.bytes_per_second_max * STEP_SHARE) as u64;
+    let share = (settings.bytes_per_second_max * STEP_BUDGET_FRACTION) as u64;
     share.clamp(1, STEP_BYTES)
 }
 

@@ -128,7 +128,7 @@ impl RequestedDirectories {
 impl Replicas {
     /// Returns the error code for requests to a partition that has no replica on this broker.
     pub fn not_hosted_error(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
-        if self.offline.contains_replica(topic, partition) {
+        if self.offline_directories.contains_replica(topic, partition) {
             ErrorCode::KafkaStorageError
         } else {
             ErrorCode::NotLeaderOrFollower
@@ -144,13 +144,13 @@ impl Replicas {
     ) {
         match cause {
             HostingError::Offline => {
-                if self.offline.add(topic, name.partition) {
+                if self.offline_directories.add(topic, name.partition) {
                     tracing::warn!(partition = %name,
                         "a replica is unavailable because its log directory is offline");
                 }
             }
             HostingError::Log(index, error) if error.is_disk_failure() => {
-                self.offline.add(topic, name.partition);
+                self.offline_directories.add(topic, name.partition);
                 effects.failed_directories.push((index, error.to_string()));
             }
             HostingError::Log(_, error) => {
@@ -192,7 +192,10 @@ impl Replicas {
         name: &TopicPartition,
         registration: &PartitionRegistration,
     ) -> Result<usize, HostingError> {
-        if self.offline.contains_replica(topic, name.partition) {
+        if self
+            .offline_directories
+            .contains_replica(topic, name.partition)
+        {
             return Err(HostingError::Offline);
         }
         let directories = self.directories.lock();
@@ -201,7 +204,7 @@ impl Replicas {
             .enumerate()
             .filter_map(|(index, directory)| Some((index, directory.as_ref()?)))
             .collect();
-        let is_any_offline = !self.offline.paths().is_empty();
+        let is_any_offline = !self.offline_directories.paths().is_empty();
         if let ([(index, _)], false) = (open.as_slice(), is_any_offline) {
             return Ok(*index);
         }
@@ -233,7 +236,7 @@ impl Replicas {
             return Ok(index);
         }
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if is_any_offline && (is_in_other_directory || !self.may_begin_empty(registration)) {
+        if is_any_offline && (is_in_other_directory || !self.may_start_empty(registration)) {
             return Err(HostingError::Offline);
         }
         let requested = self.requested_directories.take(topic, name.partition);
@@ -244,14 +247,13 @@ impl Replicas {
         }
         let indexes = open.iter().map(|(index, _)| *index);
         indexes
-            .min_by_key(|index| self.partitions.count_in(*index))
+            .min_by_key(|index| self.partitions.count_in_directory(*index))
             .ok_or(HostingError::Offline)
     }
 
     /// Returns whether the replica can safely start with an empty log, because the partition is new
     /// or the replica is not a candidate for leadership.
-    // RENAME may_begin_empty may_start_empty
-    fn may_begin_empty(&self, registration: &PartitionRegistration) -> bool {
+    fn may_start_empty(&self, registration: &PartitionRegistration) -> bool {
         let is_new = registration.partition_epoch.0 == 0;
         let may_be_elected = registration.in_sync.contains(&self.shared.id)
             || registration.eligible_leaders.contains(&self.shared.id)
@@ -279,7 +281,7 @@ impl Replicas {
         let path = failed.path().to_owned();
         let display_path = path.display();
         {
-            let mut offline = self.offline.state();
+            let mut offline = self.offline_directories.state();
             offline.failed.push((failed.id(), cx.now.instant));
             offline.directories.push(OfflineDirectory {
                 path: path.clone(),
@@ -328,7 +330,7 @@ impl Replicas {
             let index = hosted.name.partition;
             // Mark the replica offline first, so that requests get a storage error instead of
             // NOT_LEADER_OR_FOLLOWER.
-            self.offline.add(hosted.topic_id, index);
+            self.offline_directories.add(hosted.topic_id, index);
             self.partitions.remove(hosted.topic_id, index);
             self.fetcher.remove_partition((hosted.topic_id, index));
             self.directory_assignments
@@ -359,7 +361,7 @@ impl Replicas {
     pub fn mark_reassigned_logs_stray(&self, now: Now) {
         let image = self.shared.image.load();
         for directory in self.directories.lock().iter().flatten() {
-            let listed = directory.listed().iter();
+            let listed = directory.listed_directories().iter();
             for listed in listed.filter(|listed| listed.kind == DirectoryKind::Log) {
                 let name = &listed.partition;
                 let Some(topic) = reassigned_topic_id(directory, &image, self.shared.id, name)

@@ -18,7 +18,7 @@ impl Replicas {
     pub fn check_file_descriptors(&self, cx: &mut Context<'_>) {
         let mut rejecting = self.partitions.all();
         rejecting.retain(|hosted| hosted.disk_flags.take_lacked_descriptor());
-        let exhausted = &self.without_descriptors;
+        let exhausted = &self.descriptor_shortages;
         let directories = rejecting.iter().map(|hosted| hosted.directory).collect();
         let transitions = exhausted.update(cx.now.instant, &directories, RECOVERY_TIME);
         let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();

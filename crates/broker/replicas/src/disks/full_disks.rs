@@ -9,7 +9,7 @@ use metrics::{Exposition, metric};
 use crate::Replicas;
 use crate::partitions::PartitionState;
 use crate::reports::directory_assignments::LeadershipBlock;
-use crate::reports::withdrawals::{Transitions, WithdrawalDecision, WriteImpact};
+use crate::reports::withdrawals::{HealthTransitions, WithdrawalDecision, WriteImpact};
 use crate::runtime::context::{Context, Effects};
 
 /// How long a directory must have had space before its replicas can lead again.
@@ -88,7 +88,7 @@ impl Replicas {
         }
     }
 
-    fn log_space_transitions(&self, transitions: &Transitions) {
+    fn log_space_transitions(&self, transitions: &HealthTransitions) {
         let online = |index: &usize| self.online_directory(*index);
         for directory in transitions.impaired.iter().filter_map(online) {
             let usage = directory.usage().unwrap_or_default();

@@ -13,8 +13,7 @@ use crate::Replicas;
 
 /// The number of consecutive checks, one per second, after which the holder of a lock counts as
 /// hung.
-// RENAME HUNG_AFTER_CHECKS HANG_THRESHOLD_CHECKS
-const HUNG_AFTER_CHECKS: u32 = 4;
+const HANG_THRESHOLD_CHECKS: u32 = 4;
 
 /// Whether this broker must give up its partitions because a disk operation hangs.
 #[derive(Debug, Default)]
@@ -35,7 +34,7 @@ impl Replicas {
         let checks = partitions.iter().map(|hosted| hosted.check_lock_holder());
         let checks = checks.fold(self.directories.check_holder(), u32::max);
         // Fencing helps only if another in-sync replica can take over a partition.
-        let is_hung = checks >= HUNG_AFTER_CHECKS
+        let is_hung = checks >= HANG_THRESHOLD_CHECKS
             && partitions.iter().any(|hosted| {
                 let registration = image.partition(hosted.topic_id, hosted.name.partition);
                 registration.is_some_and(|it| self.can_transfer_leadership(&image, it))

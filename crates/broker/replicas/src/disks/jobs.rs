@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{File, JobId, Output};
-use partition_log::{Checkpoint, Cleaning, Repair, Scrub};
+use partition_log::{CheckpointJob, Cleaning, Repair, ScrubJob};
 use replica_core::Durability;
 use types::{Instant, Offset};
 
@@ -26,7 +26,7 @@ pub enum DiskJob {
     /// it.
     Flush(Arc<HostedPartition>, Offset, Durability),
     /// Verifies a slice of the log. The flag is set if a read has reported corruption in this log.
-    Scrub(Arc<HostedPartition>, Arc<Scrub>, bool),
+    Scrub(Arc<HostedPartition>, Arc<ScrubJob>, bool),
     /// Flushes repaired batches.
     Repair(Arc<HostedPartition>, Repair),
     /// Runs one compaction step.
@@ -121,8 +121,7 @@ impl DiskJobs {
 
     /// Returns the directories in which acknowledgements have waited at least `limit` for flushes.
     /// The previous flush counts too, because a record that arrives during a flush waits for two.
-    // RENAME directories_flushing_for directories_with_slow_flushes
-    pub(crate) fn directories_flushing_for(
+    pub(crate) fn directories_with_slow_flushes(
         &self,
         now: Instant,
         limit: Duration,
@@ -147,7 +146,9 @@ impl DiskJobs {
         age: Duration,
     ) -> BTreeSet<usize> {
         let state = locked(&self.state);
-        let awaited = state.older_than(now, age).filter(|job| job.delays_acks());
+        let awaited = state
+            .jobs_older_than(now, age)
+            .filter(|job| job.delays_acks());
         awaited.map(DiskJob::directory).collect()
     }
 
@@ -162,14 +163,13 @@ impl DiskJobs {
             let last = state.last_completion.get(index);
             last.is_none_or(|last| *last + limit <= now)
         };
-        let waiting = state.older_than(now, limit).map(DiskJob::directory);
+        let waiting = state.jobs_older_than(now, limit).map(DiskJob::directory);
         waiting.filter(is_stuck).collect()
     }
 }
 
 impl State {
-    // RENAME older_than jobs_older_than
-    fn older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
+    fn jobs_older_than(&self, now: Instant, age: Duration) -> impl Iterator<Item = &DiskJob> {
         let jobs = self.in_flight.values();
         jobs.filter_map(move |(started_at, job)| (*started_at + age <= now).then_some(job))
     }
@@ -214,7 +214,7 @@ impl Replicas {
                 | DiskJob::Repair(hosted, _)
                 | DiskJob::Clean(hosted, _) => hosted,
                 DiskJob::Checkpoint(index) => {
-                    let error = Checkpoint::log_error(error);
+                    let error = CheckpointJob::log_error(error);
                     return on_checkpoint_error(&mut cx.effects, *index, &error);
                 }
             };

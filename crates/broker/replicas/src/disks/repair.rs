@@ -28,7 +28,7 @@ use types::{BrokerId, Offset, PartitionIndex, TopicId};
 use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::locked;
-use crate::partitions::{Completeness, Difference, HostedPartition};
+use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::calls::{LANE_REPAIR, Target, describe_call_error};
 use crate::runtime::context::Context;
@@ -47,30 +47,26 @@ const COPY_POLL_ATTEMPTS: u32 = 1;
 /// a corrupt leader time to repair itself from this replica first.
 const ATTEMPTS_BEFORE_COPY: u32 = 3;
 /// Maximum size of a repair fetch. A single batch may exceed it.
-// RENAME FETCH_BYTES FETCH_BYTES_MAX
-const FETCH_BYTES: i32 = 1 << 20;
+const FETCH_BYTES_MAX: i32 = 1 << 20;
 const FETCH_TIMEOUT: Duration = Duration::from_secs(30);
 
-// RENAME Key PartitionKey
-type Key = (TopicId, PartitionIndex);
+type PartitionKey = (TopicId, PartitionIndex);
 
 /// A fetch for records that replace corrupt ones.
 #[derive(Clone, Copy, Debug)]
 struct RepairFetch {
-    key: Key,
+    key: PartitionKey,
     serial: u64,
-    // RENAME from fetch_offset
-    from: Offset,
+    fetch_offset: Offset,
     source: BrokerId,
     /// Whether to copy the whole log again if the fetched batches do not fit.
-    // RENAME may_copy allows_full_copy
-    may_copy: bool,
+    allows_full_copy: bool,
 }
 
 /// The replicas that need repair. A leaf lock.
 #[derive(Debug, Default)]
 pub(crate) struct Repairs {
-    state: Mutex<BTreeMap<Key, RepairState>>,
+    state: Mutex<BTreeMap<PartitionKey, RepairState>>,
 }
 
 #[derive(Debug)]
@@ -165,7 +161,7 @@ impl Replicas {
     fn try_repair(
         &self,
         cx: &mut Context<'_>,
-        key: Key,
+        key: PartitionKey,
         hosted: &Arc<HostedPartition>,
         attempts: u32,
     ) -> bool {
@@ -205,9 +201,9 @@ impl Replicas {
         let fetch = RepairFetch {
             key,
             serial: hosted.serial,
-            from: first.start,
+            fetch_offset: first.start,
             source,
-            may_copy: source == registration.leader && attempts >= ATTEMPTS_BEFORE_COPY,
+            allows_full_copy: source == registration.leader && attempts >= ATTEMPTS_BEFORE_COPY,
         };
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
             repair_state.in_flight = true;
@@ -315,11 +311,11 @@ impl Replicas {
         };
         let repaired = decode_batches(result).map(|batches| {
             let mut hosted = hosted.lock();
-            let repair = hosted.log.repair(fetch.from, &batches);
+            let repair = hosted.log.repair(fetch.fetch_offset, &batches);
             // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
-            if does_not_fit && fetch.may_copy && hosted.log.may_have_gaps() {
-                hosted.completeness = Completeness::Differs(Difference::Unrepairable);
+            if does_not_fit && fetch.allows_full_copy && hosted.log.may_have_gaps() {
+                hosted.completeness = Completeness::Differs(CopyReason::Unrepairable);
             }
             repair
         });
@@ -334,14 +330,14 @@ impl Replicas {
             Ok(Err(error)) => error.to_string(),
         };
         tracing::warn!(
-            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.from,
+            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.fetch_offset,
             asked = %fetch.source,
             "cannot repair corrupt records yet: {reason}. Trying again"
         );
         self.schedule_repair_retry(cx, fetch.key);
     }
 
-    fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: Key) {
+    fn schedule_repair_retry(&self, cx: &mut Context<'_>, key: PartitionKey) {
         let attempts = {
             let mut repairs = locked(&self.repairs.state);
             let Some(repair_state) = repairs.get_mut(&key) else {
@@ -395,7 +391,7 @@ impl Replicas {
         self.on_repair_timer(cx);
     }
 
-    fn end_repair(&self, key: Key, hosted: &HostedPartition) {
+    fn end_repair(&self, key: PartitionKey, hosted: &HostedPartition) {
         locked(&self.repairs.state).remove(&key);
         tracing::info!(partition = %hosted.name, "the replica needs no further repair");
         self.unblock_leadership(hosted, LeadershipBlock::Corrupt);
@@ -408,10 +404,10 @@ fn repair_request(fetch: &RepairFetch) -> FetchRequest {
     let partition = FetchPartition {
         partition: fetch.key.1.0,
         current_leader_epoch: -1,
-        fetch_offset: fetch.from.0,
+        fetch_offset: fetch.fetch_offset.0,
         last_fetched_epoch: -1,
         log_start_offset: -1,
-        partition_max_bytes: FETCH_BYTES,
+        partition_max_bytes: FETCH_BYTES_MAX,
         ..FetchPartition::default()
     };
     FetchRequest {
@@ -421,7 +417,7 @@ fn repair_request(fetch: &RepairFetch) -> FetchRequest {
         },
         max_wait_ms: 0,
         min_bytes: 0,
-        max_bytes: FETCH_BYTES,
+        max_bytes: FETCH_BYTES_MAX,
         session_epoch: -1,
         topics: vec![FetchTopic {
             topic_id: fetch.key.0,

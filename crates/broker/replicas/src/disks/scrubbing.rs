@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
-use partition_log::{Scrub, ScrubPosition};
+use partition_log::{ScrubJob, ScrubPosition};
 use types::Instant;
 
 use crate::Replicas;
@@ -25,8 +25,7 @@ const SLICE_BYTES: u64 = 1 << 20;
 /// Maximum delay between two slices.
 const PAUSE_MAX: Duration = Duration::from_secs(3600);
 /// Minimum interval between two priority scrubs of the same log.
-// RENAME SUSPECT_INTERVAL PRIORITY_SCRUB_INTERVAL
-const SUSPECT_INTERVAL: Duration = Duration::from_secs(600);
+const PRIORITY_SCRUB_INTERVAL: Duration = Duration::from_secs(600);
 /// Maximum number of logs that one call skips because they have nothing to read.
 const SKIPPED_LOGS_MAX: usize = 1000;
 
@@ -42,14 +41,12 @@ struct State {
     queue: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// Number of remaining slices, as estimated at the start of the pass.
     slices_left: u64,
-    // RENAME pass_ends pass_deadline
-    pass_ends: Instant,
+    pass_deadline: Instant,
     /// Logs in which a read has hit corruption. They are scrubbed first.
     suspects: VecDeque<(Arc<HostedPartition>, Option<ScrubPosition>)>,
     /// Time of the last priority scrub request for each log, by partition serial number. This
     /// limits the scrubs caused by a client that keeps retrying a failing read.
-    // RENAME suspected suspected_at
-    suspected: BTreeMap<u64, Instant>,
+    suspected_at: BTreeMap<u64, Instant>,
     in_flight: bool,
     /// Start position of the slice in flight.
     position: Option<ScrubPosition>,
@@ -63,7 +60,7 @@ impl State {
         slices: u64,
         first: u64,
     ) {
-        self.pass_ends = ends;
+        self.pass_deadline = ends;
         self.slices_left = slices;
         self.queue = all.into_iter().map(|hosted| (hosted, None)).collect();
         // Start at a random log, so that a broker that restarts often still covers all of them.
@@ -78,15 +75,15 @@ impl State {
     fn postpone(&mut self, now: Instant, hosted: Arc<HostedPartition>, is_suspect: bool) {
         self.in_flight = false;
         if is_suspect {
-            self.suspected.remove(&hosted.serial);
-        } else if now < self.pass_ends {
+            self.suspected_at.remove(&hosted.serial);
+        } else if now < self.pass_deadline {
             self.slices_left += 1;
             self.queue.push_back((hosted, self.position));
         }
     }
 
     fn delay_until_next_slice(&self, now: Instant, rate: u64) -> Duration {
-        let left = self.pass_ends.since(now);
+        let left = self.pass_deadline.since(now);
         let slices = u32::try_from(self.slices_left.max(1)).unwrap_or(u32::MAX);
         let fastest = Duration::from_millis(SLICE_BYTES * 1000 / rate.max(1)).min(PAUSE_MAX);
         (left / slices).clamp(fastest, PAUSE_MAX)
@@ -109,10 +106,10 @@ impl Replicas {
         {
             let mut state = locked(&self.scrubber.state);
             state
-                .suspected
-                .retain(|_, at| cx.now.instant.since(*at) < SUSPECT_INTERVAL);
+                .suspected_at
+                .retain(|_, at| cx.now.instant.since(*at) < PRIORITY_SCRUB_INTERVAL);
             if state
-                .suspected
+                .suspected_at
                 .insert(hosted.serial, cx.now.instant)
                 .is_some()
             {
@@ -130,7 +127,7 @@ impl Replicas {
         };
         let is_pass_complete = {
             let state = locked(&self.scrubber.state);
-            state.queue.is_empty() && !state.in_flight && cx.now.instant >= state.pass_ends
+            state.queue.is_empty() && !state.in_flight && cx.now.instant >= state.pass_deadline
         };
         if is_pass_complete {
             let all = self.partitions.all();
@@ -204,7 +201,7 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         hosted: Arc<HostedPartition>,
-        scrub: &Scrub,
+        scrub: &ScrubJob,
         is_suspect: bool,
     ) {
         let finished = hosted

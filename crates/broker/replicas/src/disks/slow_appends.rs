@@ -14,8 +14,7 @@ use crate::locked;
 use crate::runtime::sync::Mutex;
 
 /// Mean duration at or above which appends count as slow.
-// RENAME SLOW_APPEND SLOW_APPEND_THRESHOLD
-const SLOW_APPEND: Duration = Duration::from_millis(100);
+const SLOW_APPEND_THRESHOLD: Duration = Duration::from_millis(100);
 /// The number of consecutive slow samples after which a directory is slow.
 const SLOW_SAMPLES_MIN: u32 = 4;
 
@@ -65,7 +64,7 @@ impl SlowAppends {
         let elapsed = now.since(std::mem::replace(&mut state.sampled_at, now));
         // Count at least one completion, so that a very short interval is not classified as slow.
         let slow = sums.into_iter().filter(|(_, (in_progress, completed))| {
-            elapsed * *in_progress >= SLOW_APPEND * (*completed).max(1)
+            elapsed * *in_progress >= SLOW_APPEND_THRESHOLD * (*completed).max(1)
         });
         let count = |index| (index, state.slow_samples.get(&index).map_or(1, |n| n + 1));
         state.slow_samples = slow.map(|(index, _)| count(index)).collect();

@@ -29,7 +29,8 @@ impl Replicas {
             .iter()
             .map(|it| (it.directory, &it.disk_flags.appends));
         let slow_appends = self.slow_appends.sample(now, counters);
-        let slow = &(&jobs.directories_flushing_for(now, flush_limit) | &stuck) | &slow_appends;
+        let slow =
+            &(&jobs.directories_with_slow_flushes(now, flush_limit) | &stuck) | &slow_appends;
         let transitions = self.slow_disks.update(now, &slow, lag_time);
         for index in &transitions.impaired {
             let limit = match stuck.contains(index) {

@@ -11,8 +11,7 @@ const TIMEOUT_MIN: Duration = Duration::from_secs(2);
 
 /// Target transfer time of a response to a replica that is catching up. It limits the queueing on a
 /// shared link, and the time for which a replica that is about to join the ISR can delay commits.
-// RENAME CATCH_UP_TIME CATCH_UP_RESPONSE_TIME
-const CATCH_UP_TIME: Duration = Duration::from_millis(500);
+const CATCH_UP_RESPONSE_TIME: Duration = Duration::from_millis(500);
 /// Initial and minimum size of a catch-up response.
 const CATCH_UP_BYTES_MIN: u64 = 1 << 20;
 
@@ -68,7 +67,8 @@ impl FetchLimits {
         self.timeout = elapsed.min(self.timeout.max(TIMEOUT_MIN)) * 2;
         // Estimate throughput only from large responses. Small ones may include a long poll.
         if bytes >= CATCH_UP_BYTES_MIN / 2 {
-            let scaled = u128::from(bytes) * CATCH_UP_TIME.as_micros() / elapsed.as_micros().max(1);
+            let scaled =
+                u128::from(bytes) * CATCH_UP_RESPONSE_TIME.as_micros() / elapsed.as_micros().max(1);
             self.catch_up_bytes = u64::try_from(scaled).unwrap_or(u64::MAX);
         }
     }

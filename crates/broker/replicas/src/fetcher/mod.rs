@@ -25,7 +25,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use codec::Text;
-use environment::{Connections, Lane, Output, Role};
+use environment::{ConnectionSelector, Lane, Output, Role};
 use metadata::{BrokerChange, Delta, PartitionRegistration};
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchTopic, ForgottenTopic, ReplicaState,
@@ -42,7 +42,7 @@ use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering};
 
 use limits::TimeoutRange;
-pub(crate) use session::{Key, RequestedPosition};
+pub(crate) use session::{PartitionKey, RequestedPosition};
 use session::{Session, SessionFetch};
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -63,8 +63,7 @@ struct SentFetch {
 #[derive(Debug, Default)]
 pub struct ReplicaFetcher {
     pub(crate) generations: FetchGenerations,
-    // RENAME serial fetch_counter
-    serial: AtomicU64,
+    fetch_counter: AtomicU64,
     state: Mutex<State>,
 }
 
@@ -72,17 +71,16 @@ pub struct ReplicaFetcher {
 struct State {
     sessions: BTreeMap<SessionId, Session>,
     /// The generation of each partition's latest update, and its session.
-    session_ids: BTreeMap<Key, (u64, Option<SessionId>)>,
+    session_ids: BTreeMap<PartitionKey, (u64, Option<SessionId>)>,
     /// The leader of each partition in which this broker is outside the ISR.
-    // RENAME catching_up catch_up_leaders
-    catching_up: BTreeMap<Key, BrokerId>,
+    catch_up_leaders: BTreeMap<PartitionKey, BrokerId>,
     stopped: bool,
 }
 
 impl State {
     fn move_to_session(
         &mut self,
-        key: Key,
+        key: PartitionKey,
         generation: u64,
         session_id: Option<SessionId>,
     ) -> bool {
@@ -110,12 +108,12 @@ impl State {
 impl ReplicaFetcher {
     /// Updates a partition's fetch position, unless a newer one is known. Returns the session that
     /// may now have to send a fetch.
-    fn update_position(&self, key: Key, next_fetch: NextFetch) -> Option<SessionId> {
+    fn update_position(&self, key: PartitionKey, next_fetch: NextFetch) -> Option<SessionId> {
         let mut state = locked(&self.state);
         let session_id = next_fetch.position.map(|position| SessionId {
             leader: position.leader,
             lane: match position.durability {
-                _ if state.catching_up.contains_key(&key) => Lane::CatchUp,
+                _ if state.catch_up_leaders.contains_key(&key) => Lane::CatchUp,
                 Durability::Flushed => Lane::FetchFlushed,
                 Durability::PageCache => Lane::Fetch,
             },
@@ -125,19 +123,24 @@ impl ReplicaFetcher {
         }
         if let (Some(id), Some(position)) = (session_id, next_fetch.position) {
             let session = state.sessions.entry(id).or_default();
-            session.put(key, next_fetch.generation, position);
+            session.upsert_partition(key, next_fetch.generation, position);
         }
         session_id
     }
 
     /// Records whether the replica on broker `local` is in the ISR. The partition moves to the
     /// matching session at its next position update.
-    pub(crate) fn update_isr(&self, key: Key, local: BrokerId, partition: &PartitionRegistration) {
+    pub(crate) fn update_isr(
+        &self,
+        key: PartitionKey,
+        local: BrokerId,
+        partition: &PartitionRegistration,
+    ) {
         let mut state = locked(&self.state);
         if partition.in_sync.contains(&local) {
-            state.catching_up.remove(&key);
+            state.catch_up_leaders.remove(&key);
         } else {
-            state.catching_up.insert(key, partition.leader);
+            state.catch_up_leaders.insert(key, partition.leader);
         }
     }
 
@@ -154,7 +157,7 @@ impl ReplicaFetcher {
             if let Some(&(_, Some(id))) = state.session_ids.get(&key)
                 && let Some(session) = state.sessions.get_mut(&id)
             {
-                session.repeat_position(key);
+                session.resend_position(key);
                 changed.insert(id);
             }
         }
@@ -166,16 +169,16 @@ impl ReplicaFetcher {
         let mut state = locked(&self.state);
         let is_unused = state.sessions.get(&id).is_some_and(Session::is_empty)
             && !state
-                .catching_up
+                .catch_up_leaders
                 .values()
                 .any(|leader| *leader == id.leader);
         is_unused && state.sessions.remove(&id).is_some()
     }
 
     /// Removes a partition that is no longer hosted.
-    pub(crate) fn remove_partition(&self, key: Key) {
+    pub(crate) fn remove_partition(&self, key: PartitionKey) {
         let mut state = locked(&self.state);
-        state.catching_up.remove(&key);
+        state.catch_up_leaders.remove(&key);
         if let Some((_, Some(id))) = state.session_ids.remove(&key)
             && let Some(session) = state.sessions.get_mut(&id)
         {
@@ -304,7 +307,7 @@ impl Replicas {
         let Some(endpoint) = self.shared.replication_endpoint(&image, id.leader) else {
             return;
         };
-        let serial = self.fetcher.serial.fetch_add(1, Ordering::Relaxed) + 1;
+        let serial = self.fetcher.fetch_counter.fetch_add(1, Ordering::Relaxed) + 1;
         let fetch_spec = self.fetcher.with_session(id, |session| {
             Some((session.next_fetch(cx.now.instant, serial)?, session.limits))
         });
@@ -416,10 +419,10 @@ fn is_new_registration(change: &BrokerChange) -> bool {
 
 fn disconnect(peer: BrokerId, lane: Option<Lane>) -> Output {
     let role = Role::Broker;
-    Output::Disconnect(Connections { peer, role, lane })
+    Output::Disconnect(ConnectionSelector { peer, role, lane })
 }
 
-fn forgotten_topics(keys: &[Key]) -> Vec<ForgottenTopic> {
+fn forgotten_topics(keys: &[PartitionKey]) -> Vec<ForgottenTopic> {
     let mut topics: Vec<(TopicId, ForgottenTopic)> = Vec::new();
     for (topic_id, partition) in keys {
         match topics.last_mut().filter(|(id, _)| id == topic_id) {

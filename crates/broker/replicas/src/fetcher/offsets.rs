@@ -15,24 +15,21 @@ use replica_core::FetchRejection;
 use types::{Offset, PartitionIndex};
 
 use super::response::rejected_fetch;
-use super::{Key, RequestedPosition, SessionId};
+use super::{PartitionKey, RequestedPosition, SessionId};
 use crate::Replicas;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
 
-// RENAME LATEST LATEST_TIMESTAMP
-const LATEST: i64 = -1;
-// RENAME EARLIEST EARLIEST_TIMESTAMP
-const EARLIEST: i64 = -2;
+const LATEST_TIMESTAMP: i64 = -1;
+const EARLIEST_TIMESTAMP: i64 = -2;
 
 /// A query for the partitions whose fetch offset was out of range.
 #[derive(Debug)]
 struct LogRangeQuery {
     id: SessionId,
-    partitions: Vec<(Key, RequestedPosition)>,
+    partitions: Vec<(PartitionKey, RequestedPosition)>,
     /// The leader's log end offsets, once the first response has arrived.
-    // RENAME ends end_offsets
-    ends: Option<BTreeMap<Key, Offset>>,
+    end_offsets: Option<BTreeMap<PartitionKey, Offset>>,
 }
 
 impl Replicas {
@@ -41,7 +38,7 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         id: SessionId,
-        partitions: Vec<(Key, RequestedPosition)>,
+        partitions: Vec<(PartitionKey, RequestedPosition)>,
     ) {
         for (key, requested) in &partitions {
             self.pause_following(cx, (id, *key), requested);
@@ -51,7 +48,7 @@ impl Replicas {
             LogRangeQuery {
                 id,
                 partitions,
-                ends: None,
+                end_offsets: None,
             },
         );
     }
@@ -61,10 +58,10 @@ impl Replicas {
         let Some(endpoint) = self.shared.replication_endpoint(&image, query.id.leader) else {
             return;
         };
-        let timestamp = if query.ends.is_none() {
-            LATEST
+        let timestamp = if query.end_offsets.is_none() {
+            LATEST_TIMESTAMP
         } else {
-            EARLIEST
+            EARLIEST_TIMESTAMP
         };
         let mut topics: Vec<ListOffsetsTopic> = Vec::new();
         for ((topic, partition), requested) in &query.partitions {
@@ -122,7 +119,7 @@ impl Replicas {
         let LogRangeQuery {
             id,
             partitions,
-            ends,
+            end_offsets: ends,
         } = query;
         let Some(ends) = ends else {
             let ends = Some(offsets);
@@ -131,7 +128,7 @@ impl Replicas {
                 LogRangeQuery {
                     id,
                     partitions,
-                    ends,
+                    end_offsets: ends,
                 },
             );
         };
@@ -168,7 +165,7 @@ impl Replicas {
         self.send_fetch(cx, id);
     }
 
-    fn offsets_by_key(&self, response: &ListOffsetsResponse) -> BTreeMap<Key, Offset> {
+    fn offsets_by_key(&self, response: &ListOffsetsResponse) -> BTreeMap<PartitionKey, Offset> {
         let image = self.shared.image.load();
         let mut offsets = BTreeMap::new();
         for topic in &response.topics {

@@ -13,7 +13,7 @@ use replica_core::ReplicaEffects;
 use types::Offset;
 
 use crate::Replicas;
-use crate::partitions::{Completeness, Difference, HostedPartition};
+use crate::partitions::{Completeness, CopyReason, HostedPartition};
 use crate::reports::directory_assignments::{INCOMPLETE_DIRECTORY, LeadershipBlock};
 use crate::runtime::context::Context;
 
@@ -50,7 +50,7 @@ impl Replicas {
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(
-                difference @ (Difference::MissedDeletions | Difference::Unrepairable),
+                difference @ (CopyReason::MissedDeletions | CopyReason::Unrepairable),
             ) if has_source && other_isr_members < 2 && !is_new_copy => {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
@@ -104,13 +104,14 @@ impl Replicas {
         let is_only_candidate = registration.replicas == [id]
             || (registration.in_sync == [id] && !image.eligible_leader_replicas_enabled());
         if is_only_candidate
-            || (is_leader && state.is_last_resort)
+            || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image, registration))
         {
             return state.log.clear_lost_files().map(|()| false);
         }
         let is_removed = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
-        state.is_last_resort = !registration.has_leader() && (state.is_last_resort || is_removed);
+        state.is_last_resort_leader =
+            !registration.has_leader() && (state.is_last_resort_leader || is_removed);
         Ok(is_leader)
     }
 
@@ -123,7 +124,7 @@ impl Replicas {
             && broker.is_some_and(|it| !it.has_online_directory(INCOMPLETE_DIRECTORY))
     }
 
-    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: Difference) {
+    fn begin_copy(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>, reason: CopyReason) {
         let started = hosted.change(cx.now, &mut cx.effects, |state| {
             let started = state.replica.follower().is_some().then(|| {
                 state.copy_epoch = state.replica.leader_epoch();
@@ -150,7 +151,7 @@ impl Replicas {
     }
 }
 
-fn warn_not_copied(hosted: &HostedPartition, difference: Difference) {
+fn warn_not_copied(hosted: &HostedPartition, difference: CopyReason) {
     tracing::warn!(
         partition = %hosted.name,
         "this replica may differ from its leader, because {}. To replace it, reassign the \

@@ -9,7 +9,7 @@ use records::{Batch, BatchError};
 use replica_core::{DivergingEpoch, FetchRejection};
 use types::{LeaderEpoch, Offset, PartitionIndex};
 
-use super::{Key, RequestedPosition, SentFetch, Session, SessionId};
+use super::{PartitionKey, RequestedPosition, SentFetch, Session, SessionId};
 use crate::Replicas;
 use crate::fetcher::throttles::is_in_sync;
 use crate::partitions::{FetchOutcome, FetchedData, HostedPartition, RejectedFetch};
@@ -33,16 +33,15 @@ impl Replicas {
         });
         if may_flush {
             self.offload(cx, move |replicas, cx| {
-                replicas.on_fetched(cx, fetch, result)
+                replicas.on_fetch_result(cx, fetch, result)
             });
         } else {
-            self.on_fetched(cx, fetch, result);
+            self.on_fetch_result(cx, fetch, result);
         }
     }
 
     /// Handles the response to a fetch, or its failure, and sends the next fetch.
-    // RENAME on_fetched on_fetch_result
-    fn on_fetched(
+    fn on_fetch_result(
         &self,
         cx: &mut Context<'_>,
         fetch: SentFetch,
@@ -155,10 +154,10 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         image: &Image,
-        (id, key): (SessionId, Key),
+        (id, key): (SessionId, PartitionKey),
         bytes: u64,
     ) {
-        let throttle = &self.throttles.followers;
+        let throttle = &self.throttles.follower_side;
         let until = throttle.record(key.0, key.1, bytes, cx.now.instant);
         let until = until.filter(|_| !is_in_sync(image, key.0, key.1, self.shared.id));
         let Some(until) = until else { return };
@@ -172,7 +171,7 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         image: &Image,
-        (id, key): (SessionId, Key),
+        (id, key): (SessionId, PartitionKey),
         requested: &RequestedPosition,
         data: PartitionData,
     ) {
@@ -230,7 +229,7 @@ impl Replicas {
         &self,
         cx: &mut Context<'_>,
         hosted: &HostedPartition,
-        (id, key): (SessionId, Key),
+        (id, key): (SessionId, PartitionKey),
         requested: &RequestedPosition,
         outcome: FetchOutcome,
     ) {
@@ -256,7 +255,7 @@ impl Replicas {
     pub(super) fn pause_following(
         &self,
         cx: &mut Context<'_>,
-        (id, key): (SessionId, Key),
+        (id, key): (SessionId, PartitionKey),
         requested: &RequestedPosition,
     ) {
         let pause_max = self.shared.config.replica.fetch_backoff;
@@ -270,11 +269,17 @@ impl Replicas {
 
     /// Logs a partition's fetch error. Only repeated errors cause a warning, since a new leader
     /// rejects fetches until it has applied the metadata.
-    fn log_partition_error(&self, hosted: &HostedPartition, id: SessionId, key: Key, reason: &str) {
+    fn log_partition_error(
+        &self,
+        hosted: &HostedPartition,
+        id: SessionId,
+        key: PartitionKey,
+        reason: &str,
+    ) {
         const FAILURES_BEFORE_WARNING: u32 = 6;
         let failures = self
             .fetcher
-            .with_session(id, |session| session.failures_of(key));
+            .with_session(id, |session| session.failure_count(key));
         let partition = &hosted.name;
         if failures == Some(FAILURES_BEFORE_WARNING) {
             tracing::warn!(

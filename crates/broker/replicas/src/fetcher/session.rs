@@ -16,8 +16,7 @@ use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 use super::limits::FetchLimits;
 use crate::partitions::FetchPosition;
 
-// RENAME Key PartitionKey
-pub(crate) type Key = (TopicId, PartitionIndex);
+pub(crate) type PartitionKey = (TopicId, PartitionIndex);
 
 /// Backoff after the first failure. It doubles with each further failure, up to
 /// `replica.fetch.backoff.ms`.
@@ -36,8 +35,8 @@ pub(crate) struct SessionFetch {
     /// Whether this is a full fetch that creates the session. The leader should respond without
     /// waiting.
     pub(crate) is_full: bool,
-    pub(crate) partitions: Vec<(Key, FetchPosition)>,
-    pub(crate) forgotten: Vec<Key>,
+    pub(crate) partitions: Vec<(PartitionKey, FetchPosition)>,
+    pub(crate) forgotten: Vec<PartitionKey>,
 }
 
 /// The position that was requested for a partition, used to interpret the response.
@@ -53,8 +52,7 @@ struct FollowedPartition {
     generation: u64,
     position: FetchPosition,
     /// Serial number of the last fetch that listed the partition, or 0 if none in this session has.
-    // RENAME sent_in last_fetch_serial
-    sent_in: u64,
+    last_fetch_serial: u64,
     paused_until: Option<Instant>,
     failures: u32,
 }
@@ -62,10 +60,10 @@ struct FollowedPartition {
 /// A fetch session with one leader.
 #[derive(Debug, Default)]
 pub(crate) struct Session {
-    partitions: BTreeMap<Key, FollowedPartition>,
-    changed: BTreeSet<Key>,
-    forgotten: BTreeSet<Key>,
-    paused: BTreeSet<(Instant, Key)>,
+    partitions: BTreeMap<PartitionKey, FollowedPartition>,
+    changed: BTreeSet<PartitionKey>,
+    forgotten: BTreeSet<PartitionKey>,
+    paused: BTreeSet<(Instant, PartitionKey)>,
     /// Session ID assigned by the leader, or 0 before its first response.
     id: i32,
     /// Session epoch of the next fetch. 0 creates a new session.
@@ -73,14 +71,12 @@ pub(crate) struct Session {
     in_flight: BTreeSet<u64>,
     /// Fetches up to this serial number were sent before the last restart, and do not affect the
     /// current session.
-    // RENAME restarted_after restart_serial
-    restarted_after: u64,
+    restart_serial: u64,
     last_serial: u64,
-    // RENAME not_before backoff_until
-    not_before: Instant,
+    backoff_until: Instant,
     failures: u32,
     /// Partitions that moved to another session, each with the last fetch that still included it.
-    handed_over: Vec<(u64, Key)>,
+    handed_over: Vec<(u64, PartitionKey)>,
     pub(super) limits: FetchLimits,
 }
 
@@ -90,13 +86,17 @@ impl Session {
     }
 
     /// Adds a partition or updates its position. A changed position ends any pause.
-    // RENAME put upsert_partition
-    pub(crate) fn put(&mut self, key: Key, generation: u64, position: FetchPosition) {
+    pub(crate) fn upsert_partition(
+        &mut self,
+        key: PartitionKey,
+        generation: u64,
+        position: FetchPosition,
+    ) {
         let Some(existing) = self.partitions.get_mut(&key) else {
             let followed = FollowedPartition {
                 generation,
                 position,
-                sent_in: 0,
+                last_fetch_serial: 0,
                 paused_until: None,
                 failures: 0,
             };
@@ -119,7 +119,7 @@ impl Session {
         self.changed.insert(key);
     }
 
-    pub(crate) fn remove(&mut self, key: Key) {
+    pub(crate) fn remove(&mut self, key: PartitionKey) {
         let Some(followed) = self.partitions.remove(&key) else {
             return;
         };
@@ -127,7 +127,7 @@ impl Session {
         if let Some(until) = followed.paused_until {
             self.paused.remove(&(until, key));
         }
-        if followed.sent_in != 0 {
+        if followed.last_fetch_serial != 0 {
             self.forgotten.insert(key);
         }
     }
@@ -138,7 +138,7 @@ impl Session {
     /// flight can overwrite a newer position. This session therefore sends another fetch
     /// immediately, which completes the one in flight. The new session then sends the position
     /// again.
-    pub(crate) fn hand_over(&mut self, key: Key) {
+    pub(crate) fn hand_over(&mut self, key: PartitionKey) {
         self.remove(key);
         if !self.in_flight.is_empty() {
             self.handed_over.push((self.last_serial, key));
@@ -147,7 +147,7 @@ impl Session {
 
     /// Removes and returns the handed-over partitions that are no longer part of any fetch in
     /// flight.
-    pub(crate) fn take_handed_over(&mut self) -> Vec<Key> {
+    pub(crate) fn take_handed_over(&mut self) -> Vec<PartitionKey> {
         let oldest = self.in_flight.first().copied().unwrap_or(u64::MAX);
         let done = self
             .handed_over
@@ -156,8 +156,7 @@ impl Session {
     }
 
     /// Includes the position of a partition in the next fetch, although it has not changed.
-    // RENAME repeat_position resend_position
-    pub(crate) fn repeat_position(&mut self, key: Key) {
+    pub(crate) fn resend_position(&mut self, key: PartitionKey) {
         let followed = self.partitions.get(&key);
         if followed.is_some_and(|followed| followed.paused_until.is_none()) {
             self.changed.insert(key);
@@ -169,7 +168,7 @@ impl Session {
     pub(crate) fn pause(
         &mut self,
         now: Instant,
-        key: Key,
+        key: PartitionKey,
         generation: u64,
         backoff_max: Duration,
     ) -> Option<Instant> {
@@ -184,7 +183,7 @@ impl Session {
 
     /// Removes a partition from the session until the given time. Returns false if it is unknown or
     /// already paused.
-    pub(crate) fn pause_until(&mut self, key: Key, until: Instant) -> bool {
+    pub(crate) fn pause_until(&mut self, key: PartitionKey, until: Instant) -> bool {
         let followed = self.partitions.get_mut(&key);
         let Some(followed) = followed.filter(|followed| followed.paused_until.is_none()) else {
             return false;
@@ -192,15 +191,14 @@ impl Session {
         followed.paused_until = Some(until);
         self.paused.insert((until, key));
         self.changed.remove(&key);
-        if std::mem::take(&mut followed.sent_in) != 0 {
+        if std::mem::take(&mut followed.last_fetch_serial) != 0 {
             self.forgotten.insert(key);
         }
         true
     }
 
     /// Returns the number of consecutive failures of a partition.
-    // RENAME failures_of failure_count
-    pub(crate) fn failures_of(&self, key: Key) -> u32 {
+    pub(crate) fn failure_count(&self, key: PartitionKey) -> u32 {
         self.partitions
             .get(&key)
             .map_or(0, |followed| followed.failures)
@@ -229,11 +227,13 @@ impl Session {
         let has_partitions = self.partitions.len() > self.paused.len() || has_handover;
         let has_changes = !self.changed.is_empty() || has_handover;
         let may_overtake = !is_full && has_changes && self.in_flight.len() < IN_FLIGHT_MAX;
-        if now < self.not_before || !has_partitions || !(self.in_flight.is_empty() || may_overtake)
+        if now < self.backoff_until
+            || !has_partitions
+            || !(self.in_flight.is_empty() || may_overtake)
         {
             return None;
         }
-        let keys: Vec<Key> = if is_full {
+        let keys: Vec<PartitionKey> = if is_full {
             self.changed.clear();
             let active = self.partitions.iter();
             let active = active.filter(|(_, followed)| followed.paused_until.is_none());
@@ -244,7 +244,7 @@ impl Session {
         let mut partitions = Vec::with_capacity(keys.len());
         for key in keys {
             if let Some(followed) = self.partitions.get_mut(&key) {
-                followed.sent_in = serial;
+                followed.last_fetch_serial = serial;
                 partitions.push((key, followed.position));
             }
         }
@@ -272,7 +272,7 @@ impl Session {
     /// Records a successful response. `session_id` is 0 if the leader did not create a session.
     pub(crate) fn on_response(&mut self, serial: u64, session_id: i32) {
         self.failures = 0;
-        if serial > self.restarted_after && self.epoch == 0 {
+        if serial > self.restart_serial && self.epoch == 0 {
             self.id = session_id;
             self.epoch = i32::from(session_id != 0);
         }
@@ -282,14 +282,14 @@ impl Session {
     /// is unknown. Returns false if the session has already been restarted since fetch `serial` was
     /// sent.
     pub(crate) fn restart(&mut self, serial: u64) -> bool {
-        if serial <= self.restarted_after {
+        if serial <= self.restart_serial {
             return false;
         }
-        self.restarted_after = self.last_serial;
+        self.restart_serial = self.last_serial;
         self.epoch = 0;
         self.forgotten.clear();
         for followed in self.partitions.values_mut() {
-            followed.sent_in = 0;
+            followed.last_fetch_serial = 0;
         }
         true
     }
@@ -305,21 +305,25 @@ impl Session {
     pub(crate) fn back_off(&mut self, now: Instant, backoff_max: Duration) -> (Instant, u32) {
         let until = now + backoff(self.failures, backoff_max);
         self.failures = self.failures.saturating_add(1);
-        self.not_before = until;
+        self.backoff_until = until;
         (until, self.failures)
     }
 
     /// Cancels the backoff because the leader may be available again.
     pub(crate) fn retry_now(&mut self) {
         self.failures = 0;
-        self.not_before = Instant(0);
+        self.backoff_until = Instant(0);
     }
 
     /// Returns the position that fetch `serial` requested for a partition, or `None` if the
     /// position has changed since.
-    pub(crate) fn requested_position(&self, serial: u64, key: Key) -> Option<RequestedPosition> {
+    pub(crate) fn requested_position(
+        &self,
+        serial: u64,
+        key: PartitionKey,
+    ) -> Option<RequestedPosition> {
         let followed = self.partitions.get(&key)?;
-        let sent = followed.sent_in != 0 && followed.sent_in <= serial;
+        let sent = followed.last_fetch_serial != 0 && followed.last_fetch_serial <= serial;
         if !sent || self.changed.contains(&key) {
             return None;
         }
@@ -346,7 +350,7 @@ mod tests {
 
     const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
-    fn key(partition: i32) -> Key {
+    fn key(partition: i32) -> PartitionKey {
         (TopicId::from_u128(7), PartitionIndex(partition))
     }
 
@@ -362,8 +366,7 @@ mod tests {
         }
     }
 
-    // RENAME now at_millis
-    fn now(millis: u64) -> Instant {
+    fn at_millis(millis: u64) -> Instant {
         Instant(millis * 1_000_000)
     }
 
@@ -376,13 +379,13 @@ mod tests {
     fn open_session() -> Session {
         let mut session = Session::default();
         for partition in 0..3 {
-            session.put(key(partition), 1, position(10));
+            session.upsert_partition(key(partition), 1, position(10));
         }
-        let fetch = session.next_fetch(now(0), 1).expect("opens");
+        let fetch = session.next_fetch(at_millis(0), 1).expect("opens");
         assert!(fetch.is_full && fetch.session_id == 0 && fetch.session_epoch == 0);
         assert_eq!(listed_partitions(&fetch), [0, 1, 2]);
         assert_eq!(
-            session.next_fetch(now(0), 2),
+            session.next_fetch(at_millis(0), 2),
             None,
             "the session ID is not known yet"
         );
@@ -394,14 +397,16 @@ mod tests {
     #[test]
     fn incremental_fetch_lists_only_changed_partitions() {
         let mut session = open_session();
-        let fetch = session.next_fetch(now(0), 2).expect("waits at the leader");
+        let fetch = session
+            .next_fetch(at_millis(0), 2)
+            .expect("waits at the leader");
         assert_eq!((fetch.session_id, fetch.session_epoch), (9, 1));
         assert_eq!(listed_partitions(&fetch), [0; 0]);
         assert!(session.complete_fetch(2));
         session.on_response(2, 9);
-        session.put(key(1), 2, position(15));
+        session.upsert_partition(key(1), 2, position(15));
         session.remove(key(2));
-        let fetch = session.next_fetch(now(0), 3).expect("sends a fetch");
+        let fetch = session.next_fetch(at_millis(0), 3).expect("sends a fetch");
         assert_eq!(
             (fetch.session_epoch, listed_partitions(&fetch)),
             (2, vec![1])
@@ -413,8 +418,8 @@ mod tests {
     fn readded_partition_is_not_sent_as_forgotten() {
         let mut session = open_session();
         session.remove(key(2));
-        session.put(key(2), 2, position(0));
-        let fetch = session.next_fetch(now(0), 2).expect("sends a fetch");
+        session.upsert_partition(key(2), 2, position(0));
+        let fetch = session.next_fetch(at_millis(0), 2).expect("sends a fetch");
         assert_eq!(
             (listed_partitions(&fetch), fetch.forgotten),
             (vec![2], Vec::new())
@@ -424,18 +429,18 @@ mod tests {
     #[test]
     fn changed_position_invalidates_response_of_waiting_fetch() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("waits");
-        assert_eq!(session.next_fetch(now(0), 3), None, "nothing changed");
-        session.put(key(1), 2, position(15));
+        session.next_fetch(at_millis(0), 2).expect("waits");
+        assert_eq!(session.next_fetch(at_millis(0), 3), None, "nothing changed");
+        session.upsert_partition(key(1), 2, position(15));
         assert_eq!(
             session.requested_position(2, key(1)),
             None,
             "the position has changed"
         );
-        session.next_fetch(now(0), 3).expect("overtakes");
-        session.put(key(0), 2, position(15));
+        session.next_fetch(at_millis(0), 3).expect("overtakes");
+        session.upsert_partition(key(0), 2, position(15));
         assert_eq!(
-            session.next_fetch(now(0), 4),
+            session.next_fetch(at_millis(0), 4),
             None,
             "two fetches are in flight"
         );
@@ -454,7 +459,7 @@ mod tests {
         );
         assert!(session.complete_fetch(2));
         let fetch = session
-            .next_fetch(now(0), 4)
+            .next_fetch(at_millis(0), 4)
             .expect("only one is in flight");
         assert_eq!(listed_partitions(&fetch), [0]);
     }
@@ -463,38 +468,40 @@ mod tests {
     fn paused_partition_leaves_session_until_backoff_expires() {
         let mut session = open_session();
         assert_eq!(
-            session.pause(now(5), key(1), 7, BACKOFF_MAX),
+            session.pause(at_millis(5), key(1), 7, BACKOFF_MAX),
             None,
             "another generation"
         );
         let until = session
-            .pause(now(5), key(1), 1, BACKOFF_MAX)
+            .pause(at_millis(5), key(1), 1, BACKOFF_MAX)
             .expect("pauses");
-        assert_eq!(until, now(15));
+        assert_eq!(until, at_millis(15));
         assert_eq!(session.requested_position(9, key(1)), None);
-        let fetch = session.next_fetch(now(5), 2).expect("the others continue");
+        let fetch = session
+            .next_fetch(at_millis(5), 2)
+            .expect("the others continue");
         assert_eq!(fetch.forgotten, [key(1)]);
-        session.put(key(1), 2, position(10));
+        session.upsert_partition(key(1), 2, position(10));
         assert_eq!(
-            session.next_fetch(now(6), 3),
+            session.next_fetch(at_millis(6), 3),
             None,
             "the same position changes nothing"
         );
-        session.resume_due(now(14));
-        assert_eq!(session.next_fetch(now(14), 3), None);
-        session.resume_due(now(15));
+        session.resume_due(at_millis(14));
+        assert_eq!(session.next_fetch(at_millis(14), 3), None);
+        session.resume_due(at_millis(15));
         assert_eq!(
-            listed_partitions(&session.next_fetch(now(15), 3).expect("comes back")),
+            listed_partitions(&session.next_fetch(at_millis(15), 3).expect("comes back")),
             [1]
         );
         let until = session
-            .pause(now(20), key(1), 2, BACKOFF_MAX)
+            .pause(at_millis(20), key(1), 2, BACKOFF_MAX)
             .expect("again");
-        assert_eq!(until, now(40), "twice as long");
-        session.put(key(1), 3, position(11));
+        assert_eq!(until, at_millis(40), "twice as long");
+        session.upsert_partition(key(1), 3, position(11));
         session.complete_fetch(2);
         let fetch = session
-            .next_fetch(now(21), 4)
+            .next_fetch(at_millis(21), 4)
             .expect("a new position ends the pause");
         assert_eq!(
             (listed_partitions(&fetch), fetch.forgotten),
@@ -505,14 +512,19 @@ mod tests {
     #[test]
     fn throttled_partition_leaves_session_until_throttle_ends() {
         let mut session = open_session();
-        assert!(session.pause_until(key(1), now(3000)));
-        assert!(!session.pause_until(key(1), now(5000)), "already paused");
-        let fetch = session.next_fetch(now(0), 2).expect("the others continue");
+        assert!(session.pause_until(key(1), at_millis(3000)));
+        assert!(
+            !session.pause_until(key(1), at_millis(5000)),
+            "already paused"
+        );
+        let fetch = session
+            .next_fetch(at_millis(0), 2)
+            .expect("the others continue");
         assert_eq!(fetch.forgotten, [key(1)]);
         assert!(session.complete_fetch(2));
-        session.resume_due(now(3000));
+        session.resume_due(at_millis(3000));
         assert_eq!(
-            listed_partitions(&session.next_fetch(now(3000), 3).expect("comes back")),
+            listed_partitions(&session.next_fetch(at_millis(3000), 3).expect("comes back")),
             [1]
         );
     }
@@ -520,16 +532,16 @@ mod tests {
     #[test]
     fn session_lost_by_leader_is_recreated_once() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("waits");
-        session.put(key(1), 2, position(15));
-        session.next_fetch(now(0), 3).expect("overtakes");
+        session.next_fetch(at_millis(0), 2).expect("waits");
+        session.upsert_partition(key(1), 2, position(15));
+        session.next_fetch(at_millis(0), 3).expect("overtakes");
         assert!(session.complete_fetch(2) && session.restart(2));
         assert!(
             session.complete_fetch(3) && !session.restart(3),
             "already restarted"
         );
         assert_eq!(session.requested_position(3, key(1)), None);
-        let fetch = session.next_fetch(now(0), 4).expect("opens");
+        let fetch = session.next_fetch(at_millis(0), 4).expect("opens");
         assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
         assert_eq!(fetch.session_id, 9, "so that the leader may drop it");
     }
@@ -537,7 +549,7 @@ mod tests {
     #[test]
     fn new_registration_triggers_full_fetch() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("waits");
+        session.next_fetch(at_millis(0), 2).expect("waits");
         session.force_restart();
         assert_eq!(
             session.requested_position(2, key(1)),
@@ -546,48 +558,57 @@ mod tests {
         );
         assert!(session.complete_fetch(2));
         session.on_response(2, 9);
-        let fetch = session.next_fetch(now(0), 3).expect("opens");
+        let fetch = session.next_fetch(at_millis(0), 3).expect("opens");
         assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
         session.force_restart();
         assert!(session.complete_fetch(3));
         session.on_response(3, 11);
-        let fetch = session.next_fetch(now(0), 4).expect("opens once more");
+        let fetch = session
+            .next_fetch(at_millis(0), 4)
+            .expect("opens once more");
         assert!(fetch.is_full && listed_partitions(&fetch) == [0, 1, 2]);
     }
 
     #[test]
     fn forced_retry_cancels_fetch_backoff() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("sends a fetch");
+        session.next_fetch(at_millis(0), 2).expect("sends a fetch");
         assert!(session.complete_fetch(2) && session.restart(2));
-        assert_eq!(session.back_off(now(0), BACKOFF_MAX), (now(10), 1));
-        assert_eq!(session.next_fetch(now(9), 3), None);
+        assert_eq!(
+            session.back_off(at_millis(0), BACKOFF_MAX),
+            (at_millis(10), 1)
+        );
+        assert_eq!(session.next_fetch(at_millis(9), 3), None);
         session.retry_now();
-        assert!(session.next_fetch(now(9), 3).is_some());
+        assert!(session.next_fetch(at_millis(9), 3).is_some());
     }
 
     #[test]
     fn partition_moves_to_other_session_only_after_fetch_completes() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("waits at the leader");
+        session
+            .next_fetch(at_millis(0), 2)
+            .expect("waits at the leader");
         (0..3).for_each(|partition| session.hand_over(key(partition)));
         assert_eq!(session.requested_position(2, key(1)), None);
-        let fetch = session.next_fetch(now(0), 3).expect("overtakes");
+        let fetch = session.next_fetch(at_millis(0), 3).expect("overtakes");
         assert_eq!(fetch.forgotten, [key(0), key(1), key(2)]);
         assert_eq!(session.take_handed_over(), []);
         assert!(session.complete_fetch(2));
         assert_eq!(session.take_handed_over(), fetch.forgotten);
         assert!(session.complete_fetch(3) && session.is_empty());
-        assert_eq!(session.next_fetch(now(0), 4), None);
+        assert_eq!(session.next_fetch(at_millis(0), 4), None);
     }
 
     #[test]
     fn position_can_be_resent_while_another_fetch_is_in_flight() {
         let mut session = open_session();
-        session.next_fetch(now(0), 2).expect("waits at the leader");
-        session.repeat_position(key(1));
+        session
+            .next_fetch(at_millis(0), 2)
+            .expect("waits at the leader");
+        session.resend_position(key(1));
         assert_eq!(
-            listed_partitions(&session.next_fetch(now(0), 3).expect("overtakes")),
+            listed_partitions(&session.next_fetch(at_millis(0), 3).expect("overtakes")),
             [1]
         );
     }

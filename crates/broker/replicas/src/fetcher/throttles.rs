@@ -20,19 +20,16 @@ const FOLLOWER_REPLICAS_KEY: &str = "follower.replication.throttled.replicas";
 #[derive(Debug, Default)]
 pub struct ReplicationThrottle {
     /// Lets replication skip the lock when no replica is throttled.
-    // RENAME is_set is_enabled
-    is_set: AtomicBool,
+    is_enabled: AtomicBool,
     quota: Mutex<ReplicationQuota>,
 }
 
 #[derive(Debug, Default)]
 pub struct ReplicationThrottles {
     /// Limits the bytes that this broker sends to followers.
-    // RENAME leaders leader_side
-    pub leaders: ReplicationThrottle,
+    pub leader_side: ReplicationThrottle,
     /// Limits the bytes that this broker fetches from leaders.
-    // RENAME followers follower_side
-    pub(crate) followers: ReplicationThrottle,
+    pub(crate) follower_side: ReplicationThrottle,
 }
 
 impl ReplicationThrottles {
@@ -50,12 +47,12 @@ impl ReplicationThrottles {
         };
         for (throttle, key, limit) in [
             (
-                &self.leaders,
+                &self.leader_side,
                 LEADER_REPLICAS_KEY,
                 config.replica.leader_rate_max,
             ),
             (
-                &self.followers,
+                &self.follower_side,
                 FOLLOWER_REPLICAS_KEY,
                 config.replica.follower_rate_max,
             ),
@@ -64,25 +61,29 @@ impl ReplicationThrottles {
                 let set = image.topic_config(topic.name.as_str())?.get(key)?;
                 Some((topic.id, ThrottledReplicas::parse(set, shared.id)))
             });
-            throttle.set(windows, limit, topics.collect());
+            throttle.configure(windows, limit, topics.collect());
         }
     }
 }
 
 impl ReplicationThrottle {
-    // RENAME set configure
-    fn set(&self, windows: Windows, limit: u64, throttled: BTreeMap<TopicId, ThrottledReplicas>) {
+    fn configure(
+        &self,
+        windows: Windows,
+        limit: u64,
+        throttled: BTreeMap<TopicId, ThrottledReplicas>,
+    ) {
         // The default of `i64::MAX` means unlimited.
         let is_set = !throttled.is_empty() && limit < i64::MAX.unsigned_abs();
         #[allow(clippy::cast_precision_loss, reason = "a rate need not be exact")]
         let limit = limit as f64;
         locked(&self.quota).set(windows, limit, throttled);
-        self.is_set.store(is_set, Ordering::Relaxed);
+        self.is_enabled.store(is_set, Ordering::Relaxed);
     }
 
     /// Returns whether the partition is throttled and the quota is currently exceeded.
     pub fn is_throttled(&self, topic: TopicId, partition: PartitionIndex, now: Instant) -> bool {
-        if !self.is_set.load(Ordering::Relaxed) {
+        if !self.is_enabled.load(Ordering::Relaxed) {
             return false;
         }
         let mut quota = locked(&self.quota);
@@ -98,7 +99,7 @@ impl ReplicationThrottle {
         bytes: u64,
         now: Instant,
     ) -> Option<Instant> {
-        if bytes == 0 || !self.is_set.load(Ordering::Relaxed) {
+        if bytes == 0 || !self.is_enabled.load(Ordering::Relaxed) {
             return None;
         }
         let mut quota = locked(&self.quota);

@@ -27,10 +27,8 @@ pub struct UnreachableLeaders {
     /// Whether any leader may have failed within [`ELECTION_WAIT`]. Lets requests skip the lock.
     any_recent: AtomicBool,
     /// Whether any leader is unreachable. Lets fetch responses skip the lock.
-    // RENAME any has_unreachable
-    any: AtomicBool,
-    // RENAME since unreachable_since
-    since: Mutex<BTreeMap<BrokerId, Instant>>,
+    has_unreachable: AtomicBool,
+    unreachable_since: Mutex<BTreeMap<BrokerId, Instant>>,
 }
 
 impl UnreachableLeaders {
@@ -41,7 +39,7 @@ impl UnreachableLeaders {
 
     /// Returns the leaders that failed so recently that clients should not be directed to them.
     pub fn recent(&self, now: Instant) -> BTreeSet<BrokerId> {
-        let since = locked(&self.since);
+        let since = locked(&self.unreachable_since);
         let recent = since
             .iter()
             .filter(|(_, since)| now.since(**since) < ELECTION_WAIT);
@@ -50,7 +48,7 @@ impl UnreachableLeaders {
 
     /// Recomputes [`Self::has_recent`] after time has passed or a leader has responded again.
     pub fn refresh_recent(&self, now: Instant) {
-        let since = locked(&self.since);
+        let since = locked(&self.unreachable_since);
         let any_recent = since
             .values()
             .any(|since| now.since(*since) < ELECTION_WAIT);
@@ -58,24 +56,25 @@ impl UnreachableLeaders {
     }
 
     fn add(&self, now: Instant, leader: BrokerId) -> bool {
-        let mut since = locked(&self.since);
+        let mut since = locked(&self.unreachable_since);
         if since.contains_key(&leader) {
             return false;
         }
         since.insert(leader, now);
-        self.any.store(true, Ordering::Release);
+        self.has_unreachable.store(true, Ordering::Release);
         self.any_recent.store(true, Ordering::Release);
         true
     }
 
     fn remove(&self, leader: BrokerId) -> bool {
-        if !self.any.load(Ordering::Acquire) {
+        if !self.has_unreachable.load(Ordering::Acquire) {
             return false;
         }
-        let mut since = locked(&self.since);
+        let mut since = locked(&self.unreachable_since);
         let was_present = since.remove(&leader).is_some();
         if was_present {
-            self.any.store(!since.is_empty(), Ordering::Release);
+            self.has_unreachable
+                .store(!since.is_empty(), Ordering::Release);
         }
         was_present
     }
@@ -90,7 +89,7 @@ impl Replicas {
         leader: BrokerId,
         error: &CallError,
     ) {
-        if *error != CallError::TimedOut && self.unreachable.add(cx.now.instant, leader) {
+        if *error != CallError::TimedOut && self.unreachable_leaders.add(cx.now.instant, leader) {
             let until = cx.now.instant + ELECTION_WAIT;
             let event = TimerEvent::Task(Task::LeaderQueries);
             self.shared.deadlines.schedule(until, event, cx.out);
@@ -100,6 +99,6 @@ impl Replicas {
     /// Records a successful fetch response from `leader`.
     pub(crate) fn note_reachable(&self, cx: &mut Context<'_>, leader: BrokerId) {
         self.leader_probes.note_fetch_response(leader);
-        cx.effects.leader_became_reachable |= self.unreachable.remove(leader);
+        cx.effects.leader_became_reachable |= self.unreachable_leaders.remove(leader);
     }
 }

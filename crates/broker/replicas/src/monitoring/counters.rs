@@ -158,8 +158,11 @@ impl Replicas {
         image: &Image,
     ) {
         PartitionMetrics::collect(partitions, image).expose(text);
-        text.value(&metric::OFFLINE_REPLICAS, self.offline.replica_count());
-        let offline = self.offline.paths().len();
+        text.value(
+            &metric::OFFLINE_REPLICAS,
+            self.offline_directories.replica_count(),
+        );
+        let offline = self.offline_directories.paths().len();
         text.value(&metric::OFFLINE_LOG_DIRECTORIES, offline);
         self.expose_problems(text, image);
         self.expose_losses(text);
@@ -174,8 +177,7 @@ mod tests {
 
     use super::*;
 
-    // RENAME in_sync partition_with_isr
-    fn in_sync(members: &[i32]) -> PartitionRegistration {
+    fn partition_with_isr(members: &[i32]) -> PartitionRegistration {
         PartitionRegistration {
             in_sync: members.iter().copied().map(BrokerId).collect(),
             ..PartitionRegistration::default()
@@ -186,7 +188,7 @@ mod tests {
     fn isr_shrinks_and_expansions_are_counted_separately() {
         let counters = Counters::new([ApiKey::Fetch].into_iter());
         let after = |before: &[i32], after: &[i32]| {
-            counters.count_isr_change(&in_sync(before), &in_sync(after));
+            counters.count_isr_change(&partition_with_isr(before), &partition_with_isr(after));
             (counters.isr_shrinks.sum(), counters.isr_expands.sum())
         };
         assert_eq!(after(&[1, 2], &[2, 1]), (0, 0));

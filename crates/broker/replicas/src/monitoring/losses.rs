@@ -11,7 +11,7 @@ use std::ops::Range;
 
 use metadata::{Delta, LeaderRecoveryState};
 use metrics::{Exposition, metric};
-use partition_log::Extent;
+use partition_log::RangeStats;
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use crate::Replicas;
@@ -43,7 +43,7 @@ pub struct Loss {
     /// The replica's high watermark before the truncation.
     pub committed_below: Offset,
     /// Size, count and timestamps of the truncated records.
-    pub extent: Extent,
+    pub extent: RangeStats,
     /// Whether an unclean election is known to have happened after the records were written. If
     /// not, the loss is unexplained.
     pub is_unclean: bool,
@@ -51,7 +51,7 @@ pub struct Loss {
 
 impl fmt::Display for Loss {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Extent {
+        let RangeStats {
             bytes,
             records,
             first_timestamp,
@@ -83,13 +83,10 @@ pub struct Losses {
 
 #[derive(Debug, Default)]
 struct State {
-    // RENAME recent recent_losses
-    recent: VecDeque<Loss>,
-    // RENAME records lost_records
-    records: u64,
+    recent_losses: VecDeque<Loss>,
+    lost_records: u64,
     /// Leader epoch of each partition's last unclean election.
-    // RENAME unclean unclean_epochs
-    unclean: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
+    unclean_epochs: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
 }
 
 impl Losses {
@@ -106,10 +103,10 @@ impl Losses {
         let mut unclean = unclean.peekable();
         if unclean.peek().is_some() || !delta.removed_topics.is_empty() {
             let mut state = locked(&self.state);
-            state.unclean.extend(unclean);
+            state.unclean_epochs.extend(unclean);
             let removed = &delta.removed_topics;
             state
-                .unclean
+                .unclean_epochs
                 .retain(|(topic, _), _| !removed.contains_key(topic));
         }
     }
@@ -121,7 +118,7 @@ impl Losses {
         partition: PartitionIndex,
     ) -> LeaderEpoch {
         let state = locked(&self.state);
-        let epoch = state.unclean.get(&(topic, partition));
+        let epoch = state.unclean_epochs.get(&(topic, partition));
         epoch.copied().unwrap_or(LeaderEpoch::NONE)
     }
 }
@@ -154,12 +151,16 @@ pub fn recent_losses_for_partition<'a>(
 impl Replicas {
     /// Returns the most recent losses since the process started, oldest first.
     pub fn losses(&self) -> Vec<Loss> {
-        locked(&self.losses.state).recent.iter().cloned().collect()
+        locked(&self.losses.state)
+            .recent_losses
+            .iter()
+            .cloned()
+            .collect()
     }
 
     /// Returns the number of records lost since the process started.
     pub fn lost_records(&self) -> u64 {
-        locked(&self.losses.state).records
+        locked(&self.losses.state).lost_records
     }
 
     /// Returns the formatted losses stored in all readable log directories.
@@ -215,10 +216,10 @@ impl Replicas {
             tracing::error!(%error, "cannot save the list of lost records in a log directory");
         }
         let mut state = locked(&self.losses.state);
-        state.records += loss.extent.records;
-        if state.recent.len() == LOSSES_IN_MEMORY_MAX {
-            state.recent.pop_front();
+        state.lost_records += loss.extent.records;
+        if state.recent_losses.len() == LOSSES_IN_MEMORY_MAX {
+            state.recent_losses.pop_front();
         }
-        state.recent.push_back(loss);
+        state.recent_losses.push_back(loss);
     }
 }

@@ -15,8 +15,7 @@ use crate::partitions::HostedPartition;
 const RANGES_LISTED_MAX: usize = 5;
 
 /// All values of [`ReplicaProblem::kind`].
-// RENAME KINDS PROBLEM_KINDS
-const KINDS: [&str; 8] = [
+const PROBLEM_KINDS: [&str; 8] = [
     "corrupt",
     "disk_full",
     "disk_slow",
@@ -112,7 +111,7 @@ impl Replicas {
                     let replica_problems = self.replica_problems(&hosted).into_iter();
                     problems.extend(replica_problems.map(|problem| (index, problem)));
                 }
-                None if self.offline.contains_replica(topic.id, index) => {}
+                None if self.offline_directories.contains_replica(topic.id, index) => {}
                 None => problems.push((index, ReplicaProblem::NotOpen)),
             }
         }
@@ -148,8 +147,8 @@ impl Replicas {
     pub(crate) fn expose_problems(&self, text: &mut Exposition, image: &Image) {
         let problems = image.topics().iter().flat_map(|topic| self.problems(topic));
         let kinds: Vec<&str> = problems.map(|(_, problem)| problem.kind()).collect();
-        debug_assert!(kinds.iter().all(|kind| KINDS.contains(kind)));
-        for kind in KINDS {
+        debug_assert!(kinds.iter().all(|kind| PROBLEM_KINDS.contains(kind)));
+        for kind in PROBLEM_KINDS {
             let count = kinds.iter().filter(|kinds| **kinds == kind).count();
             text.labelled(&metric::PROBLEM_REPLICAS, &[kind], count);
         }

@@ -15,8 +15,7 @@ pub struct ReplicaView {
     pub isr_if_leader: Option<Vec<BrokerId>>,
     pub log_start: Offset,
     pub high_watermark: Offset,
-    // RENAME last_stable last_stable_offset
-    pub last_stable: Offset,
+    pub last_stable_offset: Offset,
     pub log_end: Offset,
     /// First offset that has not been flushed.
     pub flushed_end: Offset,
@@ -49,7 +48,7 @@ impl Replicas {
                     isr_if_leader: isr,
                     log_start: offsets.log_start,
                     high_watermark: offsets.high_watermark,
-                    last_stable,
+                    last_stable_offset: last_stable,
                     log_end: offsets.log_end,
                     flushed_end: offsets.flushed_end,
                     epochs,

@@ -60,8 +60,7 @@ pub(super) struct CompletedWrite {
     info: AppendInfo,
     condition: AckCondition,
     /// The offset after the batch's last record.
-    // RENAME until end_offset
-    until: Offset,
+    end_offset: Offset,
 }
 
 impl HostedPartition {
@@ -120,7 +119,7 @@ impl HostedPartition {
                 |CompletedWrite {
                      info,
                      condition,
-                     until,
+                     end_offset: until,
                  }| {
                     let outcome =
                         hosted.complete_or_wait(condition, until, info.leader_epoch, waiter);
@@ -229,7 +228,7 @@ impl PartitionState {
             let written = CompletedWrite {
                 info: appended,
                 condition,
-                until: last_offset.next(),
+                end_offset: last_offset.next(),
             };
             return Ok((written, ReplicaEffects::default()));
         }
@@ -263,7 +262,7 @@ impl PartitionState {
             true => self
                 .verifications
                 .end_transaction(header.producer_id, header.producer_epoch),
-            false => self.verifications.end(header.producer_id),
+            false => self.verifications.invalidate(header.producer_id),
         }
         let replica_effects =
             self.replica
@@ -283,7 +282,7 @@ impl PartitionState {
         let written = CompletedWrite {
             info: appended,
             condition,
-            until,
+            end_offset: until,
         };
         Ok((written, replica_effects))
     }
@@ -316,8 +315,7 @@ mod tests {
         Batch::parse_first(&builder.build()).expect("whole")
     }
 
-    // RENAME store store_batch
-    fn store(batch: &Batch, codec: Option<Codec>) -> Result<Batch, BatchErrorKind> {
+    fn store_batch(batch: &Batch, codec: Option<Codec>) -> Result<Batch, BatchErrorKind> {
         let limits = AppendLimits {
             batch_bytes_max: 5 << 20,
             ..AppendLimits::at(Timestamp(0))
@@ -331,7 +329,7 @@ mod tests {
     fn highly_compressible_batch_is_accepted() {
         for from in [Compression::Gzip, Compression::Zstd] {
             let batch = batch_of_zeros(from, 20 << 20);
-            let stored = store(&batch, Some((Compression::Lz4, None))).expect("it is small");
+            let stored = store_batch(&batch, Some((Compression::Lz4, None))).expect("it is small");
             assert_eq!(stored.header().compression(), Ok(Compression::Lz4));
         }
     }
@@ -340,18 +338,21 @@ mod tests {
     fn size_limits_apply_to_recompressed_batch() {
         let plain = Some((Compression::None, None));
         let small = batch_of_zeros(Compression::Gzip, 1 << 19);
-        assert!(store(&small, plain).is_ok());
+        assert!(store_batch(&small, plain).is_ok());
         let above_segment = batch_of_zeros(Compression::Gzip, 1 << 20);
-        assert!(store(&above_segment, None).is_ok());
-        let rejected = store(&above_segment, plain);
+        assert!(store_batch(&above_segment, None).is_ok());
+        let rejected = store_batch(&above_segment, plain);
         assert_eq!(rejected, Err(BatchErrorKind::TooLarge));
         let above_limit = batch_of_zeros(Compression::Gzip, 5 << 20);
-        assert_eq!(store(&above_limit, plain), Err(BatchErrorKind::TooLarge));
+        assert_eq!(
+            store_batch(&above_limit, plain),
+            Err(BatchErrorKind::TooLarge)
+        );
 
         let sent_plain = batch_of_zeros(Compression::None, 1 << 20);
-        let rejected = store(&sent_plain, None);
+        let rejected = store_batch(&sent_plain, None);
         assert_eq!(rejected, Err(BatchErrorKind::TooLarge));
         let packed = Some((Compression::Zstd, None));
-        assert!(store(&sent_plain, packed).is_ok());
+        assert!(store_batch(&sent_plain, packed).is_ok());
     }
 }

@@ -144,7 +144,7 @@ impl Replicas {
         index: PartitionIndex,
         removal: RemovalCause,
     ) {
-        self.offline.remove_replica(topic, index);
+        self.offline_directories.remove_replica(topic, index);
         self.log_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
         let Some(hosted) = self.partitions.remove(topic, index) else {
@@ -244,7 +244,7 @@ fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) 
     let is_withdrawn = |id: &_| partition.directory(*id) == Some(metadata::LOST_DIRECTORY);
     Assignment {
         replicas: partition.replicas.clone(),
-        adding: partition.adding_replicas.clone(),
+        adding_replicas: partition.adding_replicas.clone(),
         withdrawn: replicas.filter(is_withdrawn).collect(),
         in_sync: partition.in_sync.clone(),
         leader: (partition.has_leader() && !must_yield).then_some(partition.leader),

@@ -23,27 +23,25 @@ pub(crate) enum Completeness {
     /// No difference is known.
     Complete,
     /// The log must be copied from the leader again.
-    Differs(Difference),
+    Differs(CopyReason),
 }
 
 /// The reason why a log must be copied again.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Difference CopyReason
-pub(crate) enum Difference {
+pub(crate) enum CopyReason {
     MissedDeletions,
-    // RENAME MissingStart MissingOldestRecords
-    MissingStart,
+    MissingOldestRecords,
     Unrepairable,
 }
 
-impl Difference {
+impl CopyReason {
     pub(crate) fn reason(self) -> &'static str {
         match self {
             Self::MissedDeletions => {
                 "its last record is older than delete.retention.ms and it may have missed \
                  tombstones or transaction markers"
             }
-            Self::MissingStart => "its oldest records are missing",
+            Self::MissingOldestRecords => "its oldest records are missing",
             Self::Unrepairable => "its corrupt records were compacted differently on the leader",
         }
     }
@@ -53,7 +51,7 @@ impl PartitionState {
     /// Returns whether the log is known to lack committed records, in which case this replica must
     /// not lead.
     pub(crate) fn is_incomplete(&self) -> bool {
-        (self.log.has_lost_files() && !self.is_last_resort) || self.log.is_incomplete()
+        (self.log.has_lost_files() && !self.is_last_resort_leader) || self.log.is_incomplete()
     }
 
     /// Returns whether the log is being copied again, or needs to be.
@@ -68,7 +66,7 @@ impl PartitionState {
         // Check again after a leader change: the new leader may have compacted away the tombstone
         // for a record that came from the previous leader.
         let leader = self.replica.follower().map(Follower::leader);
-        if std::mem::replace(&mut self.checked_against, leader) != leader
+        if std::mem::replace(&mut self.checked_leader, leader) != leader
             && self.completeness == Completeness::Complete
         {
             self.completeness = Completeness::Unchecked;
@@ -87,9 +85,9 @@ impl PartitionState {
         if self.completeness == Completeness::Stale
             && has_compaction_gaps(self.log.log_end_offset(), &fetched.batches)
         {
-            self.completeness = Completeness::Differs(Difference::MissedDeletions);
+            self.completeness = Completeness::Differs(CopyReason::MissedDeletions);
         }
-        Ok(self.completeness != Completeness::Differs(Difference::MissedDeletions))
+        Ok(self.completeness != Completeness::Differs(CopyReason::MissedDeletions))
     }
 
     fn is_stale(&mut self, now: Now) -> Result<bool, LogError> {
@@ -142,7 +140,7 @@ impl PartitionState {
         let local_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..local_start).contains(&fetched.log_start);
         if self.log.has_lost_files() && starts_later {
-            self.completeness = Completeness::Differs(Difference::MissingStart);
+            self.completeness = Completeness::Differs(CopyReason::MissingOldestRecords);
         } else if self.log.log_end_offset() >= fetched.high_watermark {
             self.log.clear_lost_files()?;
             if self.log.is_incomplete() {
@@ -160,7 +158,7 @@ impl PartitionState {
         // The log start offset of a compact-only topic moves only through data loss, or if the
         // topic had the `delete` policy earlier.
         if starts_later {
-            self.completeness = Completeness::Differs(Difference::MissingStart);
+            self.completeness = Completeness::Differs(CopyReason::MissingOldestRecords);
         }
         // If this log was never compacted, the topic probably had the `delete` policy until
         // recently, so trust the leader's log start offset.

@@ -8,7 +8,7 @@
 use std::ops::Range;
 use std::sync::Arc;
 
-use partition_log::{Extent, LogError};
+use partition_log::{LogError, RangeStats};
 use records::Batch;
 use replica_core::{
     BrokerView, DivergingEpoch, Durability, FetchRejection, FollowerAction, ReplicaEffects,
@@ -207,7 +207,7 @@ struct LostRecords {
     leader_epoch: LeaderEpoch,
     offsets: Range<Offset>,
     committed_below: Offset,
-    extent: Extent,
+    extent: RangeStats,
     is_unclean: bool,
 }
 
@@ -392,7 +392,7 @@ impl PartitionState {
         Ok(Some(LostRecords {
             leader,
             leader_epoch: self.replica.leader_epoch(),
-            extent: self.log.extent(lost.clone())?,
+            extent: self.log.range_stats(lost.clone())?,
             offsets: lost,
             committed_below: offsets.high_watermark,
             is_unclean,

@@ -57,25 +57,21 @@ pub struct PartitionState {
     pub(super) verifications: Verifications,
     /// Whether the partition is no longer hosted. A thread that looked the partition up earlier
     /// must check this flag before it waits, because nothing would wake it.
-    // RENAME retired is_retired
-    pub(crate) retired: bool,
+    pub(crate) is_retired: bool,
     /// Whether the log is known to differ from the leader's.
     pub(crate) completeness: Completeness,
     /// The leader that `completeness` refers to.
-    // RENAME checked_against checked_leader
-    pub(super) checked_against: Option<BrokerId>,
+    pub(super) checked_leader: Option<BrokerId>,
     /// The leader epoch in which the log was last emptied to be copied again, if that is known.
     pub(crate) copy_epoch: LeaderEpoch,
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
-    // RENAME is_last_resort is_last_resort_leader
-    pub(crate) is_last_resort: bool,
+    pub(crate) is_last_resort_leader: bool,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
-    // RENAME waits ack_waits
-    waits: Vec<AckWait>,
+    ack_waits: Vec<AckWait>,
     watchers: Vec<(Weak<FetchSession>, SessionKey)>,
 }
 
@@ -94,14 +90,14 @@ impl HostedPartition {
             log,
             settings,
             verifications: Verifications::default(),
-            retired: false,
-            checked_against: None,
+            is_retired: false,
+            checked_leader: None,
             copy_epoch: LeaderEpoch::NONE,
-            is_last_resort: false,
+            is_last_resort_leader: false,
             ignored_log_start: None,
             completeness: Completeness::Unchecked,
             append_error: None,
-            waits: Vec::new(),
+            ack_waits: Vec::new(),
             watchers: Vec::new(),
         };
         Arc::new(Self {
@@ -153,7 +149,7 @@ impl HostedPartition {
     /// Returns whether this broker has stopped hosting the partition, for example because its topic
     /// was deleted.
     pub(crate) fn is_retired(&self) -> bool {
-        self.lock().retired
+        self.lock().is_retired
     }
 
     /// Runs `change` under the partition lock, and adds the follow-up work to `effects`.
@@ -303,7 +299,7 @@ impl PartitionState {
     fn assert_invariants(&self) {
         let (replica_end, log_end) = (self.replica.offsets().log_end, self.log.log_end_offset());
         assert!(
-            self.retired || replica_end <= log_end,
+            self.is_retired || replica_end <= log_end,
             "the replica of {} ends at {replica_end}, but its log at {log_end}",
             self.log.partition()
         );
@@ -376,7 +372,7 @@ impl PartitionState {
 
     fn complete_waits(&mut self, this: &Arc<HostedPartition>, effects: &mut Effects) {
         let replica = &self.replica;
-        self.waits.retain(|wait| {
+        self.ack_waits.retain(|wait| {
             let mut outcome =
                 replica.ack_outcome(wait.condition, wait.end_offset, wait.write_epoch);
             // An isolated leader fails waiting producers, so that they look for the new leader. A
@@ -412,7 +408,7 @@ impl PartitionState {
     ) -> AckOutcome {
         let outcome = self.replica.ack_outcome(condition, until, write_epoch);
         if outcome == AckOutcome::Waiting {
-            self.waits.push(AckWait {
+            self.ack_waits.push(AckWait {
                 end_offset: until,
                 condition,
                 write_epoch,

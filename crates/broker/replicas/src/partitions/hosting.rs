@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::PartitionRegistration;
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, Removal};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, SegmentRemoval};
 use replica_core::{Replica, ReplicaOffsets, Role};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
 
@@ -23,15 +23,13 @@ use crate::runtime::sync::MutexGuard;
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// Lower bound for that interval, because each check visits every partition.
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
-// RENAME LAG_INTERVAL ISR_CHECK_INTERVAL
-const LAG_INTERVAL: Duration = Duration::from_secs(1);
+const ISR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
 /// Minimum number of logs for which shutdown flushes whole volumes instead of individual files. A
 /// volume flush also includes other processes' writes.
 const VOLUME_FLUSH_THRESHOLD: usize = 100;
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
 /// slow disk operation.
-// RENAME RETENTION_RETRY RETENTION_RETRY_DELAY
-const RETENTION_RETRY: Duration = Duration::from_secs(10);
+const RETENTION_RETRY_DELAY: Duration = Duration::from_secs(10);
 /// Delay before the first check for hanging transactions.
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
@@ -115,7 +113,7 @@ impl Replicas {
             (Task::Retention, self.shared.config.log.initial_task_delay),
             (Task::Flush, self.flush_interval()),
             (Task::Checkpoint, checkpoint),
-            (Task::Lag, LAG_INTERVAL),
+            (Task::Lag, ISR_CHECK_INTERVAL),
             (Task::Transactions, OPEN_TRANSACTIONS_DELAY),
         ] {
             self.shared.deadlines.schedule(
@@ -145,7 +143,7 @@ impl Replicas {
             .producer_id_expiration_ms;
         let mut next_removal = None;
         for hosted in self.partitions.all() {
-            let result = hosted.maintain(cx.now, expiration_ms, &mut cx.effects);
+            let result = hosted.run_maintenance(cx.now, expiration_ms, &mut cx.effects);
             match result {
                 Ok(next) => next_removal = [next_removal, next].into_iter().flatten().min(),
                 Err(error) => {
@@ -219,7 +217,7 @@ impl Replicas {
             });
         }
         self.shared.deadlines.schedule(
-            cx.now.instant + LAG_INTERVAL,
+            cx.now.instant + ISR_CHECK_INTERVAL,
             TimerEvent::Task(Task::Lag),
             cx.out,
         );
@@ -353,7 +351,7 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              flushed"
         );
     }
-    if let Some(missing) = &recovery.missing {
+    if let Some(missing) = &recovery.missing_offsets {
         tracing::error!(
             name: "segment files are missing", partition = %name, from = %missing.start,
             up_to = %missing.end,
@@ -395,8 +393,7 @@ impl HostedPartition {
 
     /// Applies retention, expires producers and removes deleted segment files. Returns when it must
     /// run again.
-    // RENAME maintain run_maintenance
-    fn maintain(
+    fn run_maintenance(
         self: &Arc<Self>,
         now: Now,
         producer_expiration_ms: i64,
@@ -415,8 +412,8 @@ impl HostedPartition {
             (work(), replica_core::ReplicaEffects::default())
         });
         match maintained {
-            Some(removal) => removal.and_then(Removal::run),
-            None => Ok(Some(now.instant + RETENTION_RETRY)),
+            Some(removal) => removal.and_then(SegmentRemoval::run),
+            None => Ok(Some(now.instant + RETENTION_RETRY_DELAY)),
         }
     }
 
@@ -445,7 +442,7 @@ impl HostedPartition {
         end: impl FnOnce(&mut PartitionLog) -> Result<(), LogError>,
     ) -> Result<(), LogError> {
         self.change(now, effects, |hosted| {
-            hosted.retired = true;
+            hosted.is_retired = true;
             ((), hosted.resign(now))
         });
         let mut hosted = self.lock();

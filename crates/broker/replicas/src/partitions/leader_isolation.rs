@@ -34,8 +34,7 @@ struct State {
     /// fetching.
     last_fetch: BTreeMap<BrokerId, Instant>,
     /// Number of partitions in which this broker had suspended its leadership at the last check.
-    // RENAME suspended suspended_partitions
-    suspended: usize,
+    suspended_partitions: usize,
 }
 
 impl LeaderIsolation {
@@ -57,7 +56,7 @@ impl LeaderIsolation {
     }
 
     fn log_change(&self, suspended: usize) {
-        let before = std::mem::replace(&mut locked(&self.state).suspended, suspended);
+        let before = std::mem::replace(&mut locked(&self.state).suspended_partitions, suspended);
         if suspended > before {
             tracing::warn!(
                 name: "a leader is isolated", partitions = suspended,

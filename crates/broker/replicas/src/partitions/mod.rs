@@ -17,12 +17,12 @@ mod table;
 mod transactions;
 
 pub use append::{AppendFailure, AppendInfo, NewBatch};
-pub(crate) use completeness::{Completeness, Difference};
+pub(crate) use completeness::{Completeness, CopyReason};
 pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
 pub(crate) use proposals::Proposals;
-pub use read::{Consumer, ReadFailure, ReadOutcome, ReadRequest, Reader};
+pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
 pub use table::PartitionTable;
 pub use transactions::{Marker, OpenTransaction};

@@ -23,8 +23,7 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
 
-// RENAME Key PartitionKey
-type Key = (TopicId, PartitionIndex);
+type PartitionKey = (TopicId, PartitionIndex);
 
 /// The queued and in-flight ISR proposals. A leaf lock.
 #[derive(Debug, Default)]
@@ -34,9 +33,8 @@ pub(crate) struct Proposals {
 
 #[derive(Debug, Default)]
 struct State {
-    queued: BTreeMap<Key, (Arc<HostedPartition>, IsrProposal)>,
-    // RENAME sent in_flight
-    sent: BTreeMap<Key, (Arc<HostedPartition>, IsrProposal)>,
+    queued: BTreeMap<PartitionKey, (Arc<HostedPartition>, IsrProposal)>,
+    in_flight: BTreeMap<PartitionKey, (Arc<HostedPartition>, IsrProposal)>,
 }
 
 impl Replicas {
@@ -84,12 +82,12 @@ impl Replicas {
             return;
         };
         let mut state = locked(&self.proposals.state);
-        if !state.sent.is_empty() || state.queued.is_empty() {
+        if !state.in_flight.is_empty() || state.queued.is_empty() {
             return;
         }
-        state.sent = std::mem::take(&mut state.queued);
+        state.in_flight = std::mem::take(&mut state.queued);
         let mut topics: BTreeMap<TopicId, Vec<PartitionData>> = BTreeMap::new();
-        for ((topic, index), (_, proposal)) in &state.sent {
+        for ((topic, index), (_, proposal)) in &state.in_flight {
             topics
                 .entry(*topic)
                 .or_default()
@@ -122,7 +120,7 @@ impl Replicas {
         controller: BrokerId,
         result: Result<AlterPartitionResponse, CallError>,
     ) {
-        let sent = std::mem::take(&mut locked(&self.proposals.state).sent);
+        let sent = std::mem::take(&mut locked(&self.proposals.state).in_flight);
         let outcomes = match result {
             Ok(response) if response.error_code == 0 => outcomes_by_partition(response),
             _ => {
@@ -190,7 +188,9 @@ fn to_partition_data(index: PartitionIndex, proposal: &IsrProposal) -> Partition
     }
 }
 
-fn outcomes_by_partition(response: AlterPartitionResponse) -> BTreeMap<Key, ProposalOutcome> {
+fn outcomes_by_partition(
+    response: AlterPartitionResponse,
+) -> BTreeMap<PartitionKey, ProposalOutcome> {
     let mut outcomes = BTreeMap::new();
     for topic in response.topics {
         for partition in topic.partitions {

@@ -23,13 +23,12 @@ use crate::waiting::{FetchSession, SessionKey};
 pub enum Reader {
     /// A follower, with its fetch position.
     Follower(FollowerFetch),
-    Consumer(Consumer),
+    Consumer(ConsumerOptions),
 }
 
 /// The options of a consumer's fetch.
 #[derive(Clone, Copy, Debug)]
-// RENAME Consumer ConsumerOptions
-pub struct Consumer {
+pub struct ConsumerOptions {
     pub isolation: Isolation,
     /// Whether a follower may serve the fetch (KIP-392).
     pub from_follower: bool,
@@ -44,8 +43,7 @@ pub struct ReadRequest {
     pub offset: Offset,
     pub max_bytes: usize,
     /// Whether to return the first batch even if it exceeds `max_bytes`.
-    // RENAME at_least_one min_one_batch
-    pub at_least_one: bool,
+    pub min_one_batch: bool,
     /// The reader's view of the current leader epoch.
     pub current_leader_epoch: LeaderEpoch,
     /// Leader epoch of the last record that the reader has.
@@ -59,8 +57,7 @@ pub struct ReadOutcome {
     /// Set if the reader's log has diverged from this one. `records` is then empty.
     pub diverging: Option<DivergingEpoch>,
     pub high_watermark: Offset,
-    // RENAME last_stable last_stable_offset
-    pub last_stable: Offset,
+    pub last_stable_offset: Offset,
     /// The replica that the consumer should fetch from instead (KIP-392).
     pub preferred_read_replica: Option<BrokerId>,
     pub log_start: Offset,
@@ -142,11 +139,11 @@ impl PartitionState {
         let from_follower = matches!(request.reader, Reader::Consumer(c) if c.from_follower);
         // As in Kafka, a consumer that may fetch from followers can also read the committed records
         // of a leaderless replica.
-        if self.retired || (!is_leader && !from_follower) {
+        if self.is_retired || (!is_leader && !from_follower) {
             return Err(ReadFailure::NotLeader);
         }
         let offsets = self.replica.offsets();
-        if let Some(records) = self.previous_records(request)? {
+        if let Some(records) = self.read_previous_segments(request)? {
             return Ok(self.build_outcome(records, None, Vec::new()));
         }
         if let Some(diverging) = self.find_diverging_epoch(request)? {
@@ -201,8 +198,10 @@ impl PartitionState {
 
     /// If this is a repair fetch, returns the matching records from the segments that were kept
     /// when the log was copied again.
-    // RENAME previous_records read_previous_segments
-    fn previous_records(&self, request: &ReadRequest) -> Result<Option<Records>, ReadFailure> {
+    fn read_previous_segments(
+        &self,
+        request: &ReadRequest,
+    ) -> Result<Option<Records>, ReadFailure> {
         if !matches!(request.reader, Reader::Consumer(c) if c.is_repair) {
             return Ok(None);
         }
@@ -225,14 +224,16 @@ impl PartitionState {
             from: request.offset,
             up_to: end,
             bytes_max: request.max_bytes as u64,
-            at_least_one: request.at_least_one,
+            at_least_one: request.min_one_batch,
         });
         let read = read.map_err(ReadFailure::Log)?;
         let records = read.records;
         let reached_limit = !read.reached_end || records.len() >= request.max_bytes as u64;
         let mut aborted = Vec::new();
         if isolation == Isolation::ReadCommitted && !records.is_empty() {
-            let lookup = self.log.aborted_in(request.offset..read.next_offset);
+            let lookup = self
+                .log
+                .aborted_transactions_in(request.offset..read.next_offset);
             aborted = lookup.map_err(ReadFailure::Log)?;
         }
         Ok(ReadBatches {
@@ -253,7 +254,7 @@ impl PartitionState {
             records,
             diverging,
             high_watermark: offsets.high_watermark,
-            last_stable: self.last_stable_offset(),
+            last_stable_offset: self.last_stable_offset(),
             preferred_read_replica: None,
             log_start: offsets.log_start,
             aborted,

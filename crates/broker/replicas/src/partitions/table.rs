@@ -15,10 +15,8 @@ use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 pub struct PartitionTable {
     partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
     /// Number of partitions in each log directory, by directory index.
-    // RENAME counts directory_counts
-    counts: Mutex<BTreeMap<usize, usize>>,
-    // RENAME serial serial_counter
-    serial: AtomicU64,
+    directory_counts: Mutex<BTreeMap<usize, usize>>,
+    serial_counter: AtomicU64,
 }
 
 impl PartitionTable {
@@ -32,7 +30,7 @@ impl PartitionTable {
 
     /// Returns a unique, non-zero serial number for a new [`HostedPartition`].
     pub(crate) fn next_serial(&self) -> u64 {
-        self.serial.fetch_add(1, Ordering::Relaxed) + 1
+        self.serial_counter.fetch_add(1, Ordering::Relaxed) + 1
     }
 
     /// Adds a partition.
@@ -40,7 +38,9 @@ impl PartitionTable {
     /// # Panics
     /// If it is already hosted, because two logs in the same directory would corrupt each other.
     pub(crate) fn insert(&self, partition: Arc<HostedPartition>) {
-        *locked(&self.counts).entry(partition.directory).or_default() += 1;
+        *locked(&self.directory_counts)
+            .entry(partition.directory)
+            .or_default() += 1;
         let key = (partition.topic_id, partition.name.partition);
         let mut partitions = self
             .partitions
@@ -65,14 +65,18 @@ impl PartitionTable {
             .unwrap_or_else(PoisonError::into_inner);
         let removed = partitions.remove(&(topic, partition))?;
         drop(partitions);
-        *locked(&self.counts).entry(removed.directory).or_default() -= 1;
+        *locked(&self.directory_counts)
+            .entry(removed.directory)
+            .or_default() -= 1;
         Some(removed)
     }
 
     /// Returns the number of partitions in the log directory with the given index.
-    // RENAME count_in count_in_directory
-    pub(crate) fn count_in(&self, directory: usize) -> usize {
-        locked(&self.counts).get(&directory).copied().unwrap_or(0)
+    pub(crate) fn count_in_directory(&self, directory: usize) -> usize {
+        locked(&self.directory_counts)
+            .get(&directory)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Returns all partitions, ordered by topic ID and partition index.

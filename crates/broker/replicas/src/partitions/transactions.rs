@@ -17,8 +17,7 @@ use crate::runtime::context::Effects;
 use crate::waiting::Waiter;
 
 /// Maximum number of open transactions that are logged per partition.
-// RENAME LOGGED_MAX LOGGED_TRANSACTIONS_MAX
-const LOGGED_MAX: usize = 10;
+const LOGGED_TRANSACTIONS_MAX: usize = 10;
 
 /// A transaction marker that a coordinator has requested.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,8 +26,7 @@ pub struct Marker {
     pub producer_epoch: ProducerEpoch,
     /// Whether the coordinator bumped the producer epoch to end the transaction
     /// (`transaction.version=2`).
-    // RENAME new_epoch is_epoch_bumped
-    pub new_epoch: bool,
+    pub is_epoch_bumped: bool,
     pub coordinator_epoch: i32,
     /// True for a commit, false for an abort.
     pub committed: bool,
@@ -84,7 +82,7 @@ impl HostedPartition {
         bumps_epoch: bool,
     ) -> Result<Option<VerificationGuard>, AppendFailure> {
         let mut hosted = self.lock();
-        if hosted.retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
+        if hosted.is_retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
             return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
         }
         let producers = hosted.log.producers().map_err(AppendFailure::Log)?;
@@ -100,7 +98,7 @@ impl HostedPartition {
         let Some(mut hosted) = self.lock_unless_stalled() else {
             return Vec::new();
         };
-        if hosted.retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
+        if hosted.is_retired || !matches!(hosted.replica.role(), Role::Leader(_)) {
             return Vec::new();
         }
         let Ok(producers) = hosted.log.producers() else {
@@ -129,7 +127,7 @@ impl HostedPartition {
         let marker = Marker {
             producer_id: transaction.producer_id,
             producer_epoch: transaction.producer_epoch,
-            new_epoch: false,
+            is_epoch_bumped: false,
             coordinator_epoch: transaction.coordinator_epoch,
             committed,
         };
@@ -211,7 +209,7 @@ impl PartitionState {
             timestamp: now.wall,
         };
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
-        let checked = producers.check_marker(&end, EpochPolicy::bump_if(marker.new_epoch));
+        let checked = producers.check_marker(&end, EpochPolicy::bump_if(marker.is_epoch_bumped));
         checked.map_err(AppendFailure::Sequence)?;
         self.write(now, LeaderBatch::trusted(batch), condition, brokers)
     }
@@ -226,7 +224,7 @@ fn open_transactions(producers: &Producers) -> impl Iterator<Item = (ProducerVie
 
 /// Logs the open transactions of a newly opened log, since they block `read_committed` consumers.
 pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Producers) {
-    for (producer, first_offset) in open_transactions(producers).take(LOGGED_MAX) {
+    for (producer, first_offset) in open_transactions(producers).take(LOGGED_TRANSACTIONS_MAX) {
         tracing::info!(
             %partition, %first_offset, producer_id = %producer.producer_id,
             producer_epoch = producer.producer_epoch.0,
@@ -234,7 +232,9 @@ pub(super) fn log_open_transactions(partition: &TopicPartition, producers: &Prod
              first offset until it ends"
         );
     }
-    let more = open_transactions(producers).skip(LOGGED_MAX).count();
+    let more = open_transactions(producers)
+        .skip(LOGGED_TRANSACTIONS_MAX)
+        .count();
     if more > 0 {
         tracing::info!(%partition, more, "a partition has more open transactions");
     }

@@ -14,7 +14,7 @@ impl Replicas {
     pub fn check_listeners(&self, cx: &mut Context<'_>, is_any_closed: bool) {
         let replicas = is_any_closed.then(|| self.partitions.all());
         let directories = replicas.iter().flatten().map(|it| it.directory).collect();
-        let unreachable = &self.behind_closed_listener;
+        let unreachable = &self.closed_listener_impact;
         let transitions = unreachable.update(cx.now.instant, &directories, Duration::ZERO);
         for hosted in unreachable.affected_replicas(self, &transitions) {
             let problem = (unreachable, LeadershipBlock::ClosedListener);

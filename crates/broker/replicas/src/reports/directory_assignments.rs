@@ -28,8 +28,7 @@ use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of replicas per request, as in Kafka.
-// RENAME BATCH_MAX REPLICAS_PER_REQUEST_MAX
-const BATCH_MAX: usize = 2250;
+const REPLICAS_PER_REQUEST_MAX: usize = 2250;
 
 /// Placeholder directory that is reported for a replica while it is copied from the leader again.
 /// No broker has this directory, so the controller removes the replica from the ISR and the ELR,
@@ -37,8 +36,7 @@ const BATCH_MAX: usize = 2250;
 pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
     DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
-// RENAME Key PartitionKey
-type Key = (TopicId, PartitionIndex);
+type PartitionKey = (TopicId, PartitionIndex);
 
 /// A reason why a replica temporarily must not lead.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -64,17 +62,16 @@ pub(crate) struct DirectoryAssignments {
 
 #[derive(Debug, Default)]
 struct State {
-    queued: BTreeMap<Key, DirectoryId>,
-    // RENAME sent in_flight
-    sent: BTreeMap<Key, DirectoryId>,
+    queued: BTreeMap<PartitionKey, DirectoryId>,
+    in_flight: BTreeMap<PartitionKey, DirectoryId>,
     /// Replicas that must not lead, with the reasons. They are reported in a placeholder directory.
-    blocked: BTreeMap<Key, BTreeSet<LeadershipBlock>>,
+    blocked: BTreeMap<PartitionKey, BTreeSet<LeadershipBlock>>,
 }
 
 impl State {
     /// Returns the placeholder directory to report instead of the real one, or `None` if the
     /// replica is allowed to lead.
-    fn blocked_directory(&self, key: Key) -> Option<DirectoryId> {
+    fn blocked_directory(&self, key: PartitionKey) -> Option<DirectoryId> {
         let reasons = self.blocked.get(&key)?;
         if reasons.contains(&LeadershipBlock::Incomplete) {
             return Some(INCOMPLETE_DIRECTORY);
@@ -83,14 +80,14 @@ impl State {
     }
 
     /// Queues a report of the placeholder directory, if the replica must not lead.
-    fn report_blocked(&mut self, key: Key) {
+    fn report_blocked(&mut self, key: PartitionKey) {
         if let Some(directory) = self.blocked_directory(key) {
             self.queued.insert(key, directory);
         }
     }
 
     /// Adds a reason for blocking a replica, and returns whether it is new.
-    fn block(&mut self, key: Key, reason: LeadershipBlock) -> bool {
+    fn block(&mut self, key: PartitionKey, reason: LeadershipBlock) -> bool {
         let is_new = self.blocked.entry(key).or_default().insert(reason);
         if is_new {
             self.report_blocked(key);
@@ -99,7 +96,12 @@ impl State {
     }
 
     /// Removes a reason. Once none is left, the replica is reported in its real directory.
-    fn unblock_leadership(&mut self, key: Key, reason: LeadershipBlock, real: Option<DirectoryId>) {
+    fn unblock_leadership(
+        &mut self,
+        key: PartitionKey,
+        reason: LeadershipBlock,
+        real: Option<DirectoryId>,
+    ) {
         let reasons = self.blocked.get_mut(&key);
         if reasons.is_some_and(|reasons| reasons.remove(&reason))
             && let Some(directory) = self.blocked_directory(key).or(real)
@@ -112,7 +114,7 @@ impl State {
 impl DirectoryAssignments {
     /// Clears the leadership blocks of a replica that is no longer hosted, in case it is assigned
     /// to this broker again.
-    pub(crate) fn remove_replica(&self, key: Key) {
+    pub(crate) fn remove_replica(&self, key: PartitionKey) {
         locked(&self.state).blocked.remove(&key);
     }
 }
@@ -136,7 +138,7 @@ impl Replicas {
         let real = state.blocked_directory(key).unwrap_or(real);
         if registration.directory(self.shared.id) == Some(real) {
             state.queued.remove(&key);
-        } else if state.sent.get(&key) != Some(&real) {
+        } else if state.in_flight.get(&key) != Some(&real) {
             state.queued.insert(key, real);
         }
     }
@@ -163,7 +165,7 @@ impl Replicas {
     pub(crate) fn is_directory_reported(&self, hosted: &HostedPartition) -> bool {
         let key = (hosted.topic_id, hosted.name.partition);
         let state = locked(&self.directory_assignments.state);
-        !state.queued.contains_key(&key) && !state.sent.contains_key(&key)
+        !state.queued.contains_key(&key) && !state.in_flight.contains_key(&key)
     }
 
     /// Removes a reason that was added by [`Self::block_leadership`].
@@ -180,22 +182,22 @@ impl Replicas {
         };
         let directories = {
             let mut state = locked(&self.directory_assignments.state);
-            if !state.sent.is_empty() || state.queued.is_empty() {
+            if !state.in_flight.is_empty() || state.queued.is_empty() {
                 return;
             }
             // Skip replicas that are no longer hosted, or whose directory has failed in the
             // meantime.
-            let offline = self.offline.ids();
+            let offline = self.offline_directories.ids();
             state.queued.retain(|(topic, index), directory| {
                 self.partitions.get(*topic, *index).is_some() && !offline.contains(directory)
             });
-            let later = state.queued.keys().nth(BATCH_MAX).copied();
+            let later = state.queued.keys().nth(REPLICAS_PER_REQUEST_MAX).copied();
             let rest = later.map(|key| state.queued.split_off(&key));
-            state.sent = std::mem::replace(&mut state.queued, rest.unwrap_or_default());
-            if state.sent.is_empty() {
+            state.in_flight = std::mem::replace(&mut state.queued, rest.unwrap_or_default());
+            if state.in_flight.is_empty() {
                 return;
             }
-            group_by_directory(&state.sent)
+            group_by_directory(&state.in_flight)
         };
         let request = AssignReplicasToDirsRequest {
             broker_id: self.shared.id.0,
@@ -228,7 +230,7 @@ impl Replicas {
         };
         let needs_retry = {
             let mut state = locked(&self.directory_assignments.state);
-            let sent = std::mem::take(&mut state.sent);
+            let sent = std::mem::take(&mut state.in_flight);
             let incomplete: Vec<_> = sent
                 .into_iter()
                 .filter(|(key, _)| !completed.contains(key))
@@ -252,7 +254,7 @@ impl Replicas {
     }
 }
 
-fn group_by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<DirectoryData> {
+fn group_by_directory(assignments: &BTreeMap<PartitionKey, DirectoryId>) -> Vec<DirectoryData> {
     let mut directories: BTreeMap<DirectoryId, BTreeMap<TopicId, Vec<PartitionData>>> =
         BTreeMap::new();
     for ((topic, index), directory) in assignments {
@@ -276,7 +278,7 @@ fn group_by_directory(assignments: &BTreeMap<Key, DirectoryId>) -> Vec<Directory
 
 /// Returns the replicas that need no retry, because they were recorded or are no longer assigned to
 /// this broker.
-fn completed_assignments(response: AssignReplicasToDirsResponse) -> BTreeSet<Key> {
+fn completed_assignments(response: AssignReplicasToDirsResponse) -> BTreeSet<PartitionKey> {
     let mut completed = BTreeSet::new();
     for topic in response
         .directories
@@ -307,9 +309,8 @@ mod tests {
 
     use super::*;
 
-    const KEY: Key = (Uuid::from_u128(7), PartitionIndex(3));
-    // RENAME REAL REAL_DIRECTORY
-    const REAL: DirectoryId = Uuid::from_u128(0x1_0000);
+    const KEY: PartitionKey = (Uuid::from_u128(7), PartitionIndex(3));
+    const REAL_DIRECTORY: DirectoryId = Uuid::from_u128(0x1_0000);
 
     #[test]
     fn replica_is_unblocked_when_last_reason_is_removed() {
@@ -317,10 +318,10 @@ mod tests {
         assert!(state.block(KEY, LeadershipBlock::Corrupt));
         assert!(state.block(KEY, LeadershipBlock::SlowDisk));
         assert!(!state.block(KEY, LeadershipBlock::SlowDisk));
-        state.unblock_leadership(KEY, LeadershipBlock::Corrupt, Some(REAL));
+        state.unblock_leadership(KEY, LeadershipBlock::Corrupt, Some(REAL_DIRECTORY));
         assert_eq!(state.queued.get(&KEY), Some(&LOST_DIRECTORY));
-        state.unblock_leadership(KEY, LeadershipBlock::SlowDisk, Some(REAL));
-        assert_eq!(state.queued.get(&KEY), Some(&REAL));
+        state.unblock_leadership(KEY, LeadershipBlock::SlowDisk, Some(REAL_DIRECTORY));
+        assert_eq!(state.queued.get(&KEY), Some(&REAL_DIRECTORY));
     }
 
     #[test]

@@ -17,8 +17,7 @@ use crate::runtime::sync::Mutex;
 /// Maximum number of reports in one heartbeat, at 37 bytes each.
 const REPORTS_PER_HEARTBEAT: usize = 10_000;
 
-// RENAME Key PartitionKey
-type Key = (TopicId, PartitionIndex);
+type PartitionKey = (TopicId, PartitionIndex);
 
 /// The reports of one broker. A leaf lock, so heartbeats wait for neither a partition nor a disk.
 #[derive(Debug, Default)]
@@ -28,24 +27,22 @@ pub struct LogReports {
 
 #[derive(Debug, Default)]
 struct State {
-    reports: BTreeMap<Key, Report>,
+    reports: BTreeMap<PartitionKey, LogReport>,
     /// The last partition reported in the previous heartbeat, if more reports remained.
-    resume_after: Option<Key>,
+    resume_after: Option<PartitionKey>,
 }
 
 #[derive(Debug)]
-// RENAME Report LogReport
-struct Report {
+struct LogReport {
     last_leader: BrokerId,
     last_leader_directory: DirectoryId,
     log_end: LogEnd,
 }
 
-impl Report {
+impl LogReport {
     /// Returns whether the controller needs this report. It accepts reports only while the last
     /// known leader is up.
-    // RENAME is_wanted is_needed
-    fn is_wanted(&self, image: &Image) -> bool {
+    fn is_needed(&self, image: &Image) -> bool {
         let broker = image.broker(self.last_leader);
         broker
             .is_some_and(|it| it.is_active() && it.has_online_directory(self.last_leader_directory))
@@ -73,7 +70,7 @@ impl LogReports {
                 return self.remove(key);
             }
         };
-        let report = Report {
+        let report = LogReport {
             last_leader,
             last_leader_directory,
             log_end: LogEnd {
@@ -87,25 +84,24 @@ impl LogReports {
         locked(&self.state).reports.insert(key, report);
     }
 
-    pub(crate) fn remove(&self, key: Key) {
+    pub(crate) fn remove(&self, key: PartitionKey) {
         locked(&self.state).reports.remove(&key);
     }
 
     /// Returns whether the controller is waiting for any report.
-    // RENAME is_any_wanted is_any_needed
-    pub fn is_any_wanted(&self, image: &Image) -> bool {
+    pub fn is_any_needed(&self, image: &Image) -> bool {
         let state = locked(&self.state);
-        state.reports.values().any(|report| report.is_wanted(image))
+        state.reports.values().any(|report| report.is_needed(image))
     }
 
     /// Returns the reports for the next heartbeat, and whether more remain for the one after it.
     pub fn next_batch(&self, image: &Image) -> (Vec<LogEnd>, bool) {
-        locked(&self.state).next_batch(|report| report.is_wanted(image))
+        locked(&self.state).next_batch(|report| report.is_needed(image))
     }
 }
 
 impl State {
-    fn next_batch(&mut self, is_wanted: impl Fn(&Report) -> bool) -> (Vec<LogEnd>, bool) {
+    fn next_batch(&mut self, is_wanted: impl Fn(&LogReport) -> bool) -> (Vec<LogEnd>, bool) {
         let start = self.resume_after.map_or(Bound::Unbounded, Bound::Excluded);
         let remaining = self.reports.range((start, Bound::Unbounded));
         let mut wanted = remaining.filter(|(_, report)| is_wanted(report));
@@ -145,7 +141,7 @@ mod tests {
     fn report_batches_cycle_through_all_partitions() {
         let mut state = State::default();
         for index in 0..100_000 {
-            let report = Report {
+            let report = LogReport {
                 last_leader: BrokerId(1),
                 last_leader_directory: metadata::UNASSIGNED_DIRECTORY,
                 log_end: LogEnd {

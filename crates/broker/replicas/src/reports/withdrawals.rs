@@ -72,16 +72,14 @@ pub struct ImpairedDirectories {
 #[derive(Debug, Default)]
 struct State {
     /// The directories that had the problem at the last update.
-    // RENAME current currently_impaired
-    current: BTreeSet<usize>,
+    currently_impaired: BTreeSet<usize>,
     /// When the problem was last seen in each directory that has not recovered yet.
     last_seen: BTreeMap<usize, Instant>,
 }
 
 /// The result of [`ImpairedDirectories::update`].
 #[derive(PartialEq, Eq, Debug, Default)]
-// RENAME Transitions HealthTransitions
-pub(crate) struct Transitions {
+pub(crate) struct HealthTransitions {
     pub(crate) impaired: Vec<usize>,
     pub(crate) recovered: Vec<usize>,
 }
@@ -89,7 +87,7 @@ pub(crate) struct Transitions {
 impl ImpairedDirectories {
     /// Returns whether the directory had the problem at the last update.
     pub fn contains(&self, index: usize) -> bool {
-        locked(&self.state).current.contains(&index)
+        locked(&self.state).currently_impaired.contains(&index)
     }
 
     /// Returns whether the directory has the problem, or has not yet recovered from it.
@@ -104,16 +102,16 @@ impl ImpairedDirectories {
         now: Instant,
         current: &BTreeSet<usize>,
         recovery_time: Duration,
-    ) -> Transitions {
+    ) -> HealthTransitions {
         let mut state = locked(&self.state);
-        state.current.clone_from(current);
+        state.currently_impaired.clone_from(current);
         let last_seen = &mut state.last_seen;
         let recovered = last_seen.extract_if(.., |index, seen| {
             !current.contains(index) && *seen + recovery_time <= now
         });
         let recovered = recovered.map(|(index, _)| index).collect();
         let is_new = |index: &usize| last_seen.insert(*index, now).is_none();
-        Transitions {
+        HealthTransitions {
             impaired: current.iter().copied().filter(is_new).collect(),
             recovered,
         }
@@ -123,7 +121,7 @@ impl ImpairedDirectories {
     pub(crate) fn affected_replicas(
         &self,
         replicas: &Replicas,
-        transitions: &Transitions,
+        transitions: &HealthTransitions,
     ) -> Vec<Arc<HostedPartition>> {
         let mut directories: BTreeSet<_> = locked(&self.state).last_seen.keys().copied().collect();
         directories.extend(&transitions.recovered);

@@ -43,15 +43,14 @@ impl CallIds {
     }
 }
 
-// RENAME Continuation ResponseCallback
-type Continuation<T> =
+type ResponseCallback<T> =
     Box<dyn FnOnce(&T, &mut Context<'_>, Result<Response, CallError>) + Send + 'static>;
 
 /// The in-flight calls of one broker component `T`. A leaf lock.
 pub struct Calls<T: ?Sized> {
     ids: CallIds,
     shared: Arc<Shared>,
-    in_flight: Mutex<BTreeMap<CallId, (Lane, Continuation<T>)>>,
+    in_flight: Mutex<BTreeMap<CallId, (Lane, ResponseCallback<T>)>>,
 }
 
 impl<T: ?Sized> fmt::Debug for Calls<T> {
@@ -84,7 +83,7 @@ impl<T: ?Sized> Calls<T> {
     {
         let id = CallId(self.ids.next());
         let level = self.shared.image.load().finalized_level();
-        let then: Continuation<T> =
+        let then: ResponseCallback<T> =
             Box::new(move |caller, cx, result| then(caller, cx, decode_response::<R>(result)));
         locked(&self.in_flight).insert(id, (to.lane, then));
         cx.out.push(Output::Call(Call {
@@ -100,7 +99,7 @@ impl<T: ?Sized> Calls<T> {
 
     /// Removes a call. Returns its lane and callback, or `None` if another part of the broker made
     /// it.
-    pub fn take(&self, id: CallId) -> Option<(Lane, Continuation<T>)> {
+    pub fn take(&self, id: CallId) -> Option<(Lane, ResponseCallback<T>)> {
         locked(&self.in_flight).remove(&id)
     }
 }

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use environment::{Connections, Endpoint, Lane, Output, Role};
+use environment::{ConnectionSelector, Endpoint, Lane, Output, Role};
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId};
 
@@ -36,21 +36,18 @@ pub const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 pub struct Controllers {
     short_timeout: Duration,
     update_timeout: Duration,
-    // RENAME configured configured_voters
-    configured: Vec<Voter>,
+    configured_voters: Vec<Voter>,
     state: Mutex<State>,
 }
 
 #[derive(Debug)]
 struct State {
     voters: Vec<Voter>,
-    // RENAME active active_index
-    active: usize,
+    active_index: usize,
     /// Number of consecutive attempts that did not reach the active controller.
     failed_attempts: usize,
     /// The controllers that may have ISR changes or forwarded requests in flight.
-    // RENAME contacted contacted_voters
-    contacted: Vec<Voter>,
+    contacted_voters: Vec<Voter>,
     broker_epoch: Option<BrokerEpoch>,
 }
 
@@ -61,15 +58,15 @@ impl Controllers {
         let configured = voters.clone();
         let state = State {
             voters,
-            active: 0,
+            active_index: 0,
             failed_attempts: 0,
-            contacted: Vec::new(),
+            contacted_voters: Vec::new(),
             broker_epoch: None,
         };
         Self {
             short_timeout: config.session_timeout.min(config.quorum.fetch_timeout),
             update_timeout: config.session_timeout.min(config.request_timeout),
-            configured,
+            configured_voters: configured,
             state: Mutex::new(state),
         }
     }
@@ -77,16 +74,16 @@ impl Controllers {
     /// Returns the controller that is believed to be active.
     pub fn active(&self) -> (BrokerId, Endpoint) {
         let state = locked(&self.state);
-        let voter = &state.voters[state.active % state.voters.len()];
+        let voter = &state.voters[state.active_index % state.voters.len()];
         (voter.id, voter.endpoint.clone())
     }
 
     /// Returns the target for a request to the active controller.
     pub fn target(&self, lane: Lane, timeout: Duration) -> Target {
         let mut state = locked(&self.state);
-        let voter = state.voters[state.active % state.voters.len()].clone();
-        if RESENT_LANES.contains(&lane) && !state.contacted.contains(&voter) {
-            state.contacted.push(voter.clone());
+        let voter = state.voters[state.active_index % state.voters.len()].clone();
+        if RESENT_LANES.contains(&lane) && !state.contacted_voters.contains(&voter) {
+            state.contacted_voters.push(voter.clone());
         }
         Target {
             node: voter.id,
@@ -117,13 +114,13 @@ impl Controllers {
     /// to the next voter.
     pub fn note_not_active(&self, from: BrokerId, hint: Option<BrokerId>) {
         let mut state = locked(&self.state);
-        let index = state.active % state.voters.len();
+        let index = state.active_index % state.voters.len();
         if state.voters[index].id != from {
             return;
         }
         state.failed_attempts += 1;
         let hinted = hint.and_then(|hint| state.voters.iter().position(|voter| voter.id == hint));
-        state.active = hinted
+        state.active_index = hinted
             .filter(|hinted| *hinted != index)
             .unwrap_or(index + 1)
             % state.voters.len();
@@ -144,8 +141,8 @@ impl Controllers {
     /// controller and the configured ones are kept as fallbacks.
     pub fn set_voters(&self, mut voters: Vec<Voter>) {
         let mut state = locked(&self.state);
-        let active = state.voters[state.active % state.voters.len()].clone();
-        for existing in std::iter::once(&active).chain(&self.configured) {
+        let active = state.voters[state.active_index % state.voters.len()].clone();
+        for existing in std::iter::once(&active).chain(&self.configured_voters) {
             if !voters.iter().any(|voter| is_same_voter(voter, existing)) {
                 voters.push(existing.clone());
             }
@@ -153,7 +150,7 @@ impl Controllers {
         let index = voters
             .iter()
             .position(|voter| is_same_voter(voter, &active));
-        state.active = index.unwrap_or(0);
+        state.active_index = index.unwrap_or(0);
         state.voters = voters;
     }
 
@@ -163,7 +160,7 @@ impl Controllers {
         let mut state = locked(&self.state);
         let is_own = state.voters.first().is_some_and(|own| own.id == active.id);
         state.voters.truncate(1);
-        state.active = usize::from(!is_own);
+        state.active_index = usize::from(!is_own);
         state.failed_attempts = 0;
         if !is_own {
             state.voters.push(active);
@@ -181,7 +178,9 @@ impl Controllers {
     pub fn disconnect_former(&self, active: BrokerId, out: &mut Vec<Output>) {
         let mut state = locked(&self.state);
         let State {
-            voters, contacted, ..
+            voters,
+            contacted_voters: contacted,
+            ..
         } = &mut *state;
         // Compare voters, not IDs: a bootstrap controller's ID is only a placeholder at first.
         let Some(active) = voters.iter().find(|voter| voter.id == active) else {
@@ -189,7 +188,7 @@ impl Controllers {
         };
         for former in contacted.extract_if(.., |voter| !is_same_voter(voter, active)) {
             out.extend(RESENT_LANES.map(|lane| {
-                Output::Disconnect(Connections {
+                Output::Disconnect(ConnectionSelector {
                     peer: former.id,
                     role: Role::Controller,
                     lane: Some(lane),

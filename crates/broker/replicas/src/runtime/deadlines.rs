@@ -131,15 +131,13 @@ pub enum Task {
 /// The pending timers, ordered by deadline. A leaf lock.
 #[derive(Debug, Default)]
 pub struct Deadlines {
-    entries: Mutex<Entries>,
+    entries: Mutex<TimerQueue>,
 }
 
 #[derive(Debug, Default)]
-// RENAME Entries TimerQueue
-struct Entries {
+struct TimerQueue {
     by_time: BTreeMap<(Instant, u64), TimerEvent>,
-    // RENAME next next_sequence
-    next: u64,
+    next_sequence: u64,
     requested_wakeup: Option<Instant>,
     /// Number of entries that remained after the last sweep.
     len_after_sweep: usize,
@@ -154,8 +152,8 @@ impl Deadlines {
             entries.by_time.retain(|_, event| !event.is_obsolete());
             entries.len_after_sweep = entries.by_time.len();
         }
-        let number = entries.next;
-        entries.next += 1;
+        let number = entries.next_sequence;
+        entries.next_sequence += 1;
         entries.by_time.insert((at, number), event);
         if entries
             .requested_wakeup

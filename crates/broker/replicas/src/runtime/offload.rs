@@ -48,13 +48,13 @@ impl Replicas {
         task: impl FnOnce(&Self, &mut Context<'_>) + Send + 'static,
     ) {
         let job = self.disk_jobs.new_id();
-        locked(&self.offloaded.0).insert(job, Box::new(task));
+        locked(&self.offloaded_tasks.0).insert(job, Box::new(task));
         cx.out.push(Output::Run(job, Arc::new(ThreadSwitch)));
     }
 
     /// Runs the offloaded task of a completed job, if it has one.
     pub fn run_offloaded(&self, cx: &mut Context<'_>, job: JobId) {
-        let task = locked(&self.offloaded.0).remove(&job);
+        let task = locked(&self.offloaded_tasks.0).remove(&job);
         if let Some(task) = task {
             task(self, cx);
         }

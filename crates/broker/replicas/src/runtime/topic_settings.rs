@@ -76,12 +76,12 @@ impl Shared {
         out.push(Output::LimitConnectionRates(ConnectionRates {
             window_count: config.quotas.clients.count,
             window: config.quotas.clients.span,
-            all: limit(config.network.connection_rate_max),
+            node_rate: limit(config.network.connection_rate_max),
             by_listener: listener_rates
                 .filter_map(|(name, rate)| Some((name, limit(rate)?)))
                 .collect(),
             by_address: addresses.addresses,
-            per_address: addresses.default,
+            address_default: addresses.default,
         }));
     }
 

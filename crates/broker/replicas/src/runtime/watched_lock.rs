@@ -46,13 +46,13 @@ impl<T> WatchedLock<T> {
     /// Acquires the lock, or returns `None` after about 20 ms. Further calls during the same stall
     /// return immediately.
     pub(crate) fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, T>> {
-        self.poll(STALL_RETRIES, || pause(RETRY_INTERVAL))
+        self.lock_with_retries(STALL_RETRIES, || pause(RETRY_INTERVAL))
     }
 
     /// Acquires the lock, or returns `None` after about 500 ms. Further calls during the same hang
     /// return immediately.
     pub(crate) fn lock_unless_hung(&self) -> Option<MutexGuard<'_, T>> {
-        self.poll(HANG_RETRIES, || pause(RETRY_INTERVAL))
+        self.lock_with_retries(HANG_RETRIES, || pause(RETRY_INTERVAL))
     }
 
     /// Returns how many consecutive calls, including this one, have found the lock held by the same
@@ -64,8 +64,11 @@ impl<T> WatchedLock<T> {
         }
     }
 
-    // RENAME poll lock_with_retries
-    fn poll(&self, retries: u32, mut pause: impl FnMut()) -> Option<MutexGuard<'_, T>> {
+    fn lock_with_retries(
+        &self,
+        retries: u32,
+        mut pause: impl FnMut(),
+    ) -> Option<MutexGuard<'_, T>> {
         for _ in 0..retries {
             let guard = self.try_lock();
             if guard.is_some() || self.failed_retries.load(Ordering::Relaxed) >= retries {

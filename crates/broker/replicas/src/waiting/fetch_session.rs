@@ -58,11 +58,9 @@ pub struct SessionPartition {
     /// The follower's log start offset.
     pub log_start: Offset,
     /// The high watermark and log start offset that the reader already knows.
-    // RENAME last_sent sent_offsets
-    pub last_sent: Option<(Offset, Offset)>,
+    pub sent_offsets: Option<(Offset, Offset)>,
     /// Serial number of the hosted partition that notifies this session, or 0 if there is none.
-    // RENAME watched watched_serial
-    pub watched: u64,
+    pub watched_serial: u64,
 }
 
 /// The principal and client ID that a consumer's quotas are keyed by.
@@ -89,12 +87,10 @@ pub struct ParkedFetch {
     pub min_bytes: u64,
     pub max_bytes: u64,
     /// Whether the response includes unchanged partitions too.
-    // RENAME full is_full_fetch
-    pub full: bool,
+    pub is_full_fetch: bool,
     /// Identifies the wait, so that a timer completes only the fetch that it was scheduled for. 0
     /// until the fetch is first parked.
-    // RENAME wait wait_number
-    pub wait: u64,
+    pub wait_number: u64,
     /// Sequence number of the fetch within its session.
     pub sequence: u64,
 }
@@ -117,8 +113,7 @@ pub struct FetchSession {
     pub follower: Option<ConnectionId>,
     /// Identifies the latest parked fetch. It is atomic so that the timer queue can read it without
     /// acquiring the session lock.
-    // RENAME waits latest_wait_number
-    waits: AtomicU64,
+    latest_wait_number: AtomicU64,
     state: Mutex<State>,
 }
 
@@ -129,8 +124,7 @@ struct State {
     partitions: BTreeMap<SessionKey, SessionEntry>,
     /// The order in which partitions are read. A partition that returned records moves to the end,
     /// so that each one eventually comes first and may return a batch above the size limit.
-    // RENAME order read_order
-    order: BTreeMap<u64, SessionKey>,
+    read_order: BTreeMap<u64, SessionKey>,
     next_position: u64,
     /// Forgotten partitions that still notify this session, with their serial numbers. Consumers
     /// omit a partition while they have buffered records for it, and add it back later.
@@ -141,8 +135,7 @@ struct State {
     /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
     /// Whether a high watermark update is scheduled.
-    // RENAME has_update is_update_scheduled
-    has_update: bool,
+    is_update_scheduled: bool,
 }
 
 #[derive(Debug)]
@@ -161,32 +154,34 @@ impl FetchSession {
         Arc::new(Self {
             id,
             follower,
-            waits: AtomicU64::new(0),
+            latest_wait_number: AtomicU64::new(0),
             state: Mutex::new(state),
         })
     }
 
     /// Adds or updates a partition, and marks it dirty.
-    // RENAME put upsert_partition
-    pub fn put(&self, key: SessionKey, params: SessionPartition) {
+    pub fn upsert_partition(&self, key: SessionKey, params: SessionPartition) {
         let mut state = locked(&self.state);
         state.dirty.insert(key.clone());
         if let Some(SessionEntry {
             params: existing, ..
         }) = state.partitions.get_mut(&key)
         {
-            let last_sent = params.last_sent.or(existing.last_sent);
+            let last_sent = params.sent_offsets.or(existing.sent_offsets);
             *existing = SessionPartition {
-                last_sent,
-                watched: existing.watched,
+                sent_offsets: last_sent,
+                watched_serial: existing.watched_serial,
                 ..params
             };
         } else {
             let position = state.next_position;
             state.next_position += 1;
-            state.order.insert(position, key.clone());
+            state.read_order.insert(position, key.clone());
             let watched = state.forgotten.remove(&key).unwrap_or(0);
-            let new_params = SessionPartition { watched, ..params };
+            let new_params = SessionPartition {
+                watched_serial: watched,
+                ..params
+            };
             state.partitions.insert(
                 key,
                 SessionEntry {
@@ -200,9 +195,9 @@ impl FetchSession {
     pub fn forget(&self, key: &SessionKey) {
         let mut state = locked(&self.state);
         if let Some(SessionEntry { position, params }) = state.partitions.remove(key) {
-            state.order.remove(&position);
-            if params.watched != 0 {
-                state.forgotten.insert(key.clone(), params.watched);
+            state.read_order.remove(&position);
+            if params.watched_serial != 0 {
+                state.forgotten.insert(key.clone(), params.watched_serial);
             }
         }
         state.dirty.remove(key);
@@ -226,7 +221,7 @@ impl FetchSession {
         state.changed_since_read = false;
         let dirty = std::mem::take(&mut state.dirty);
         let keys = if all {
-            state.order.values().cloned().collect()
+            state.read_order.values().cloned().collect()
         } else {
             dirty
         };
@@ -248,7 +243,7 @@ impl FetchSession {
     /// Records the serial number of the hosted partition that notifies this session for `key`.
     pub fn watch(&self, key: &SessionKey, serial: u64) {
         if let Some(entry) = locked(&self.state).partitions.get_mut(key) {
-            entry.params.watched = serial;
+            entry.params.watched_serial = serial;
         }
     }
 
@@ -259,12 +254,12 @@ impl FetchSession {
         let Some(entry) = state.partitions.get_mut(key) else {
             return;
         };
-        entry.params.last_sent = last_sent;
+        entry.params.sent_offsets = last_sent;
         if served {
-            state.order.remove(&entry.position);
+            state.read_order.remove(&entry.position);
             entry.position = state.next_position;
             state.next_position += 1;
-            state.order.insert(entry.position, key.clone());
+            state.read_order.insert(entry.position, key.clone());
         }
     }
 
@@ -283,29 +278,27 @@ impl FetchSession {
             return Err(ParkError::Changed(Box::new(fetch)));
         }
         assert!(state.parked.is_none(), "another fetch is already parked");
-        if fetch.wait == 0 {
-            fetch.wait = self.waits.fetch_add(1, Ordering::Relaxed) + 1;
+        if fetch.wait_number == 0 {
+            fetch.wait_number = self.latest_wait_number.fetch_add(1, Ordering::Relaxed) + 1;
         }
-        let wait = fetch.wait;
+        let wait = fetch.wait_number;
         state.parked = Some(fetch);
         Ok(wait)
     }
 
     /// Returns whether `wait` is the latest wait of this session.
     pub(crate) fn is_newest_wait(&self, wait: u64) -> bool {
-        self.waits.load(Ordering::Relaxed) == wait
+        self.latest_wait_number.load(Ordering::Relaxed) == wait
     }
 
     /// Records that a high watermark update is scheduled. Returns false if one already was.
-    // RENAME begin_update mark_update_scheduled
-    pub fn begin_update(&self) -> bool {
-        !std::mem::replace(&mut locked(&self.state).has_update, true)
+    pub fn mark_update_scheduled(&self) -> bool {
+        !std::mem::replace(&mut locked(&self.state).is_update_scheduled, true)
     }
 
     /// Records that the scheduled high watermark update is due.
-    // RENAME end_update clear_update_scheduled
-    pub fn end_update(&self) {
-        locked(&self.state).has_update = false;
+    pub fn clear_update_scheduled(&self) {
+        locked(&self.state).is_update_scheduled = false;
     }
 
     /// Removes the parked fetch. The caller must complete it or park it again.
@@ -319,7 +312,7 @@ impl FetchSession {
         let same = state
             .parked
             .as_ref()
-            .is_some_and(|parked| parked.wait == wait);
+            .is_some_and(|parked| parked.wait_number == wait);
         if same { state.parked.take() } else { None }
     }
 
@@ -352,11 +345,10 @@ impl FetchSession {
     }
 
     /// Returns the partitions that notify this session, including forgotten ones.
-    // RENAME watched watched_partitions
-    pub fn watched(&self) -> Vec<SessionKey> {
+    pub fn watched_partitions(&self) -> Vec<SessionKey> {
         let state = locked(&self.state);
         let followed = state.partitions.iter();
-        let watched = followed.filter(|(_, entry)| entry.params.watched != 0);
+        let watched = followed.filter(|(_, entry)| entry.params.watched_serial != 0);
         let watched = watched.map(|(key, _)| key);
         watched.chain(state.forgotten.keys()).cloned().collect()
     }

@@ -3,9 +3,9 @@
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
-use super::pending::{PartitionResults, Pending, Slot};
+use super::pending::{PartitionResults, PendingRequest, Slot};
 
-pub type PendingMarkers = Pending<MarkerResults>;
+pub type PendingMarkers = PendingRequest<MarkerResults>;
 
 /// A WriteTxnMarkers request and the result for each partition, in request order.
 /// [`Slot::partition`] is an index across all markers and topics.

@@ -19,7 +19,7 @@ pub use fetch_session::{
     SessionPartition, TopicRef,
 };
 pub use markers::{MarkerResults, PendingMarkers};
-pub use pending::{Pending, PendingDelete, PendingProduce, Slot};
+pub use pending::{PendingDelete, PendingProduce, PendingRequest, Slot};
 
 /// An append or record deletion that awaits acknowledgement.
 #[derive(Debug)]

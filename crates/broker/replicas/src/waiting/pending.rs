@@ -37,14 +37,13 @@ pub trait PartitionResults {
     fn keep_failure(entry: &mut Self::Entry, provisional: &Self::Entry);
 }
 
-pub type PendingProduce = Pending<ProduceResponse>;
-pub type PendingDelete = Pending<DeleteRecordsResponse>;
+pub type PendingProduce = PendingRequest<ProduceResponse>;
+pub type PendingDelete = PendingRequest<DeleteRecordsResponse>;
 
 /// A waiting request. Its response is returned exactly once, either when its last partition
 /// completes or when it times out.
 #[derive(Debug)]
-// RENAME Pending PendingRequest
-pub struct Pending<R> {
+pub struct PendingRequest<R> {
     pub to: ReturnAddress,
     /// The listener that received the request. Broker endpoints in the response must use it.
     pub listener: Arc<str>,
@@ -54,19 +53,18 @@ pub struct Pending<R> {
 #[derive(Debug)]
 struct State<R> {
     response: Option<R>,
-    // RENAME open waiting_slots
-    open: Vec<Slot>,
+    waiting_slots: Vec<Slot>,
     /// Whether the handler is still adding partitions.
     is_handler_running: bool,
 }
 
-impl<R: PartitionResults> Pending<R> {
+impl<R: PartitionResults> PendingRequest<R> {
     /// Creates a request that is still being handled. `response` must have an entry for every
     /// partition.
     pub fn new(to: ReturnAddress, listener: &Arc<str>, response: R) -> Self {
         let state = State {
             response: Some(response),
-            open: Vec::new(),
+            waiting_slots: Vec::new(),
             is_handler_running: true,
         };
         Self {
@@ -77,17 +75,16 @@ impl<R: PartitionResults> Pending<R> {
     }
 
     /// Marks a partition as waiting until [`Self::complete`] is called for it.
-    // RENAME open mark_waiting
-    pub fn open(&self, slot: Slot) {
-        locked(&self.state).open.push(slot);
+    pub fn mark_waiting(&self, slot: Slot) {
+        locked(&self.state).waiting_slots.push(slot);
     }
 
     /// Records the handler's result for a partition. `waits` is true if the partition had to wait.
     /// If that wait has already ended with an error, the error is kept.
     pub fn record_result(&self, slot: Slot, result: R::Entry, waits: bool) {
         let mut state = locked(&self.state);
-        let is_complete = waits && !state.open.contains(&slot);
-        state.put(slot, |entry| {
+        let is_complete = waits && !state.waiting_slots.contains(&slot);
+        state.update_entry(slot, |entry| {
             if is_complete && R::has_failed(entry) {
                 R::keep_failure(entry, &result);
             } else {
@@ -107,9 +104,12 @@ impl<R: PartitionResults> Pending<R> {
     /// nothing else is outstanding.
     pub fn complete(&self, slot: Slot, change: impl FnOnce(&mut R::Entry)) -> Option<R> {
         let mut state = locked(&self.state);
-        let open = state.open.iter().position(|other| *other == slot)?;
-        state.open.swap_remove(open);
-        state.put(slot, change);
+        let open = state
+            .waiting_slots
+            .iter()
+            .position(|other| *other == slot)?;
+        state.waiting_slots.swap_remove(open);
+        state.update_entry(slot, change);
         state.take_if_done()
     }
 
@@ -117,8 +117,8 @@ impl<R: PartitionResults> Pending<R> {
     /// unless it was already returned or the handler is still running.
     pub fn expire(&self, change: impl Fn(&mut R::Entry)) -> Option<R> {
         let mut state = locked(&self.state);
-        for slot in std::mem::take(&mut state.open) {
-            state.put(slot, &change);
+        for slot in std::mem::take(&mut state.waiting_slots) {
+            state.update_entry(slot, &change);
         }
         state.take_if_done()
     }
@@ -146,8 +146,7 @@ impl PendingProduce {
 }
 
 impl<R: PartitionResults> State<R> {
-    // RENAME put update_entry
-    fn put(&mut self, slot: Slot, change: impl FnOnce(&mut R::Entry)) {
+    fn update_entry(&mut self, slot: Slot, change: impl FnOnce(&mut R::Entry)) {
         let entry = self.response.as_mut().and_then(|it| it.entry_mut(slot));
         if let Some(entry) = entry {
             change(entry);
@@ -155,7 +154,7 @@ impl<R: PartitionResults> State<R> {
     }
 
     fn take_if_done(&mut self) -> Option<R> {
-        if self.is_handler_running || !self.open.is_empty() {
+        if self.is_handler_running || !self.waiting_slots.is_empty() {
             return None;
         }
         self.response.take()
@@ -209,8 +208,7 @@ mod tests {
         partition: 0,
     };
 
-    // RENAME pending pending_produce
-    fn pending() -> PendingProduce {
+    fn pending_produce() -> PendingProduce {
         let id = RequestId {
             connection: ConnectionId(1),
             sequence: 0,
@@ -248,8 +246,8 @@ mod tests {
 
     #[test]
     fn early_successful_completion_keeps_handler_result() {
-        let pending = pending();
-        pending.open(SLOT);
+        let pending = pending_produce();
+        pending.mark_waiting(SLOT);
         assert!(pending.complete(SLOT, |_| {}).is_none(), "still filling");
         pending.record_result(SLOT, written_result(), true);
         assert_eq!(single_result(pending.finish_handling()), written_result());
@@ -257,8 +255,8 @@ mod tests {
 
     #[test]
     fn early_failure_is_not_overwritten_by_handler_result() {
-        let pending = pending();
-        pending.open(SLOT);
+        let pending = pending_produce();
+        pending.mark_waiting(SLOT);
         let failed = ErrorCode::NotLeaderOrFollower.code();
         pending.complete(SLOT, |entry| entry.error_code = failed);
         pending.record_result(SLOT, written_result(), true);
@@ -268,8 +266,8 @@ mod tests {
 
     #[test]
     fn completing_last_partition_returns_response() {
-        let pending = pending();
-        pending.open(SLOT);
+        let pending = pending_produce();
+        pending.mark_waiting(SLOT);
         pending.record_result(SLOT, written_result(), true);
         assert!(pending.finish_handling().is_none());
         assert_eq!(

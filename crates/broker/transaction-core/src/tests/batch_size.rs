@@ -16,7 +16,7 @@ fn open_transactions() -> Simulation {
         let init = InitProducer {
             id: id.clone(),
             timeout_ms: 1000,
-            expected: None,
+            expected_producer: None,
         };
         let ticket = simulation.send(|shard, ticket, step| shard.init_producer(ticket, init, step));
         let granted = simulation.response(ticket).cloned().expect("a response");

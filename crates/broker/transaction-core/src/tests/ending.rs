@@ -10,11 +10,11 @@ use crate::*;
 fn transaction_completes_once_all_markers_are_written() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    simulation.add(first, 1).expect("added");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    simulation.add_partition(first, 1).expect("added");
     let second = simulation
-        .end(first, true)
+        .end_transaction(first, true)
         .expect("responds before the markers are written");
     assert_eq!(second, producer(1000, 1));
     let marker = simulation.markers.pop().expect("sent");
@@ -29,8 +29,8 @@ fn transaction_completes_once_all_markers_are_written() {
     simulation.report_marker(&only(1), MarkerOutcome::Written);
     assert_eq!(simulation.transaction().state, State::CompleteCommit);
     assert!(simulation.transaction().partitions.is_empty());
-    assert_eq!(simulation.add(first, 0), Err(ProducerFenced));
-    assert_eq!(simulation.add(second, 0), Ok(()));
+    assert_eq!(simulation.add_partition(first, 0), Err(ProducerFenced));
+    assert_eq!(simulation.add_partition(second, 0), Ok(()));
 }
 
 /// Each case lists the previous state, whether the request commits, whether it carries the previous
@@ -59,59 +59,71 @@ fn end_txn_without_open_transaction_matches_kafka() {
         (PreviousState::Committed, true, false, Err(InvalidState)),
     ] {
         let mut simulation = Simulation::new();
-        let first = simulation.init(None).expect("begins");
+        let first = simulation.init_producer(None).expect("begins");
         if before == PreviousState::Empty {
-            simulation.init(None).expect("begins");
+            simulation.init_producer(None).expect("begins");
         } else {
-            simulation.add(first, 0).expect("added");
+            simulation.add_partition(first, 0).expect("added");
             simulation
-                .end(first, before == PreviousState::Committed)
+                .end_transaction(first, before == PreviousState::Committed)
                 .expect("ends");
         }
         assert_eq!(simulation.transaction().producer, producer(1000, 1));
         let requested = producer(1000, if repeats { 0 } else { 1 });
         let case = format!("{before:?}, commits: {commits}, repeats: {repeats}");
-        assert_eq!(simulation.end(requested, commits), expected, "{case}");
+        assert_eq!(
+            simulation.end_transaction(requested, commits),
+            expected,
+            "{case}"
+        );
     }
 }
 
 #[test]
 fn exhausted_epoch_rolls_over_to_new_producer_id() {
     let mut simulation = Simulation::new();
-    let mut current = simulation.init(None).expect("begins");
+    let mut current = simulation.init_producer(None).expect("begins");
     while current.epoch.0 < i16::MAX - 1 {
-        current = simulation.end(current, false).expect("empty abort");
+        current = simulation
+            .end_transaction(current, false)
+            .expect("empty abort");
     }
     simulation.markers.clear();
-    simulation.add(current, 0).expect("added");
-    let next = simulation.end(current, true).expect("ends");
+    simulation.add_partition(current, 0).expect("added");
+    let next = simulation.end_transaction(current, true).expect("ends");
     assert_eq!(next, producer(1001, 0));
     let marker = simulation.markers.first().expect("sent");
     assert_eq!(marker.producer, producer(1000, i16::MAX));
     assert_eq!(
-        simulation.end(current, true),
+        simulation.end_transaction(current, true),
         Ok(next),
         "retry after a lost response"
     );
-    assert_eq!(simulation.add(current, 0), Err(InvalidProducerIdMapping));
-    assert_eq!(simulation.add(next, 0), Ok(()));
+    assert_eq!(
+        simulation.add_partition(current, 0),
+        Err(InvalidProducerIdMapping)
+    );
+    assert_eq!(simulation.add_partition(next, 0), Ok(()));
 }
 
 #[test]
 fn requests_wait_briefly_for_previous_transaction_to_complete() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    let second = simulation.end(first, true).expect("ends");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    let second = simulation.end_transaction(first, true).expect("ends");
     let ticket = simulation.send_add(second, &[partition("t", 3)]);
     assert_eq!(simulation.response(ticket), None);
-    assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
+    assert_eq!(
+        simulation.end_transaction(second, true),
+        Err(ConcurrentTransactions)
+    );
     let marker = simulation.markers.pop().expect("sent");
     simulation.report_marker(&marker, MarkerOutcome::Written);
     assert!(simulation.response(ticket).expect("answered").is_ok());
     assert_eq!(simulation.transaction().state, State::Ongoing);
-    simulation.end(second, false).expect("ends");
+    simulation.end_transaction(second, false).expect("ends");
     let ticket = simulation.send_init(None);
     assert_eq!(simulation.response(ticket), None);
     simulation.advance(std::time::Duration::from_millis(50));
@@ -126,9 +138,9 @@ fn requests_wait_briefly_for_previous_transaction_to_complete() {
 fn partitions_added_during_completion_join_next_transaction() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    let second = simulation.end(first, true).expect("ends");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    let second = simulation.end_transaction(first, true).expect("ends");
     let waiting = [1, 2, 3].map(|index| simulation.send_add(second, &[partition("t", index)]));
     let other_producer = simulation.send_add(producer(1000, 7), &[partition("t", 4)]);
     let marker = simulation.markers.pop().expect("sent");
@@ -148,9 +160,9 @@ fn partitions_added_during_completion_join_next_transaction() {
 fn only_first_of_two_waiting_init_producer_id_requests_succeeds() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    simulation.end(first, true).expect("ends");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    simulation.end_transaction(first, true).expect("ends");
     let waiting = [simulation.send_init(None), simulation.send_init(None)];
     let marker = simulation.markers.pop().expect("sent");
     simulation.report_marker(&marker, MarkerOutcome::Written);
@@ -164,10 +176,10 @@ fn only_first_of_two_waiting_init_producer_id_requests_succeeds() {
 #[test]
 fn verification_reports_partitions_missing_from_transaction() {
     let mut simulation = Simulation::new();
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
     let verified = simulation.verify(first, &[0, 1]).expect("verified");
-    assert_eq!(verified.missing, [partition("t", 1)]);
+    assert_eq!(verified.missing_partitions, [partition("t", 1)]);
     assert_eq!(
         simulation.verify(producer(1000, 1), &[0]),
         Err(ProducerFenced)
@@ -177,6 +189,6 @@ fn verification_reports_partitions_missing_from_transaction() {
         Err(InvalidProducerIdMapping)
     );
     simulation.writes_markers = false;
-    let second = simulation.end(first, false).expect("ends");
+    let second = simulation.end_transaction(first, false).expect("ends");
     assert_eq!(simulation.verify(second, &[0]), Err(ConcurrentTransactions));
 }

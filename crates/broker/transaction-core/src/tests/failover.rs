@@ -11,9 +11,9 @@ fn new_coordinator_completes_prepared_transaction() {
     for commits in [true, false] {
         let mut simulation = Simulation::new();
         simulation.writes_markers = false;
-        let first = simulation.init(None).expect("begins");
-        simulation.add(first, 0).expect("added");
-        simulation.end(first, commits).expect("ends");
+        let first = simulation.init_producer(None).expect("begins");
+        simulation.add_partition(first, 0).expect("added");
+        simulation.end_transaction(first, commits).expect("ends");
         simulation.markers.clear();
         simulation.writes_markers = true;
         simulation.fail_over();
@@ -24,7 +24,7 @@ fn new_coordinator_completes_prepared_transaction() {
         );
         assert!(simulation.transaction().state.has_ended());
         assert_eq!(
-            simulation.end(first, commits),
+            simulation.end_transaction(first, commits),
             Ok(producer(1000, 1)),
             "repeated"
         );
@@ -34,8 +34,8 @@ fn new_coordinator_completes_prepared_transaction() {
 #[test]
 fn unreplicated_end_txn_is_lost_on_failover() {
     let mut simulation = Simulation::new();
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
     simulation.auto_commit = false;
     let end = simulation.send_end(first, true);
     assert_eq!(simulation.response(end), None);
@@ -50,9 +50,9 @@ fn unreplicated_end_txn_is_lost_on_failover() {
 fn failed_marker_is_retried_with_backoff() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    simulation.end(first, true).expect("ends");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    simulation.end_transaction(first, true).expect("ends");
     for pause in [20, 40, 80] {
         let marker = simulation.markers.pop().expect("sent");
         assert_eq!(marker.partitions, [partition("t", 0)]);
@@ -62,7 +62,7 @@ fn failed_marker_is_retried_with_backoff() {
                 .coordinator
                 .shard()
                 .completion_backlog()
-                .partitions,
+                .marker_retries,
             1
         );
         simulation.advance(Duration::from_millis(pause - 1));
@@ -78,14 +78,17 @@ fn failed_marker_is_retried_with_backoff() {
 fn failed_completion_record_is_retried() {
     let mut simulation = Simulation::new();
     simulation.writes_markers = false;
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
-    let second = simulation.end(first, true).expect("ends");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
+    let second = simulation.end_transaction(first, true).expect("ends");
     simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
     let marker = simulation.markers.pop().expect("sent");
     simulation.report_marker(&marker, MarkerOutcome::Written);
     assert_eq!(simulation.transaction().state, State::PrepareCommit);
-    assert_eq!(simulation.end(second, true), Err(ConcurrentTransactions));
+    assert_eq!(
+        simulation.end_transaction(second, true),
+        Err(ConcurrentTransactions)
+    );
     simulation.log.append_error = None;
     simulation.advance(Duration::from_secs(1));
     assert_eq!(simulation.transaction().state, State::CompleteCommit);
@@ -94,10 +97,10 @@ fn failed_completion_record_is_retried() {
 #[test]
 fn failed_append_leaves_state_unchanged() {
     let mut simulation = Simulation::new();
-    let first = simulation.init(None).expect("begins");
+    let first = simulation.init_producer(None).expect("begins");
     simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
-    assert_eq!(simulation.add(first, 0), Err(NotAvailable));
-    assert_eq!(simulation.init(None), Err(NotAvailable));
+    assert_eq!(simulation.add_partition(first, 0), Err(NotAvailable));
+    assert_eq!(simulation.init_producer(None), Err(NotAvailable));
     simulation.log.append_error = None;
     assert_eq!(simulation.transaction().producer, first);
     assert_eq!(simulation.transaction().state, State::Empty);

@@ -2,19 +2,19 @@
 
 use std::sync::Arc;
 
-use super::simulation::{ID, Simulation};
+use super::simulation::{Simulation, TRANSACTIONAL_ID};
 use crate::*;
 
 /// Writes the record that `change` derives from an open transaction.
 fn write_after_ongoing(change: impl FnOnce(&mut Option<Transaction>)) {
     let mut simulation = Simulation::new();
-    simulation.init(None).expect("initialized");
-    let producer = simulation.init(None).expect("initialized");
-    simulation.add(producer, 0).expect("added");
+    simulation.init_producer(None).expect("initialized");
+    let producer = simulation.init_producer(None).expect("initialized");
+    simulation.add_partition(producer, 0).expect("added");
     let mut value = Some(simulation.transaction().clone());
     change(&mut value);
     let record = TransactionRecord {
-        id: ID.into(),
+        id: TRANSACTIONAL_ID.into(),
         value: value.map(Arc::new),
         version: simulation.version,
     };

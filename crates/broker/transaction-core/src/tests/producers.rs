@@ -7,36 +7,44 @@ use crate::*;
 #[test]
 fn init_producer_id_fences_previous_producer() {
     let mut simulation = Simulation::new();
-    assert_eq!(simulation.init(None), Ok(producer(1000, 0)));
-    assert_eq!(simulation.init(None), Ok(producer(1000, 1)));
+    assert_eq!(simulation.init_producer(None), Ok(producer(1000, 0)));
+    assert_eq!(simulation.init_producer(None), Ok(producer(1000, 1)));
     assert_eq!(simulation.transaction().state, State::Empty);
-    assert_eq!(simulation.add(producer(1000, 0), 0), Err(ProducerFenced));
-    assert_eq!(simulation.add(producer(1000, 1), 0), Ok(()));
+    assert_eq!(
+        simulation.add_partition(producer(1000, 0), 0),
+        Err(ProducerFenced)
+    );
+    assert_eq!(simulation.add_partition(producer(1000, 1), 0), Ok(()));
 }
 
 #[test]
 fn producer_can_reinitialize_until_it_is_fenced() {
     let mut simulation = Simulation::new();
-    let first = simulation.init(None).expect("begins");
-    let second = simulation.init(Some(first)).expect("reinitialized");
+    let first = simulation.init_producer(None).expect("begins");
+    let second = simulation
+        .init_producer(Some(first))
+        .expect("reinitialized");
     assert_eq!(second, producer(1000, 1));
     assert_eq!(
-        simulation.init(Some(first)),
+        simulation.init_producer(Some(first)),
         Ok(second),
         "retry after a lost response"
     );
-    assert_eq!(simulation.init(None), Ok(producer(1000, 2)));
-    assert_eq!(simulation.init(Some(second)), Err(ProducerFenced));
-    assert_eq!(simulation.init(Some(producer(7, 0))), Err(ProducerFenced));
+    assert_eq!(simulation.init_producer(None), Ok(producer(1000, 2)));
+    assert_eq!(simulation.init_producer(Some(second)), Err(ProducerFenced));
+    assert_eq!(
+        simulation.init_producer(Some(producer(7, 0))),
+        Err(ProducerFenced)
+    );
 }
 
 #[test]
 fn init_producer_id_aborts_open_transaction() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+    for version in [TransactionVersion::INITIAL, TransactionVersion::EPOCH_BUMP] {
         let mut simulation = Simulation::with_version(version);
-        let old = simulation.init(None).expect("begins");
-        simulation.add(old, 0).expect("added");
-        assert_eq!(simulation.init(None), Err(ConcurrentTransactions));
+        let old = simulation.init_producer(None).expect("begins");
+        simulation.add_partition(old, 0).expect("added");
+        assert_eq!(simulation.init_producer(None), Err(ConcurrentTransactions));
         assert_eq!(simulation.transaction().state, State::CompleteAbort);
         let marker = simulation.markers.first().expect("sent");
         assert_eq!(
@@ -44,9 +52,9 @@ fn init_producer_id_aborts_open_transaction() {
             (producer(1000, 1), false)
         );
         assert_eq!(marker.version, version);
-        assert_eq!(simulation.init(None), Ok(producer(1000, 2)));
+        assert_eq!(simulation.init_producer(None), Ok(producer(1000, 2)));
         assert_eq!(
-            simulation.end(old, true),
+            simulation.end_transaction(old, true),
             Err(ProducerFenced),
             "{version:?}"
         );
@@ -56,20 +64,20 @@ fn init_producer_id_aborts_open_transaction() {
 #[test]
 fn new_producer_id_is_assigned_when_epochs_are_exhausted() {
     let mut simulation = Simulation::new();
-    let mut last = simulation.init(None).expect("begins");
+    let mut last = simulation.init_producer(None).expect("begins");
     while last.epoch.0 < i16::MAX - 1 {
-        last = simulation.init(None).expect("begins");
+        last = simulation.init_producer(None).expect("begins");
     }
     assert_eq!(last.id.0, 1000);
-    let next = simulation.init(Some(last)).expect("reinitialized");
+    let next = simulation.init_producer(Some(last)).expect("reinitialized");
     assert_eq!(next, producer(1001, 0));
     assert_eq!(
-        simulation.init(Some(last)),
+        simulation.init_producer(Some(last)),
         Ok(next),
         "retry after a lost response"
     );
     assert_eq!(
-        simulation.init(Some(producer(1000, 5))),
+        simulation.init_producer(Some(producer(1000, 5))),
         Err(ProducerFenced)
     );
 }
@@ -81,7 +89,7 @@ fn invalid_transaction_timeout_is_rejected() {
         let request = InitProducer {
             id: "x".into(),
             timeout_ms,
-            expected: None,
+            expected_producer: None,
         };
         let mut responses =
             simulation
@@ -99,15 +107,15 @@ fn invalid_transaction_timeout_is_rejected() {
 
 #[test]
 fn fenced_producer_cannot_abort_successors_transaction() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+    for version in [TransactionVersion::INITIAL, TransactionVersion::EPOCH_BUMP] {
         let mut simulation = Simulation::with_version(version);
-        let fenced = simulation.init(None).expect("initialized");
-        let successor = simulation.init(None).expect("initialized");
-        simulation.add(successor, 0).expect("added");
-        assert_eq!(simulation.init(Some(fenced)), Err(ProducerFenced));
+        let fenced = simulation.init_producer(None).expect("initialized");
+        let successor = simulation.init_producer(None).expect("initialized");
+        simulation.add_partition(successor, 0).expect("added");
+        assert_eq!(simulation.init_producer(Some(fenced)), Err(ProducerFenced));
         assert_eq!(simulation.transaction().state, State::Ongoing);
         // The current producer may still abort its own transaction this way.
-        let result = simulation.init(Some(successor));
+        let result = simulation.init_producer(Some(successor));
         assert_eq!(result, Err(ConcurrentTransactions));
         assert_eq!(simulation.transaction().state, State::CompleteAbort);
     }

@@ -13,8 +13,7 @@ use types::{
 
 use crate::*;
 
-// RENAME ID TRANSACTIONAL_ID
-pub(super) const ID: &str = "payments";
+pub(super) const TRANSACTIONAL_ID: &str = "payments";
 const COMMIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) type TransactionResult = Result<TransactionSuccess, TransactionError>;
@@ -51,7 +50,7 @@ impl Log<Transactions> for MemoryLog {
         }
         self.records.extend_from_slice(records);
         Ok(AppendedBatch {
-            end: offset(self.records.len()),
+            end_offset: offset(self.records.len()),
             is_committed: false,
         })
     }
@@ -88,8 +87,7 @@ pub(super) struct Simulation {
     pub(super) markers: Vec<Marker>,
     responses: BTreeMap<Ticket, TransactionResult>,
     last_ticket: u64,
-    // RENAME committed high_watermark
-    committed: usize,
+    high_watermark: usize,
     next_id: i64,
 }
 
@@ -110,7 +108,7 @@ impl Simulation {
             markers: Vec::new(),
             responses: BTreeMap::new(),
             last_ticket: 0,
-            committed: 0,
+            high_watermark: 0,
             next_id: 1000,
         };
         simulation.run(Shard::on_loaded);
@@ -122,13 +120,16 @@ impl Simulation {
     }
 
     pub(super) fn transaction(&self) -> &Transaction {
-        self.coordinator.shard().get(ID).expect("known")
+        self.coordinator
+            .shard()
+            .get(TRANSACTIONAL_ID)
+            .expect("known")
     }
 
     pub(super) fn run(&mut self, act: impl FnOnce(&mut Transactions, &mut Step<'_, Transactions>)) {
         let responses = self.coordinator.execute(self.now, &mut self.log, act);
         self.collect_responses(responses);
-        self.settle();
+        self.run_until_idle();
     }
 
     fn collect_responses(&mut self, responses: Responses<Transactions>) {
@@ -139,11 +140,10 @@ impl Simulation {
     }
 
     /// Commits records and writes markers, as far as `auto_commit` and `writes_markers` allow.
-    // RENAME settle run_until_idle
-    pub(super) fn settle(&mut self) {
-        while self.auto_commit && self.committed < self.log.records.len() {
-            self.committed = self.log.records.len();
-            let end = offset(self.committed);
+    pub(super) fn run_until_idle(&mut self) {
+        while self.auto_commit && self.high_watermark < self.log.records.len() {
+            self.high_watermark = self.log.records.len();
+            let end = offset(self.high_watermark);
             let responses = self
                 .coordinator
                 .on_high_watermark(self.now, end, &mut self.log);
@@ -176,7 +176,7 @@ impl Simulation {
 
     /// Replaces the coordinator with one that has loaded the committed part of the log.
     pub(super) fn fail_over(&mut self) {
-        self.log.records.truncate(self.committed);
+        self.log.records.truncate(self.high_watermark);
         self.next_id += 1000;
         let mut shard = new_shard(&self.settings, self.version, self.next_id);
         for record in &self.log.records {
@@ -198,7 +198,7 @@ impl Simulation {
         self.now.wall.0 += i64::try_from(time.as_millis()).expect("short");
         let responses = self.coordinator.tick(self.now, &mut self.log);
         self.collect_responses(responses);
-        self.settle();
+        self.run_until_idle();
     }
 
     pub(super) fn send(
@@ -221,15 +221,14 @@ impl Simulation {
 
     pub(super) fn send_init(&mut self, expected: Option<Producer>) -> Ticket {
         let request = InitProducer {
-            id: ID.into(),
+            id: TRANSACTIONAL_ID.into(),
             timeout_ms: 60_000,
-            expected,
+            expected_producer: expected,
         };
         self.send(|shard, ticket, step| shard.init_producer(ticket, request, step))
     }
 
-    // RENAME init init_producer
-    pub(super) fn init(
+    pub(super) fn init_producer(
         &mut self,
         expected: Option<Producer>,
     ) -> Result<Producer, TransactionError> {
@@ -239,7 +238,7 @@ impl Simulation {
 
     pub(super) fn send_add(&mut self, producer: Producer, partitions: &[TopicPartition]) -> Ticket {
         let request = AddPartitions {
-            id: ID.into(),
+            id: TRANSACTIONAL_ID.into(),
             producer,
             partitions: partitions.to_vec(),
             version: self.version,
@@ -247,8 +246,11 @@ impl Simulation {
         self.send(|shard, ticket, step| shard.add_partitions(ticket, request, step))
     }
 
-    // RENAME add add_partition
-    pub(super) fn add(&mut self, producer: Producer, index: i32) -> Result<(), TransactionError> {
+    pub(super) fn add_partition(
+        &mut self,
+        producer: Producer,
+        index: i32,
+    ) -> Result<(), TransactionError> {
         let ticket = self.send_add(producer, &[partition("t", index)]);
         self.take_response(ticket).map(|_| ())
     }
@@ -256,7 +258,7 @@ impl Simulation {
     pub(super) fn verify(&mut self, producer: Producer, indexes: &[i32]) -> TransactionResult {
         let partitions = indexes.iter().map(|index| partition("t", *index));
         let request = VerifyPartitions {
-            id: ID.into(),
+            id: TRANSACTIONAL_ID.into(),
             producer,
             partitions: partitions.collect(),
         };
@@ -267,16 +269,15 @@ impl Simulation {
 
     pub(super) fn send_end(&mut self, producer: Producer, is_commit: bool) -> Ticket {
         let request = EndTransaction {
-            id: ID.into(),
+            id: TRANSACTIONAL_ID.into(),
             producer,
             is_commit,
             version: self.version,
         };
-        self.send(|shard, ticket, step| shard.end(ticket, &request, step))
+        self.send(|shard, ticket, step| shard.end_transaction(ticket, &request, step))
     }
 
-    // RENAME end end_transaction
-    pub(super) fn end(
+    pub(super) fn end_transaction(
         &mut self,
         producer: Producer,
         is_commit: bool,

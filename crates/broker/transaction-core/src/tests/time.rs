@@ -8,24 +8,24 @@ use crate::*;
 
 #[test]
 fn timed_out_transaction_is_aborted_and_producer_fenced() {
-    for version in [TransactionVersion::FIRST, TransactionVersion::EPOCH_BUMP] {
+    for version in [TransactionVersion::INITIAL, TransactionVersion::EPOCH_BUMP] {
         let mut simulation = Simulation::with_version(version);
-        let first = simulation.init(None).expect("begins");
-        simulation.add(first, 0).expect("added");
+        let first = simulation.init_producer(None).expect("begins");
+        simulation.add_partition(first, 0).expect("added");
         simulation.advance(Duration::from_secs(59));
         assert_eq!(simulation.transaction().state, State::Ongoing);
         simulation.advance(Duration::from_secs(10));
         assert_eq!(simulation.transaction().state, State::CompleteAbort);
         assert_eq!(simulation.transaction().producer, producer(1000, 1));
-        assert_eq!(simulation.add(first, 0), Err(ProducerFenced));
+        assert_eq!(simulation.add_partition(first, 0), Err(ProducerFenced));
     }
 }
 
 #[test]
 fn timeout_abort_is_retried_after_failed_append() {
     let mut simulation = Simulation::new();
-    let first = simulation.init(None).expect("begins");
-    simulation.add(first, 0).expect("added");
+    let first = simulation.init_producer(None).expect("begins");
+    simulation.add_partition(first, 0).expect("added");
     simulation.log.append_error = Some(coordinator_core::WriteFailure::NotAvailable);
     simulation.advance(Duration::from_secs(70));
     assert_eq!(simulation.transaction().state, State::Ongoing);
@@ -39,7 +39,7 @@ fn unused_transactional_id_expires() {
     let mut simulation = Simulation::new();
     simulation.settings.expiration = Duration::from_hours(5);
     simulation.fail_over();
-    let first = simulation.init(None).expect("begins");
+    let first = simulation.init_producer(None).expect("begins");
     simulation.advance(Duration::from_hours(4));
     assert_eq!(simulation.transaction().producer, first);
     simulation.advance(Duration::from_hours(1));
@@ -47,7 +47,7 @@ fn unused_transactional_id_expires() {
         simulation
             .coordinator
             .shard()
-            .get(super::simulation::ID)
+            .get(super::simulation::TRANSACTIONAL_ID)
             .is_none()
     );
     assert_eq!(
@@ -58,5 +58,8 @@ fn unused_transactional_id_expires() {
             .map(|record| record.value.is_none()),
         Some(true)
     );
-    assert_eq!(simulation.add(first, 0), Err(InvalidProducerIdMapping));
+    assert_eq!(
+        simulation.add_partition(first, 0),
+        Err(InvalidProducerIdMapping)
+    );
 }

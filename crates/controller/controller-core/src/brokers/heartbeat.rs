@@ -10,7 +10,9 @@ use super::directories::append_directory_failure_records;
 use super::fence::{UNFENCE, append_fence_records};
 use super::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
-use crate::partitions::leadership::{BrokerTransition, leads_any, update_affected_partitions};
+use crate::partitions::leadership::{
+    BrokerTransition, leads_any_partition, update_affected_partitions,
+};
 use crate::policy::Cluster;
 
 /// Value of the `in_controlled_shutdown` field in `BrokerRegistrationChangeRecord`.
@@ -88,7 +90,7 @@ pub fn decide_heartbeat(
 ) -> Result<Decision<HeartbeatOutcome>, StaleBrokerEpoch> {
     let broker = check_broker_epoch(cluster.image, heartbeat.broker, heartbeat.broker_epoch)?;
     let is_caught_up = heartbeat.metadata_offset >= broker.registered_at;
-    let before = state_of(broker);
+    let before = broker_state(broker);
     let mut records = Vec::new();
     // Handle a new directory failure on its own, because it moves leaderships and so affects
     // fencing and shutdown. Any such state change is decided on the next heartbeat.
@@ -144,8 +146,7 @@ pub fn decide_heartbeat(
     ))
 }
 
-// RENAME state_of broker_state
-fn state_of(broker: &BrokerRegistration) -> BrokerState {
+fn broker_state(broker: &BrokerRegistration) -> BrokerState {
     match (broker.fenced, broker.in_controlled_shutdown) {
         (true, _) => BrokerState::Fenced,
         (false, true) => BrokerState::ControlledShutdown,
@@ -160,7 +161,7 @@ fn next_state(
     liveness: Liveness,
     is_caught_up: bool,
 ) -> BrokerState {
-    match state_of(broker) {
+    match broker_state(broker) {
         BrokerState::Fenced if heartbeat.wants_shutdown => BrokerState::ShutdownNow,
         // A broker that has started to shut down must register again before it is unfenced.
         BrokerState::Fenced if broker.in_controlled_shutdown => BrokerState::Fenced,
@@ -172,7 +173,9 @@ fn next_state(
             BrokerState::ShutdownNow
         }
         BrokerState::Unfenced if heartbeat.wants_fence => BrokerState::Fenced,
-        BrokerState::Unfenced if heartbeat.wants_shutdown && leads_any(cluster, broker.id) => {
+        BrokerState::Unfenced
+            if heartbeat.wants_shutdown && leads_any_partition(cluster, broker.id) =>
+        {
             BrokerState::ControlledShutdown
         }
         BrokerState::Unfenced if heartbeat.wants_shutdown => BrokerState::ShutdownNow,
@@ -183,7 +186,7 @@ fn next_state(
             let is_propagated = liveness
                 .shutdown_offset
                 .is_some_and(|offset| offset <= liveness.lowest_active_offset);
-            if is_propagated && !leads_any(cluster, broker.id) {
+            if is_propagated && !leads_any_partition(cluster, broker.id) {
                 BrokerState::ShutdownNow
             } else {
                 BrokerState::ControlledShutdown

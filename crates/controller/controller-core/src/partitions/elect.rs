@@ -63,7 +63,14 @@ pub fn decide_elect_leaders(
         PartitionsToElect::All => {
             for topic in cluster.image.topics().iter() {
                 for (&index, partition) in topic.partitions.iter() {
-                    let result = elect(cluster, election, topic, index, partition, &mut records);
+                    let result = elect_partition_leader(
+                        cluster,
+                        election,
+                        topic,
+                        index,
+                        partition,
+                        &mut records,
+                    );
                     if result != Err(ElectLeaderError::NotNeeded) {
                         results.insert(
                             ElectionTarget {
@@ -99,7 +106,7 @@ fn elect_target(
     let topic = topic.ok_or_else(|| ElectLeaderError::UnknownTopic(target.topic.clone()))?;
     let partition = topic.partition(target.partition);
     let partition = partition.ok_or_else(|| ElectLeaderError::UnknownPartition(target.clone()))?;
-    elect(
+    elect_partition_leader(
         cluster,
         election,
         topic,
@@ -109,8 +116,7 @@ fn elect_target(
     )
 }
 
-// RENAME elect elect_partition_leader
-fn elect(
+fn elect_partition_leader(
     cluster: Cluster<'_>,
     election: ElectionType,
     topic: &Topic,

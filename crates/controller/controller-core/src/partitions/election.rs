@@ -60,7 +60,7 @@ impl Candidates<'_> {
             .filter(|_| election == Election::Preferred);
         let in_order = self.replicas.iter().copied();
         let mut choices = preferred.into_iter().chain([self.leader]).chain(in_order);
-        if let Some(leader) = choices.find(|&replica| self.may_lead(replica)) {
+        if let Some(leader) = choices.find(|&replica| self.is_electable(replica)) {
             return clean(leader);
         }
         if let Some(last) = self.last_known_leader() {
@@ -79,8 +79,7 @@ impl Candidates<'_> {
         clean(BrokerId::NONE)
     }
 
-    // RENAME may_lead is_electable
-    fn may_lead(&self, replica: BrokerId) -> bool {
+    fn is_electable(&self, replica: BrokerId) -> bool {
         let has_committed_records = self.in_sync.contains(&replica)
             || (self.in_sync.is_empty() && self.eligible_leaders.contains(&replica));
         has_committed_records && (self.is_up)(replica)

@@ -68,8 +68,7 @@ pub(crate) fn update_affected_partitions(
     }
 }
 
-// RENAME leads_any leads_any_partition
-pub(crate) fn leads_any(cluster: Cluster<'_>, broker: BrokerId) -> bool {
+pub(crate) fn leads_any_partition(cluster: Cluster<'_>, broker: BrokerId) -> bool {
     let mut partitions = cluster
         .image
         .topics()

@@ -92,8 +92,7 @@ impl Recoveries {
     }
 
     /// Stores a report if it belongs to a recovery in progress. Returns whether it is new.
-    // RENAME report add_report
-    pub fn report(
+    pub fn add_report(
         &mut self,
         partition: (TopicId, PartitionIndex),
         broker: BrokerId,

@@ -25,7 +25,7 @@ pub fn decide_preferred_leaders(
     connectivity: &Connectivity,
     elections_max: usize,
 ) -> Decision<SweepOutcome> {
-    sweep(
+    sweep_partitions(
         cluster,
         elections_max,
         SweepTarget::PreferredLeader(connectivity),
@@ -39,7 +39,7 @@ pub fn decide_leaders_for_leaderless(
     cluster: Cluster<'_>,
     elections_max: usize,
 ) -> Decision<SweepOutcome> {
-    sweep(cluster, elections_max, SweepTarget::AnyLeader)
+    sweep_partitions(cluster, elections_max, SweepTarget::AnyLeader)
 }
 
 #[derive(Clone, Copy)]
@@ -48,8 +48,7 @@ enum SweepTarget<'a> {
     AnyLeader,
 }
 
-// RENAME sweep sweep_partitions
-fn sweep(
+fn sweep_partitions(
     cluster: Cluster<'_>,
     elections_max: usize,
     target: SweepTarget<'_>,

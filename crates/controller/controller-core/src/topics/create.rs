@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use metadata::records::{ConfigRecord, TopicRecord};
 use metadata::{Config, ConfigResource, ConfigResourceType, PartitionRegistration, Record};
-use settings::validate_topic_all;
+use settings::validate_topic_overrides;
 use types::{BrokerId, PartitionIndex, TopicId, TopicName, TopicNameError};
 
 use super::place::{PlacementError, place_replicas};
@@ -133,8 +133,8 @@ pub fn decide_create_topics(
     let mut results = Vec::with_capacity(topics.len());
     for topic in topics {
         let result = names.check(cluster, topic).and_then(|name| {
-            let created = create(cluster, topic, name, &mut records)?;
-            names.taken.insert(
+            let created = create_one_topic(cluster, topic, name, &mut records)?;
+            names.used_names.insert(
                 created.name.as_str().replace('.', "_"),
                 created.name.to_string(),
             );
@@ -162,8 +162,7 @@ fn requested_partitions(cluster: Cluster<'_>, topic: &NewTopic) -> usize {
 /// Detects duplicate and colliding topic names in a request.
 struct NameChecker {
     /// Names in use, keyed by the name with dots replaced by underscores.
-    // RENAME taken used_names
-    taken: BTreeMap<String, String>,
+    used_names: BTreeMap<String, String>,
     duplicates: BTreeSet<String>,
 }
 
@@ -188,7 +187,7 @@ impl NameChecker {
             .map(|topic| topic.name.clone())
             .filter(|name| !seen.insert(name.clone()));
         Self {
-            taken,
+            used_names: taken,
             duplicates: repeated.collect(),
         }
     }
@@ -202,7 +201,7 @@ impl NameChecker {
         if cluster.image.topic(text).is_some() {
             return Err(CreateTopicError::AlreadyExists(topic.name.clone()));
         }
-        match self.taken.get(&text.replace('.', "_")) {
+        match self.used_names.get(&text.replace('.', "_")) {
             Some(existing) if text.contains(['.', '_']) => {
                 let (name, existing) = (topic.name.clone(), existing.clone());
                 Err(CreateTopicError::NameCollides { name, existing })
@@ -212,8 +211,7 @@ impl NameChecker {
     }
 }
 
-// RENAME create create_one_topic
-fn create(
+fn create_one_topic(
     cluster: Cluster<'_>,
     topic: &NewTopic,
     name: TopicName,
@@ -282,7 +280,7 @@ fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {
         .configs
         .iter()
         .filter_map(|(key, value)| Some((key.as_str(), value.as_deref()?)));
-    validate_topic_all(values.clone()).map_err(CreateTopicError::InvalidConfig)?;
+    validate_topic_overrides(values.clone()).map_err(CreateTopicError::InvalidConfig)?;
     Ok(values
         .map(|(key, value)| (key.into(), value.into()))
         .collect())

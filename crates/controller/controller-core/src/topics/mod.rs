@@ -56,7 +56,7 @@ pub(crate) fn check_assignment(
     let is_cordoned = |id: &&BrokerId| {
         image
             .broker(**id)
-            .is_some_and(|broker| place::all_cordoned(broker))
+            .is_some_and(|broker| place::is_fully_cordoned(broker))
     };
     if let Some(&cordoned) = sorted.iter().find(is_cordoned) {
         return Err(AssignmentError::Cordoned(cordoned));
@@ -124,16 +124,14 @@ pub(crate) fn partition_records(
 /// form does not start with a dash, which command-line tools would parse as an option.
 #[must_use]
 pub fn random_topic_id(random: [u8; 16]) -> TopicId {
-    // RENAME VERSION VERSION_BYTE
-    const VERSION: usize = 6;
-    // RENAME VARIANT VARIANT_BYTE
-    const VARIANT: usize = 8;
+    const VERSION_BYTE: usize = 6;
+    const VARIANT_BYTE: usize = 8;
     let mut bytes = random;
     // The first six bits are the first Base64 digit, and digit 62 is the dash.
     if bytes[0] >> 2 == 62 {
         bytes[0] ^= 0x80;
     }
-    bytes[VERSION] = bytes[VERSION] & 0x0f | 0x40;
-    bytes[VARIANT] = bytes[VARIANT] & 0x3f | 0x80;
+    bytes[VERSION_BYTE] = bytes[VERSION_BYTE] & 0x0f | 0x40;
+    bytes[VARIANT_BYTE] = bytes[VARIANT_BYTE] & 0x3f | 0x80;
     Uuid(bytes)
 }

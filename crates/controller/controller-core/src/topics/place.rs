@@ -44,15 +44,14 @@ impl Shuffler {
     }
 
     /// Returns a number below `bound`, or zero if `bound` is zero.
-    // RENAME below next_below
-    fn below(&mut self, bound: usize) -> usize {
+    fn next_below(&mut self, bound: usize) -> usize {
         let below = self.next() % u64::try_from(bound.max(1)).unwrap_or(u64::MAX);
         usize::try_from(below).unwrap_or(0)
     }
 
     fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
-            items.swap(last, self.below(last + 1));
+            items.swap(last, self.next_below(last + 1));
         }
     }
 }
@@ -66,22 +65,21 @@ struct BrokerRotation {
     /// Additional shift for the current partition.
     shift: usize,
     /// Number of brokers already used for the current partition.
-    // RENAME taken used_count
-    taken: usize,
+    used_count: usize,
 }
 
 impl BrokerRotation {
     fn next(&mut self) -> Option<BrokerId> {
-        if self.taken == self.brokers.len() {
+        if self.used_count == self.brokers.len() {
             return None;
         }
-        let index = (self.offset + self.shift + self.taken) % self.brokers.len();
-        self.taken += 1;
+        let index = (self.offset + self.shift + self.used_count) % self.brokers.len();
+        self.used_count += 1;
         self.brokers.get(index).copied()
     }
 
     fn begin_partition(&mut self, shift: usize) {
-        self.taken = 0;
+        self.used_count = 0;
         self.shift = shift;
     }
 }
@@ -106,7 +104,7 @@ pub(crate) fn place_replicas(
         .values()
         .filter(|broker| !broker.in_controlled_shutdown)
     {
-        if all_cordoned(broker) {
+        if is_fully_cordoned(broker) {
             continue;
         }
         let rack = racks.entry(broker.rack.clone()).or_default();
@@ -129,10 +127,10 @@ pub(crate) fn place_replicas(
     let mut racks: Vec<_> = racks.into_values().collect();
     for rack in &mut racks {
         for rotation in [&mut rack.unfenced, &mut rack.fenced] {
-            rotation.offset = shuffler.below(rotation.brokers.len());
+            rotation.offset = shuffler.next_below(rotation.brokers.len());
         }
     }
-    let first_rack = shuffler.below(racks.len());
+    let first_rack = shuffler.next_below(racks.len());
     let mut placed = Vec::with_capacity(partitions);
     for partition in 0..partitions {
         // The pattern would repeat once every unfenced broker has led a partition. Reshuffle, so
@@ -185,8 +183,7 @@ fn place_partition(racks: &mut [Rack], leader_rack: usize, factor: usize) -> Vec
     replicas
 }
 
-// RENAME all_cordoned is_fully_cordoned
-pub(super) fn all_cordoned(broker: &metadata::BrokerRegistration) -> bool {
+pub(super) fn is_fully_cordoned(broker: &metadata::BrokerRegistration) -> bool {
     match &broker.cordoned_log_dirs {
         Some(cordoned) if !broker.log_dirs.is_empty() => broker
             .log_dirs

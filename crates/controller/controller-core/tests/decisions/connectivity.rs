@@ -8,8 +8,7 @@ use types::PartitionIndex;
 
 use crate::cluster::{Simulation, id};
 
-// RENAME UNCHANGED INITIAL_STATE
-const UNCHANGED: &str = "leader 1 in sync [1,2,3] eligible []";
+const INITIAL_STATE: &str = "leader 1 in sync [1,2,3] eligible []";
 
 fn three_replicas(min_isr: usize) -> Simulation {
     let mut simulation = Simulation::with_brokers(3);
@@ -35,21 +34,21 @@ fn connectivity(alive: &[i32], broken_links: &[(i32, i32)]) -> Connectivity {
 }
 
 /// Handles a heartbeat from broker 2 and returns the partition's state.
-// RENAME decide state_after_heartbeat
-fn decide(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
+fn state_after_heartbeat(simulation: &mut Simulation, connectivity: &Connectivity) -> String {
     let decision = decide_unreachable_leaders(simulation.cluster(), connectivity, id(2));
     simulation.apply(decision);
-    simulation.state("t")
+    simulation.partition_state("t")
 }
 
 #[test]
 fn leadership_moves_only_if_isr_would_fall_below_minimum() {
     let both = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
-    let states = [1, 2, 3].map(|min_isr| decide(&mut three_replicas(min_isr), &both));
+    let states =
+        [1, 2, 3].map(|min_isr| state_after_heartbeat(&mut three_replicas(min_isr), &both));
     let expected = [
         "leader 1 in sync [1] eligible []",
         "leader 2 in sync [2,3] eligible []",
-        UNCHANGED,
+        INITIAL_STATE,
     ];
     assert_eq!(states, expected);
 }
@@ -65,8 +64,8 @@ fn leader_is_kept_if_moving_leadership_would_not_help() {
     let no_links = connectivity(&[1, 2, 3], &[(2, 1), (3, 1), (3, 2)]);
     for reports in [unconfirmed, dead_leader, dead_follower, no_links] {
         assert_eq!(
-            decide(&mut three_replicas(2), &reports),
-            UNCHANGED,
+            state_after_heartbeat(&mut three_replicas(2), &reports),
+            INITIAL_STATE,
             "{reports:?}"
         );
     }
@@ -79,7 +78,7 @@ fn unreachable_leader_is_replaced_by_isr_member() {
     simulation.alter_isr("t", &[1, 2]);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     assert_eq!(
-        decide(&mut simulation, &reports),
+        state_after_heartbeat(&mut simulation, &reports),
         "leader 2 in sync [2] eligible [1]"
     );
 }
@@ -98,7 +97,7 @@ fn replica_in_lost_directory_does_not_take_over() {
     simulation.alter_isr("t", &[1, 2, 3]);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
     assert_eq!(
-        decide(&mut simulation, &reports),
+        state_after_heartbeat(&mut simulation, &reports),
         "leader 3 in sync [2,3] eligible []"
     );
 }
@@ -107,7 +106,7 @@ fn replica_in_lost_directory_does_not_take_over() {
 fn unreachable_preferred_leader_is_not_restored() {
     let mut simulation = three_replicas(2);
     let reports = connectivity(&[1, 2, 3], &[(2, 1), (3, 1)]);
-    decide(&mut simulation, &reports);
+    state_after_heartbeat(&mut simulation, &reports);
     simulation.alter_isr("t", &[1, 2, 3]);
     let elected = |reports| {
         decide_preferred_leaders(simulation.cluster(), reports, 10)

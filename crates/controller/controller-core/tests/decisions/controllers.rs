@@ -32,7 +32,7 @@ fn unregister(
 
 #[test]
 fn unregister_rejects_active_controller_and_old_metadata_version() {
-    let mut simulation = Simulation::fresh();
+    let mut simulation = Simulation::without_brokers();
     for controller in [1, 2] {
         let request = ControllerRegistrationRequest {
             id: id(controller),

@@ -11,14 +11,12 @@ use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Recor
 const ELR_FEATURE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
 const TRANSACTION_FEATURE: &str = metadata::TRANSACTION_VERSION;
 
-// RENAME levels feature_levels
-fn levels(simulation: &Simulation) -> Vec<(&str, i16)> {
+fn feature_levels(simulation: &Simulation) -> Vec<(&str, i16)> {
     let features = simulation.image.features().iter();
     features.map(|(name, &level)| (&**name, level)).collect()
 }
 
-// RENAME update update_feature
-fn update(
+fn update_feature(
     simulation: &mut Simulation,
     updates: &[(&str, i16)],
     upgrade_type: UpgradeType,
@@ -67,7 +65,7 @@ fn new_cluster_uses_feature_levels_from_storage_format() {
         ),
     ] {
         let simulation = Simulation::formatted(formatted);
-        assert_eq!(levels(&simulation), expected);
+        assert_eq!(feature_levels(&simulation), expected);
         assert_eq!(simulation.image.open_transaction(), None);
         assert!(decide_activation(simulation.cluster()).records.is_empty());
     }
@@ -94,7 +92,7 @@ fn new_cluster_has_scram_users_from_storage_format() {
 fn lossy_downgrade_is_rejected_even_with_unsafe_flag() {
     for upgrade_type in [UpgradeType::SafeDowngrade, UpgradeType::UnsafeDowngrade] {
         let mut simulation = Simulation::formatted(&[("metadata.version", 30)]);
-        let rejected = update(&mut simulation, &[("metadata.version", 29)], upgrade_type);
+        let rejected = update_feature(&mut simulation, &[("metadata.version", 29)], upgrade_type);
         let expected = UpdateFeaturesError::LosesMetadata {
             current: MetadataVersion(30),
             level: MetadataVersion(29),
@@ -102,17 +100,17 @@ fn lossy_downgrade_is_rejected_even_with_unsafe_flag() {
         assert_eq!(rejected, Err(expected));
         let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
         assert_eq!(
-            update(&mut simulation, &[("metadata.version", 25)], upgrade_type),
+            update_feature(&mut simulation, &[("metadata.version", 25)], upgrade_type),
             Ok(())
         );
-        assert_eq!(levels(&simulation), [("metadata.version", 25)]);
+        assert_eq!(feature_levels(&simulation), [("metadata.version", 25)]);
     }
 }
 
 #[test]
 fn enabling_elr_fails_if_metadata_version_is_too_low() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 22)]);
-    let rejected = update(&mut simulation, &[(ELR_FEATURE, 1)], UpgradeType::Upgrade);
+    let rejected = update_feature(&mut simulation, &[(ELR_FEATURE, 1)], UpgradeType::Upgrade);
     assert!(
         matches!(
             rejected,
@@ -121,7 +119,10 @@ fn enabling_elr_fails_if_metadata_version_is_too_low() {
         "{rejected:?}"
     );
     let both = [(ELR_FEATURE, 1), ("metadata.version", 25)];
-    assert_eq!(update(&mut simulation, &both, UpgradeType::Upgrade), Ok(()));
+    assert_eq!(
+        update_feature(&mut simulation, &both, UpgradeType::Upgrade),
+        Ok(())
+    );
     assert!(simulation.image.eligible_leader_replicas_enabled());
 }
 
@@ -130,14 +131,14 @@ fn upgrade_is_rejected_while_voter_is_unregistered() {
     let mut simulation = Simulation::formatted(&[("metadata.version", 29)]);
     simulation.settings.voters = [id(100), id(101)].into();
     let upgrade = [("metadata.version", 30)];
-    let rejected =
-        update(&mut simulation, &upgrade, UpgradeType::Upgrade).expect_err("101 may be old");
+    let rejected = update_feature(&mut simulation, &upgrade, UpgradeType::Upgrade)
+        .expect_err("101 may be old");
     assert!(
         rejected.to_string().contains("Controller 101"),
         "{rejected}"
     );
     assert_eq!(
-        update(
+        update_feature(
             &mut simulation,
             &[("metadata.version", 28)],
             UpgradeType::SafeDowngrade
@@ -146,7 +147,7 @@ fn upgrade_is_rejected_while_voter_is_unregistered() {
     );
     simulation.settings.voters = [id(100)].into();
     assert_eq!(
-        update(&mut simulation, &upgrade, UpgradeType::Upgrade),
+        update_feature(&mut simulation, &upgrade, UpgradeType::Upgrade),
         Ok(())
     );
 }
@@ -186,7 +187,7 @@ fn unsupported_feature_level_is_rejected() {
 
 #[test]
 fn bootstrap_keeps_existing_cluster_min_isr() {
-    let mut simulation = Simulation::fresh();
+    let mut simulation = Simulation::without_brokers();
     let imported = ConfigRecord {
         resource_type: ConfigResourceType::BROKER.0,
         resource_name: "".into(),
@@ -209,7 +210,7 @@ fn transactions_require_support_from_all_registered_brokers() {
     assert_eq!(simulation.image.transaction_version(), Ok(2));
     let off = [(TRANSACTION_FEATURE, 0)];
     assert_eq!(
-        update(&mut simulation, &off, UpgradeType::SafeDowngrade),
+        update_feature(&mut simulation, &off, UpgradeType::SafeDowngrade),
         Ok(())
     );
     assert_eq!(simulation.image.transaction_version(), Ok(0));
@@ -217,7 +218,7 @@ fn transactions_require_support_from_all_registered_brokers() {
     old.features.remove(TRANSACTION_FEATURE);
     simulation.register(&old);
     assert_eq!(simulation.image.transaction_version(), Err(id(4)));
-    let rejected = update(
+    let rejected = update_feature(
         &mut simulation,
         &[(TRANSACTION_FEATURE, 2)],
         UpgradeType::Upgrade,

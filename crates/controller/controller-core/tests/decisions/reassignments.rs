@@ -43,7 +43,7 @@ fn reassignment_removes_old_replicas_after_new_ones_catch_up() {
         "[4,5,3,1,2] adding [4,5] removing [1,2]"
     );
     assert_eq!(
-        simulation.state("t"),
+        simulation.partition_state("t"),
         "leader 1 in sync [1,2,3] eligible []"
     );
     let epoch = simulation.partition("t").leader_epoch;
@@ -62,7 +62,7 @@ fn reassignment_removes_old_replicas_after_new_ones_catch_up() {
     );
     assert_eq!(assignment(&simulation), "[4,5,3] adding [] removing []");
     assert_eq!(
-        simulation.state("t"),
+        simulation.partition_state("t"),
         "leader 4 in sync [3,4,5] eligible []"
     );
     assert!(simulation.partition("t").leader_epoch > epoch);
@@ -77,7 +77,10 @@ fn removing_replicas_bumps_leader_epoch() {
     // All remaining replicas are in sync, so the reassignment completes immediately.
     reassign(&mut simulation, Some(&[1, 2])).expect("begun");
     assert_eq!(assignment(&simulation), "[1,2] adding [] removing []");
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
     assert_eq!(simulation.partition("t").leader_epoch, epoch.next());
 }
 
@@ -134,7 +137,7 @@ fn reordering_replicas_keeps_current_leader() {
     reassign(&mut simulation, Some(&[3, 1, 2])).expect("done");
     assert_eq!(assignment(&simulation), "[3,1,2] adding [] removing []");
     assert_eq!(
-        simulation.state("t"),
+        simulation.partition_state("t"),
         "leader 1 in sync [1,2,3] eligible []"
     );
 }
@@ -153,7 +156,7 @@ fn cancelling_modified_reassignment_restores_original_replicas() {
     reassign(&mut simulation, None).expect("cancelled");
     assert_eq!(assignment(&simulation), "[1,2,3] adding [] removing []");
     assert_eq!(
-        simulation.state("t"),
+        simulation.partition_state("t"),
         "leader 1 in sync [1,2,3] eligible []"
     );
     assert_eq!(
@@ -169,12 +172,18 @@ fn cancel_is_rejected_if_only_new_replicas_are_in_sync() {
     reassign(&mut simulation, Some(&[3, 4])).expect("begun");
     simulation.alter_isr("t", &[1, 2, 3]);
     simulation.fence(&[1, 2]);
-    assert_eq!(simulation.state("t"), "leader 3 in sync [3] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 3 in sync [3] eligible []"
+    );
     assert!(matches!(
         reassign(&mut simulation, None),
         Err(ReassignError::WouldBeUnclean(..))
     ));
-    assert_eq!(simulation.state("t"), "leader 3 in sync [3] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 3 in sync [3] eligible []"
+    );
 }
 
 #[test]

@@ -19,17 +19,16 @@ struct Fixture {
 impl Fixture {
     /// Sets up brokers 1 to 3 after unclean restarts. Broker 1 was the last leader, in epoch 0.
     fn new() -> Self {
-        Self::with(&[1, 2, 3], "false")
+        Self::with_topic(&[1, 2, 3], "false")
     }
 
-    // RENAME with with_topic
-    fn with(replicas: &[i32], unclean: &str) -> Self {
+    fn with_topic(replicas: &[i32], unclean: &str) -> Self {
         let mut simulation = Simulation::with_brokers(3);
         let configs = [("unclean.leader.election.enable", unclean)];
         simulation.create_topic_with("t", &[replicas], &configs);
         simulation.fence(&[1, 2, 3]);
         for broker in 1..=3 {
-            simulation.start(broker, None);
+            simulation.start_broker(broker, None);
         }
         for broker in 1..=3 {
             simulation.unfence(broker);
@@ -42,8 +41,7 @@ impl Fixture {
         }
     }
 
-    // RENAME key partition_key
-    fn key(&self) -> (TopicId, PartitionIndex) {
+    fn partition_key(&self) -> (TopicId, PartitionIndex) {
         let topic = self.simulation.image.topic("t").expect("it exists");
         (topic.id, PartitionIndex(0))
     }
@@ -59,7 +57,10 @@ impl Fixture {
 
     fn report(&mut self, broker: i32, log: (i32, i64)) {
         let report = self.log_report(broker, log);
-        assert!(self.recoveries.report(self.key(), id(broker), report));
+        assert!(
+            self.recoveries
+                .add_report(self.partition_key(), id(broker), report)
+        );
     }
 
     /// Runs the recoveries at `now`, and returns the leader.
@@ -132,7 +133,7 @@ fn replica_in_offline_directory_is_not_elected() {
     for broker in 1..=3 {
         fixture.report(broker, (0, broker.into()));
     }
-    let (topic, partition) = fixture.key();
+    let (topic, partition) = fixture.partition_key();
     let lost = DirectoryAssignment {
         directory: metadata::LOST_DIRECTORY,
         topic,
@@ -155,7 +156,11 @@ fn reports_with_stale_broker_or_leader_epoch_are_ignored() {
         leader_epoch: LeaderEpoch(0),
         ..fixture.log_report(3, (0, 300))
     };
-    assert!(!fixture.recoveries.report(fixture.key(), id(3), stale));
+    assert!(
+        !fixture
+            .recoveries
+            .add_report(fixture.partition_key(), id(3), stale)
+    );
     assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 1);
 }
 
@@ -172,7 +177,10 @@ fn new_leader_epoch_exceeds_last_epoch_of_elected_log() {
 
 #[test]
 fn recovery_is_skipped_for_single_replica_or_unclean_election() {
-    for fixture in [Fixture::with(&[1], "false"), Fixture::with(&[1, 2], "true")] {
+    for fixture in [
+        Fixture::with_topic(&[1], "false"),
+        Fixture::with_topic(&[1, 2], "true"),
+    ] {
         assert_eq!(fixture.simulation.partition("t").leader, id(1));
         assert!(fixture.recoveries.is_empty());
     }

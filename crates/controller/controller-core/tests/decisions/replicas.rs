@@ -42,7 +42,10 @@ fn two_brokers_are_fenced_in_one_decision() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.fence(&[1, 2]);
-    assert_eq!(simulation.state("t"), "leader 3 in sync [3] eligible [1,2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 3 in sync [3] eligible [1,2]"
+    );
 }
 
 #[test]
@@ -50,11 +53,20 @@ fn replicas_removed_below_min_isr_stay_eligible_until_isr_recovers() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.alter_isr("t", &[1, 2]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
     simulation.alter_isr("t", &[1]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     simulation.alter_isr("t", &[1, 3]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,3] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,3] eligible []"
+    );
 }
 
 #[test]
@@ -62,14 +74,26 @@ fn last_leader_is_not_elected_after_unclean_restart() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[2]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     simulation.fence(&[1]);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2,1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [2,1]"
+    );
     // Broker 1 lost its unflushed data, so it is not elected even though it is the only one online.
     simulation.restart_uncleanly(1);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [2]"
+    );
     simulation.restart_cleanly(2);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible []"
+    );
     assert_eq!(
         simulation.partition("t").leader_recovery_state,
         LeaderRecoveryState::Recovered
@@ -81,9 +105,15 @@ fn elr_member_takes_over_when_last_isr_member_fails() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("t", &[1, 2], 2);
     simulation.alter_isr("t", &[1]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     simulation.fence(&[1]);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
 }
 
 #[test]
@@ -91,15 +121,24 @@ fn unclean_restart_removes_replica_from_elr() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 3);
     simulation.fence(&[2, 3]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2,3]"
+    );
     // Broker 2 restarts cleanly and stays in the ELR. Broker 3 does not, and its registration
     // removes it.
     let epoch = simulation.epoch(2);
-    simulation.start(2, Some(epoch));
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
-    let registered = simulation.start(3, Some(epoch));
+    simulation.start_broker(2, Some(epoch));
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2,3]"
+    );
+    let registered = simulation.start_broker(3, Some(epoch));
     assert!(registered.lost_data && registered.is_new_incarnation);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
 }
 
 #[test]
@@ -121,7 +160,10 @@ fn restarted_broker_is_removed_from_isr_before_it_is_registered() {
     assert_eq!(kinds, ["PartitionChangeRecord", "RegisterBrokerRecord"]);
     assert!(!decision.is_splittable);
     simulation.apply(decision);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2,3] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2,3] eligible []"
+    );
 }
 
 #[test]
@@ -143,7 +185,10 @@ fn registering_again_without_restart_keeps_broker_in_isr() {
     );
     let broker = simulation.image.broker(id(1)).expect("registered").clone();
     assert_eq!((broker.rack.as_deref(), broker.fenced), (Some("a"), false));
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
     // If epochs identify store sessions, the same incarnation gets a new epoch and still stays in
     // the ISR.
     let context = controller_core::RegistrationContext {
@@ -153,7 +198,10 @@ fn registering_again_without_restart_keeps_broker_in_isr() {
     let decision =
         decide_register_broker(simulation.cluster(), &request, context).expect("the same run");
     assert!(simulation.apply(decision).epoch > epoch);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
 }
 
 #[test]
@@ -181,7 +229,10 @@ fn isr_proposal_with_fenced_or_stopping_replica_is_rejected() {
             )]))
         );
     }
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]
@@ -190,7 +241,10 @@ fn isr_proposal_with_stale_broker_epoch_is_rejected() {
     simulation.create_topic("t", &[1, 2], 1);
     let old = simulation.epoch(2);
     simulation.restart_uncleanly(2);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
     let mut late = simulation.proposal("t", &[1, 2]);
     late.in_sync = vec![(id(1), simulation.epoch(1)), (id(2), old)];
     let rejected = simulation.propose("t", late.clone());
@@ -201,7 +255,10 @@ fn isr_proposal_with_stale_broker_epoch_is_rejected() {
     // The proposal is accepted with the current broker epoch or an unknown one.
     late.in_sync = vec![(id(1), BrokerEpoch::NONE), (id(2), simulation.epoch(2))];
     simulation.propose("t", late).expect("its new epoch");
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1,2] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
 }
 
 #[test]
@@ -301,19 +358,31 @@ fn last_known_leader_is_elected_if_all_replicas_lost_data() {
     let mut simulation = Simulation::with_brokers(2);
     simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[1, 2]);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1,2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [1,2]"
+    );
     assert_eq!(
         simulation.partition("t").last_known_eligible_leaders,
         ids(&[1])
     );
     simulation.restart_uncleanly(2);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [1]"
+    );
     // No leader is elected while the last known leader, broker 1, is fenced.
-    simulation.start(1, None);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible []");
+    simulation.start_broker(1, None);
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible []"
+    );
     simulation.unfence(1);
     simulation.time_out_recoveries();
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
     assert_eq!(
         simulation.partition("t").leader_recovery_state,
         LeaderRecoveryState::Recovering
@@ -355,11 +424,11 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
     }
     simulation.fence(&[1]);
     assert_eq!(
-        simulation.state("safe"),
+        simulation.partition_state("safe"),
         "leader -1 in sync [] eligible [1]"
     );
     assert_eq!(
-        simulation.state("loose"),
+        simulation.partition_state("loose"),
         "leader 2 in sync [2] eligible []"
     );
     assert_eq!(
@@ -380,7 +449,10 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
     let decision = decide_elect_leaders(simulation.cluster(), ElectionType::Unclean, &partitions);
     assert_eq!(decision.records.len(), 1);
     assert_eq!(simulation.apply(decision).get(&target), Some(&Ok(())));
-    assert_eq!(simulation.state("safe"), "leader 2 in sync [2] eligible []");
+    assert_eq!(
+        simulation.partition_state("safe"),
+        "leader 2 in sync [2] eligible []"
+    );
 }
 
 #[test]
@@ -434,7 +506,10 @@ fn elr_member_is_not_elected_while_isr_is_non_empty() {
     simulation.create_topic("t", &[1, 2], 2);
     simulation.fence(&[1]);
     simulation.restart_cleanly(1);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
     assert!(
         decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 10)
             .records
@@ -515,13 +590,16 @@ fn broker_without_leaderships_shuts_down_immediately() {
             .heartbeat(&stop, all_caught_up())
             .should_shut_down()
     );
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]
 fn broker_stays_fenced_until_caught_up_and_ready() {
-    let mut simulation = Simulation::fresh();
-    simulation.start(1, None);
+    let mut simulation = Simulation::without_brokers();
+    simulation.start_broker(1, None);
     let registered_at = simulation
         .image
         .broker(id(1))
@@ -587,8 +665,14 @@ fn directory_failure_affects_only_its_replicas() {
     let mut heartbeat = simulation.heartbeat_request(2);
     heartbeat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&heartbeat, all_caught_up());
-    assert_eq!(simulation.state("a"), "leader 2 in sync [2,1] eligible []");
-    assert_eq!(simulation.state("b"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("a"),
+        "leader 2 in sync [2,1] eligible []"
+    );
+    assert_eq!(
+        simulation.partition_state("b"),
+        "leader 1 in sync [1] eligible []"
+    );
     assert_eq!(
         simulation.image.broker(id(2)).expect("registered").log_dirs,
         [good]
@@ -638,11 +722,20 @@ fn replica_in_lost_directory_is_reelected_once_its_directory_is_known() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, real) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
     assign_directory(&mut simulation, 2, metadata::LOST_DIRECTORY);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1,2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [1,2]"
+    );
     assign_directory(&mut simulation, 2, real);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
 }
 
 #[test]
@@ -650,13 +743,22 @@ fn leader_in_failed_directory_does_not_join_elr() {
     let mut simulation = Simulation::with_brokers(1);
     let (_, bad) = with_two_directories(&mut simulation, 2, &[2, 1], 2);
     simulation.fence(&[1]);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
     let mut heartbeat = simulation.heartbeat_request(2);
     heartbeat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&heartbeat, all_caught_up());
-    assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [] eligible [1]"
+    );
     simulation.restart_cleanly(1);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]
@@ -665,12 +767,18 @@ fn directory_failure_removes_replica_from_elr() {
     let (_, bad) = with_two_directories(&mut simulation, 2, &[1, 2], 2);
     let epoch = simulation.epoch(2);
     simulation.fence(&[2]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     assert_eq!(simulation.epoch(2), epoch);
     let mut heartbeat = simulation.heartbeat_request(2);
     heartbeat.offline_log_dirs = vec![bad];
     simulation.heartbeat(&heartbeat, all_caught_up());
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]
@@ -684,9 +792,15 @@ fn replica_recreated_in_another_directory_leaves_elr() {
     request.previous_broker_epoch = Some(epoch);
     request.log_dirs = vec![good];
     simulation.register(&request);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     assign_directory(&mut simulation, 2, good);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]
@@ -695,10 +809,16 @@ fn unregistered_broker_stays_in_elr_until_it_registers_again() {
     simulation.create_topic("t", &[1, 2], 2);
     let decision = decide_unregister_broker(simulation.cluster(), id(1)).expect("it is registered");
     simulation.apply(decision);
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible [1]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible [1]"
+    );
     assert!(decide_unregister_broker(simulation.cluster(), id(1)).is_err());
-    simulation.start(1, Some(BrokerEpoch(1)));
-    assert_eq!(simulation.state("t"), "leader 2 in sync [2] eligible []");
+    simulation.start_broker(1, Some(BrokerEpoch(1)));
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 2 in sync [2] eligible []"
+    );
 }
 
 fn disable_eligible_leaders(simulation: &mut Simulation) {
@@ -721,13 +841,16 @@ fn elr_member_is_elected_if_elr_is_disabled_while_isr_is_empty() {
         simulation.fence(&[1]);
         simulation.fence(&[2]);
         simulation.fence(&[3]);
-        assert_eq!(simulation.state("t"), "leader -1 in sync [] eligible [2,3]");
+        assert_eq!(
+            simulation.partition_state("t"),
+            "leader -1 in sync [] eligible [2,3]"
+        );
         disable_eligible_leaders(&mut simulation);
         for &broker in restart_order {
             simulation.restart_cleanly(broker);
         }
         let state = format!("leader {expected_leader} in sync [{expected_leader}] eligible []");
-        assert_eq!(simulation.state("t"), state);
+        assert_eq!(simulation.partition_state("t"), state);
     }
 }
 
@@ -738,9 +861,18 @@ fn last_isr_member_is_reelected_when_elr_is_disabled() {
     simulation.create_topic("t", &[1, 2], 1);
     simulation.fence(&[2]);
     simulation.fence(&[1]);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [1] eligible []"
+    );
     simulation.restart_cleanly(2);
-    assert_eq!(simulation.state("t"), "leader -1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader -1 in sync [1] eligible []"
+    );
     simulation.restart_cleanly(1);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }

@@ -19,7 +19,7 @@ fn alteration(mechanism: i8, iterations: Option<i32>) -> ScramAlteration {
 
 #[test]
 fn first_error_is_returned_for_user_listed_twice() {
-    let mut simulation = Simulation::fresh();
+    let mut simulation = Simulation::without_brokers();
     let mut alter = |alterations: &[ScramAlteration]| {
         let decision = decide_alter_scram_credentials(simulation.cluster(), alterations);
         let mut results = simulation.apply(decision);

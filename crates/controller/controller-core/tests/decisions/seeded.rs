@@ -17,11 +17,9 @@ use controller_core::{
 use metadata::{ConfigResource, LeaderRecoveryState, PartitionRegistration};
 use types::{BrokerId, PartitionIndex, Uuid};
 
-// RENAME BROKERS BROKER_COUNT
-const BROKERS: i32 = 5;
+const BROKER_COUNT: i32 = 5;
 const STEPS: usize = 250;
-// RENAME SEEDS SEED_COUNT
-const SEEDS: u64 = 80;
+const SEED_COUNT: u64 = 80;
 
 type PartitionKey = (Uuid, PartitionIndex);
 
@@ -30,13 +28,10 @@ struct History {
     random: Random,
     /// The replicas of each partition that hold every committed record.
     complete_replicas: BTreeMap<PartitionKey, BTreeSet<BrokerId>>,
-    // RENAME unclean unclean_elections
-    unclean: usize,
-    // RENAME elected_from_eligible elr_elections
-    elected_from_eligible: usize,
+    unclean_elections: usize,
+    elr_elections: usize,
     commits: usize,
-    // RENAME reassigned reassignment_count
-    reassigned: usize,
+    reassignment_count: usize,
 }
 
 impl History {
@@ -57,8 +52,7 @@ impl History {
     }
 
     /// Runs one step, then compares the model with the cluster state.
-    // RENAME step run_step
-    fn step(&mut self, step: impl FnOnce(&mut Simulation, &mut Random)) {
+    fn run_step(&mut self, step: impl FnOnce(&mut Simulation, &mut Random)) {
         let before: BTreeMap<_, _> = self
             .partitions()
             .into_iter()
@@ -71,7 +65,8 @@ impl History {
                     .insert(key, after.replicas.iter().copied().collect());
                 continue;
             };
-            self.reassigned += usize::from(before.is_reassigning() && !after.is_reassigning());
+            self.reassignment_count +=
+                usize::from(before.is_reassigning() && !after.is_reassigning());
             if before.leader_epoch < after.leader_epoch
                 && after.has_leader()
                 && before.leader != after.leader
@@ -96,10 +91,9 @@ impl History {
                     );
                     self.complete_replicas
                         .insert(key, BTreeSet::from([after.leader]));
-                    self.unclean += 1;
+                    self.unclean_elections += 1;
                 }
-                self.elected_from_eligible +=
-                    usize::from(before.eligible_leaders.contains(&after.leader));
+                self.elr_elections += usize::from(before.eligible_leaders.contains(&after.leader));
             }
         }
         self.check_complete_replicas();
@@ -153,8 +147,7 @@ impl History {
     }
 
     /// Lets a random leader propose a random new ISR.
-    // RENAME propose propose_random_isr
-    fn propose(&mut self) {
+    fn propose_random_isr(&mut self) {
         let with_leader: Vec<_> = self
             .partitions()
             .into_iter()
@@ -177,7 +170,7 @@ impl History {
                 set.push(replica);
             }
         }
-        self.step(|simulation, _| {
+        self.run_step(|simulation, _| {
             let epoch =
                 |member: BrokerId| simulation.image.broker(member).expect("registered").epoch;
             let proposal = controller_core::IsrProposal {
@@ -210,32 +203,36 @@ impl History {
     }
 
     fn random_broker_event(&mut self) {
-        let broker = i32::try_from(self.random.below(BROKERS as usize)).expect("small") + 1;
+        let broker =
+            i32::try_from(self.random.next_below(BROKER_COUNT as usize)).expect("small") + 1;
         let registered = self.simulation.image.broker(id(broker)).cloned();
         let lost = |holders: &mut BTreeMap<PartitionKey, BTreeSet<BrokerId>>| {
             holders.values_mut().for_each(|holders| {
                 holders.remove(&id(broker));
             });
         };
-        match (registered, self.random.below(6)) {
+        match (registered, self.random.next_below(6)) {
             (None, _) => {
                 lost(&mut self.complete_replicas);
-                self.step(|simulation, _| {
-                    simulation.start(broker, None);
+                self.run_step(|simulation, _| {
+                    simulation.start_broker(broker, None);
                 });
-                self.step(|simulation, _| {
+                self.run_step(|simulation, _| {
                     simulation.unfence(broker);
                 });
             }
-            (Some(registration), 0 | 1) if !registration.fenced => self.step(|simulation, rng| {
-                let other = i32::try_from(rng.below(BROKERS as usize)).expect("small") + 1;
-                simulation.fence(&if rng.one_in(4) {
-                    vec![broker, other]
-                } else {
-                    vec![broker]
-                });
-            }),
-            (Some(registration), 2) if !registration.fenced => self.step(|simulation, _| {
+            (Some(registration), 0 | 1) if !registration.fenced => {
+                self.run_step(|simulation, rng| {
+                    let other =
+                        i32::try_from(rng.next_below(BROKER_COUNT as usize)).expect("small") + 1;
+                    simulation.fence(&if rng.one_in(4) {
+                        vec![broker, other]
+                    } else {
+                        vec![broker]
+                    });
+                })
+            }
+            (Some(registration), 2) if !registration.fenced => self.run_step(|simulation, _| {
                 let mut stop = simulation.heartbeat_request(broker);
                 stop.wants_shutdown = true;
                 simulation.heartbeat(&stop, all_caught_up());
@@ -243,24 +240,24 @@ impl History {
             (Some(_), 3) => {
                 // The broker loses its unflushed data. The controller learns this only when it
                 // registers.
-                self.step(|simulation, _| simulation.fence(&[broker]));
+                self.run_step(|simulation, _| simulation.fence(&[broker]));
                 lost(&mut self.complete_replicas);
-                self.step(|simulation, _| {
-                    simulation.start(broker, None);
+                self.run_step(|simulation, _| {
+                    simulation.start_broker(broker, None);
                 });
-                self.step(|simulation, _| {
+                self.run_step(|simulation, _| {
                     simulation.unfence(broker);
                 });
             }
-            (Some(_), 4) if self.random.one_in(8) => self.step(|simulation, _| {
+            (Some(_), 4) if self.random.one_in(8) => self.run_step(|simulation, _| {
                 let decision =
                     controller_core::decide_unregister_broker(simulation.cluster(), id(broker));
                 simulation.apply(decision.expect("it is registered"));
             }),
-            _ => self.step(|simulation, _| simulation.restart_cleanly(broker)),
+            _ => self.run_step(|simulation, _| simulation.restart_cleanly(broker)),
         }
         if self.random.one_in(2) {
-            self.step(|simulation, _| simulation.time_out_recoveries());
+            self.run_step(|simulation, _| simulation.time_out_recoveries());
         }
     }
 
@@ -272,13 +269,13 @@ impl History {
             .iter()
             .map(|topic| topic.name.to_string())
             .collect();
-        match self.random.below(5) {
-            0 if names.len() < 6 => self.step(|simulation, rng| {
+        match self.random.next_below(5) {
+            0 if names.len() < 6 => self.run_step(|simulation, rng| {
                 let topic = NewTopic {
-                    name: format!("t{}", rng.below(8)),
+                    name: format!("t{}", rng.next_below(8)),
                     id: simulation.topic_id(),
-                    partition_count: Some(i32::try_from(rng.below(4)).expect("small") + 1),
-                    replication_factor: Some(i16::try_from(rng.below(4)).expect("small") + 1),
+                    partition_count: Some(i32::try_from(rng.next_below(4)).expect("small") + 1),
+                    replication_factor: Some(i16::try_from(rng.next_below(4)).expect("small") + 1),
                     configs: vec![(
                         "unclean.leader.election.enable".into(),
                         Some(rng.one_in(4).to_string()),
@@ -289,7 +286,7 @@ impl History {
                 let decision = decide_create_topics(simulation.cluster(), &[topic], false);
                 simulation.apply(decision);
             }),
-            1 if self.random.one_in(5) => self.step(|simulation, rng| {
+            1 if self.random.one_in(5) => self.run_step(|simulation, rng| {
                 let deleted = rng
                     .pick(&names)
                     .and_then(|name| simulation.image.topic(name))
@@ -297,11 +294,11 @@ impl History {
                 let decision = decide_delete_topics(simulation.cluster(), deleted.as_slice());
                 simulation.apply(decision);
             }),
-            2 => self.step(|simulation, rng| {
+            2 => self.run_step(|simulation, rng| {
                 let Some(topic) = rng.pick(&names).cloned() else {
                     return;
                 };
-                let minimum = Some((rng.below(4) + 1).to_string());
+                let minimum = Some((rng.next_below(4) + 1).to_string());
                 let resource = if rng.one_in(3) {
                     ConfigResource::all_brokers()
                 } else {
@@ -322,7 +319,7 @@ impl History {
                     .into_iter()
                     .for_each(|result| result.expect("it may be set"));
             }),
-            3 if self.random.one_in(4) => self.step(|simulation, rng| {
+            3 if self.random.one_in(4) => self.run_step(|simulation, rng| {
                 let Some(topic) = rng.pick(&names).cloned() else {
                     return;
                 };
@@ -343,8 +340,8 @@ impl History {
                 let decision = decide_create_partitions(simulation.cluster(), &[more], false);
                 simulation.apply(decision);
             }),
-            _ => self.step(|simulation, rng| {
-                let decision = match rng.below(4) {
+            _ => self.run_step(|simulation, rng| {
+                let decision = match rng.next_below(4) {
                     0 => {
                         decide_preferred_leaders(simulation.cluster(), &Connectivity::default(), 3)
                     }
@@ -371,10 +368,10 @@ impl History {
         let Some((topic, key, _)) = self.random.pick(&partitions).cloned() else {
             return;
         };
-        self.step(|simulation, rng| {
+        self.run_step(|simulation, rng| {
             let mut brokers: Vec<_> = simulation.image.brokers().keys().copied().collect();
             rng.shuffle(&mut brokers);
-            brokers.truncate(rng.below(4) + 1);
+            brokers.truncate(rng.next_below(4) + 1);
             let replicas = (!rng.one_in(3)).then_some(brokers);
             let target = ReassignmentTarget {
                 topic,
@@ -388,23 +385,23 @@ impl History {
 }
 
 fn run(seed: u64) -> History {
-    let simulation = Simulation::with_brokers(BROKERS);
+    let simulation = Simulation::with_brokers(BROKER_COUNT);
     let holders = BTreeMap::new();
     let rng = Random(seed);
     let mut history = History {
         simulation,
         random: rng,
         complete_replicas: holders,
-        unclean: 0,
-        elected_from_eligible: 0,
+        unclean_elections: 0,
+        elr_elections: 0,
         commits: 0,
-        reassigned: 0,
+        reassignment_count: 0,
     };
-    history.step(|simulation, _| simulation.create_topic("first", &[1, 2, 3], 2));
+    history.run_step(|simulation, _| simulation.create_topic("first", &[1, 2, 3], 2));
     for _ in 0..STEPS {
-        match history.random.below(10) {
+        match history.random.next_below(10) {
             0..3 => history.random_broker_event(),
-            3..6 => history.propose(),
+            3..6 => history.propose_random_isr(),
             6 => history.reassign(),
             7 => history.random_topic_event(),
             _ => history.commit(),
@@ -416,16 +413,16 @@ fn run(seed: u64) -> History {
 #[test]
 fn isr_and_elr_always_hold_all_committed_records() {
     let (mut unclean, mut elected_from_eligible, mut commits, mut reassigned) = (0, 0, 0, 0);
-    for seed in 0..SEEDS {
+    for seed in 0..SEED_COUNT {
         let outcome = std::panic::catch_unwind(|| run(seed));
         let history = outcome.unwrap_or_else(|payload| {
             eprintln!("seed {seed}");
             std::panic::resume_unwind(payload)
         });
-        unclean += history.unclean;
-        elected_from_eligible += history.elected_from_eligible;
+        unclean += history.unclean_elections;
+        elected_from_eligible += history.elr_elections;
         commits += history.commits;
-        reassigned += history.reassigned;
+        reassigned += history.reassignment_count;
     }
     // Check that the histories exercised the risky paths.
     assert!(unclean > 20, "{unclean} unclean elections");
@@ -451,10 +448,10 @@ fn same_seed_produces_same_history() {
 
 #[test]
 fn partitions_with_isr_or_elr_get_leader_when_all_brokers_return() {
-    for seed in SEEDS..SEEDS + SEEDS / 2 {
+    for seed in SEED_COUNT..SEED_COUNT + SEED_COUNT / 2 {
         let mut history = run(seed);
-        for broker in 1..=BROKERS {
-            history.step(|simulation, _| match simulation.image.broker(id(broker)) {
+        for broker in 1..=BROKER_COUNT {
+            history.run_step(|simulation, _| match simulation.image.broker(id(broker)) {
                 Some(_) => simulation.restart_cleanly(broker),
                 None => simulation.restart_uncleanly(broker),
             });

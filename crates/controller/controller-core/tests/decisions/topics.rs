@@ -23,8 +23,7 @@ fn new_topic(simulation: &mut Simulation, name: &str, partitions: i32, factor: i
     }
 }
 
-// RENAME create create_topics
-fn create(
+fn create_topics(
     simulation: &mut Simulation,
     topic: NewTopic,
 ) -> Result<controller_core::CreatedTopic, CreateTopicError> {
@@ -84,13 +83,16 @@ fn min_isr_defaults_to_2_for_three_replicas_unless_configured() {
             .map(ToString::to_string)
     };
     let two = new_topic(&mut simulation, "two", 1, 2);
-    assert_eq!(minimum(create(&mut simulation, two)), None);
+    assert_eq!(minimum(create_topics(&mut simulation, two)), None);
     let mut own = new_topic(&mut simulation, "own", 1, 3);
     own.configs = vec![("min.insync.replicas".into(), Some("1".into()))];
-    assert_eq!(minimum(create(&mut simulation, own)).as_deref(), Some("1"));
+    assert_eq!(
+        minimum(create_topics(&mut simulation, own)).as_deref(),
+        Some("1")
+    );
     simulation.settings.min_in_sync_replicas = Some(1);
     let file = new_topic(&mut simulation, "file", 1, 3);
-    assert_eq!(minimum(create(&mut simulation, file)), None);
+    assert_eq!(minimum(create_topics(&mut simulation, file)), None);
     simulation.settings.min_in_sync_replicas = None;
     set_config(
         &mut simulation,
@@ -100,7 +102,7 @@ fn min_isr_defaults_to_2_for_three_replicas_unless_configured() {
     )
     .expect("it may be set");
     let cluster = new_topic(&mut simulation, "cluster", 1, 3);
-    assert_eq!(minimum(create(&mut simulation, cluster)), None);
+    assert_eq!(minimum(create_topics(&mut simulation, cluster)), None);
 }
 
 #[test]
@@ -198,7 +200,7 @@ fn names_counts_and_assignments_are_validated_per_topic() {
     let mut fenced = new_topic(&mut simulation, "new", 1, 1);
     assign_manually(&mut fenced, &[(0, &[2])]);
     assert_eq!(
-        create(&mut simulation, fenced),
+        create_topics(&mut simulation, fenced),
         Err(CreateTopicError::AssignedBrokersFenced(PartitionIndex(0)))
     );
     let twice = [
@@ -222,7 +224,7 @@ fn names_counts_and_assignments_are_validated_per_topic() {
 fn replicas_and_leaders_are_spread_evenly_over_brokers() {
     let mut simulation = Simulation::with_brokers(5);
     let topic = new_topic(&mut simulation, "t", 50, 3);
-    create(&mut simulation, topic).expect("created");
+    create_topics(&mut simulation, topic).expect("created");
     assert!(
         simulation.leaderships().values().all(|&count| count == 10),
         "{:?}",
@@ -244,12 +246,12 @@ fn replicas_and_leaders_are_spread_evenly_over_brokers() {
 
 #[test]
 fn placement_spans_all_racks_and_balances_leaders() {
-    let mut simulation = Simulation::fresh();
+    let mut simulation = Simulation::without_brokers();
     for broker in 1..=9 {
         simulation.start_in_rack(broker, ["a", "b", "c"][(broker as usize - 1) / 3]);
     }
     let topic = new_topic(&mut simulation, "t", 27, 3);
-    create(&mut simulation, topic).expect("created");
+    create_topics(&mut simulation, topic).expect("created");
     for index in 0..27 {
         let partition = simulation.partition_of("t", index);
         let racks: BTreeSet<_> = partition
@@ -272,7 +274,7 @@ fn fenced_brokers_are_used_only_as_last_resort_followers() {
     let mut simulation = Simulation::with_brokers(4);
     simulation.fence(&[1, 2]);
     let two = new_topic(&mut simulation, "two", 8, 2);
-    create(&mut simulation, two).expect("created");
+    create_topics(&mut simulation, two).expect("created");
     assert!((0..8).all(|index| {
         simulation
             .partition_of("two", index)
@@ -281,7 +283,7 @@ fn fenced_brokers_are_used_only_as_last_resort_followers() {
             .all(|replica| replica.0 > 2)
     }));
     let three = new_topic(&mut simulation, "three", 8, 3);
-    create(&mut simulation, three).expect("created");
+    create_topics(&mut simulation, three).expect("created");
     assert!((0..8).all(|index| simulation.partition_of("three", index).leader.0 > 2));
     assert!((0..8).all(|index| simulation.partition_of("three", index).in_sync.len() == 2));
     simulation.fence(&[3, 4]);
@@ -290,7 +292,7 @@ fn fenced_brokers_are_used_only_as_last_resort_followers() {
         factor: 1,
         reason: PlacementError::AllFenced,
     };
-    assert_eq!(create(&mut simulation, none), Err(error));
+    assert_eq!(create_topics(&mut simulation, none), Err(error));
 }
 
 #[test]
@@ -519,11 +521,20 @@ fn min_isr_changes_keep_elr_safe() {
     // the ELR.
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.alter_isr("t", &[1]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2,3]"
+    );
     set_config(&mut simulation, ConfigResource::topic("t"), key, "3").expect("raised");
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2,3]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2,3]"
+    );
     set_config(&mut simulation, ConfigResource::topic("t"), key, "1").expect("lowered");
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
     // The cluster-wide default has the same effect on topics without an override.
     set_config(&mut simulation, ConfigResource::all_brokers(), key, "2").expect("raised");
     alter_config(
@@ -535,9 +546,15 @@ fn min_isr_changes_keep_elr_safe() {
     .expect("deleted");
     simulation.alter_isr("t", &[1, 2]);
     simulation.alter_isr("t", &[1]);
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible [2]");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible [2]"
+    );
     set_config(&mut simulation, ConfigResource::all_brokers(), key, "1").expect("lowered");
-    assert_eq!(simulation.state("t"), "leader 1 in sync [1] eligible []");
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
 }
 
 #[test]

@@ -30,7 +30,9 @@ impl State {
     /// Returns the sender of a request for authorization. A node needs no permission for requests
     /// to itself.
     pub(crate) fn requester(&self, incoming: &IncomingRequest<'_>) -> Requester {
-        if self.authorizer().is_none() || incoming.from.login == AuthenticationState::OwnProcess {
+        if self.authorizer().is_none()
+            || incoming.from.authentication == AuthenticationState::OwnProcess
+        {
             return Requester::Trusted;
         }
         Requester::client(self.origin(incoming))
@@ -40,7 +42,7 @@ impl State {
     /// so it is named by its ID.
     pub(crate) fn origin(&self, incoming: &IncomingRequest<'_>) -> Origin {
         let from = incoming.from;
-        let principal = match from.login {
+        let principal = match from.authentication {
             AuthenticationState::OwnProcess => &Arc::new(Principal {
                 kind: "Node".into(),
                 ..Principal::user(&self.settings.node_id.to_string())

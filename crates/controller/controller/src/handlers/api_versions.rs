@@ -79,8 +79,7 @@ pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply 
 
 /// Responds to a request with an unsupported version. The response uses version 0, which every
 /// client can decode (KIP-511).
-// RENAME unsupported unsupported_version_reply
-pub(super) fn unsupported(request: RequestId, correlation_id: i32) -> Reply {
+pub(super) fn unsupported_version_reply(request: RequestId, correlation_id: i32) -> Reply {
     let to = ReplyTo {
         request,
         api: ApiKey::ApiVersions,

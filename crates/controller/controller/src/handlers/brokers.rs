@@ -203,7 +203,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
         state.on_heartbeat(broker);
         state.store_log_reports(now, &job.request);
         let sessions = &mut state.sessions;
-        sessions.touch(broker, epoch, offset, connection, now.instant);
+        sessions.renew(broker, epoch, offset, connection, now.instant);
         state.store_broker_report(now, &job.request);
         let decided = job.decide(&state.context(now));
         if decided.records.is_empty() {

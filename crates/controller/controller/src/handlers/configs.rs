@@ -19,8 +19,7 @@ use types::TopicName;
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
-// RENAME resource config_resource
-fn resource(resource_type: i8, name: &Text) -> ConfigResource {
+fn config_resource(resource_type: i8, name: &Text) -> ConfigResource {
     ConfigResource::new(ConfigResourceType(resource_type), name.as_str())
 }
 
@@ -56,8 +55,7 @@ fn code_and_message(
     (code.code(), Some(error.to_string().into()))
 }
 
-// RENAME options alter_options
-fn options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
+fn alter_options(validate_only: bool, context: &DecisionContext<'_>) -> AlterOptions {
     AlterOptions {
         validate_only,
         is_forwarded: context.is_forwarded,
@@ -95,7 +93,7 @@ impl Decide for IncrementalAlterConfigsRequest {
             let keys = keys.filter(|_| denied.is_none());
             readable.push((keys.is_some(), denied));
             if let Some(keys) = keys {
-                let resource = resource(requested.resource_type, &requested.resource_name);
+                let resource = config_resource(requested.resource_type, &requested.resource_name);
                 alterations.push(ConfigAlteration { resource, keys });
             }
         }
@@ -103,7 +101,7 @@ impl Decide for IncrementalAlterConfigsRequest {
         let decision = decide_incremental_alter_configs(
             cluster,
             &alterations,
-            options(self.validate_only, context),
+            alter_options(self.validate_only, context),
         );
         let mut results = decision.outcome.iter();
         let responses =
@@ -182,14 +180,17 @@ impl Decide for AlterConfigsRequest {
                 let keys = requested.configs.iter();
                 let keys = keys.map(|it| (it.name.as_str().to_owned(), value(&it.value)));
                 ConfigAlteration {
-                    resource: resource(requested.resource_type, &requested.resource_name),
+                    resource: config_resource(requested.resource_type, &requested.resource_name),
                     keys: keys.collect(),
                 }
             })
             .collect();
         let cluster = context.cluster();
-        let decision =
-            decide_alter_configs(cluster, &alterations, options(self.validate_only, context));
+        let decision = decide_alter_configs(
+            cluster,
+            &alterations,
+            alter_options(self.validate_only, context),
+        );
         let mut results = decision.outcome.iter();
         let responses = self.resources.iter().map(|requested| {
             let result = match denied(requested) {

@@ -69,8 +69,7 @@ fn config<'a>(context: &DecisionContext<'a>) -> Option<&'a DelegationTokensConfi
     context.node?.delegation_tokens.as_ref()
 }
 
-// RENAME user to_principal
-fn user(kind: &str, name: &str) -> Principal {
+fn to_principal(kind: &str, name: &str) -> Principal {
     Principal {
         kind: kind.into(),
         ..Principal::user(name)
@@ -107,7 +106,7 @@ impl Decide for CreateDelegationTokenRequest {
         let reported_requester = (version >= REQUESTER_VERSION).then_some(requester);
         let owner_name = self.owner_principal_name.as_deref();
         let owner = match owner_name.filter(|name| !name.is_empty()) {
-            Some(name) => user(
+            Some(name) => to_principal(
                 self.owner_principal_type.as_deref().unwrap_or_default(),
                 name,
             ),
@@ -133,7 +132,7 @@ impl Decide for CreateDelegationTokenRequest {
             owner: owner.clone(),
             requester: requester.clone(),
             renewers: renewers
-                .map(|renewer| user(&renewer.principal_type, &renewer.principal_name))
+                .map(|renewer| to_principal(&renewer.principal_type, &renewer.principal_name))
                 .collect(),
             lifetime_ms: self.max_lifetime_ms,
         };

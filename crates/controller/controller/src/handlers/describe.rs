@@ -12,8 +12,7 @@ const CONTROLLER_ENDPOINT_TYPE: i8 = 2;
 /// Indicates that authorized operations were not requested.
 const NO_OPERATIONS: i32 = i32::MIN;
 
-// RENAME cluster describe_cluster
-pub(super) fn cluster(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
+pub(super) fn describe_cluster(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let to = incoming.to;
     let request = match decode_body::<DescribeClusterRequest>(incoming) {
         Ok(request) => request,

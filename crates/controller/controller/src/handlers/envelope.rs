@@ -75,7 +75,7 @@ pub(super) fn handle(
                 privileged: false,
                 host: host.to_string().into(),
                 principal: Arc::new(principal),
-                login: AuthenticationState::NotNeeded,
+                authentication: AuthenticationState::NotNeeded,
                 ..from.clone()
             }
         }

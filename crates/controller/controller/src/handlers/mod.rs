@@ -104,7 +104,7 @@ pub(crate) fn dispatch(
             correlation_id,
             ..
         }) => {
-            return api_versions::unsupported(id, correlation_id);
+            return api_versions::unsupported_version_reply(id, correlation_id);
         }
         Err(HeaderError::UnsupportedVersion { api, .. }) if !SUPPORTED_APIS.contains(&api) => {
             return not_supported(api);
@@ -139,8 +139,8 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
         ApiKey::Vote => quorum::vote(state, incoming, effects),
         ApiKey::BeginQuorumEpoch => quorum::begin_epoch(state, incoming, effects),
         ApiKey::EndQuorumEpoch => quorum::end_epoch(state, incoming, effects),
-        ApiKey::DescribeQuorum => quorum::describe(state, incoming),
-        ApiKey::DescribeCluster => describe::cluster(state, incoming),
+        ApiKey::DescribeQuorum => quorum::describe_quorum(state, incoming),
+        ApiKey::DescribeCluster => describe::describe_cluster(state, incoming),
         ApiKey::Envelope => envelope::handle(state, incoming, effects),
         ApiKey::BrokerHeartbeat => brokers::heartbeat(state, incoming),
         ApiKey::BrokerRegistration => submit::<BrokerRegistrationRequest>(state, incoming),

@@ -32,13 +32,11 @@ use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, 
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
 
-// RENAME ids to_raw_ids
-fn ids(brokers: &[BrokerId]) -> Vec<i32> {
+fn to_raw_ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
 }
 
-// RENAME brokers to_broker_ids
-fn brokers(ids: &[i32]) -> Vec<BrokerId> {
+fn to_broker_ids(ids: &[i32]) -> Vec<BrokerId> {
     ids.iter().copied().map(BrokerId).collect()
 }
 
@@ -110,7 +108,7 @@ impl Decide for AlterPartitionRequest {
                     Some(Ok(after)) => {
                         data.leader_id = after.leader.0;
                         data.leader_epoch = after.leader_epoch.0;
-                        data.isr = ids(&after.in_sync);
+                        data.isr = to_raw_ids(&after.in_sync);
                         data.leader_recovery_state = after.leader_recovery_state.number();
                         data.partition_epoch = after.partition_epoch.0;
                     }
@@ -242,7 +240,7 @@ impl Decide for AlterPartitionReassignmentsRequest {
                     replicas: partition
                         .replicas
                         .as_ref()
-                        .map(|replicas| brokers(replicas)),
+                        .map(|replicas| to_broker_ids(replicas)),
                 }
             }));
         }
@@ -318,9 +316,9 @@ impl Decide for ListPartitionReassignmentsRequest {
         for ongoing in list_reassignments(context.cluster(), requested.as_deref()) {
             let partition = OngoingPartitionReassignment {
                 partition_index: ongoing.partition.0,
-                replicas: ids(&ongoing.replicas),
-                adding_replicas: ids(&ongoing.adding_replicas),
-                removing_replicas: ids(&ongoing.removing_replicas),
+                replicas: to_raw_ids(&ongoing.replicas),
+                adding_replicas: to_raw_ids(&ongoing.adding_replicas),
+                removing_replicas: to_raw_ids(&ongoing.removing_replicas),
             };
             match topics.last_mut() {
                 Some(last) if last.name.as_str() == ongoing.topic.as_str() => {

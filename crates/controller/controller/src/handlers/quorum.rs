@@ -85,11 +85,9 @@ pub(super) fn end_epoch(
 }
 
 /// First DescribeQuorum version that includes the voters' endpoints (KIP-853).
-// RENAME NODES_VERSION FIRST_VERSION_WITH_NODES
-const NODES_VERSION: i16 = 2;
+const FIRST_VERSION_WITH_NODES: i16 = 2;
 
-// RENAME describe describe_quorum
-pub(super) fn describe(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
+pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
     let (now, to) = (incoming.now, incoming.to);
     let request = match decode_body::<DescribeQuorumRequest>(incoming) {
         Ok(request) => request,
@@ -130,7 +128,7 @@ pub(super) fn describe(state: &mut State, incoming: IncomingRequest<'_>) -> Repl
             partition.leader_epoch = epoch.0;
         }
     }
-    let includes_nodes = to.version >= NODES_VERSION;
+    let includes_nodes = to.version >= FIRST_VERSION_WITH_NODES;
     let nodes = voters
         .iter()
         .filter(|_| includes_nodes)

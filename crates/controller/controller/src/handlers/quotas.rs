@@ -25,8 +25,7 @@ impl ToErrorCode for AlterQuotaError {
 }
 
 /// Converts the entity in a request. As in Kafka, the last name wins if an entity type is repeated.
-// RENAME entity to_quota_entity
-fn entity(components: &[EntityComponent]) -> QuotaEntity {
+fn to_quota_entity(components: &[EntityComponent]) -> QuotaEntity {
     let parts = components.iter().map(|part| {
         let name = part.entity_name.as_deref().map(Into::into);
         (part.entity_type.as_str().into(), name)
@@ -61,7 +60,7 @@ impl Decide for AlterClientQuotasRequest {
             let values =
                 values.map(|op| (op.key.as_str().into(), (!op.remove).then_some(op.value)));
             QuotaAlteration {
-                entity: entity(&entry.entity),
+                entity: to_quota_entity(&entry.entity),
                 values: values.collect(),
             }
         });
@@ -92,8 +91,8 @@ fn reject_all_entries(
     message: &str,
 ) -> AlterClientQuotasResponse {
     let entries = request.entries.iter();
-    let entries =
-        entries.map(|entry| result_entry(&entity(&entry.entity), error, Some(message.into())));
+    let entries = entries
+        .map(|entry| result_entry(&to_quota_entity(&entry.entity), error, Some(message.into())));
     AlterClientQuotasResponse {
         entries: entries.collect(),
         ..AlterClientQuotasResponse::default()

@@ -25,8 +25,7 @@ const SESSIONS_BETWEEN_RESIGNATIONS: u32 = 20;
 /// heartbeats.
 const FENCING_DELAY_SESSIONS_MAX: u32 = 10;
 /// Interval between partition checks while a broker is fenced for missing heartbeats.
-// RENAME REVIEW_INTERVAL RESIGN_CHECK_INTERVAL
-const REVIEW_INTERVAL: Duration = Duration::from_millis(500);
+const RESIGN_CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
 /// Tracks this controller's reaction to missing heartbeats.
 #[derive(Debug, Default)]
@@ -34,8 +33,7 @@ pub(super) struct IsolationState {
     resign_not_before: Instant,
     /// When to next check whether fencing a broker for missed heartbeats has left a partition
     /// unwritable.
-    // RENAME review_at resign_check_at
-    pub(super) review_at: Option<Instant>,
+    pub(super) resign_check_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
     pub(super) is_fencing_postponed: bool,
 }
@@ -84,16 +82,20 @@ impl State {
     ///
     /// The next controller finds the broker already fenced and does not resign for it, so a broker
     /// that is really down causes only one election.
-    // RENAME review_silent_brokers resign_if_fencing_blocks_writes
-    pub(super) fn review_silent_brokers(&mut self, now: Now, effects: &mut Effects) {
-        if self.isolation.review_at.is_none_or(|at| at > now.instant) {
+    pub(super) fn resign_if_fencing_blocks_writes(&mut self, now: Now, effects: &mut Effects) {
+        if self
+            .isolation
+            .resign_check_at
+            .is_none_or(|at| at > now.instant)
+        {
             return;
         }
         let mut silent = self.sessions.fenced_by_timeout();
         if let ControllerStore::Zookeeper(store) = &self.store {
             silent.retain(|id| store.address(*id).is_some());
         }
-        self.isolation.review_at = (!silent.is_empty()).then(|| now.instant + REVIEW_INTERVAL);
+        self.isolation.resign_check_at =
+            (!silent.is_empty()).then(|| now.instant + RESIGN_CHECK_INTERVAL);
         let context = self.context(now);
         if silent.is_empty()
             || !needs_silent_brokers(context.cluster(), &context.connectivity(), &silent)

@@ -28,7 +28,7 @@ impl State {
         self.active_epoch = Some(epoch);
         self.leader = (epoch, Some(self.settings.node_id));
         self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
-        self.sessions.begin(&self.image, now.instant);
+        self.sessions.reset_sessions(&self.image, now.instant);
         self.next_recovery_check = now.instant;
         self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
         self.next_preferred_sweep = match self.settings.leader_imbalance_check_interval {
@@ -55,7 +55,7 @@ impl State {
     pub(super) fn become_standby(&mut self, effects: &mut Effects) {
         tracing::info!("this node is no longer the active controller");
         self.active_epoch = None;
-        self.sessions.end();
+        self.sessions.clear();
         self.isolation.is_fencing_postponed = false;
         self.recoveries = Recoveries::default();
         self.probes.cancel_all();
@@ -92,7 +92,7 @@ impl State {
                         self.sessions.on_fenced(broker);
                         self.probes.cancel(broker);
                     }
-                    self.isolation.review_at = Some(now.instant);
+                    self.isolation.resign_check_at = Some(now.instant);
                 }
                 FollowUp::ContinueSweep(sweep) => {
                     self.driver
@@ -116,7 +116,7 @@ impl State {
             return;
         }
         self.fence_expired_brokers(now, effects);
-        self.review_silent_brokers(now, effects);
+        self.resign_if_fencing_blocks_writes(now, effects);
         if self.next_leaderless_sweep <= now.instant {
             self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
             self.driver
@@ -143,8 +143,7 @@ impl State {
         tokens.map_or(Instant::NEVER, |it| now + it.expiry_check_interval)
     }
 
-    // RENAME drive process_jobs
-    pub(super) fn drive(&mut self, now: Now, effects: &mut Effects) {
+    pub(super) fn process_jobs(&mut self, now: Now, effects: &mut Effects) {
         let Some(epoch) = self.active_epoch else {
             return;
         };
@@ -161,7 +160,7 @@ impl State {
             now,
             node_id: self.settings.node_id,
         };
-        let follow_ups = self.driver.drive(
+        let follow_ups = self.driver.process_queue(
             now,
             epoch,
             self.store.as_store_mut(),

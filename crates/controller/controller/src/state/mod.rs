@@ -240,7 +240,7 @@ impl State {
         let mut effects = Effects::default();
         self.begin_call(now, &mut effects);
         let reply = crate::handlers::dispatch(self, now, from, id, request, &mut effects);
-        self.settle(now, effects, out);
+        self.run_until_idle(now, effects, out);
         reply
     }
 
@@ -263,8 +263,8 @@ impl State {
                 self.write_snapshot_if_due(now, &mut effects);
             }
             Event::Disconnected(connection) => {
-                self.publisher.disconnected(connection);
-                if let Some(broker) = self.sessions.disconnected(connection) {
+                self.publisher.on_disconnect(connection);
+                if let Some(broker) = self.sessions.on_disconnect(connection) {
                     self.probe_if_disconnected(now, broker);
                 }
             }
@@ -275,7 +275,7 @@ impl State {
             }
             Event::Stop => self.begin_stop(now, &mut effects),
         }
-        self.settle(now, effects, out);
+        self.run_until_idle(now, effects, out);
     }
 
     pub(crate) fn tick(&mut self, now: Now, out: &mut Vec<Output>) {
@@ -285,7 +285,7 @@ impl State {
         if self.store.as_store_mut().needs_snapshot() {
             self.write_snapshot_if_due(now, &mut effects);
         }
-        self.settle(now, effects, out);
+        self.run_until_idle(now, effects, out);
     }
 
     /// Queues a job, or rejects it if another controller is active. Jobs wait while there is no
@@ -323,17 +323,16 @@ impl State {
 
     /// Handles store events, decides and commits queued jobs, and sends responses until no work is
     /// left.
-    // RENAME settle run_until_idle
-    fn settle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
+    fn run_until_idle(&mut self, now: Now, mut effects: Effects, out: &mut Vec<Output>) {
         loop {
             for event in std::mem::take(&mut effects.events) {
                 self.handle_store_event(now, event, &mut effects);
             }
             self.run_due_tasks(now, &mut effects);
-            self.drive(now, &mut effects);
+            self.process_jobs(now, &mut effects);
             let more = self.active_epoch.is_some() && self.driver.is_ready();
             if effects.events.is_empty() && !more {
-                self.serve_parked(now, &mut effects);
+                self.serve_parked_fetches(now, &mut effects);
                 if effects.events.is_empty() {
                     break;
                 }
@@ -443,8 +442,7 @@ impl State {
     }
 
     /// Responds to each parked fetch that has new data or has timed out.
-    // RENAME serve_parked serve_parked_fetches
-    fn serve_parked(&mut self, now: Now, effects: &mut Effects) {
+    fn serve_parked_fetches(&mut self, now: Now, effects: &mut Effects) {
         if self.publisher.is_empty() {
             return;
         }
@@ -507,7 +505,7 @@ impl State {
         if self.active_epoch.is_some() {
             deadline = deadline
                 .min(self.sessions.next_deadline(&self.image))
-                .min(self.isolation.review_at.unwrap_or(Instant::NEVER))
+                .min(self.isolation.resign_check_at.unwrap_or(Instant::NEVER))
                 .min(self.next_leaderless_sweep)
                 .min(self.next_preferred_sweep)
                 .min(self.next_recovery_check)

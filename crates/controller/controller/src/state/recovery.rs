@@ -21,7 +21,7 @@ impl State {
                 last_epoch: LeaderEpoch(log.last_epoch),
                 end_offset: Offset(log.end_offset),
             };
-            if self.recoveries.report(partition, broker, report) {
+            if self.recoveries.add_report(partition, broker, report) {
                 self.next_recovery_check = now.instant;
             }
         }

@@ -17,16 +17,14 @@ const RETRY_BACKOFF: Duration = Duration::from_millis(500);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(1);
 /// First call ID for registrations. It is above the IDs of the store's and the broker's calls,
 /// which start at zero, and below the IDs of probes.
-// RENAME FIRST_CALL FIRST_CALL_ID
-pub(crate) const FIRST_CALL: u64 = 1 << 61;
+pub(crate) const FIRST_CALL_ID: u64 = 1 << 61;
 
 /// The progress of this controller's own registration.
 #[derive(Debug)]
 pub(crate) struct Registration {
     next_at: Instant,
     in_flight: Option<CallId>,
-    // RENAME calls call_count
-    calls: u64,
+    call_count: u64,
 }
 
 impl Default for Registration {
@@ -34,7 +32,7 @@ impl Default for Registration {
         Self {
             next_at: Instant::NEVER,
             in_flight: None,
-            calls: 0,
+            call_count: 0,
         }
     }
 }
@@ -74,8 +72,8 @@ impl State {
         let Some(endpoint) = self.endpoint_of(leader) else {
             return;
         };
-        let id = CallId(FIRST_CALL + self.registration.calls);
-        self.registration.calls += 1;
+        let id = CallId(FIRST_CALL_ID + self.registration.call_count);
+        self.registration.call_count += 1;
         let level = self.image.finalized_level();
         let request = peers::negotiated_request(self.own_registration(), "controller", level);
         self.registration.in_flight = Some(id);

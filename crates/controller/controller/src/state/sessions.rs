@@ -20,7 +20,8 @@ impl State {
             return self.settings.voters.clone();
         };
         let addresses = store.addresses();
-        let endpoints = addresses.filter_map(|(id, address)| Some((id, self.endpoint(address)?)));
+        let endpoints =
+            addresses.filter_map(|(id, address)| Some((id, self.select_endpoint(address)?)));
         endpoints.collect()
     }
 
@@ -42,7 +43,7 @@ impl State {
         let ControllerStore::Zookeeper(store) = &self.store else {
             return self.settings.voters.get(&controller).cloned();
         };
-        self.endpoint(store.address(controller)?)
+        self.select_endpoint(store.address(controller)?)
     }
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener, which
@@ -57,8 +58,7 @@ impl State {
 
     /// Selects a controller's endpoint. Controllers are reached on the inter-broker listener, so
     /// the endpoint with this node's inter-broker listener name is preferred.
-    // RENAME endpoint select_endpoint
-    fn endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
+    fn select_endpoint(&self, address: &BrokerAddress) -> Option<Endpoint> {
         let endpoints = &address.endpoints;
         let preferred = endpoints
             .iter()

@@ -128,19 +128,17 @@ pub(crate) struct StubBroker {
 struct StubState {
     incarnation: Uuid,
     epoch: Option<i64>,
-    // RENAME target target_index
-    target: usize,
+    target_index: usize,
     cluster_id: Option<String>,
     calls: BTreeMap<CallId, (usize, PendingRequest)>,
     next_call: u64,
     topics_created: u64,
     creates_topics: bool,
-    shared: Arc<Mutex<Shared>>,
+    shared: Arc<Mutex<SharedState>>,
 }
 
 #[derive(Default)]
-// RENAME Shared SharedState
-pub(crate) struct Shared {
+pub(crate) struct SharedState {
     pub(crate) acknowledged: BTreeSet<String>,
     pub(crate) cluster_id: Option<String>,
 }
@@ -158,8 +156,8 @@ impl StubBroker {
         let id = CallId(state.next_call);
         state.next_call += 1;
         let correlation = i32::try_from(id.0).expect("few");
-        let peer = controller_ids()[state.target % 3];
-        state.calls.insert(id, (state.target, pending));
+        let peer = controller_ids()[state.target_index % 3];
+        state.calls.insert(id, (state.target_index, pending));
         out.push(Output::Call(Call {
             id,
             peer,
@@ -242,7 +240,7 @@ impl StubBroker {
                 let (_, response) = response.expect("a response");
                 match response.error_code {
                     0 => state.epoch = Some(response.broker_epoch),
-                    code if code == not_controller => state.target += 1,
+                    code if code == not_controller => state.target_index += 1,
                     _ => {}
                 }
             }
@@ -250,7 +248,7 @@ impl StubBroker {
                 let response = decode_response::<BrokerHeartbeatRequest>(HEARTBEAT_VERSION, bytes);
                 let (_, response) = response.expect("a response");
                 if response.error_code == not_controller {
-                    state.target += 1;
+                    state.target_index += 1;
                 } else if response.error_code == ErrorCode::StaleBrokerEpoch.code() {
                     state.epoch = None;
                 }
@@ -329,7 +327,7 @@ impl Node for StubBroker {
                 | CallError::TimedOut
                 | CallError::Unsupported,
             ) => {
-                state.target = state.target.max(target + 1);
+                state.target_index = state.target_index.max(target + 1);
             }
         }
     }
@@ -362,7 +360,7 @@ pub(crate) struct Cluster {
     pub(crate) simulation: Simulation,
     processes: BTreeMap<BrokerId, ProcessId>,
     controllers: BTreeMap<BrokerId, Arc<Controller>>,
-    pub(crate) shared: Arc<Mutex<Shared>>,
+    pub(crate) shared: Arc<Mutex<SharedState>>,
 }
 
 impl Cluster {
@@ -407,7 +405,7 @@ impl Cluster {
             let state = StubState {
                 incarnation: Uuid(incarnation),
                 epoch: None,
-                target: 0,
+                target_index: 0,
                 cluster_id: None,
                 calls: BTreeMap::new(),
                 next_call: 0,
@@ -515,8 +513,7 @@ impl Cluster {
         self.controllers.iter().map(line).collect()
     }
 
-    // RENAME acknowledged acknowledged_count
-    pub(crate) fn acknowledged(&self) -> usize {
+    pub(crate) fn acknowledged_count(&self) -> usize {
         self.shared.lock().expect("sound").acknowledged.len()
     }
 

@@ -128,7 +128,7 @@ impl Embedded {
     }
 
     fn append_fetched(&mut self, now: Now) -> Result<LogChange, EmbeddedError> {
-        let payload = self.payload.take().unwrap_or_default();
+        let payload = self.response_payload.take().unwrap_or_default();
         match self.log.append_fetched(payload, now) {
             Ok(()) => Ok(LogChange::Appended),
             // Nothing was appended, so the next fetch requests the same records. While this disk is
@@ -158,7 +158,7 @@ impl Embedded {
         last: bool,
         effects: &mut Effects,
     ) -> Result<LogChange, EmbeddedError> {
-        let payload = self.payload.take().unwrap_or_default();
+        let payload = self.response_payload.take().unwrap_or_default();
         let disk = Arc::clone(&self.log.disk);
         self.log
             .checkpoints
@@ -181,24 +181,24 @@ impl Embedded {
     /// Lowers the end offset of the in-flight flush after a truncation, because the flush does not
     /// cover records that replace the truncated ones.
     fn cap_in_flight_flush(&mut self, to: Offset) {
-        if let Some((_, up_to)) = &mut self.flush {
+        if let Some((_, up_to)) = &mut self.in_flight_flush {
             *up_to = to.min(*up_to);
         }
     }
 
     pub(crate) fn next_job_id(&mut self) -> JobId {
-        let job = JobId(self.next_job);
-        self.next_job += 1;
+        let job = JobId(self.next_job_number);
+        self.next_job_number += 1;
         job
     }
 
     fn maybe_flush(&mut self, now: Now, effects: &mut Effects) -> Result<(), EmbeddedError> {
-        if self.flush.is_some() || self.failed {
+        if self.in_flight_flush.is_some() || self.failed {
             return Ok(());
         }
         if let Some(flush) = self.log.begin_flush()? {
             let job = self.next_job_id();
-            self.flush = Some((job, flush.up_to));
+            self.in_flight_flush = Some((job, flush.up_to));
             self.flush_began_at = now.instant;
             effects.outputs.push(Output::Flush(job, flush.files));
         }
@@ -230,7 +230,7 @@ impl Embedded {
             }
             _ => None,
         });
-        self.level = levels.last().or(self.level);
+        self.metadata_version = levels.last().or(self.metadata_version);
     }
 
     fn report_leadership_lost(&mut self, effects: &mut Effects) {
@@ -252,8 +252,7 @@ impl Embedded {
         }
     }
 
-    // RENAME send send_request
-    pub(super) fn send(
+    pub(super) fn send_request(
         &mut self,
         now: Now,
         tag: RequestTag,
@@ -276,7 +275,8 @@ impl Embedded {
         // The wait is capped as in Kafka, because health checks treat a voter that has not fetched
         // for a few seconds as missing.
         let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
-        let outgoing = wire::build_request(request, to, wait, &self.settings, self.level);
+        let outgoing =
+            wire::build_request(request, to, wait, &self.settings, self.metadata_version);
         self.calls.insert(id, PendingRequest { tag, api });
         let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
         effects.outputs.push(Output::Call(Call {
@@ -316,7 +316,7 @@ impl Embedded {
         let mut actions = Vec::new();
         match decoded {
             Ok((response, payload)) => {
-                self.payload = payload;
+                self.response_payload = payload;
                 let quorum = &mut self.quorum;
                 quorum.on_response(now.instant, pending.tag, &response, &self.log, &mut actions);
             }
@@ -326,7 +326,7 @@ impl Embedded {
             }
         }
         self.execute_actions(now, actions, effects);
-        self.payload = None;
+        self.response_payload = None;
     }
 }
 

@@ -38,8 +38,7 @@ pub(crate) struct SnapshotCommit {
     disk: Arc<dyn Disk>,
     file: Arc<dyn File>,
     directory: PathBuf,
-    // RENAME part part_path
-    part: PathBuf,
+    part_path: PathBuf,
     path: PathBuf,
 }
 
@@ -52,8 +51,8 @@ impl Job for SnapshotCommit {
         self.file.sync_data()?;
         // A job that is retried after running out of file descriptors may already have renamed the
         // file.
-        if self.disk.exists(&self.part) || !self.disk.exists(&self.path) {
-            self.disk.rename(&self.part, &self.path)?;
+        if self.disk.exists(&self.part_path) || !self.disk.exists(&self.path) {
+            self.disk.rename(&self.part_path, &self.path)?;
         }
         self.disk.sync_dir(&self.directory)
     }
@@ -134,8 +133,7 @@ pub(crate) fn snapshot_batches(
 
 impl Checkpoints {
     /// Lists the snapshots in a directory and deletes unfinished ones.
-    // RENAME find load
-    pub(crate) fn find(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
+    pub(crate) fn load(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
         let entries = match disk.list(directory) {
             Ok(entries) => entries,
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
@@ -257,7 +255,7 @@ impl Checkpoints {
             disk: Arc::clone(disk),
             file,
             directory: self.directory.clone(),
-            part: self.part_path(snapshot),
+            part_path: self.part_path(snapshot),
             path: self.path(snapshot),
         }
     }
@@ -270,8 +268,7 @@ impl Checkpoints {
     }
 
     /// Removes all but the newest snapshot.
-    // RENAME remove_older remove_older_snapshots
-    pub(crate) fn remove_older(&mut self, disk: &dyn Disk) -> io::Result<()> {
+    pub(crate) fn remove_older_snapshots(&mut self, disk: &dyn Disk) -> io::Result<()> {
         while self.snapshots.len() > 1 {
             let oldest = self.snapshots.remove(0);
             disk.remove_file(&self.path(oldest))?;
@@ -411,7 +408,7 @@ mod tests {
             &encode_snapshot(&voters, &[]),
         )
         .expect("written");
-        let mut checkpoints = Checkpoints::find(&disk, directory).expect("readable");
+        let mut checkpoints = Checkpoints::load(&disk, directory).expect("readable");
         assert_eq!(checkpoints.latest(), None);
         let stored = checkpoints.voter_records(&disk).expect("readable");
         assert_eq!(stored.latest_before(Offset(9)), voters);
@@ -421,7 +418,7 @@ mod tests {
         let commit = checkpoints.write(&shared, at(9), Timestamp(8), &kept, &mut records);
         commit.and_then(|commit| commit.run()).expect("written");
         checkpoints.add(at(9));
-        checkpoints.remove_older(&disk).expect("removed");
+        checkpoints.remove_older_snapshots(&disk).expect("removed");
         assert_eq!(checkpoints.latest(), Some(at(9)));
         let stored = checkpoints.voter_records(&disk).expect("readable");
         assert_eq!(stored.latest_before(Offset(10)), voters);

@@ -9,7 +9,9 @@ impl Embedded {
     /// Returns the end offset of the in-flight flush if it is overdue.
     fn overdue_flush(&self, now: Now) -> Option<Offset> {
         let is_overdue = now.instant.since(self.flush_began_at) >= self.settings.fetch_timeout;
-        self.flush.filter(|_| is_overdue).map(|(_, up_to)| up_to)
+        self.in_flight_flush
+            .filter(|_| is_overdue)
+            .map(|(_, up_to)| up_to)
     }
 
     /// Resigns if a commit is waiting for this node's overdue flush although another voter has

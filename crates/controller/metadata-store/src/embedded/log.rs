@@ -11,7 +11,7 @@ use codec::{Message as _, Records};
 use environment::Disk;
 use metadata::Record;
 use partition_log::{
-    Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, Scrub, ScrubOutcome,
+    Flush, FlushScope, LeaderBatch, LogError, PartitionLog, ReadRequest, ScrubJob, ScrubOutcome,
     ScrubPosition,
 };
 use protocol::records::control::{LeaderChangeMessage, leader_change_message};
@@ -37,8 +37,7 @@ pub(crate) struct MetadataLog {
     pub(crate) checkpoints: Checkpoints,
     /// Each leader epoch in the log, with its start offset.
     epochs: Vec<(LeaderEpoch, Offset)>,
-    // RENAME end end_offset
-    end: Offset,
+    end_offset: Offset,
     /// Batches not yet reported as committed, oldest first.
     uncommitted: VecDeque<CommittedBatch>,
     voters: VoterRecords,
@@ -60,12 +59,12 @@ impl LogView for MetadataLog {
             .map_or(LeaderEpoch(0), |(epoch, _)| *epoch);
         LogPosition {
             epoch,
-            offset: self.end,
+            offset: self.end_offset,
         }
     }
 
     fn flushed_end(&self) -> Offset {
-        self.log.flushed_end().min(self.end)
+        self.log.flushed_end().min(self.end_offset)
     }
 
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
@@ -73,7 +72,10 @@ impl LogView for MetadataLog {
             .epochs
             .partition_point(|(candidate, _)| *candidate <= epoch);
         let (found_epoch, _) = *self.epochs.get(after.checked_sub(1)?)?;
-        let offset = self.epochs.get(after).map_or(self.end, |(_, start)| *start);
+        let offset = self
+            .epochs
+            .get(after)
+            .map_or(self.end_offset, |(_, start)| *start);
         Some(LogPosition {
             epoch: found_epoch,
             offset,
@@ -93,7 +95,7 @@ impl MetadataLog {
         directory: PathBuf,
         now: Now,
     ) -> Result<(Self, Option<Snapshot>), EmbeddedError> {
-        let checkpoints = Checkpoints::find(&*disk, &directory)?;
+        let checkpoints = Checkpoints::load(&*disk, &directory)?;
         let snapshot = match checkpoints.latest() {
             Some(at) => {
                 let read = checkpoints.read(&*disk, at);
@@ -128,13 +130,13 @@ impl MetadataLog {
             log,
             checkpoints,
             epochs: Vec::new(),
-            end,
+            end_offset: end,
             uncommitted: VecDeque::new(),
             bytes_since_snapshot: 0,
             snapshot_is_corrupt: false,
             removal_due: now.instant,
         };
-        loaded.scan(snapshot_end).map_err(|error| match error {
+        loaded.scan_log(snapshot_end).map_err(|error| match error {
             EmbeddedError::Log(error @ LogError::Corrupt { .. }) => {
                 unrecoverable_corruption(&directory, &error)
             }
@@ -151,13 +153,12 @@ impl MetadataLog {
         Ok((loaded, snapshot))
     }
 
-    // RENAME scan scan_log
-    fn scan(&mut self, snapshot_end: Offset) -> Result<(), EmbeddedError> {
+    fn scan_log(&mut self, snapshot_end: Offset) -> Result<(), EmbeddedError> {
         let mut from = self.log.log_start_offset();
-        while from < self.end {
+        while from < self.end_offset {
             let request = ReadRequest {
                 from,
-                up_to: self.end,
+                up_to: self.end_offset,
                 bytes_max: LOAD_BYTES_MAX,
                 at_least_one: true,
             };
@@ -202,15 +203,14 @@ impl MetadataLog {
             .map_or(Ok(()), |parent| self.disk.sync_dir(parent))
     }
 
-    // RENAME is_blank has_no_data
-    pub(crate) fn is_blank(&self) -> bool {
-        self.end == Offset::ZERO && self.checkpoints.latest().is_none()
+    pub(crate) fn has_no_data(&self) -> bool {
+        self.end_offset == Offset::ZERO && self.checkpoints.latest().is_none()
     }
 
     fn track_appended_batch(&mut self, batch: &Batch, decoded: CommittedBatch) {
         self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
         self.voters.collect_from(batch, batch.header().base_offset);
-        self.end = batch.header().next_offset();
+        self.end_offset = batch.header().next_offset();
         self.bytes_since_snapshot += batch.bytes().len() as u64;
         self.uncommitted.push_back(decoded);
     }
@@ -235,7 +235,11 @@ impl MetadataLog {
             records,
         };
         self.track_appended_batch(&batch, decoded);
-        assert_eq!(self.end, self.log.log_end_offset(), "all of it is appended");
+        assert_eq!(
+            self.end_offset,
+            self.log.log_end_offset(),
+            "all of it is appended"
+        );
         Ok(header.last_offset())
     }
 
@@ -246,7 +250,12 @@ impl MetadataLog {
         records: Vec<Record>,
         now: Now,
     ) -> Result<Offset, EmbeddedError> {
-        let batch = encode_batch(self.end, ControllerEpoch(epoch.0), now.wall, &records);
+        let batch = encode_batch(
+            self.end_offset,
+            ControllerEpoch(epoch.0),
+            now.wall,
+            &records,
+        );
         self.append_as_leader(&batch, epoch, records, now)
     }
 
@@ -272,7 +281,9 @@ impl MetadataLog {
         let value = message
             .to_bytes(0)
             .map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
-        let mut builder = BatchBuilder::new(self.end).leader_epoch(epoch).control();
+        let mut builder = BatchBuilder::new(self.end_offset)
+            .leader_epoch(epoch)
+            .control();
         builder.append(
             now.wall,
             Some(&ControlRecordType::LeaderChange.key()),
@@ -288,7 +299,7 @@ impl MetadataLog {
     pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
         let invalid = |reason: String| EmbeddedError::InvalidRecords(reason);
         let mut batches = Vec::new();
-        let mut next = self.end;
+        let mut next = self.end_offset;
         for batch in Batch::split_lenient(bytes) {
             let batch = batch.map_err(|error| invalid(error.to_string()))?;
             batch
@@ -312,7 +323,11 @@ impl MetadataLog {
         for (batch, decoded) in batches {
             self.track_appended_batch(&batch, decoded);
         }
-        assert_eq!(self.end, self.log.log_end_offset(), "all of it is appended");
+        assert_eq!(
+            self.end_offset,
+            self.log.log_end_offset(),
+            "all of it is appended"
+        );
         Ok(())
     }
 
@@ -320,13 +335,13 @@ impl MetadataLog {
     pub(crate) fn truncate(&mut self, to: Offset, now: Now) -> Result<(), EmbeddedError> {
         self.log.truncate_to(to, now)?;
         self.removal_due = now.instant;
-        self.end = to;
+        self.end_offset = to;
         self.voters.truncate(to);
         let latest = self.checkpoints.latest();
         self.epochs
             .retain(|(_, start)| *start < to || latest.is_some_and(|at| at.offset == *start));
         self.uncommitted.retain(|batch| batch.base_offset < to);
-        debug_assert_eq!(self.end, self.log.log_end_offset());
+        debug_assert_eq!(self.end_offset, self.log.log_end_offset());
         Ok(())
     }
 
@@ -343,12 +358,12 @@ impl MetadataLog {
         self.voters = self.checkpoints.voter_records(&*disk)?;
         self.log.truncate_fully_and_start_at(snapshot.offset, now)?;
         self.removal_due = now.instant;
-        self.end = snapshot.offset;
+        self.end_offset = snapshot.offset;
         self.epochs = vec![(snapshot.epoch, snapshot.offset)];
         self.uncommitted.clear();
         self.bytes_since_snapshot = 0;
         self.snapshot_is_corrupt = false;
-        self.checkpoints.remove_older(&*disk)?;
+        self.checkpoints.remove_older_snapshots(&*disk)?;
         Ok(records)
     }
 
@@ -403,13 +418,13 @@ impl MetadataLog {
         &mut self,
         from: Option<ScrubPosition>,
         bytes_max: u64,
-    ) -> Result<Option<Scrub>, LogError> {
+    ) -> Result<Option<ScrubJob>, LogError> {
         self.log.begin_scrub(from, bytes_max)
     }
 
     /// Applies the result of a scrub job. After corruption the log is rolled, so that the next
     /// snapshot can delete the corrupt segment.
-    pub(crate) fn finish_scrub(&mut self, scrub: &Scrub) -> Result<ScrubOutcome, LogError> {
+    pub(crate) fn finish_scrub(&mut self, scrub: &ScrubJob) -> Result<ScrubOutcome, LogError> {
         let scrubbed = self.log.finish_scrub(scrub)?;
         if scrubbed.new_corrupt_offsets.is_some() {
             self.log.roll_before_next_append();
@@ -418,7 +433,7 @@ impl MetadataLog {
     }
 
     pub(crate) fn begin_flush(&mut self) -> Result<Option<Flush>, LogError> {
-        if self.flushed_end() == self.end {
+        if self.flushed_end() == self.end_offset {
             return Ok(None);
         }
         self.log.begin_flush(FlushScope::All)
@@ -459,7 +474,7 @@ impl MetadataLog {
         self.checkpoints.add(snapshot);
         if self.checkpoints.latest() != Some(snapshot) {
             // A newer snapshot has been fetched from the leader in the meantime.
-            return self.checkpoints.remove_older(&*disk);
+            return self.checkpoints.remove_older_snapshots(&*disk);
         }
         self.bytes_since_snapshot = self.bytes_since_snapshot.saturating_sub(bytes);
         self.snapshot_is_corrupt = false;
@@ -471,7 +486,7 @@ impl MetadataLog {
             .epochs
             .partition_point(|(_, start)| *start <= snapshot.offset);
         self.epochs.drain(..kept.saturating_sub(1));
-        self.checkpoints.remove_older(&*disk)
+        self.checkpoints.remove_older_snapshots(&*disk)
     }
 
     /// Removes the files of deleted segments once their delay has expired.

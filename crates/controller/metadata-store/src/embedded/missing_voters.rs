@@ -22,8 +22,7 @@ pub(super) struct QuorumStatus {
 #[derive(Debug, Default)]
 pub(super) struct MissingVoters {
     failures: BTreeMap<BrokerId, CallError>,
-    // RENAME log_at next_warning_at
-    log_at: Option<Instant>,
+    next_warning_at: Option<Instant>,
 }
 
 impl MissingVoters {
@@ -42,14 +41,14 @@ impl MissingVoters {
         voters: &BTreeMap<BrokerId, Endpoint>,
     ) -> Option<String> {
         if status.has_leader {
-            self.log_at = None;
+            self.next_warning_at = None;
             return None;
         }
-        let log_at = *self.log_at.get_or_insert(now + WARNING_DELAY);
+        let log_at = *self.next_warning_at.get_or_insert(now + WARNING_DELAY);
         if now < log_at {
             return None;
         }
-        self.log_at = Some(now + WARNING_INTERVAL);
+        self.next_warning_at = Some(now + WARNING_INTERVAL);
         let missing: Vec<_> = self
             .failures
             .iter()

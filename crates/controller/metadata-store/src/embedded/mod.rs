@@ -162,8 +162,7 @@ pub struct Embedded {
     pub(crate) log: MetadataLog,
     bootstrap_metadata: BootstrapMetadata,
     /// Latest `metadata.version` that this member knows to be committed.
-    // RENAME level metadata_version
-    pub(crate) level: Option<MetadataVersion>,
+    pub(crate) metadata_version: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
     /// In-flight commits, each with the offset of its last record.
     pub(crate) pending_commits: VecDeque<(Ticket, Offset)>,
@@ -173,18 +172,15 @@ pub struct Embedded {
     snapshot_retry_at: Instant,
     /// The in-flight flush and the offset up to which it covers the log. Truncation lowers the
     /// offset.
-    // RENAME flush in_flight_flush
-    pub(crate) flush: Option<(JobId, Offset)>,
+    pub(crate) in_flight_flush: Option<(JobId, Offset)>,
     flush_began_at: Instant,
-    // RENAME next_job next_job_number
-    pub(crate) next_job: u64,
+    pub(crate) next_job_number: u64,
     pub(crate) scrubbing: ScrubState,
     missing_voters: MissingVoters,
     pub(crate) calls: BTreeMap<CallId, PendingRequest>,
     pub(crate) next_call: u64,
     /// Records or snapshot bytes of the response that is being handled.
-    // RENAME payload response_payload
-    pub(crate) payload: Option<Bytes>,
+    pub(crate) response_payload: Option<Bytes>,
     /// Epoch reported in [`StoreEvent::Elected`], until leadership is lost.
     pub(crate) elected_epoch: Option<ControllerEpoch>,
     campaigning: bool,
@@ -222,7 +218,7 @@ impl Embedded {
         let membership = files.load_membership(&*disk)?;
         let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
         let (log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
-        let may_bootstrap = !log.is_blank() || settings.existing_partition_dir.is_none();
+        let may_bootstrap = !log.has_no_data() || settings.existing_partition_dir.is_none();
         if !may_bootstrap {
             handle_lost_log(&settings)?;
         }
@@ -247,7 +243,7 @@ impl Embedded {
         let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
         let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
         let mut member = Self {
-            level: None,
+            metadata_version: None,
             settings,
             scrubbing,
             quorum,
@@ -258,13 +254,13 @@ impl Embedded {
             state_writer: StateWriter::new(durable_epoch),
             pending_snapshot: None,
             snapshot_retry_at: now.instant,
-            flush: None,
+            in_flight_flush: None,
             flush_began_at: now.instant,
-            next_job: 0,
+            next_job_number: 0,
             missing_voters: MissingVoters::default(),
             calls: BTreeMap::new(),
             next_call: 0,
-            payload: None,
+            response_payload: None,
             elected_epoch: None,
             campaigning: false,
             failed: false,
@@ -380,7 +376,7 @@ fn recover_membership(
 ) -> Result<Membership, EmbeddedError> {
     // A directory created by Kafka has no `voter-state` file. The node may vote if it has a log or
     // a stored vote, because either shows that the directory was not wiped.
-    let has_state = !log.is_blank() || election.voted.is_some();
+    let has_state = !log.has_no_data() || election.voted.is_some();
     let mut membership = stored.unwrap_or(Membership {
         has_voting_rights: has_state,
         ..Membership::default()
@@ -517,12 +513,12 @@ impl Store for Embedded {
         result: &io::Result<()>,
         effects: &mut Effects,
     ) -> bool {
-        let Some((_, up_to)) = self.flush.filter(|(pending, _)| *pending == job) else {
+        let Some((_, up_to)) = self.in_flight_flush.filter(|(pending, _)| *pending == job) else {
             return self.on_state_stored(now, job, result, effects)
                 || self.on_snapshot_flushed(now, job, result)
                 || self.on_scrubbed(now, job, result, effects);
         };
-        self.flush = None;
+        self.in_flight_flush = None;
         if let Err(error) = result {
             // The state of the disk is now unknown, and a later successful flush would prove
             // nothing.
@@ -575,7 +571,7 @@ impl Store for Embedded {
 
     fn next_deadline(&self) -> Instant {
         if self.campaigning && !self.failed {
-            let deadline = self.log.removal_due.min(self.scrubbing.due);
+            let deadline = self.log.removal_due.min(self.scrubbing.next_slice_at);
             match self.suspends_timeouts() {
                 true => deadline,
                 false => deadline.min(self.quorum.next_deadline()),

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{JobId, Output};
-use partition_log::{Scrub, ScrubPosition};
+use partition_log::{ScrubJob, ScrubPosition};
 use types::{Instant, Now};
 
 use super::{Embedded, EmbeddedError};
@@ -27,10 +27,9 @@ const INITIAL_DELAY_MAX: Duration = Duration::from_secs(3600);
 pub(crate) struct ScrubState {
     /// Pause between passes, or `None` if periodic scrubbing is disabled.
     pass_interval: Option<Duration>,
-    // RENAME due next_slice_at
-    pub(crate) due: Instant,
+    pub(crate) next_slice_at: Instant,
     position: Option<ScrubPosition>,
-    in_flight: Option<(JobId, Arc<Scrub>)>,
+    in_flight: Option<(JobId, Arc<ScrubJob>)>,
     /// Whether a read has hit corruption since the last pass. Repeated hits trigger only one pass.
     corruption_suspected: bool,
 }
@@ -41,7 +40,7 @@ impl ScrubState {
         let pass_interval = interval.map(|interval| interval / 2);
         Self {
             pass_interval,
-            due: pass_interval.map_or(Instant::NEVER, |pass_interval| {
+            next_slice_at: pass_interval.map_or(Instant::NEVER, |pass_interval| {
                 now + pass_interval.min(INITIAL_DELAY_MAX)
             }),
             position: None,
@@ -54,7 +53,7 @@ impl ScrubState {
     pub(crate) fn request_pass(&mut self) {
         if !self.corruption_suspected {
             self.corruption_suspected = true;
-            self.due = Instant(0);
+            self.next_slice_at = Instant(0);
         }
     }
 }
@@ -62,13 +61,13 @@ impl ScrubState {
 impl Embedded {
     /// Starts scrubbing the next slice if it is due.
     pub(crate) fn maybe_scrub(&mut self, now: Now, effects: &mut Effects) {
-        if self.scrubbing.due > now.instant || self.scrubbing.in_flight.is_some() {
+        if self.scrubbing.next_slice_at > now.instant || self.scrubbing.in_flight.is_some() {
             return;
         }
         match self.log.begin_scrub(self.scrubbing.position, SLICE_BYTES) {
             Ok(Some(scrub)) => {
                 let (job, scrub) = (self.next_job_id(), Arc::new(scrub));
-                self.scrubbing.due = Instant::NEVER;
+                self.scrubbing.next_slice_at = Instant::NEVER;
                 self.scrubbing.in_flight = Some((job, Arc::clone(&scrub)));
                 effects.outputs.push(Output::Run(job, scrub));
             }
@@ -92,7 +91,7 @@ impl Embedded {
         }
         self.scrubbing.position = None;
         let pass_interval = self.scrubbing.pass_interval;
-        self.scrubbing.due =
+        self.scrubbing.next_slice_at =
             pass_interval.map_or(Instant::NEVER, |pass_interval| now.instant + pass_interval);
         self.scrubbing.corruption_suspected = false;
     }
@@ -125,7 +124,7 @@ impl Embedded {
                     );
                 }
                 self.scrubbing.position = scrubbed.next;
-                self.scrubbing.due = now.instant + SLICE_INTERVAL;
+                self.scrubbing.next_slice_at = now.instant + SLICE_INTERVAL;
                 if scrubbed.next.is_none() {
                     self.end_pass(now, effects);
                 }

@@ -9,10 +9,8 @@ use quorum_core::{ElectionState, Membership};
 use serde_json::{Value, json};
 use types::{BrokerId, LeaderEpoch};
 
-// RENAME QUORUM_STATE QUORUM_STATE_FILE
-const QUORUM_STATE: &str = "quorum-state";
-// RENAME VOTER_STATE VOTER_STATE_FILE
-const VOTER_STATE: &str = "voter-state";
+const QUORUM_STATE_FILE: &str = "quorum-state";
+const VOTER_STATE_FILE: &str = "voter-state";
 
 #[derive(Clone, Debug)]
 pub(crate) struct StateFiles {
@@ -48,7 +46,7 @@ impl StateFiles {
 
     /// Loads the election state, or returns `None` for a new directory.
     pub(crate) fn load_election(&self, disk: &dyn Disk) -> io::Result<Option<ElectionState>> {
-        let Some((path, value)) = self.load(disk, QUORUM_STATE)? else {
+        let Some((path, value)) = self.load(disk, QUORUM_STATE_FILE)? else {
             return Ok(None);
         };
         let number = |field: &str, default: Option<i32>| {
@@ -88,12 +86,12 @@ impl StateFiles {
             id(election.voted),
             voters.join(",")
         );
-        disk.write_atomically(&self.directory.join(QUORUM_STATE), content.as_bytes())
+        disk.write_atomically(&self.directory.join(QUORUM_STATE_FILE), content.as_bytes())
     }
 
     /// Loads the membership, or returns `None` if the file does not exist.
     pub(crate) fn load_membership(&self, disk: &dyn Disk) -> io::Result<Option<Membership>> {
-        let Some((path, value)) = self.load(disk, VOTER_STATE)? else {
+        let Some((path, value)) = self.load(disk, VOTER_STATE_FILE)? else {
             return Ok(None);
         };
         let flag = |field: &str| {
@@ -123,7 +121,7 @@ impl StateFiles {
             "full": membership.has_voting_rights,
         });
         disk.write_atomically(
-            &self.directory.join(VOTER_STATE),
+            &self.directory.join(VOTER_STATE_FILE),
             content.to_string().as_bytes(),
         )
     }

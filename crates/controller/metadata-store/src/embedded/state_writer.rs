@@ -146,7 +146,7 @@ impl Embedded {
         let is_leader = self.quorum.state() == State::Leader;
         match self.state_writer.waiting_list().filter(|_| !is_leader) {
             Some(held) => held.push(HeldMessage::Request(tag, to, request)),
-            None => self.send(now, tag, to, &request, effects),
+            None => self.send_request(now, tag, to, &request, effects),
         }
     }
 
@@ -233,7 +233,7 @@ impl Embedded {
                 HeldMessage::Request(tag, ..) if self.quorum.request_destination(tag).is_none() => {
                 }
                 HeldMessage::Request(tag, to, request) => {
-                    self.send(now, tag, to, &request, effects)
+                    self.send_request(now, tag, to, &request, effects)
                 }
             }
         }
@@ -243,7 +243,7 @@ impl Embedded {
 
     fn extend_timeouts(&mut self, now: Now, began_at: Instant) {
         let store_time = now.instant.since(began_at);
-        self.quorum.on_stored(store_time);
+        self.quorum.on_state_persisted(store_time);
         if store_time > self.settings.election_timeout / 2 {
             tracing::warn!(
                 name: "the metadata disk is slow", path = %self.settings.directory.display(),

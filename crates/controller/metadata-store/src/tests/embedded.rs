@@ -81,8 +81,7 @@ fn directory() -> PathBuf {
     PathBuf::from("/data/__cluster_metadata-0")
 }
 
-// RENAME open open_member
-fn open(
+fn open_member(
     disk: &SimDisk,
     instance: usize,
     count: usize,
@@ -145,7 +144,7 @@ impl TestQuorum {
         let member = |instance: usize| {
             let disk = SimDisk::new();
             let mut effects = Effects::default();
-            let (store, directory) = open(&disk, instance, count, seed, now, &mut effects);
+            let (store, directory) = open_member(&disk, instance, count, seed, now, &mut effects);
             Member {
                 store,
                 events: effects.events,
@@ -231,7 +230,7 @@ impl TestQuorum {
                     SimEvent::Response(from, call.id, Err(CallError::TimedOut)),
                 );
             }
-            SimEvent::Request(to, from, call) => self.serve(to, from, call),
+            SimEvent::Request(to, from, call) => self.serve_request(to, from, call),
             SimEvent::Response(instance, call, result) => {
                 self.with_store(instance, |store, now, effects| {
                     store.on_call_completed(now, call, &result, effects)
@@ -308,8 +307,7 @@ impl TestQuorum {
         self.advance(FLUSH_TIME);
     }
 
-    // RENAME serve serve_request
-    fn serve(&mut self, instance: usize, from: usize, call: Call) {
+    fn serve_request(&mut self, instance: usize, from: usize, call: Call) {
         let frame = call.request.encode(call.request.versions().highest(), 1);
         let bytes = frame.expect("it fits").into_bytes().expect("in memory");
         let (header, reader) = decode_request_header(bytes).expect("a request");
@@ -414,7 +412,7 @@ impl TestQuorum {
         });
         let mut effects = Effects::default();
         let count = self.members.len() + 1;
-        let (store, directory) = open(&disk, instance, count, 99, self.now, &mut effects);
+        let (store, directory) = open_member(&disk, instance, count, 99, self.now, &mut effects);
         let reported = effects.events;
         let member = Member {
             store,

@@ -13,8 +13,7 @@ use super::operations::OperationPurpose;
 use super::{Role, Zookeeper};
 use crate::{CommittedBatch, Effects, StoreEvent};
 
-// RENAME IN_FLIGHT_MAX IN_FLIGHT_WRITES_MAX
-const IN_FLIGHT_MAX: usize = 8;
+const IN_FLIGHT_WRITES_MAX: usize = 8;
 
 impl Zookeeper {
     /// Sends queued writes until the in-flight limit is reached.
@@ -26,7 +25,7 @@ impl Zookeeper {
             if !self.connected
                 || active.is_stepping_down
                 || active.is_in_doubt
-                || active.in_flight.len() >= IN_FLIGHT_MAX
+                || active.in_flight.len() >= IN_FLIGHT_WRITES_MAX
             {
                 break;
             }

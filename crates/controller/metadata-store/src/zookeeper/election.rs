@@ -44,8 +44,8 @@ impl Zookeeper {
     fn read_controller_znodes(&mut self, epoch: OperationPurpose, effects: &mut Effects) {
         self.controller_owner = None;
         self.reread_controller_at = Instant::NEVER;
-        self.get(epoch, paths::CONTROLLER_EPOCH, effects);
-        self.get(OperationPurpose::Controller, paths::CONTROLLER, effects);
+        self.read_znode(epoch, paths::CONTROLLER_EPOCH, effects);
+        self.read_znode(OperationPurpose::Controller, paths::CONTROLLER, effects);
     }
 
     pub(super) fn on_cluster_id(&mut self, now: Now, result: Result, effects: &mut Effects) {
@@ -139,7 +139,7 @@ impl Zookeeper {
     pub(super) fn on_controller(&mut self, now: Now, result: Result, effects: &mut Effects) {
         let owner = match result {
             Ok(OperationResponse::Node(data, stat)) => match content::read_controller(&data) {
-                Ok(broker) => Some((broker, stat.owner)),
+                Ok(broker) => Some((broker, stat.ephemeral_owner)),
                 Err(reason) => {
                     let path = paths::CONTROLLER;
                     tracing::error!(
@@ -156,7 +156,7 @@ impl Zookeeper {
         self.controller_owner = Some(owner);
         let was_vacant = std::mem::replace(&mut self.was_controller_absent, owner.is_none());
         if self.was_controller_absent && !was_vacant && now.instant < self.defer_elections_until {
-            self.elect_at = self.elect_at.max(now.instant + HEAD_START);
+            self.next_election_at = self.next_election_at.max(now.instant + HEAD_START);
         }
         let Some((epoch, version)) = self.epoch else {
             return;
@@ -187,7 +187,11 @@ impl Zookeeper {
                 // produced this owner and epoch version, so the election succeeded.
                 if let Some(attempt) = self.pending_election {
                     if is_local && attempt == (epoch, version) {
-                        return self.get(OperationPurpose::LastCommit, paths::COMMIT, effects);
+                        return self.read_znode(
+                            OperationPurpose::LastCommit,
+                            paths::COMMIT,
+                            effects,
+                        );
                     }
                     self.pending_election = None;
                 }
@@ -271,7 +275,7 @@ impl Zookeeper {
     }
 
     pub(super) fn maybe_start_election(&mut self, now: Now, effects: &mut Effects) {
-        if !self.can_start_election() || self.elect_at > now.instant {
+        if !self.can_start_election() || self.next_election_at > now.instant {
             return;
         }
         let Some((epoch, version)) = self.epoch else {
@@ -290,7 +294,7 @@ impl Zookeeper {
             });
         }
         if self.should_yield_election() {
-            self.elect_at = now.instant + HEAD_START;
+            self.next_election_at = now.instant + HEAD_START;
             return self.submit(
                 OperationPurpose::DeleteStaleController,
                 Operation::Write(writes),
@@ -341,7 +345,7 @@ impl Zookeeper {
                 if let Err(missing) = missing {
                     tracing::error!("cannot become the active controller: {missing}");
                 }
-                self.elect_at = now.instant + RETRY_BACKOFF;
+                self.next_election_at = now.instant + RETRY_BACKOFF;
                 self.refresh_controller(effects);
             }
             // Another node won, or the epoch has changed since it was read.
@@ -351,7 +355,7 @@ impl Zookeeper {
                     "cannot become the active controller: {}",
                     describe_failure(&other)
                 );
-                self.elect_at = now.instant + RETRY_BACKOFF;
+                self.next_election_at = now.instant + RETRY_BACKOFF;
                 self.refresh_controller(effects);
             }
         }
@@ -456,7 +460,7 @@ impl Zookeeper {
     /// Releases `/controller` and backs off, because another node may be able to read the znodes.
     fn abandon_election(&mut self, now: Now, term: &Term, reason: &str, effects: &mut Effects) {
         tracing::error!("cannot become the active controller: {reason}");
-        self.elect_at = now.instant + RETRY_BACKOFF;
+        self.next_election_at = now.instant + RETRY_BACKOFF;
         self.release_controller_znode(term, effects);
     }
 

@@ -17,20 +17,20 @@ type Result = std::result::Result<OperationResponse, ZookeeperError>;
 impl Zookeeper {
     /// Watches the shared znodes for the lifetime of the connection.
     pub(super) fn watch_shared(&mut self, effects: &mut Effects) {
-        for path in paths::SHARED {
+        for path in paths::SHARED_PATHS {
             self.watch_subtree(path, effects);
         }
     }
 
     /// Re-reads all shared znodes to find changes made while the node was disconnected.
     pub(super) fn refresh_all_shared(&mut self, effects: &mut Effects) {
-        for root in paths::SHARED {
+        for root in paths::SHARED_PATHS {
             self.list_shared(root, effects);
         }
     }
 
     pub(super) fn refresh_shared(&mut self, path: &str, effects: &mut Effects) {
-        self.get(OperationPurpose::Shared(path.to_owned()), path, effects);
+        self.read_znode(OperationPurpose::Shared(path.to_owned()), path, effects);
     }
 
     fn list_shared(&mut self, path: &str, effects: &mut Effects) {
@@ -42,8 +42,7 @@ impl Zookeeper {
         );
     }
 
-    // RENAME on_shared on_shared_znode
-    pub(super) fn on_shared(
+    pub(super) fn on_shared_znode(
         &mut self,
         now: Now,
         path: String,

@@ -43,10 +43,8 @@ pub(super) struct IdOwner {
     /// Version of the broker znode.
     version: i32,
     /// Endpoints from the znode that have not been probed yet, excluding this node's own.
-    // RENAME unprobed unprobed_endpoints
-    unprobed: Vec<Endpoint>,
-    // RENAME call in_flight_probe
-    call: Option<(CallId, Endpoint)>,
+    unprobed_endpoints: Vec<Endpoint>,
+    in_flight_probe: Option<(CallId, Endpoint)>,
     /// Whether all probed endpoints refused the connection.
     all_refused: bool,
 }
@@ -139,15 +137,15 @@ impl Zookeeper {
         };
         let others = registered.iter().filter(|it| !is_local(it));
         self.id_owner = Some(IdOwner {
-            session: stat.owner,
+            session: stat.ephemeral_owner,
             version: stat.version,
-            unprobed: others
+            unprobed_endpoints: others
                 .map(|it| Endpoint {
                     host: it.host.to_string(),
                     port: it.port,
                 })
                 .collect(),
-            call: None,
+            in_flight_probe: None,
             all_refused: true,
         });
         self.probe_id_owner(now, effects);
@@ -159,13 +157,13 @@ impl Zookeeper {
         let Some(owner) = &mut self.id_owner else {
             return;
         };
-        if let Some(endpoint) = owner.unprobed.pop() {
+        if let Some(endpoint) = owner.unprobed_endpoints.pop() {
             self.probe_count += 1;
             let request = ApiVersionsRequest::default();
             let correlation = i32::try_from(self.probe_count & 0x7fff_ffff).unwrap_or(0);
             if let Ok(frame) = encode_request(0, correlation, Some("controller"), &request) {
                 let id = CallId(FIRST_CALL_ID + self.probe_count);
-                owner.call = Some((id, endpoint.clone()));
+                owner.in_flight_probe = Some((id, endpoint.clone()));
                 effects.outputs.push(Output::Call(Call {
                     id,
                     peer: self.settings.node,
@@ -205,7 +203,7 @@ impl Zookeeper {
         let Some(owner) = &mut self.id_owner else {
             return true;
         };
-        let Some((_, endpoint)) = owner.call.take_if(|(id, _)| *id == call) else {
+        let Some((_, endpoint)) = owner.in_flight_probe.take_if(|(id, _)| *id == call) else {
             return true;
         };
         if result.is_ok() {

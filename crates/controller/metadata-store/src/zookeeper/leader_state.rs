@@ -59,10 +59,8 @@ struct PendingCommit {
     /// Records that have not been sent yet.
     records: VecDeque<Record>,
     /// Number of records that are committed and reported.
-    // RENAME reported reported_count
-    reported: usize,
-    // RENAME sent in_flight_count
-    sent: usize,
+    reported_count: usize,
+    in_flight_count: usize,
     /// Whether some records were dropped because they cannot be written.
     has_dropped_records: bool,
     /// Whether the committed records assign partitions whose znodes do not exist yet. This
@@ -161,7 +159,7 @@ impl LeaderState {
         cleanups.extend(migrate_legacy_security_znodes(cache, &image, &mut shared));
         Self {
             shared,
-            acl_ids: AclIdGenerator::after(term.epoch, &image),
+            acl_ids: AclIdGenerator::resume(term.epoch, &image),
             external_changes: BTreeMap::new(),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, records),
@@ -200,8 +198,8 @@ impl LeaderState {
         self.commits.push_back(PendingCommit {
             ticket,
             records: records.into(),
-            reported: 0,
-            sent: 0,
+            reported_count: 0,
+            in_flight_count: 0,
             has_dropped_records: false,
             is_unfinished: false,
         });
@@ -238,7 +236,7 @@ impl LeaderState {
             match base.plan_chunk(&chunk) {
                 Ok((image, planned)) => {
                     let records: Vec<Record> = commit.records.drain(..count).collect();
-                    commit.sent += count;
+                    commit.in_flight_count += count;
                     self.apply_plan(image, &planned);
                     return Some(self.begin_write(now, records, planned, WriteOrigin::Controller));
                 }
@@ -331,7 +329,7 @@ impl LeaderState {
         let dropped = std::mem::take(&mut commit.records).len();
         self.next_offset = Offset(self.next_offset.0 - i64::try_from(dropped).unwrap_or(0));
         commit.has_dropped_records = true;
-        if commit.sent == 0 {
+        if commit.in_flight_count == 0 {
             let ticket = commit.ticket;
             self.commits.remove(index);
             self.failed_commit_events
@@ -415,9 +413,9 @@ impl LeaderState {
     ) -> Option<StoreEvent> {
         let commit = self.commits.front_mut()?;
         commit.is_unfinished = is_unfinished;
-        commit.reported += count;
-        commit.sent -= count;
-        if commit.sent == 0 && commit.records.is_empty() {
+        commit.reported_count += count;
+        commit.in_flight_count -= count;
+        if commit.in_flight_count == 0 && commit.records.is_empty() {
             let PendingCommit {
                 ticket,
                 has_dropped_records: is_incomplete,
@@ -439,10 +437,10 @@ impl LeaderState {
     pub(super) fn abort_commits(self, effects: &mut Effects) {
         for commit in self.commits {
             let ticket = commit.ticket;
-            effects.events.push(match commit.sent {
+            effects.events.push(match commit.in_flight_count {
                 0 if !commit.is_unfinished => StoreEvent::PartiallyCommitted {
                     ticket,
-                    records: commit.reported,
+                    records: commit.reported_count,
                 },
                 _ => StoreEvent::OutcomeUnknown { ticket },
             });
@@ -453,7 +451,7 @@ impl LeaderState {
     pub(super) fn discard_in_flight(&mut self) {
         self.in_flight.clear();
         for commit in &mut self.commits {
-            commit.sent = 0;
+            commit.in_flight_count = 0;
         }
     }
 }

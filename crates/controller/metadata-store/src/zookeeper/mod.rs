@@ -95,8 +95,7 @@ pub struct Zookeeper {
     dead_controller: Option<(ControllerEpoch, BrokerId)>,
     /// Epoch and `/controller_epoch` version that the in-flight election would produce.
     pending_election: Option<(ControllerEpoch, i32)>,
-    // RENAME elect_at next_election_at
-    elect_at: Instant,
+    next_election_at: Instant,
     /// Until this time, other nodes get a head start in elections.
     defer_elections_until: Instant,
     was_controller_absent: bool,
@@ -143,7 +142,7 @@ impl Zookeeper {
             controller_owner: None,
             dead_controller: None,
             pending_election: None,
-            elect_at: Instant(0),
+            next_election_at: Instant(0),
             defer_elections_until: Instant(0),
             was_controller_absent: false,
             reread_controller_at: Instant::NEVER,
@@ -340,7 +339,7 @@ impl Store for Zookeeper {
                 }
             }
             ZookeeperEvent::Changed(number, path, change) if number == self.session_number => {
-                self.on_changed(now, &path, change, effects);
+                self.on_znode_changed(now, &path, change, effects);
             }
             // The event belongs to an earlier session.
             ZookeeperEvent::Session(..) | ZookeeperEvent::Changed(..) => {}
@@ -375,7 +374,7 @@ impl Store for Zookeeper {
         if self.reread_controller_at <= now.instant {
             self.refresh_controller(effects);
         }
-        if self.elect_at <= now.instant {
+        if self.next_election_at <= now.instant {
             self.maybe_start_election(now, effects);
         }
         if self.connected {
@@ -388,7 +387,7 @@ impl Store for Zookeeper {
             return Instant::NEVER;
         }
         let elect_at = if self.can_start_election() {
-            self.elect_at
+            self.next_election_at
         } else {
             Instant::NEVER
         };

@@ -15,8 +15,7 @@ use crate::Effects;
 const RETENTION: Duration = Duration::from_secs(15 * 60);
 /// Maximum number of notifications deleted per round under each parent.
 const DELETIONS_PER_ROUND_MAX: usize = 1_000;
-// RENAME PREFIXES NOTIFICATION_PREFIXES
-const PREFIXES: [&str; 2] = ["acl_changes_", "config_change_"];
+const NOTIFICATION_PREFIXES: [&str; 2] = ["acl_changes_", "config_change_"];
 
 /// Notifications found by the last scan, which the next scan deletes.
 #[derive(Debug)]
@@ -51,7 +50,7 @@ impl Zookeeper {
             // Another process may already have deleted the znode.
             self.submit(OperationPurpose::Deletion, delete, effects);
         }
-        for parent in paths::NOTIFICATIONS {
+        for parent in paths::NOTIFICATION_PATHS {
             let purpose = OperationPurpose::Notifications(parent);
             self.submit(purpose, Operation::Children(parent.to_owned()), effects);
         }
@@ -65,8 +64,11 @@ impl Zookeeper {
         if let (Role::Active(active), Ok(OperationResponse::Children(names))) =
             (&mut self.role, result)
         {
-            let is_notification =
-                |name: &String| PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+            let is_notification = |name: &String| {
+                NOTIFICATION_PREFIXES
+                    .iter()
+                    .any(|prefix| name.starts_with(prefix))
+            };
             let names = names.iter().filter(|name| is_notification(name));
             let paths = names.take(DELETIONS_PER_ROUND_MAX);
             let paths = paths.map(|name| format!("{parent}/{name}"));

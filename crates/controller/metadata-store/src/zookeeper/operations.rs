@@ -82,8 +82,12 @@ impl Zookeeper {
         effects.outputs.push(Output::Zookeeper(request));
     }
 
-    // RENAME get read_znode
-    pub(super) fn get(&mut self, purpose: OperationPurpose, path: &str, effects: &mut Effects) {
+    pub(super) fn read_znode(
+        &mut self,
+        purpose: OperationPurpose,
+        path: &str,
+        effects: &mut Effects,
+    ) {
         self.submit(purpose, Operation::Get(path.to_owned()), effects);
     }
 
@@ -187,7 +191,7 @@ impl Zookeeper {
         }
         self.watch_znode(paths::CONTROLLER, effects);
         self.watch_subtree(paths::BROKER_IDS, effects);
-        self.get(OperationPurpose::ClusterId, paths::CLUSTER_ID, effects);
+        self.read_znode(OperationPurpose::ClusterId, paths::CLUSTER_ID, effects);
         self.refresh_controller(effects);
         let ids = Operation::Children(paths::BROKER_IDS.to_owned());
         self.submit(OperationPurpose::BrokerIds, ids, effects);
@@ -203,7 +207,7 @@ impl Zookeeper {
             }
             Role::Active(_) => {
                 self.watch_shared(effects);
-                self.get(OperationPurpose::LastCommit, paths::COMMIT, effects);
+                self.read_znode(OperationPurpose::LastCommit, paths::COMMIT, effects);
             }
         }
     }
@@ -241,7 +245,7 @@ impl Zookeeper {
         ];
         let purpose = OperationPurpose::CreateInitialZnode(paths::COMMIT.to_owned());
         self.submit(purpose, Operation::Write(marker_writes), effects);
-        self.get(OperationPurpose::ReadMarker, paths::COMMIT, effects);
+        self.read_znode(OperationPurpose::ReadMarker, paths::COMMIT, effects);
     }
 
     fn create_initial_znodes(&mut self, effects: &mut Effects) {
@@ -302,10 +306,10 @@ impl Zookeeper {
             OperationPurpose::SyncedEpoch => self.on_epoch(now, result, EpochRead::Synced, effects),
             OperationPurpose::Controller => self.on_controller(now, result, effects),
             OperationPurpose::BrokerIds => self.on_broker_ids(result, effects),
-            OperationPurpose::Broker(broker) => self.on_broker(broker, result, effects),
+            OperationPurpose::Broker(broker) => self.on_broker_znode(broker, result, effects),
             OperationPurpose::Registration => self.on_registration(now, result, effects),
             OperationPurpose::RegistrationOwner => self.on_registration_owner(now, result, effects),
-            OperationPurpose::Data(path) => self.on_data(now, path, result, effects),
+            OperationPurpose::Data(path) => self.on_znode_data(now, path, result, effects),
             OperationPurpose::Children(path) => self.on_children(now, path, result, effects),
             OperationPurpose::Election | OperationPurpose::DeleteStaleController => {
                 self.on_election(now, result, effects)
@@ -323,7 +327,7 @@ impl Zookeeper {
                     tracing::error!("the znode {path} cannot be created: {error}");
                 }
             }
-            OperationPurpose::Shared(path) => self.on_shared(now, path, result, effects),
+            OperationPurpose::Shared(path) => self.on_shared_znode(now, path, result, effects),
             OperationPurpose::SharedChildren(path) => {
                 self.on_shared_children(&path, result, effects)
             }
@@ -346,8 +350,7 @@ impl Zookeeper {
         }
     }
 
-    // RENAME on_changed on_znode_changed
-    pub(super) fn on_changed(
+    pub(super) fn on_znode_changed(
         &mut self,
         now: Now,
         path: &str,

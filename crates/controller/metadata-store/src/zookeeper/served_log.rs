@@ -24,14 +24,11 @@ struct EncodedBatch {
 pub(super) struct ServedLog {
     epoch: ControllerEpoch,
     /// End offset of the snapshot, which is also the log start offset.
-    // RENAME start start_offset
-    start: Offset,
+    start_offset: Offset,
     snapshot: Bytes,
     batches: VecDeque<EncodedBatch>,
-    // RENAME end end_offset
-    end: Offset,
-    // RENAME bytes batch_bytes
-    bytes: u64,
+    end_offset: Offset,
+    batch_bytes: u64,
 }
 
 fn encode_snapshot(
@@ -61,20 +58,20 @@ impl ServedLog {
     ) -> Self {
         Self {
             epoch,
-            start,
+            start_offset: start,
             snapshot: encode_snapshot(epoch, written_at, &mut records.iter().cloned()),
             batches: VecDeque::new(),
-            end: start,
-            bytes: 0,
+            end_offset: start,
+            batch_bytes: 0,
         }
     }
 
     pub(super) fn end(&self) -> Offset {
-        self.end
+        self.end_offset
     }
 
     pub(super) fn bytes_since_snapshot(&self) -> u64 {
-        self.bytes
+        self.batch_bytes
     }
 
     pub(super) fn append(&mut self, batch: &CommittedBatch) {
@@ -84,8 +81,8 @@ impl ServedLog {
             batch.written_at,
             &batch.records,
         );
-        self.bytes += bytes.len() as u64;
-        self.end = batch.last_offset.next();
+        self.batch_bytes += bytes.len() as u64;
+        self.end_offset = batch.last_offset.next();
         let last_offset = batch.last_offset;
         self.batches.push_back(EncodedBatch { last_offset, bytes });
     }
@@ -96,11 +93,11 @@ impl ServedLog {
         written_at: Timestamp,
         records: &mut dyn Iterator<Item = Record>,
     ) {
-        if end <= self.start || end > self.end {
+        if end <= self.start_offset || end > self.end_offset {
             return;
         }
         self.snapshot = encode_snapshot(self.epoch, written_at, records);
-        self.start = end;
+        self.start_offset = end;
         while self
             .batches
             .front()
@@ -108,7 +105,7 @@ impl ServedLog {
         {
             self.batches.pop_front();
         }
-        self.bytes = self
+        self.batch_bytes = self
             .batches
             .iter()
             .map(|batch| batch.bytes.len() as u64)
@@ -124,14 +121,18 @@ impl ServedLog {
 
     fn fetch_outcome(&self, requested: LogPosition) -> FetchPlan {
         let is_same_epoch = requested.epoch.0 == self.epoch.0;
-        if requested.offset < self.start || requested.offset == self.start && !is_same_epoch {
+        if requested.offset < self.start_offset
+            || requested.offset == self.start_offset && !is_same_epoch
+        {
             // Another controller's log is not a prefix of this one, so the fetcher must load the
             // snapshot.
-            FetchPlan::Snapshot(self.position(self.start))
-        } else if requested.offset > self.end || !is_same_epoch {
-            FetchPlan::Diverging(self.position(self.end))
+            FetchPlan::Snapshot(self.position(self.start_offset))
+        } else if requested.offset > self.end_offset || !is_same_epoch {
+            FetchPlan::Diverging(self.position(self.end_offset))
         } else {
-            FetchPlan::Read { until: self.end }
+            FetchPlan::Read {
+                until: self.end_offset,
+            }
         }
     }
 
@@ -181,7 +182,7 @@ impl Zookeeper {
             records: Records::default(),
         };
         if let Role::Active(active) = &self.role {
-            fetched.log_start_offset = active.log.start;
+            fetched.log_start_offset = active.log.start_offset;
             if rejection.is_none() {
                 fetched.outcome = active.log.fetch_outcome(request.log_end);
             }
@@ -207,7 +208,7 @@ impl Zookeeper {
             return Err(QuorumError::NotLeader);
         };
         let log = &active.log;
-        if request.snapshot != log.position(log.start) {
+        if request.snapshot != log.position(log.start_offset) {
             return Err(QuorumError::NoSnapshot);
         }
         let size = log.snapshot.len();

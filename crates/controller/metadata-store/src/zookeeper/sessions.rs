@@ -46,7 +46,7 @@ impl Zookeeper {
             Err(ZookeeperError::WriteFailed { .. }) => {
                 // The znode already exists. Check which session owns it.
                 let path = paths::broker_id(self.settings.node);
-                self.get(OperationPurpose::RegistrationOwner, &path, effects);
+                self.read_znode(OperationPurpose::RegistrationOwner, &path, effects);
             }
             Err(error) => tracing::error!("cannot register this broker in ZooKeeper: {error}"),
         }
@@ -69,7 +69,7 @@ impl Zookeeper {
     ) {
         let session_id = self.session.map(|(id, _)| id);
         match result {
-            Ok(OperationResponse::Node(_, stat)) if Some(stat.owner) == session_id => {
+            Ok(OperationResponse::Node(_, stat)) if Some(stat.ephemeral_owner) == session_id => {
                 self.on_registered(now, effects)
             }
             Ok(OperationResponse::Node(..)) if self.is_registered => {
@@ -100,7 +100,7 @@ impl Zookeeper {
             self.on_broker_down(broker, effects);
         }
         for broker in ids {
-            self.get(
+            self.read_znode(
                 OperationPurpose::Broker(broker),
                 &paths::broker_id(broker),
                 effects,
@@ -108,8 +108,12 @@ impl Zookeeper {
         }
     }
 
-    // RENAME on_broker on_broker_znode
-    pub(super) fn on_broker(&mut self, broker: BrokerId, result: Result, effects: &mut Effects) {
+    pub(super) fn on_broker_znode(
+        &mut self,
+        broker: BrokerId,
+        result: Result,
+        effects: &mut Effects,
+    ) {
         match result {
             Ok(OperationResponse::Node(data, stat)) => {
                 match registrations::read_broker_address(&data) {
@@ -133,7 +137,7 @@ impl Zookeeper {
         address: BrokerAddress,
         effects: &mut Effects,
     ) {
-        let created = stat.created;
+        let created = stat.created_zxid;
         let previous_zxid = self
             .brokers
             .get(&broker)
@@ -172,13 +176,13 @@ impl Zookeeper {
     ) {
         match change {
             Change::Created | Change::Data => {
-                self.get(
+                self.read_znode(
                     OperationPurpose::Broker(broker),
                     &paths::broker_id(broker),
                     effects,
                 );
                 if broker == self.settings.node && self.is_registered {
-                    self.get(
+                    self.read_znode(
                         OperationPurpose::RegistrationOwner,
                         &paths::broker_id(broker),
                         effects,

@@ -27,11 +27,11 @@ const ROOT_PATHS: [&str; 11] = [
 impl Zookeeper {
     /// Sets the watches and then reads the tree, without waiting in between.
     pub(super) fn start_caching(&mut self, effects: &mut Effects) {
-        for path in paths::WATCHED {
+        for path in paths::WATCHED_PATHS {
             self.watch_subtree(path, effects);
         }
         self.watch_shared(effects);
-        let read = ROOT_PATHS.into_iter().chain(paths::SHARED);
+        let read = ROOT_PATHS.into_iter().chain(paths::SHARED_PATHS);
         for path in read.chain(paths::config_parents()) {
             self.load_into_cache(path, effects);
         }
@@ -39,7 +39,7 @@ impl Zookeeper {
 
     /// Removes the watches on znodes that only the controller changes.
     pub(super) fn stop_caching(&mut self, effects: &mut Effects) {
-        for path in paths::WATCHED {
+        for path in paths::WATCHED_PATHS {
             let path = path.to_owned();
             let recursive = true;
             self.submit(
@@ -57,7 +57,7 @@ impl Zookeeper {
         }
         if matches!(scope, ReadScope::Data | ReadScope::All) {
             self.pending_reads += 1;
-            self.get(OperationPurpose::Data(path.to_owned()), path, effects);
+            self.read_znode(OperationPurpose::Data(path.to_owned()), path, effects);
         }
         if matches!(scope, ReadScope::Children | ReadScope::All) {
             self.pending_reads += 1;
@@ -70,8 +70,7 @@ impl Zookeeper {
         }
     }
 
-    // RENAME on_data on_znode_data
-    pub(super) fn on_data(
+    pub(super) fn on_znode_data(
         &mut self,
         now: Now,
         path: String,
@@ -139,7 +138,7 @@ impl Zookeeper {
             Change::Data => {
                 if matches!(read_scope(path), ReadScope::Data | ReadScope::All) {
                     self.pending_reads += 1;
-                    self.get(OperationPurpose::Data(path.to_owned()), path, effects);
+                    self.read_znode(OperationPurpose::Data(path.to_owned()), path, effects);
                 }
             }
             Change::Deleted => {

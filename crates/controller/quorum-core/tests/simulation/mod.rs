@@ -79,13 +79,11 @@ fn position(entries: &[Entry], end: usize) -> LogPosition {
 struct ParkedFetch {
     deadline: Instant,
     from: BrokerId,
-    // RENAME run sender_incarnation
-    run: u64,
+    sender_incarnation: u64,
     tag: RequestTag,
     request: FetchRequest,
     /// The high watermark when the request arrived.
-    // RENAME reported initial_high_watermark
-    reported: Option<Offset>,
+    initial_high_watermark: Option<Offset>,
 }
 
 pub(crate) struct Member {
@@ -119,8 +117,7 @@ pub(crate) struct Simulation {
     pub(crate) now: Instant,
     heap: BinaryHeap<Reverse<(Instant, u64)>>,
     events: BTreeMap<u64, Event>,
-    // RENAME order event_sequence
-    order: u64,
+    event_sequence: u64,
     random: u64,
     pub(crate) members: BTreeMap<BrokerId, Member>,
     voters: BTreeSet<BrokerId>,
@@ -133,8 +130,7 @@ pub(crate) struct Simulation {
     next_record: u64,
     pub(crate) cluster_ids: BTreeSet<String>,
     /// Members whose nodes hold data of an existing cluster and therefore must not bootstrap.
-    // RENAME with_cluster_data members_with_data
-    pub(crate) with_cluster_data: BTreeSet<BrokerId>,
+    pub(crate) members_with_data: BTreeSet<BrokerId>,
 }
 
 impl Simulation {
@@ -156,7 +152,7 @@ impl Simulation {
             now: Instant(0),
             heap: BinaryHeap::new(),
             events: BTreeMap::new(),
-            order: 0,
+            event_sequence: 0,
             random: seed,
             members: voters.iter().map(|&voter| (voter, member())).collect(),
             voters,
@@ -167,7 +163,7 @@ impl Simulation {
             leaders: BTreeMap::new(),
             next_record: 1,
             cluster_ids: BTreeSet::new(),
-            with_cluster_data: BTreeSet::new(),
+            members_with_data: BTreeSet::new(),
         }
     }
 
@@ -179,19 +175,19 @@ impl Simulation {
         self.random >> 33
     }
 
-    // RENAME below random_below
-    pub(crate) fn below(&mut self, limit: u64) -> u64 {
+    pub(crate) fn random_below(&mut self, limit: u64) -> u64 {
         self.random() % limit.max(1)
     }
 
     fn chance(&mut self, per_mille: u64) -> bool {
-        self.below(1000) < per_mille
+        self.random_below(1000) < per_mille
     }
 
     fn schedule(&mut self, after: Duration, event: Event) {
-        self.order += 1;
-        self.events.insert(self.order, event);
-        self.heap.push(Reverse((self.now + after, self.order)));
+        self.event_sequence += 1;
+        self.events.insert(self.event_sequence, event);
+        self.heap
+            .push(Reverse((self.now + after, self.event_sequence)));
     }
 
     pub(crate) fn start(&mut self, id: BrokerId) {
@@ -203,7 +199,7 @@ impl Simulation {
             fetch_timeout: Duration::from_secs(1),
             retry_backoff: Duration::from_millis(20),
             proposed_cluster_id: format!("cluster-of-{id}"),
-            may_bootstrap: !self.with_cluster_data.contains(&id),
+            may_bootstrap: !self.members_with_data.contains(&id),
             seed: self.random(),
         };
         let now = self.now;
@@ -233,7 +229,8 @@ impl Simulation {
     pub(crate) fn crash(&mut self, id: BrokerId) {
         let member = &self.members[&id];
         let (flushed, end) = (member.log.flushed, member.log.entries.len());
-        let kept = flushed + usize::try_from(self.below(as_u64(end - flushed + 1))).expect("small");
+        let kept =
+            flushed + usize::try_from(self.random_below(as_u64(end - flushed + 1))).expect("small");
         let member = self.members.get_mut(&id).expect("a member");
         member.quorum = None;
         member.incarnation += 1;
@@ -242,7 +239,13 @@ impl Simulation {
         let parked = std::mem::take(&mut member.parked);
         member.download = None;
         member.established_epoch = None;
-        for ParkedFetch { from, run, tag, .. } in parked {
+        for ParkedFetch {
+            from,
+            sender_incarnation: run,
+            tag,
+            ..
+        } in parked
+        {
             self.schedule(
                 Duration::from_micros(50),
                 Event::Failed(from, run, tag, Failure::Disconnected),
@@ -331,8 +334,7 @@ impl Simulation {
     }
 
     /// Takes a snapshot, advancing the member's log start offset to its high watermark.
-    // RENAME snapshot take_snapshot
-    pub(crate) fn snapshot(&mut self, id: BrokerId) {
+    pub(crate) fn take_snapshot(&mut self, id: BrokerId) {
         let member = self.members.get_mut(&id).expect("a member");
         let Some(quorum) = &member.quorum else { return };
         let committed = quorum.high_watermark().map_or(0, index);
@@ -391,30 +393,33 @@ impl Simulation {
         self.members.iter().map(line).collect()
     }
 
-    // RENAME running is_current_incarnation
-    fn running(&self, id: BrokerId, run: u64) -> bool {
+    fn is_current_incarnation(&self, id: BrokerId, run: u64) -> bool {
         let member = &self.members[&id];
         member.incarnation == run && member.quorum.is_some()
     }
 
     fn handle_event(&mut self, event: Event) {
         match event {
-            Event::Tick(id, run) if self.running(id, run) => {
+            Event::Tick(id, run) if self.is_current_incarnation(id, run) => {
                 self.call_member(id, |quorum, log, now, out| quorum.tick(now, log, out));
             }
-            Event::Request(id, run, from, tag, request) => self.serve(id, run, from, tag, request),
-            Event::Response(id, run, tag, response, payload) if self.running(id, run) => {
+            Event::Request(id, run, from, tag, request) => {
+                self.serve_request(id, run, from, tag, request)
+            }
+            Event::Response(id, run, tag, response, payload)
+                if self.is_current_incarnation(id, run) =>
+            {
                 self.members.get_mut(&id).expect("a member").payload = payload;
                 self.call_member(id, |quorum, log, now, out| {
                     quorum.on_response(now, tag, &response, log, out);
                 });
             }
-            Event::Failed(id, run, tag, failure) if self.running(id, run) => {
+            Event::Failed(id, run, tag, failure) if self.is_current_incarnation(id, run) => {
                 self.call_member(id, |quorum, log, now, out| {
                     quorum.on_failure(now, tag, failure, log, out);
                 });
             }
-            Event::Flushed(id, run, end) if self.running(id, run) => {
+            Event::Flushed(id, run, end) if self.is_current_incarnation(id, run) => {
                 let member = self.members.get_mut(&id).expect("a member");
                 let end = end.min(member.log.entries.len());
                 member.log.flushed = member.log.flushed.max(end);
@@ -590,7 +595,7 @@ impl Simulation {
     }
 
     fn flush_later(&mut self, id: BrokerId) {
-        let after = Duration::from_micros(200 + self.below(4_000));
+        let after = Duration::from_micros(200 + self.random_below(4_000));
         let member = &self.members[&id];
         let (run, end) = (member.incarnation, member.log.entries.len());
         if member.log.flushed < end {
@@ -600,7 +605,7 @@ impl Simulation {
 
     fn latency(&mut self) -> Duration {
         let limit = u64::try_from(self.delay.as_micros()).expect("short");
-        Duration::from_micros(50 + self.below(limit * 2))
+        Duration::from_micros(50 + self.random_below(limit * 2))
     }
 
     fn send(&mut self, from: BrokerId, to: BrokerId, tag: RequestTag, request: Request) {
@@ -618,8 +623,14 @@ impl Simulation {
         }
     }
 
-    // RENAME serve serve_request
-    fn serve(&mut self, id: BrokerId, run: u64, from: BrokerId, tag: RequestTag, request: Request) {
+    fn serve_request(
+        &mut self,
+        id: BrokerId,
+        run: u64,
+        from: BrokerId,
+        tag: RequestTag,
+        request: Request,
+    ) {
         if self.members[&id].quorum.is_none() {
             let failure = Event::Failed(from, run, tag, Failure::Disconnected);
             return self.schedule(Duration::ZERO, failure);
@@ -656,10 +667,10 @@ impl Simulation {
                 member.parked.push(ParkedFetch {
                     deadline,
                     from,
-                    run,
+                    sender_incarnation: run,
                     tag,
                     request,
-                    reported,
+                    initial_high_watermark: reported,
                 });
                 self.serve_parked(id);
                 self.schedule(
@@ -720,11 +731,16 @@ impl Simulation {
             let waits = matches!(result, FetchPlan::Read { .. })
                 && payload.is_empty()
                 && fetch.deadline > now
-                && fetch.reported == high_watermark;
+                && fetch.initial_high_watermark == high_watermark;
             if waits {
                 member.parked.push(fetch);
             } else {
-                let ParkedFetch { from, run, tag, .. } = fetch;
+                let ParkedFetch {
+                    from,
+                    sender_incarnation: run,
+                    tag,
+                    ..
+                } = fetch;
                 self.respond(id, from, run, tag, Response::Fetch(response), payload);
             }
         }

@@ -101,7 +101,7 @@ impl AccessControl {
             let name = record.resource_name.as_str();
             let entries =
                 self.entries_for_pattern(record.resource_type, record.pattern_type, name)?;
-            entries.get(&principal(record)?)
+            entries.get(&parse_principal(record)?)
         };
         lookup().map_or(&[], |entries| entries)
     }
@@ -109,7 +109,7 @@ impl AccessControl {
     /// Adds an entry. Entries with an unknown pattern type or an invalid principal match nothing
     /// and are ignored.
     pub(crate) fn insert(&mut self, record: &Arc<AccessControlEntryRecord>) {
-        let Some(principal) = principal(record) else {
+        let Some(principal) = parse_principal(record) else {
             return;
         };
         if ![LITERAL, PREFIXED].contains(&record.pattern_type) {
@@ -134,7 +134,7 @@ impl AccessControl {
     }
 
     pub(crate) fn remove(&mut self, record: &AccessControlEntryRecord) {
-        let Some(principal) = principal(record) else {
+        let Some(principal) = parse_principal(record) else {
             return;
         };
         let Some(type_index) = self.by_type.get_mut(&record.resource_type) else {
@@ -184,8 +184,7 @@ impl PatternIndex {
     }
 }
 
-// RENAME principal parse_principal
-fn principal(record: &AccessControlEntryRecord) -> Option<Principal> {
+fn parse_principal(record: &AccessControlEntryRecord) -> Option<Principal> {
     record.principal.as_str().parse().ok()
 }
 

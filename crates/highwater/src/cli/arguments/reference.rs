@@ -9,8 +9,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::Arguments;
 
-// RENAME PATH REFERENCE_PATH
-const PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
+const REFERENCE_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
 
 fn render_page() -> String {
     let mut root = Arguments::command().disable_help_subcommand(true);
@@ -22,7 +21,7 @@ fn render_page() -> String {
          for examples."
             .to_owned(),
         links.collect::<Vec<_>>().join(", "),
-        notes(&root).unwrap_or_default(),
+        help_notes(&root).unwrap_or_default(),
         "## Global options".to_owned(),
     ];
     blocks.extend(render_table(root.get_arguments()));
@@ -45,7 +44,7 @@ fn add_section(blocks: &mut Vec<String>, command: &Command, heading: &str) {
         let usage = command.clone().render_usage().to_string();
         usage.trim_start_matches("Usage: ").to_owned()
     });
-    let text: Vec<String> = usage.into_iter().chain(notes(command)).collect();
+    let text: Vec<String> = usage.into_iter().chain(help_notes(command)).collect();
     if !text.is_empty() {
         blocks.push(format!("```text\n{}\n```", text.join("\n\n")));
     }
@@ -57,8 +56,7 @@ fn add_section(blocks: &mut Vec<String>, command: &Command, heading: &str) {
 }
 
 /// Returns the text that the help prints after the options, without the examples.
-// RENAME notes help_notes
-fn notes(command: &Command) -> Option<String> {
+fn help_notes(command: &Command) -> Option<String> {
     let text = command.get_after_help()?.to_string();
     let notes = text.split("Examples:").next()?.trim_end();
     (!notes.is_empty()).then(|| notes.to_owned())
@@ -79,7 +77,11 @@ fn render_row(argument: &Arg) -> String {
     let help = argument.get_help().expect("every argument has help");
     let mut description = format!("{help}.");
     if argument.get_action().takes_values() {
-        let values: Vec<String> = argument.get_possible_values().iter().map(value).collect();
+        let values: Vec<String> = argument
+            .get_possible_values()
+            .iter()
+            .map(render_value)
+            .collect();
         if !values.is_empty() {
             description += &format!(" Values: {}.", values.join(", "));
         }
@@ -94,8 +96,7 @@ fn render_row(argument: &Arg) -> String {
     format!("| `{short}{argument}` | {description} |")
 }
 
-// RENAME value render_value
-fn value(value: &PossibleValue) -> String {
+fn render_value(value: &PossibleValue) -> String {
     format!("`{}`", value.get_name())
 }
 
@@ -103,10 +104,10 @@ fn value(value: &PossibleValue) -> String {
 fn command_reference_is_up_to_date() {
     let page = render_page();
     if std::env::var_os("UPDATE_GOLDEN").is_some_and(|value| !value.is_empty()) {
-        fs::write(PATH, &page).unwrap();
+        fs::write(REFERENCE_PATH, &page).unwrap();
     }
     assert!(
-        fs::read_to_string(PATH).unwrap_or_default() == page,
+        fs::read_to_string(REFERENCE_PATH).unwrap_or_default() == page,
         "docs/commands.md is out of date. Regenerate it with `UPDATE_GOLDEN=1 cargo test -p \
          highwater --bins command_reference`"
     );

@@ -41,7 +41,7 @@ fn as_json(cluster_id: &str, status: &ClusterStatus, zookeeper: Option<&Zookeepe
         "ensemble": zookeeper.map(ZookeeperInfo::as_json),
         "brokers": output::rows_to_objects(&BROKER_COLUMNS, broker_rows(status)),
         "quorum": status.quorum.description().map(quorum_as_json),
-        "findings": status.findings().lines(),
+        "findings": status.findings().blocking_findings(),
     });
     merge_json(&mut value, status.partition_counts.as_json());
     value

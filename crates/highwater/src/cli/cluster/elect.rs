@@ -18,7 +18,10 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     let topics = cluster.describe_topics(None)?;
     let selected = match command.all {
-        true => topics.iter().flat_map(partition_names::all).collect(),
+        true => topics
+            .iter()
+            .flat_map(partition_names::all_partitions)
+            .collect(),
         false => partition_names::partitions(&command.partitions, &topics)?,
     };
     let needed: BTreeSet<PartitionName> = selected
@@ -38,7 +41,7 @@ pub(crate) fn run(
         );
     }
     if command.dry_run {
-        return dry_run(command.kind, &needed, &topics, output);
+        return print_dry_run(command.kind, &needed, &topics, output);
     }
     let election = match command.kind {
         ElectionKind::Preferred => Election::Preferred,
@@ -46,7 +49,7 @@ pub(crate) fn run(
     };
     if election == Election::Unclean && !command.accept_loss {
         match command.loss_max {
-            None => return Err(loss_not_accepted(&needed)),
+            None => return Err(loss_not_accepted_error(&needed)),
             Some(loss_max) => check_loss(&needed, loss_max, cluster)?,
         }
     }
@@ -72,8 +75,7 @@ fn needs_election(kind: ElectionKind, state: &PartitionState) -> bool {
     }
 }
 
-// RENAME loss_not_accepted loss_not_accepted_error
-fn loss_not_accepted(needed: &BTreeSet<PartitionName>) -> Failure {
+fn loss_not_accepted_error(needed: &BTreeSet<PartitionName>) -> Failure {
     let names: Vec<String> = needed.iter().take(3).map(ToString::to_string).collect();
     let more = if needed.len() > 3 { ", …" } else { "" };
     let first = names.first().cloned().unwrap_or_default();
@@ -124,8 +126,7 @@ fn check_loss(
     Ok(())
 }
 
-// RENAME dry_run print_dry_run
-fn dry_run(
+fn print_dry_run(
     kind: ElectionKind,
     needed: &BTreeSet<PartitionName>,
     topics: &[TopicState],
@@ -250,7 +251,7 @@ mod tests {
             topic: "orders".to_owned(),
             index: 3,
         };
-        let failure = loss_not_accepted(&BTreeSet::from([name]));
+        let failure = loss_not_accepted_error(&BTreeSet::from([name]));
         assert!(failure.to_string().contains("1 partition (orders-3)"));
         assert!(failure.remedy().contains("highwater explain orders-3"));
     }

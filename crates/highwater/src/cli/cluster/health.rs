@@ -25,7 +25,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         let mut value = json!({
             "healthy": verdict == Verdict::Healthy,
             "state": state,
-            "findings": findings.lines(),
+            "findings": findings.blocking_findings(),
             "not_checked": findings.not_checked,
             "survives": tolerance,
             "controller_failures_tolerated": status.quorum.failures_tolerated(),

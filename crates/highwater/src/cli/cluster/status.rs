@@ -44,8 +44,7 @@ pub(super) enum Verdict {
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     problems: Vec<String>,
-    // RENAME unknown failed_queries
-    unknown: Vec<String>,
+    failed_queries: Vec<String>,
     is_denied: bool,
     /// Checks that this cluster does not support. They do not affect the verdict: a cluster must
     /// be able to pass during a rolling upgrade or a migration.
@@ -58,7 +57,7 @@ impl Findings {
             Verdict::Unhealthy
         } else if self.is_denied {
             Verdict::Denied
-        } else if !self.unknown.is_empty() {
+        } else if !self.failed_queries.is_empty() {
             Verdict::Unknown
         } else {
             Verdict::Healthy
@@ -66,15 +65,14 @@ impl Findings {
     }
 
     /// The findings that prevent a healthy verdict.
-    // RENAME lines blocking_findings
-    pub(super) fn lines(&self) -> Vec<&str> {
-        let lines = self.problems.iter().chain(&self.unknown);
+    pub(super) fn blocking_findings(&self) -> Vec<&str> {
+        let lines = self.problems.iter().chain(&self.failed_queries);
         lines.map(String::as_str).collect()
     }
 
     pub(super) fn as_text(&self) -> String {
         let mut text = String::new();
-        for line in self.lines() {
+        for line in self.blocking_findings() {
             text.push_str(&format!("  {line}\n"));
         }
         for check in &self.not_checked {
@@ -90,7 +88,7 @@ impl Findings {
             false => "",
         };
         let line = format!("unknown: {subject} ({error}){remedy}");
-        self.unknown.push(line);
+        self.failed_queries.push(line);
     }
 }
 

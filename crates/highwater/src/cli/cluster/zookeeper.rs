@@ -10,10 +10,8 @@ use settings::{BrokerConfig, Properties};
 use crate::cli::zookeeper_client;
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-// RENAME CONNECT CONNECT_KEY
-const CONNECT: &str = "zookeeper.connect";
-// RENAME SESSION_TIMEOUT SESSION_TIMEOUT_KEY
-const SESSION_TIMEOUT: &str = "zookeeper.session.timeout.ms";
+const CONNECT_KEY: &str = "zookeeper.connect";
+const SESSION_TIMEOUT_KEY: &str = "zookeeper.session.timeout.ms";
 
 /// The ZooKeeper address and session timeouts of a cluster.
 pub(super) struct ZookeeperInfo {
@@ -39,7 +37,10 @@ impl ZookeeperInfo {
             let value = entry.and_then(|entry| entry.value.clone());
             value.filter(|value| !value.is_empty())
         };
-        let (connect, requested) = (value(CONNECT)?, value(SESSION_TIMEOUT).unwrap_or_default());
+        let (connect, requested) = (
+            value(CONNECT_KEY)?,
+            value(SESSION_TIMEOUT_KEY).unwrap_or_default(),
+        );
         Some(Self {
             negotiated_timeout: negotiate_timeout(&connect, &requested),
             connect,
@@ -61,7 +62,8 @@ impl ZookeeperInfo {
 
 /// Opens a session to find out which timeout ZooKeeper grants.
 fn negotiate_timeout(connect: &str, requested: &str) -> Option<Duration> {
-    let lines = format!("broker.id=0\n{CONNECT}={connect}\n{SESSION_TIMEOUT}={requested}\n");
+    let lines =
+        format!("broker.id=0\n{CONNECT_KEY}={connect}\n{SESSION_TIMEOUT_KEY}={requested}\n");
     let properties = Properties::parse(&lines).ok()?;
     let (config, _) = BrokerConfig::from_properties(&properties, "localhost").ok()?;
     let client =

@@ -46,7 +46,7 @@ impl Format {
                         Some('r') => b'\r',
                         Some('0') => 0,
                         Some('\\') => b'\\',
-                        other => return Err(unknown_sequence('\\', other)),
+                        other => return Err(unknown_sequence_error('\\', other)),
                     });
                     continue;
                 }
@@ -64,7 +64,7 @@ impl Format {
                         text.push(b'%');
                         continue;
                     }
-                    other => return Err(unknown_sequence('%', other)),
+                    other => return Err(unknown_sequence_error('%', other)),
                 },
                 other => {
                     text.extend_from_slice(other.encode_utf8(&mut [0; 4]).as_bytes());
@@ -130,8 +130,7 @@ impl Part {
     }
 }
 
-// RENAME unknown_sequence unknown_sequence_error
-fn unknown_sequence(prefix: char, letter: Option<char>) -> Failure {
+fn unknown_sequence_error(prefix: char, letter: Option<char>) -> Failure {
     let suffix = letter.map_or_else(String::new, String::from);
     Failure::usage(format!(
         "unknown sequence {prefix}{suffix} in the format string"
@@ -182,8 +181,7 @@ mod tests {
     use records::{Record, RecordHeader};
     use types::{Offset, Timestamp};
 
-    // RENAME fetched fetched_record
-    fn fetched(value: &'static [u8]) -> FetchedRecord {
+    fn fetched_record(value: &'static [u8]) -> FetchedRecord {
         let header = RecordHeader {
             key: Bytes::from_static(b"h"),
             value: None,
@@ -201,11 +199,10 @@ mod tests {
         }
     }
 
-    // RENAME printed format_record
-    fn printed(format: &Format, value: &'static [u8]) -> String {
+    fn format_record(format: &Format, value: &'static [u8]) -> String {
         let mut out = Vec::new();
         format
-            .write(&mut out, "t", &fetched(value))
+            .write(&mut out, "t", &fetched_record(value))
             .expect("memory");
         String::from_utf8(out).expect("text")
     }
@@ -214,7 +211,7 @@ mod tests {
     fn placeholders_and_escapes_are_expanded() {
         let format = Format::parse("%t-%p@%o %T [%k|%s] %K %S %h 100%%\\t\\\\\\n").expect("known");
         assert_eq!(
-            printed(&format, b"v"),
+            format_record(&format, b"v"),
             "t-3@7 9 [|v] -1 1 h=NULL 100%\t\\\n"
         );
         assert!(Format::parse("%z").is_err() && Format::parse("%").is_err());
@@ -222,7 +219,7 @@ mod tests {
 
     #[test]
     fn invalid_utf8_is_hex_encoded_in_json() {
-        let line = printed(&Format::Json, &[0xff, 0x00]);
+        let line = format_record(&Format::Json, &[0xff, 0x00]);
         let value: Value = serde_json::from_str(&line).expect("JSON");
         assert_eq!(value["value_hex"], "ff00");
         assert_eq!(value["key"], Value::Null);

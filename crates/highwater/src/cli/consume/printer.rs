@@ -12,14 +12,12 @@ use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use super::format::Format;
 
 /// Maximum size of one write. A writable pipe accepts this much without blocking (`PIPE_BUF`).
-// RENAME WRITE_MAX WRITE_BYTES_MAX
-const WRITE_MAX: usize = 4096;
+const WRITE_BYTES_MAX: usize = 4096;
 
 /// An output that can be polled.
 pub(super) trait Sink: Write {
     /// Waits until the output is writable. Returns `false` on timeout.
-    // RENAME wait wait_until_writable
-    fn wait(&mut self, timeout: Duration) -> io::Result<bool>;
+    fn wait_until_writable(&mut self, timeout: Duration) -> io::Result<bool>;
 
     /// Returns `false` if the output is a pipe whose read end is closed.
     fn has_reader(&self) -> bool;
@@ -47,7 +45,7 @@ impl Write for StandardOutput {
 }
 
 impl Sink for StandardOutput {
-    fn wait(&mut self, timeout: Duration) -> io::Result<bool> {
+    fn wait_until_writable(&mut self, timeout: Duration) -> io::Result<bool> {
         let timeout = Timespec::try_from(timeout).map_err(io::Error::other)?;
         let ready = poll(&mut [PollFd::new(&self.0, PollFlags::OUT)], Some(&timeout))?;
         Ok(ready > 0)
@@ -110,8 +108,7 @@ impl<'c, S: Sink> Printer<'c, S> {
         self.out.has_reader()
     }
 
-    // RENAME is_full is_limit_reached
-    pub(super) fn is_full(&self) -> bool {
+    pub(super) fn is_limit_reached(&self) -> bool {
         self.remaining == 0
     }
 
@@ -126,7 +123,7 @@ impl<'c, S: Sink> Printer<'c, S> {
         self.text.clear();
         (self.written, self.complete_end) = (0, 0);
         for read in fetched {
-            if self.is_full() {
+            if self.is_limit_reached() {
                 return Ok(false);
             }
             self.format.write(&mut self.text, self.topic, read)?;
@@ -152,7 +149,7 @@ impl<'c, S: Sink> Printer<'c, S> {
         self.advance_printed_offsets(next);
         while self.written < self.text.len() {
             let left = deadline.saturating_duration_since(Instant::now());
-            if !ignore_transient(self.out.wait(left), false)? {
+            if !ignore_transient(self.out.wait_until_writable(left), false)? {
                 break;
             }
             let until = self.next_write_end();
@@ -166,7 +163,7 @@ impl<'c, S: Sink> Printer<'c, S> {
     /// Returns the end of the next write, which is a record boundary if one is within
     /// `WRITE_BYTES_MAX` bytes.
     fn next_write_end(&self) -> usize {
-        let limit = self.text.len().min(self.written + WRITE_MAX);
+        let limit = self.text.len().min(self.written + WRITE_BYTES_MAX);
         let ends = self.pending.iter().map(|pending| pending.end);
         ends.take_while(|&end| end <= limit).last().unwrap_or(limit)
     }
@@ -218,14 +215,13 @@ mod tests {
 
     /// A fake pipe that accepts `space` more bytes, and has no reader once `closed` is set.
     #[derive(Default)]
-    // RENAME Pipe FakePipe
-    struct Pipe {
+    struct FakePipe {
         text: Vec<u8>,
         space: usize,
         closed: bool,
     }
 
-    impl Write for &mut Pipe {
+    impl Write for &mut FakePipe {
         fn write(&mut self, text: &[u8]) -> io::Result<usize> {
             if self.closed {
                 return Err(io::ErrorKind::BrokenPipe.into());
@@ -241,8 +237,8 @@ mod tests {
         }
     }
 
-    impl Sink for &mut Pipe {
-        fn wait(&mut self, _: Duration) -> io::Result<bool> {
+    impl Sink for &mut FakePipe {
+        fn wait_until_writable(&mut self, _: Duration) -> io::Result<bool> {
             Ok(self.space > 0 || self.closed)
         }
 
@@ -251,8 +247,7 @@ mod tests {
         }
     }
 
-    // RENAME fetched fetched_records
-    fn fetched(values: &[&str]) -> Vec<FetchedRecord> {
+    fn fetched_records(values: &[&str]) -> Vec<FetchedRecord> {
         let records = (0..).zip(values).map(|(offset, value)| FetchedRecord {
             partition: 3,
             record: Record {
@@ -266,12 +261,12 @@ mod tests {
         records.collect()
     }
 
-    fn printer(pipe: &mut Pipe, max: u64) -> Printer<'static, &mut Pipe> {
+    fn printer(pipe: &mut FakePipe, max: u64) -> Printer<'static, &mut FakePipe> {
         let format = Format::parse("%s\\n").expect("a format");
         Printer::new("orders", format, pipe, max)
     }
 
-    fn print(printer: &mut Printer<'_, &mut Pipe>) -> (Option<i64>, bool) {
+    fn print(printer: &mut Printer<'_, &mut FakePipe>) -> (Option<i64>, bool) {
         let mut next = BTreeMap::new();
         let outcome = printer.print(&mut next, Duration::ZERO);
         (next.get(&3).copied(), outcome.is_ok())
@@ -279,9 +274,13 @@ mod tests {
 
     #[test]
     fn offset_advances_only_after_record_is_fully_written() {
-        let mut pipe = Pipe::default();
+        let mut pipe = FakePipe::default();
         let mut printer = printer(&mut pipe, u64::MAX);
-        assert!(printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(
+            printer
+                .buffer(&fetched_records(&["a", "b", "c"]))
+                .expect("taken")
+        );
         assert_eq!(print(&mut printer), (None, true));
         // Room for the first record and half of the second.
         printer.out.space = 3;
@@ -294,31 +293,39 @@ mod tests {
 
     #[test]
     fn printing_stops_at_record_limit() {
-        let mut pipe = Pipe {
+        let mut pipe = FakePipe {
             space: 100,
-            ..Pipe::default()
+            ..FakePipe::default()
         };
         let mut printer = printer(&mut pipe, 2);
-        assert!(!printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(
+            !printer
+                .buffer(&fetched_records(&["a", "b", "c"]))
+                .expect("taken")
+        );
         assert_eq!(print(&mut printer), (Some(2), true));
-        assert!(printer.is_full() && !printer.has_pending());
+        assert!(printer.is_limit_reached() && !printer.has_pending());
         assert_eq!(pipe.text, b"a\nb\n");
     }
 
     #[test]
     fn discarding_pending_output_finishes_partially_written_record() {
-        let mut pipe = Pipe {
+        let mut pipe = FakePipe {
             space: 3,
-            ..Pipe::default()
+            ..FakePipe::default()
         };
         let mut printer = printer(&mut pipe, 3);
-        assert!(printer.buffer(&fetched(&["a", "b", "c"])).expect("taken"));
+        assert!(
+            printer
+                .buffer(&fetched_records(&["a", "b", "c"]))
+                .expect("taken")
+        );
         assert_eq!(print(&mut printer), (Some(1), true));
         printer.discard_pending();
         printer.out.space = 100;
         // The record counts as unprinted, so it will be redelivered.
         assert_eq!(print(&mut printer), (None, true));
-        assert!(!printer.has_pending() && !printer.is_full());
+        assert!(!printer.has_pending() && !printer.is_limit_reached());
         assert_eq!(pipe.text, b"a\nb\n");
     }
 }

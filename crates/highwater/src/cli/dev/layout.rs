@@ -19,8 +19,7 @@ pub(super) const DEFAULT_PORT: u16 = 9092;
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot
 /// tolerate a failure either.
-// RENAME VOTERS VOTER_COUNT
-const VOTERS: u16 = 3;
+const VOTER_COUNT: u16 = 3;
 const PROPERTIES_FILE: &str = "server.properties";
 
 /// The ID, port and directory of one broker. IDs start at 1.
@@ -49,8 +48,7 @@ pub(super) struct Layout {
     /// `None` if the data directory is kept on exit.
     temporary: Option<TemporaryDirectory>,
     /// `None` in KRaft mode.
-    // RENAME zookeeper zookeeper_port
-    pub(super) zookeeper: Option<u16>,
+    pub(super) zookeeper_port: Option<u16>,
     /// Set if the cluster uses TLS and SASL.
     pub(super) secure: Option<SecurityFiles>,
     pub(super) brokers: Vec<BrokerLayout>,
@@ -84,7 +82,11 @@ impl Layout {
                 "Omit --zookeeper, or choose another directory with --data.",
             ));
         }
-        let default_voters = if brokers < VOTERS { 1 } else { VOTERS };
+        let default_voters = if brokers < VOTER_COUNT {
+            1
+        } else {
+            VOTER_COUNT
+        };
         let voters = existing.voters.unwrap_or(default_voters);
         let mut ports = PortAllocator::default();
         let layouts = lay_out_brokers(command, brokers, &directory, &mut ports)?;
@@ -106,7 +108,7 @@ impl Layout {
         Ok(Self {
             directory,
             temporary,
-            zookeeper,
+            zookeeper_port: zookeeper,
             secure,
             brokers: layouts,
         })
@@ -134,8 +136,7 @@ impl Layout {
     }
 
     /// Returns the brokers' log files as a comma-separated list.
-    // RENAME logs log_file_list
-    pub(super) fn logs(&self) -> String {
+    pub(super) fn log_file_list(&self) -> String {
         let logs: Vec<_> = self.brokers.iter().map(BrokerLayout::log_file).collect();
         let logs: Vec<_> = logs.iter().map(|log| log.display().to_string()).collect();
         logs.join(", ")
@@ -409,13 +410,13 @@ mod tests {
         let mut arguments = command(Some(2), directory.path());
         arguments.zookeeper = true;
         let layout = Layout::create(&arguments).expect("a layout");
-        let port = layout.zookeeper.expect("a ZooKeeper");
+        let port = layout.zookeeper_port.expect("a ZooKeeper");
         for broker in &layout.brokers {
             let zookeeper_config = config(broker).zookeeper.expect("in ZooKeeper");
             assert_eq!(zookeeper_config.servers, [("127.0.0.1".to_owned(), port)]);
         }
         let reopened = Layout::create(&command(None, directory.path())).expect("a layout");
-        assert!(reopened.zookeeper.is_some() && reopened.brokers.len() == 2);
+        assert!(reopened.zookeeper_port.is_some() && reopened.brokers.len() == 2);
         let other = tempfile::tempdir().expect("a directory");
         Layout::create(&command(Some(1), other.path())).expect("a layout");
         arguments.data = Some(other.path().to_owned());

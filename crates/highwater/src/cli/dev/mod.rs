@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use super::Failure;
 use super::arguments::DevCommand;
-use super::command_config::{self, Security};
+use super::command_config::{self, ClientSecurity};
 use super::output::{self, Output};
 use super::signals::StopSignal;
 use client::{Cluster, Options};
@@ -47,7 +47,7 @@ fn run_cluster(
     output: &Output,
 ) -> Result<(), Failure> {
     let mut zookeeper = None;
-    if let Some(port) = layout.zookeeper {
+    if let Some(port) = layout.zookeeper_port {
         let jars = command.zookeeper_jars.as_deref();
         zookeeper = Zookeeper::start(layout.directory(), port, jars, stop)?;
         if zookeeper.is_none() {
@@ -86,7 +86,7 @@ fn wait_until_ready(
     let bootstrap = layout.bootstrap();
     let client = layout.secure.as_ref().map(|secure| &*secure.client);
     let security = client.map(command_config::read).transpose()?;
-    let Security { encryption, login } = security.unwrap_or_default();
+    let ClientSecurity { encryption, login } = security.unwrap_or_default();
     loop {
         if stop.is_requested() {
             return Ok(false);
@@ -98,8 +98,8 @@ fn wait_until_ready(
             bootstrap: bootstrap.clone(),
             client_id: "highwater".to_owned(),
             timeout: POLL_INTERVAL,
-            encryption: encryption.clone(),
-            login: login.clone(),
+            tls_config: encryption.clone(),
+            sasl_credentials: login.clone(),
         });
         match cluster {
             Ok(cluster) if cluster.brokers().count() >= nodes.count() => return Ok(true),
@@ -111,7 +111,7 @@ fn wait_until_ready(
                 return Err(Failure::new(
                     super::failure::FAILED,
                     message,
-                    format!("Their logs are {}.", layout.logs()),
+                    format!("Their logs are {}.", layout.log_file_list()),
                 ));
             }
             _ => thread::sleep(STARTUP_POLL_INTERVAL),
@@ -132,14 +132,19 @@ fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<()
             false => output::print_text(&text),
         };
     };
-    let presses = enter_presses();
+    let presses = watch_enter_key();
     while !stop.is_requested() {
         for exited in nodes.take_exited() {
             let hint = nodes.restart_hint(&exited, io::stdin().is_terminal());
             notify(format!("\n{exited}. {hint}\n"));
         }
         while presses.try_recv().is_ok() {
-            for RunningBroker { id, process, .. } in nodes.restart_exited()? {
+            for RunningBroker {
+                id,
+                process_id: process,
+                ..
+            } in nodes.restart_exited()?
+            {
                 notify(format!(
                     "broker {id} is running again, as process {process}\n"
                 ));
@@ -151,8 +156,7 @@ fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<()
 }
 
 /// Returns a channel that receives a message for each line of standard input.
-// RENAME enter_presses watch_enter_key
-fn enter_presses() -> Receiver<()> {
+fn watch_enter_key() -> Receiver<()> {
     let (sender, receiver) = channel();
     thread::spawn(move || {
         for line in io::stdin().lock().lines() {
@@ -166,9 +170,15 @@ fn enter_presses() -> Receiver<()> {
 
 /// Returns the connection details for scripts.
 fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Value {
-    let brokers = nodes.running().map(|RunningBroker { id, port, process }| {
-        json!({"id": id, "address": format!("127.0.0.1:{port}"), "process": process})
-    });
+    let brokers = nodes.running().map(
+        |RunningBroker {
+             id,
+             port,
+             process_id: process,
+         }| {
+            json!({"id": id, "address": format!("127.0.0.1:{port}"), "process": process})
+        },
+    );
     json!({
         "bootstrap_servers": layout.bootstrap(),
         "brokers": brokers.collect::<Vec<_>>(),
@@ -198,7 +208,12 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
         "Highwater is ready: bootstrap.servers={}\n\n",
         layout.bootstrap()
     );
-    for RunningBroker { id, port, process } in nodes.running() {
+    for RunningBroker {
+        id,
+        port,
+        process_id: process,
+    } in nodes.running()
+    {
         // Writing to a string does not fail.
         let _ = writeln!(text, "  broker {id}   127.0.0.1:{port}   process {process}");
     }
@@ -216,7 +231,10 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
          describe numbers\n",
         layout.directory().display(),
     );
-    if let Some(RunningBroker { process, .. }) = nodes.running().last()
+    if let Some(RunningBroker {
+        process_id: process,
+        ..
+    }) = nodes.running().last()
         && nodes.count() > 1
     {
         let _ = writeln!(text, "  kill -9 {process}");

@@ -28,8 +28,7 @@ struct Node {
 pub(super) struct RunningBroker {
     pub(super) id: u16,
     pub(super) port: u16,
-    // RENAME process process_id
-    pub(super) process: u32,
+    pub(super) process_id: u32,
 }
 
 impl Node {
@@ -37,7 +36,7 @@ impl Node {
         Some(RunningBroker {
             id: self.layout.id,
             port: self.layout.port,
-            process: self.process.as_ref()?.id(),
+            process_id: self.process.as_ref()?.id(),
         })
     }
 }
@@ -48,14 +47,13 @@ pub(super) struct Nodes(Vec<Node>);
 #[derive(Debug)]
 pub(super) struct ExitedBroker {
     layout: BrokerLayout,
-    // RENAME process process_id
-    process: u32,
+    process_id: u32,
     status: ExitStatus,
 }
 
 impl fmt::Display for ExitedBroker {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (id, process) = (self.layout.id, self.process);
+        let (id, process) = (self.layout.id, self.process_id);
         write!(f, "broker {id} (process {process}) ")?;
         match (self.status.signal(), self.status.code()) {
             (Some(signal), _) => write!(f, "was killed by signal {signal}"),
@@ -130,7 +128,7 @@ impl Nodes {
             if let Ok(Some(status)) = process.try_wait() {
                 exited.push(ExitedBroker {
                     layout: node.layout.clone(),
-                    process: process.id(),
+                    process_id: process.id(),
                     status,
                 });
                 node.process = None;

@@ -28,8 +28,7 @@ pub(super) struct SecurityFiles {
 }
 
 impl SecurityFiles {
-    // RENAME at in_directory
-    fn at(directory: &Path) -> Self {
+    fn in_directory(directory: &Path) -> Self {
         Self {
             client: directory.join("client.properties"),
             nodes: directory.join("security.properties"),
@@ -38,13 +37,13 @@ impl SecurityFiles {
 
     /// Returns the files of an earlier run, if they exist.
     pub(super) fn find(directory: &Path) -> Option<Self> {
-        let files = Self::at(directory);
+        let files = Self::in_directory(directory);
         files.nodes.exists().then_some(files)
     }
 
     /// Generates new certificates, passwords and properties files.
     pub(super) fn generate(directory: &Path) -> Result<Self, Failure> {
-        let files = Self::at(directory);
+        let files = Self::in_directory(directory);
         let (authority, node) = (directory.join("ca.pem"), directory.join("node.pem"));
         let certificates = generate_certificates()
             .map_err(|error| Failure::failed(format!("cannot generate certificates: {error}")))?;

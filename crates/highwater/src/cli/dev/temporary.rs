@@ -9,8 +9,7 @@ use rustix::io::FdFlags;
 
 const PREFIX: &str = "highwater-dev-";
 /// A file that stays locked while the process or any of its children is running.
-// RENAME LOCK LOCK_FILE
-const LOCK: &str = "lock";
+const LOCK_FILE: &str = "lock";
 
 /// A locked temporary directory.
 #[derive(Debug)]
@@ -39,7 +38,7 @@ impl TemporaryDirectory {
         let lock = File::create_new(&staging)?;
         lock.lock()?;
         rustix::io::fcntl_setfd(&lock, FdFlags::empty())?;
-        fs::rename(staging, path.join(LOCK))?;
+        fs::rename(staging, path.join(LOCK_FILE))?;
         Ok(Self { path, _lock: lock })
     }
 
@@ -67,7 +66,7 @@ fn remove_abandoned(parent: &Path) {
 fn is_abandoned(path: &Path) -> bool {
     let user_id = rustix::process::geteuid().as_raw();
     let is_own = |path: &Path| fs::symlink_metadata(path).is_ok_and(|it| it.uid() == user_id);
-    let lock = path.join(LOCK);
+    let lock = path.join(LOCK_FILE);
     let is_unlocked = || File::open(&lock).is_ok_and(|lock| lock.try_lock().is_ok());
     is_own(path) && is_own(&lock) && is_unlocked()
 }

@@ -71,8 +71,7 @@ impl PartitionSnapshot {
 
     /// Returns whether a live broker with a working log directory has marked its replica as
     /// offline, to prevent it from becoming leader.
-    // RENAME is_withdrawn is_taken_offline
-    pub(crate) fn is_withdrawn(&self, broker: i32) -> bool {
+    pub(crate) fn is_taken_offline(&self, broker: i32) -> bool {
         let has_log = self.log(broker).is_some() || !self.problems(broker).is_empty();
         has_log && self.is_live(broker) && self.state.offline.contains(&broker)
     }
@@ -101,8 +100,7 @@ impl PartitionSnapshot {
     }
 
     /// A replica in the ISR or ELR has all committed records.
-    // RENAME is_complete is_in_isr_or_elr
-    pub(crate) fn is_complete(&self, broker: i32) -> bool {
+    pub(crate) fn is_in_isr_or_elr(&self, broker: i32) -> bool {
         self.state.in_sync.contains(&broker) || self.state.eligible.contains(&broker)
     }
 }

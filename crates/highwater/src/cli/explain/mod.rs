@@ -32,7 +32,7 @@ pub(crate) fn run(
     let topics = cluster.describe_topics(None)?;
     let name = match topics.iter().find(|it| it.name == command.partition) {
         // The index is optional for a topic with one partition.
-        Some(topic) if topic.partitions.len() == 1 => partition_names::all(topic).next(),
+        Some(topic) if topic.partitions.len() == 1 => partition_names::all_partitions(topic).next(),
         Some(_) | None => None,
     };
     let name = match name {

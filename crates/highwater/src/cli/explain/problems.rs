@@ -18,7 +18,9 @@ pub(super) fn verdict(facts: &PartitionSnapshot, health: PartitionHealth<'_>) ->
     }
     let replicas = || facts.replicas.values();
     let errors = || replicas().filter_map(|replica| replica.log.as_ref().err());
-    if replicas().any(|replica| !replica.problems.is_empty()) || errors().any(is_rejection) {
+    if replicas().any(|replica| !replica.problems.is_empty())
+        || errors().any(indicates_faulty_replica)
+    {
         "degraded"
     } else if errors().next().is_some() {
         "unknown"
@@ -37,13 +39,12 @@ fn leader_verdict(facts: &PartitionSnapshot) -> Option<&'static str> {
         "not_open" | "rejects_writes" | "stalled" => Some("rejects requests"),
         _ => None,
     });
-    let rejects = leader.log.as_ref().is_err_and(is_rejection);
+    let rejects = leader.log.as_ref().is_err_and(indicates_faulty_replica);
     reported.or(rejects.then_some("rejects requests"))
 }
 
 /// Returns whether a failed query indicates a faulty replica, rather than just missing information.
-// RENAME is_rejection indicates_faulty_replica
-fn is_rejection(error: &ProbeError) -> bool {
+fn indicates_faulty_replica(error: &ProbeError) -> bool {
     match error {
         ProbeError::DirectoryFailed(_) | ProbeError::NoReplica | ProbeError::Rejected(_) => true,
         ProbeError::Unreachable(_) | ProbeError::Denied(_) => false,

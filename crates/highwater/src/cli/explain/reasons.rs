@@ -92,7 +92,7 @@ pub(crate) fn explain(facts: &PartitionSnapshot) -> Explanation {
     } else if health.is_under_min_in_sync() {
         reasons.push(format!(
             "Writes with acks=all are refused: {} in sync, min.insync.replicas={} asks for {}.",
-            replicas_are(&facts.state.in_sync),
+            format_replicas_subject(&facts.state.in_sync),
             facts.min_in_sync,
             health.effective_min_in_sync()
         ));
@@ -127,8 +127,7 @@ pub(crate) fn explain(facts: &PartitionSnapshot) -> Explanation {
     }
 }
 
-// RENAME replicas_are format_replicas_subject
-fn replicas_are(ids: &[i32]) -> String {
+fn format_replicas_subject(ids: &[i32]) -> String {
     match ids {
         [] => "no replica is".to_owned(),
         [id] => format!("only replica {id} is"),
@@ -197,7 +196,7 @@ fn describe_status(facts: &PartitionSnapshot, broker: i32) -> String {
         (BrokerStatus::Live, Err(ProbeError::Unreachable(reason))) => {
             format!("live for the controller, but not reachable from here: {reason}")
         }
-        (BrokerStatus::Live, _) if facts.is_withdrawn(broker) => match facts.problems(broker) {
+        (BrokerStatus::Live, _) if facts.is_taken_offline(broker) => match facts.problems(broker) {
             [] => "live, but its broker has withdrawn it; the broker's log has the cause",
             _ => "live, but its broker has withdrawn it",
         }
@@ -305,7 +304,7 @@ fn evaluate_candidate(facts: &PartitionSnapshot, broker: i32) -> Candidate {
     let nobody_complete = state.in_sync.is_empty() && state.eligible.is_empty();
     let eligibility = if state.leader == broker {
         Eligibility::Leader
-    } else if facts.is_complete(broker) {
+    } else if facts.is_in_isr_or_elr(broker) {
         if up {
             Eligibility::Ready
         } else {
@@ -369,7 +368,7 @@ fn estimate_loss(facts: &PartitionSnapshot, broker: i32) -> Option<EstimatedLoss
     loss.committed = committed.max().unwrap_or(0).min(loss.records());
     let complete = facts.replicas.keys().copied();
     let complete = complete
-        .filter(|&id| facts.is_complete(id) || facts.state.last_known_eligible.contains(&id));
+        .filter(|&id| facts.is_in_isr_or_elr(id) || facts.state.last_known_eligible.contains(&id));
     let unreachable = complete.filter(|&id| id != broker && facts.log(id).is_none());
     loss.unreachable_replicas = unreachable.collect();
     (!loss.is_none()).then_some(loss)
@@ -431,7 +430,9 @@ fn advice(
         .replicas
         .iter()
         .copied()
-        .filter(|id| !state.in_sync.contains(id) && !facts.is_up(*id) && !facts.is_withdrawn(*id))
+        .filter(|id| {
+            !state.in_sync.contains(id) && !facts.is_up(*id) && !facts.is_taken_offline(*id)
+        })
         .collect();
     if !down.is_empty() {
         let (brokers, follow) = match down.len() {

@@ -19,8 +19,11 @@ const LOSS_LINE: &str = "at.ms=1000 partition=orders-3 topic.id=AAAAAAAAAAAAAAAA
 
 /// Returns a partition with replicas on brokers 1, 2 and 3. A broker without a log is fenced and
 /// unreachable.
-// RENAME facts snapshot_with_logs
-fn facts(leader: i32, in_sync: &[i32], logs: [Option<ReplicaLog>; 3]) -> PartitionSnapshot {
+fn snapshot_with_logs(
+    leader: i32,
+    in_sync: &[i32],
+    logs: [Option<ReplicaLog>; 3],
+) -> PartitionSnapshot {
     let mut replicas = BTreeMap::new();
     let mut offline = Vec::new();
     for (id, log) in (1..).zip(logs) {
@@ -81,7 +84,7 @@ fn loss_of(explanation: &Explanation, broker: i32) -> EstimatedLoss {
 #[test]
 fn healthy_partition_lists_only_candidates() {
     let all = || Some(log(&[5, 5, 7]));
-    let explanation = explain(&facts(1, &[1, 2, 3], [all(), all(), all()]));
+    let explanation = explain(&snapshot_with_logs(1, &[1, 2, 3], [all(), all(), all()]));
     assert_eq!(explanation.verdict, "good");
     assert_eq!(explanation.reasons, [""; 0]);
     assert_eq!(explanation.advice, [""; 0]);
@@ -100,7 +103,7 @@ fn lagging_replica_reports_lag_and_potential_loss() {
         Some(log(&[5, 5, 7, 7])),
         Some(log(&[5])),
     ];
-    let explanation = explain(&facts(1, &[1, 2], logs));
+    let explanation = explain(&snapshot_with_logs(1, &[1, 2], logs));
     assert_eq!(explanation.verdict, "under-replicated");
     assert_eq!(
         explanation.reasons,
@@ -120,7 +123,7 @@ fn divergent_replica_reports_truncation_offset() {
         Some(log(&[5, 7, 7, 7])),
         Some(log(&[5, 7, 7, 7])),
     ];
-    let explanation = explain(&facts(2, &[2, 3], logs));
+    let explanation = explain(&snapshot_with_logs(2, &[2, 3], logs));
     assert_eq!(
         explanation.reasons,
         [
@@ -135,7 +138,7 @@ fn divergent_replica_reports_truncation_offset() {
 #[test]
 fn dead_broker_is_reported_with_advice_to_restart_it() {
     let logs = [Some(log(&[5, 5])), Some(log(&[5, 5])), None];
-    let mut facts = facts(1, &[1, 2], logs);
+    let mut facts = snapshot_with_logs(1, &[1, 2], logs);
     let explanation = explain(&facts);
     assert_eq!(
         explanation.reasons,
@@ -156,7 +159,7 @@ fn dead_broker_is_reported_with_advice_to_restart_it() {
 
 #[test]
 fn under_min_isr_reports_rejected_writes() {
-    let explanation = explain(&facts(1, &[1], [Some(log(&[5])), None, None]));
+    let explanation = explain(&snapshot_with_logs(1, &[1], [Some(log(&[5])), None, None]));
     assert_eq!(explanation.verdict, "under min ISR");
     assert_eq!(
         explanation.reasons[0],
@@ -172,7 +175,7 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
     third.max_timestamp = Some(2000);
     let mut first = log(&[5]);
     first.max_timestamp = Some(1000);
-    let mut facts = facts(-1, &[], [Some(first), None, Some(third)]);
+    let mut facts = snapshot_with_logs(-1, &[], [Some(first), None, Some(third)]);
     facts.state.eligible = vec![2];
     let explanation = explain(&facts);
     assert_eq!(explanation.verdict, "offline");
@@ -216,7 +219,7 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
 
 #[test]
 fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
-    let mut facts = facts(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
+    let mut facts = snapshot_with_logs(-1, &[], [Some(log(&[5])), Some(log(&[5, 5])), None]);
     facts.state.last_known_eligible = vec![2];
     let explanation = explain(&facts);
     assert_eq!(eligibilities(&explanation)[0], (2, Eligibility::LastKnown));
@@ -233,7 +236,7 @@ fn text_output_has_all_sections_in_order() {
     behind.high_watermark = Some(2);
     let mut leader = log(&[5, 5, 7]);
     leader.high_watermark = Some(3);
-    let facts = facts(2, &[2], [Some(behind), Some(leader), None]);
+    let facts = snapshot_with_logs(2, &[2], [Some(behind), Some(leader), None]);
     let output = text::text(&facts, &explain(&facts));
     assert_eq!(
         output,
@@ -267,7 +270,7 @@ fn text_output_has_all_sections_in_order() {
 #[test]
 fn offline_replica_of_empty_partition_loses_nothing() {
     let text_for = |epochs: &[i32]| {
-        let facts = facts(1, &[1, 2], [Some(log(epochs)), Some(log(epochs)), None]);
+        let facts = snapshot_with_logs(1, &[1, 2], [Some(log(epochs)), Some(log(epochs)), None]);
         text::text(&facts, &explain(&facts))
     };
     let empty = text_for(&[]);
@@ -295,7 +298,7 @@ fn recorded_losses_are_listed_newest_first() {
         with(""),
         with(&unexplained),
     ];
-    let facts = facts(1, &[1, 2, 3], logs);
+    let facts = snapshot_with_logs(1, &[1, 2, 3], logs);
     let output = text::text(&facts, &explain(&facts));
     let (_, output) = output
         .split_once("lost records\n")
@@ -342,7 +345,7 @@ fn estimated_loss_equals_distance_to_longest_log() {
             .map(|it| i64::try_from(it.len()).expect("small"))
             .collect();
         let longest = lengths.iter().copied().max().expect("three");
-        let facts = facts(-1, &[], logs.map(|epochs| Some(log(&epochs))));
+        let facts = snapshot_with_logs(-1, &[], logs.map(|epochs| Some(log(&epochs))));
         for Candidate { broker, loss, .. } in explain(&facts).candidates {
             let length = lengths[usize::try_from(broker - 1).expect("small")];
             let lost = loss.map_or(0, |loss| {
@@ -357,7 +360,7 @@ fn estimated_loss_equals_distance_to_longest_log() {
 /// Returns a partition with three identical replicas, where broker 1 reports `problem` (in wire
 /// format).
 fn with_problem(leader: i32, in_sync: &[i32], problem: &str) -> PartitionSnapshot {
-    let mut facts = facts(leader, in_sync, [1, 2, 3].map(|_| Some(log(&[5, 7]))));
+    let mut facts = snapshot_with_logs(leader, in_sync, [1, 2, 3].map(|_| Some(log(&[5, 7]))));
     let replica = facts.replicas.get_mut(&1).expect("a replica");
     let problem = ReplicaProblem::parse("orders", problem);
     replica.problems.extend(problem);

@@ -27,7 +27,7 @@ pub(crate) fn text(facts: &PartitionSnapshot, explanation: &Explanation) -> Stri
         facts.min_in_sync,
         facts.unclean_enabled,
     );
-    text.push_str(&output::format_table(&COLUMNS, &rows(facts)));
+    text.push_str(&output::format_table(&COLUMNS, &replica_rows(facts)));
     let candidates = explanation.candidates.iter();
     let candidates: Vec<String> = candidates.map(|it| describe_candidate(facts, it)).collect();
     let lost: Vec<String> = facts
@@ -63,8 +63,7 @@ const COLUMNS: [&str; 9] = [
     "size",
 ];
 
-// RENAME rows replica_rows
-fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
+fn replica_rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
     let replicas = facts.state.replicas.iter();
     let row = |&id: &i32| {
         let replica = facts.replicas.get(&id)?;
@@ -72,8 +71,8 @@ fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
         let number = |number: Option<i64>| number.map_or(Value::Null, Value::from);
         Some(vec![
             id.into(),
-            role(facts, id).into(),
-            state(replica).into(),
+            role_label(facts, id).into(),
+            state_label(replica).into(),
             number(log.map(|log| log.start)),
             number(log.map(|log| log.end)),
             number(lag(facts, id)),
@@ -89,8 +88,7 @@ fn rows(facts: &PartitionSnapshot) -> Vec<Vec<Value>> {
     replicas.filter_map(row).collect()
 }
 
-// RENAME role role_label
-fn role(facts: &PartitionSnapshot, broker: i32) -> &'static str {
+fn role_label(facts: &PartitionSnapshot, broker: i32) -> &'static str {
     if facts.state.leader == broker {
         "leader"
     } else if facts.state.in_sync.contains(&broker) {
@@ -104,8 +102,7 @@ fn role(facts: &PartitionSnapshot, broker: i32) -> &'static str {
     }
 }
 
-// RENAME state state_label
-fn state(replica: &ReplicaSnapshot) -> String {
+fn state_label(replica: &ReplicaSnapshot) -> String {
     let status = match replica.status {
         BrokerStatus::Live => "live",
         BrokerStatus::Fenced => "fenced",
@@ -145,7 +142,7 @@ fn describe_candidate(facts: &PartitionSnapshot, candidate: &Candidate) -> Strin
             describe_estimated_loss,
         )
     };
-    let down = match facts.is_withdrawn(id) {
+    let down = match facts.is_taken_offline(id) {
         true => "is withdrawn",
         false => "is down",
     };
@@ -245,7 +242,7 @@ fn describe_estimated_loss(loss: &EstimatedLoss) -> String {
 
 /// Describes a past truncation that discarded records.
 fn describe_recorded_loss((broker, loss): (i32, &RecordedLoss)) -> String {
-    let committed = match loss.committed() {
+    let committed = match loss.committed_count() {
         0 => "none known to be committed".to_owned(),
         _ if loss.committed_below > loss.last_offset => "all committed".to_owned(),
         committed => format!("{committed} known to be committed"),
@@ -279,8 +276,8 @@ pub(crate) fn json(facts: &PartitionSnapshot, explanation: &Explanation) -> Valu
         let log = replica.log.as_ref().ok();
         Some(json!({
             "broker": id,
-            "role": role(facts, *id),
-            "state": self::state(replica),
+            "role": role_label(facts, *id),
+            "state": self::state_label(replica),
             "log_start_offset": log.map(|log| log.start),
             "log_end_offset": log.map(|log| log.end),
             "lag": lag(facts, *id),
@@ -350,7 +347,7 @@ fn recorded_loss_json((broker, loss): (i32, &RecordedLoss)) -> Value {
         "leader_epoch": loss.leader_epoch,
         "first_offset": loss.first_offset,
         "last_offset": loss.last_offset,
-        "committed": loss.committed(),
+        "committed": loss.committed_count(),
         "records": loss.records,
         "bytes": loss.bytes,
         "first_timestamp": loss.first_timestamp,

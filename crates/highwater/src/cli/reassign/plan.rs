@@ -146,11 +146,13 @@ pub(crate) fn assign_replicas(
         let retained = replicas.iter().copied();
         let retained = retained.filter(|replica| builder.counts.contains_key(replica));
         let retained: Vec<i32> = retained.take(replication_factor(replicas)).collect();
-        retained.iter().for_each(|&broker| builder.add(broker));
+        retained
+            .iter()
+            .for_each(|&broker| builder.count_replica(broker));
         builder.plan.insert(partition.clone(), retained);
     }
     for (partition, replicas) in current {
-        builder.fill(partition, replication_factor(replicas));
+        builder.add_missing_replicas(partition, replication_factor(replicas));
     }
     builder.balance();
     let mut plan = builder.plan;
@@ -178,8 +180,7 @@ impl<'a> PlanBuilder<'a> {
         }
     }
 
-    // RENAME add count_replica
-    fn add(&mut self, broker: i32) {
+    fn count_replica(&mut self, broker: i32) {
         *self.counts.entry(broker).or_default() += 1;
     }
 
@@ -191,8 +192,7 @@ impl<'a> PlanBuilder<'a> {
     }
 
     /// Adds replicas to a partition until it has `replication_factor` of them.
-    // RENAME fill add_missing_replicas
-    fn fill(&mut self, partition: &PartitionName, replication_factor: usize) {
+    fn add_missing_replicas(&mut self, partition: &PartitionName, replication_factor: usize) {
         loop {
             let Some(replicas) = self.plan.get(partition) else {
                 return;
@@ -211,7 +211,7 @@ impl<'a> PlanBuilder<'a> {
             let Some(broker) = best.map(|(&broker, _)| broker) else {
                 return;
             };
-            self.add(broker);
+            self.count_replica(broker);
             if let Some(replicas) = self.plan.get_mut(partition) {
                 replicas.push(broker);
             }
@@ -287,8 +287,7 @@ fn spread_leaders(plan: &mut Plan, targets: &[TargetBroker]) {
 mod tests {
     use super::*;
 
-    // RENAME name partition_name
-    fn name(index: i32) -> PartitionName {
+    fn partition_name(index: i32) -> PartitionName {
         PartitionName {
             topic: "t".to_owned(),
             index,
@@ -307,12 +306,11 @@ mod tests {
         let replicas_for =
             |index: i32| (0..replicas).map(|it| (index + it) % brokers + 1).collect();
         (0..partitions)
-            .map(|index| (name(index), replicas_for(index)))
+            .map(|index| (partition_name(index), replicas_for(index)))
             .collect()
     }
 
-    // RENAME counts replicas_per_broker
-    fn counts(plan: &Plan) -> BTreeMap<i32, usize> {
+    fn replicas_per_broker(plan: &Plan) -> BTreeMap<i32, usize> {
         let mut counts = BTreeMap::new();
         for &replica in plan.values().flatten() {
             *counts.entry(replica).or_default() += 1;
@@ -328,7 +326,7 @@ mod tests {
             [{"topic":"t","partition":0,"replicas":[3,1],"log_dirs":["any","any"]}]}"#;
         assert_eq!(
             from_json(kafka_plan),
-            Ok(Plan::from([(name(0), vec![3, 1])]))
+            Ok(Plan::from([(partition_name(0), vec![3, 1])]))
         );
     }
 
@@ -390,7 +388,7 @@ mod tests {
         let brokers = target_brokers(&[(1, ""), (2, ""), (3, ""), (4, "")]);
         let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         assert_eq!(
-            counts(&plan),
+            replicas_per_broker(&plan),
             BTreeMap::from([(1, 6), (2, 6), (3, 6), (4, 6)])
         );
         let moved: usize = plan
@@ -420,7 +418,9 @@ mod tests {
     #[test]
     fn replicas_are_spread_across_racks() {
         let brokers = target_brokers(&[(1, "a"), (2, "a"), (3, "b"), (4, "b")]);
-        let current: Plan = (0..8).map(|index| (name(index), vec![9, 8])).collect();
+        let current: Plan = (0..8)
+            .map(|index| (partition_name(index), vec![9, 8]))
+            .collect();
         let plan = assign_replicas(&current, &brokers, None).expect("there is space");
         for replicas in plan.values() {
             let racks: BTreeSet<bool> = replicas.iter().map(|it| *it <= 2).collect();
@@ -458,7 +458,7 @@ mod tests {
                 assert_eq!(check_replicas(replicas), Ok(()));
                 assert!(replicas.iter().all(|it| (1..=brokers).contains(it)));
             }
-            let counts = counts(&plan);
+            let counts = replicas_per_broker(&plan);
             let number = usize::try_from(brokers).expect("small");
             let share = (plan.len() * factor).div_ceil(number);
             let most = counts.values().max().copied().unwrap_or(0);

@@ -47,7 +47,7 @@ impl Report {
         let properties = super::read_with_overrides(file, overrides)?;
         let mut report = Self {
             file: file.display().to_string(),
-            changed: settings::from_defaults(&properties),
+            changed: settings::non_default_settings(&properties),
             ignored: Vec::new(),
             kafka_differences: Vec::new(),
             warnings: Vec::new(),
@@ -55,7 +55,7 @@ impl Report {
         };
         let applied = super::resolve_with_errors(&properties);
         let mut properties = applied.properties.clone();
-        if broker_id::add_placeholder(&mut properties) {
+        if broker_id::add_placeholder_id(&mut properties) {
             let generated = "broker.id is missing: ZooKeeper generates an id at the first start";
             report.warnings.push(generated.to_owned());
         }
@@ -76,7 +76,7 @@ impl Report {
             let findings = wiring::check_all(config);
             report.warnings.extend(findings.warnings);
             report.errors.extend(findings.errors);
-            report.kafka_differences = settings::from_kafka(config);
+            report.kafka_differences = settings::non_kafka_defaults(config);
         }
         Ok(report)
     }
@@ -87,10 +87,10 @@ impl Report {
         json!({
             "file": self.file,
             "would_start": self.errors.is_empty(),
-            "changed": output::rows_to_objects(&CHANGED_COLUMNS, rows(&self.changed)),
+            "changed": output::rows_to_objects(&CHANGED_COLUMNS, difference_rows(&self.changed)),
             "no_effect": ignored.collect::<Vec<_>>(),
             "differs_from_kafka": output::rows_to_objects(&KAFKA_COLUMNS,
-                rows(&self.kafka_differences)),
+                difference_rows(&self.kafka_differences)),
             "warnings": self.warnings,
             "errors": self.errors,
         })
@@ -101,7 +101,7 @@ impl Report {
             |lines: &[String]| -> String { lines.iter().map(|line| format!("{line}\n")).collect() };
         let table = |columns: &[&str], differences: &[Difference]| match differences {
             [] => String::new(),
-            _ => output::format_table(columns, &rows(differences)),
+            _ => output::format_table(columns, &difference_rows(differences)),
         };
         let ignored: Vec<String> = self.ignored.iter().map(ToString::to_string).collect();
         let sections = [
@@ -136,8 +136,7 @@ impl Report {
 const CHANGED_COLUMNS: [&str; 3] = ["key", "value", "default"];
 const KAFKA_COLUMNS: [&str; 3] = ["key", "value", "kafka default"];
 
-// RENAME rows difference_rows
-fn rows(differences: &[Difference]) -> Vec<Vec<Value>> {
+fn difference_rows(differences: &[Difference]) -> Vec<Vec<Value>> {
     let row = |difference: &Difference| {
         let value = difference.value.as_deref().unwrap_or("(hidden)");
         let default = difference.default.as_deref();
@@ -157,8 +156,7 @@ mod tests {
     use super::*;
 
     /// Checks `text` as a properties file, with `DIR` replaced by a new temporary directory.
-    // RENAME check check_text
-    fn check(text: &str) -> (Report, tempfile::TempDir) {
+    fn check_text(text: &str) -> (Report, tempfile::TempDir) {
         let dir = tempfile::tempdir().expect("a directory");
         let file = dir.path().join("server.properties");
         let path = dir.path().display().to_string();
@@ -170,7 +168,7 @@ mod tests {
 
     #[test]
     fn checking_valid_file_creates_no_directories() {
-        let (report, dir) = check(
+        let (report, dir) = check_text(
             "node.id=1\n\
              listeners=PLAINTEXT://127.0.0.1:0\n\
              log.dirs=DIR/data\n\
@@ -200,7 +198,7 @@ mod tests {
     #[test]
     fn check_reports_same_errors_as_startup() {
         let (report, _dir) =
-            check("node.id=1\nlog.dirs=DIR\nlisteners=A://:9092\nnum.partitions=x");
+            check_text("node.id=1\nlog.dirs=DIR\nlisteners=A://:9092\nnum.partitions=x");
         let startup_error = super::super::parse_config(
             &Properties::parse("listeners=A://:9092").expect("well formed"),
             "x",
@@ -214,7 +212,7 @@ mod tests {
             "{:?}",
             report.errors
         );
-        let (report, _dir) = check(
+        let (report, _dir) = check_text(
             "node.id=1\nlog.dirs=DIR/server.properties/data\nlisteners=PLAINTEXT://192.0.2.1:0",
         );
         assert_eq!(report.errors.len(), 2, "{:?}", report.errors);

@@ -166,8 +166,7 @@ mod tests {
     use super::*;
     use crate::cli::fixtures::partition;
 
-    // RENAME described sample_description
-    fn described() -> TopicDescription {
+    fn sample_description() -> TopicDescription {
         let mut second = partition(-1, &[], &[2, 3]);
         second.index = 1;
         TopicDescription {
@@ -193,7 +192,9 @@ mod tests {
 
     #[test]
     fn text_shows_partitions_and_failure_tolerance() {
-        let text = described().as_text(&command()).expect("all are wanted");
+        let text = sample_description()
+            .as_text(&command())
+            .expect("all are wanted");
         assert_eq!(
             text,
             "topic orders: 2 partitions, 3 replicas, min.insync.replicas=2, id Ab\n\
@@ -206,7 +207,7 @@ mod tests {
 
     #[test]
     fn filters_select_partitions_by_state() {
-        let described = described();
+        let described = sample_description();
         let indexes = |command: &DescribeCommand| -> Vec<i32> {
             let matching = described.matching_partitions(command);
             matching.iter().map(|partition| partition.index).collect()
@@ -228,7 +229,9 @@ mod tests {
 
     #[test]
     fn json_includes_elr_and_failure_tolerance() {
-        let value = described().as_json(&command()).expect("all are wanted");
+        let value = sample_description()
+            .as_json(&command())
+            .expect("all are wanted");
         let offline = &value["partitions"][1];
         assert_eq!(offline["leader"], Value::Null);
         assert_eq!(offline["eligible"], json!([2, 3]));

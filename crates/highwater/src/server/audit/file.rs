@@ -10,13 +10,15 @@ use std::path::{Path, PathBuf};
 pub(super) struct AuditFile {
     path: PathBuf,
     /// The open file with its device and inode.
-    // RENAME open open_file
-    open: Option<(File, (u64, u64))>,
+    open_file: Option<(File, (u64, u64))>,
 }
 
 impl AuditFile {
     pub(super) fn new(path: PathBuf) -> Self {
-        Self { path, open: None }
+        Self {
+            path,
+            open_file: None,
+        }
     }
 
     pub(super) fn path(&self) -> &Path {
@@ -25,12 +27,12 @@ impl AuditFile {
 
     /// Opens or creates the file.
     pub(super) fn open(&mut self) -> io::Result<()> {
-        self.current().map(drop)
+        self.current_file().map(drop)
     }
 
     /// Appends a line. On error, any partially written data is removed, so the caller can retry.
     pub(super) fn append(&mut self, line: &[u8]) -> io::Result<()> {
-        let file = self.current()?;
+        let file = self.current_file()?;
         let Err((written, error)) = write_counted(file, line) else {
             return Ok(());
         };
@@ -42,11 +44,10 @@ impl AuditFile {
     }
 
     /// Returns the file at the path, reopening it if it was renamed or removed.
-    // RENAME current current_file
-    fn current(&mut self) -> io::Result<&mut File> {
+    fn current_file(&mut self) -> io::Result<&mut File> {
         let identity = |metadata: fs::Metadata| (metadata.dev(), metadata.ino());
         let at_path = fs::metadata(&self.path).map(identity).ok();
-        let open = match self.open.take() {
+        let open = match self.open_file.take() {
             Some(open) if at_path == Some(open.1) => open,
             _ => {
                 let mut options = OpenOptions::new();
@@ -55,7 +56,7 @@ impl AuditFile {
                 (file, opened)
             }
         };
-        Ok(&mut self.open.insert(open).0)
+        Ok(&mut self.open_file.insert(open).0)
     }
 }
 

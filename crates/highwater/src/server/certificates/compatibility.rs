@@ -31,7 +31,7 @@ pub(super) fn check_change(
     // A change that repairs broken connections need not be compatible with the old settings.
     let mut is_repair = current.is_closed || last_valid < now;
     let mut working_roles = Vec::new();
-    for role in roles(current, config, last_valid) {
+    for role in verified_roles(current, config, last_valid) {
         match (
             verify(old, old, role, last_valid),
             verify(new, new, role, now),
@@ -71,8 +71,7 @@ pub(super) fn check_change(
 }
 
 /// Returns the TLS roles (client, server) in which other nodes verify this node's certificate.
-// RENAME roles verified_roles
-fn roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
+fn verified_roles(current: &LoadedStores, config: &TlsConfig, time: UnixTime) -> Vec<Role> {
     if config.uses.accepts {
         let (old, new) = (node_roles(&current.config), node_roles(config));
         return std::cmp::max_by_key(old, new, |roles| roles.len()).to_vec();

@@ -9,10 +9,8 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 use settings::{BrokerConfig, SecurityValues};
 
-// RENAME FILE FILE_NAME
-const FILE: &str = ".highwater-security";
-// RENAME VERSION FORMAT_VERSION
-const VERSION: u64 = 1;
+const FILE_NAME: &str = ".highwater-security";
+const FORMAT_VERSION: u64 = 1;
 
 /// The saved settings and the path of their file. The file exists only while there are settings.
 pub(crate) struct SavedSettings {
@@ -24,7 +22,7 @@ pub(crate) struct SavedSettings {
 
 impl SavedSettings {
     pub(super) fn load(config: &BrokerConfig) -> Result<Self, String> {
-        let path = config.metadata_log_dir.join(FILE);
+        let path = config.metadata_log_dir.join(FILE_NAME);
         let location = path.display();
         let is_voter = config.roles.controller && config.zookeeper.is_none();
         let mut listeners = match fs::read(&path) {
@@ -55,8 +53,7 @@ impl SavedSettings {
     }
 
     /// Logs that the node starts with the saved settings, if there are any.
-    // RENAME log_use log_if_present
-    pub(crate) fn log_use(&self) {
+    pub(crate) fn log_if_present(&self) {
         if !self.listeners.is_empty() {
             tracing::info!(
                 "using the dynamic TLS and SASL settings in {} until the metadata is available",
@@ -86,7 +83,7 @@ impl SavedSettings {
                 .truncate(true)
                 .mode(0o600)
                 .open(&temporary)?;
-            let content = json!({"version": VERSION, "listeners": listeners});
+            let content = json!({"version": FORMAT_VERSION, "listeners": listeners});
             file.write_all(content.to_string().as_bytes())?;
             file.sync_all()?;
             fs::rename(temporary, &self.path)?;
@@ -99,7 +96,7 @@ impl SavedSettings {
 
 fn parse(content: &[u8]) -> Option<BTreeMap<String, SecurityValues>> {
     let content: Value = serde_json::from_slice(content).ok()?;
-    if content.get("version")?.as_u64()? != VERSION {
+    if content.get("version")?.as_u64()? != FORMAT_VERSION {
         return None;
     }
     serde_json::from_value(content.get("listeners")?.clone()).ok()

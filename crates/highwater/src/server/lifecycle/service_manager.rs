@@ -8,8 +8,7 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 /// The variable with the address of the notification socket. It is unset if no service manager
 /// expects notifications.
-// RENAME SOCKET SOCKET_VARIABLE
-const SOCKET: &str = "NOTIFY_SOCKET";
+const SOCKET_VARIABLE: &str = "NOTIFY_SOCKET";
 
 /// A state change to report to the service manager.
 #[derive(Clone, Copy, Debug)]
@@ -21,12 +20,14 @@ pub(crate) enum ServiceState {
 
 /// Notifies the service manager, if there is one. A failure is only logged.
 pub(crate) fn report(state: ServiceState) {
-    let Some(socket) = std::env::var_os(SOCKET).filter(|it| !it.is_empty()) else {
+    let Some(socket) = std::env::var_os(SOCKET_VARIABLE).filter(|it| !it.is_empty()) else {
         return;
     };
     if let Err(error) = send(&socket, state) {
         let socket = socket.display();
-        tracing::warn!("cannot report to the service manager at {SOCKET}={socket}: {error}");
+        tracing::warn!(
+            "cannot report to the service manager at {SOCKET_VARIABLE}={socket}: {error}"
+        );
     }
 }
 
@@ -47,8 +48,7 @@ fn send(socket: &OsStr, state: ServiceState) -> io::Result<()> {
 mod tests {
     use super::*;
 
-    // RENAME received receive_message
-    fn received(socket: &UnixDatagram) -> String {
+    fn receive_message(socket: &UnixDatagram) -> String {
         let mut message = [0; 100];
         let length = socket.recv(&mut message).expect("a message");
         String::from_utf8_lossy(&message[..length]).into_owned()
@@ -60,13 +60,13 @@ mod tests {
         let path = dir.path().join("notify");
         let socket = UnixDatagram::bind(&path).expect("a socket");
         send(path.as_os_str(), ServiceState::Ready).expect("sent");
-        assert_eq!(received(&socket), "READY=1");
+        assert_eq!(receive_message(&socket), "READY=1");
 
         let name = format!("highwater-test-{}", std::process::id());
         let address = SocketAddr::from_abstract_name(&name).expect("a name");
         let socket = UnixDatagram::bind_addr(&address).expect("a socket");
         send(OsStr::new(&format!("@{name}")), ServiceState::Stopping).expect("sent");
-        assert_eq!(received(&socket), "STOPPING=1");
+        assert_eq!(receive_message(&socket), "STOPPING=1");
     }
 
     #[test]

@@ -20,8 +20,7 @@ pub(super) struct Timeouts {
 }
 
 /// Returns the root certificates for verifying the server.
-// RENAME roots root_certificates
-fn roots(server: &AuthorizationServer) -> Result<RootCerts, String> {
+fn root_certificates(server: &AuthorizationServer) -> Result<RootCerts, String> {
     let trusted = match &server.truststore {
         Some(path) => {
             let unusable = |reason: &dyn std::fmt::Display| {
@@ -46,7 +45,7 @@ fn build_agent(server: &AuthorizationServer, timeouts: Timeouts) -> Result<Agent
     let mut tls =
         TlsConfig::builder().unversioned_rustls_crypto_provider(Arc::new(ring::default_provider()));
     if server.url.starts_with("https://") {
-        tls = tls.root_certs(roots(server)?);
+        tls = tls.root_certs(root_certificates(server)?);
     }
     let config = Agent::config_builder()
         .tls_config(tls.build())

@@ -23,8 +23,7 @@ const FILE_INTERVAL: Duration = Duration::from_secs(1);
 /// A key set, or the error from loading it.
 type LoadResult = Result<Arc<KeySet>, String>;
 
-// RENAME Entry CachedKeySet
-struct Entry {
+struct CachedKeySet {
     source: SigningKeys,
     newest: Arc<Mutex<LoadResult>>,
     /// Requests an early refresh. Dropping it ends the thread.
@@ -33,7 +32,7 @@ struct Entry {
 
 /// The cached key sets of all configured sources.
 #[derive(Default)]
-pub(crate) struct KeySetCache(Mutex<Vec<Entry>>);
+pub(crate) struct KeySetCache(Mutex<Vec<CachedKeySet>>);
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
@@ -51,7 +50,7 @@ impl KeySetCache {
         let mut entries = lock(&self.0);
         for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
             if entries.iter().all(|entry| entry.source != tokens.keys) {
-                entries.push(Entry::start(&tokens.keys, FirstLoad::Blocking));
+                entries.push(CachedKeySet::start(&tokens.keys, FirstLoad::Blocking));
             }
         }
     }
@@ -65,7 +64,7 @@ enum FirstLoad {
     Background,
 }
 
-impl Entry {
+impl CachedKeySet {
     /// Starts the refresh thread.
     fn start(source: &SigningKeys, first_load: FirstLoad) -> Self {
         let mut refresher = Refresher::new(source);
@@ -120,14 +119,13 @@ impl Refresher {
     /// Loads the keys, and returns the delay until the next refresh.
     pub(super) fn refresh(&mut self) -> Duration {
         match self.source.clone() {
-            SigningKeys::File(path) => self.read(&path),
+            SigningKeys::File(path) => self.reload_file(&path),
             SigningKeys::Endpoint(endpoint) => self.fetch(&endpoint),
         }
     }
 
     /// Reloads the keys from a file. Emptying or deleting the file revokes its keys.
-    // RENAME read reload_file
-    fn read(&self, path: &Path) -> Duration {
+    fn reload_file(&self, path: &Path) -> Duration {
         let text = std::fs::read(path).map_err(|error| error.to_string());
         let loaded = text.and_then(|text| parse(&text));
         let previous = std::mem::replace(&mut *lock(&self.newest), loaded.clone());
@@ -176,7 +174,7 @@ impl KeyServers for KeySetCache {
             SigningKeys::File(_) => FirstLoad::Blocking,
             _ => FirstLoad::Background,
         };
-        let entry = Entry::start(source, first_load);
+        let entry = CachedKeySet::start(source, first_load);
         let newest = lock(&entry.newest).clone();
         entries.push(entry);
         newest

@@ -17,15 +17,14 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 /// Exponential backoff between failed requests.
 struct Backoff {
-    // RENAME next next_delay
-    next: Duration,
+    next_delay: Duration,
     last_warning: Option<Instant>,
 }
 
 impl Backoff {
     fn new(server: &AuthorizationServer) -> Self {
         Self {
-            next: server.retry_backoff,
+            next_delay: server.retry_backoff,
             last_warning: None,
         }
     }
@@ -44,8 +43,8 @@ impl Backoff {
             self.last_warning = Some(Instant::now());
             tracing::warn!("cannot fetch {resource} from {}: {reason}", server.url);
         }
-        let wait = self.next.max(Duration::from_millis(1));
-        self.next = (wait * 2).min(server.retry_backoff_max.max(wait));
+        let wait = self.next_delay.max(Duration::from_millis(1));
+        self.next_delay = (wait * 2).min(server.retry_backoff_max.max(wait));
         wait
     }
 

@@ -49,8 +49,7 @@ fn start_server(responses: Vec<(&'static str, String)>) -> (String, JoinHandle<V
     (url, server_thread)
 }
 
-// RENAME KEYS JWKS_BODY
-const KEYS: &str = r#"{"keys":[{"kty":"RSA","kid":"one","n":"AQAB","e":"AQAB"}]}"#;
+const JWKS_BODY: &str = r#"{"keys":[{"kty":"RSA","kid":"one","n":"AQAB","e":"AQAB"}]}"#;
 
 fn config(keys: &str, tokens: &str) -> BrokerConfig {
     config_with(keys, tokens, "")
@@ -90,7 +89,7 @@ fn config_with(keys: &str, tokens: &str, extra_settings: &str) -> BrokerConfig {
 #[test]
 fn keys_are_fetched_from_url_and_errors_are_reported() {
     let responses = vec![
-        ("200 OK", KEYS.to_owned()),
+        ("200 OK", JWKS_BODY.to_owned()),
         ("302 Found", String::new()),
         ("200 OK", "{}".to_owned()),
     ];
@@ -104,7 +103,7 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
     let fetched = KeySetCache::default();
     fetched.preload(&config);
     let [first, second] = [(); 2].map(|()| fetched.cached_keys(&endpoint).expect("keys"));
-    assert_eq!(Ok(&*first), KeySet::parse(KEYS.as_bytes()).as_ref());
+    assert_eq!(Ok(&*first), KeySet::parse(JWKS_BODY.as_bytes()).as_ref());
     assert!(Arc::ptr_eq(&first, &second), "parsed once");
     for reason in ["302", "no RSA, EC or Ed25519"] {
         let other = KeySetCache::default();
@@ -118,7 +117,7 @@ fn keys_are_fetched_from_url_and_errors_are_reported() {
 
 #[test]
 fn key_sets_with_same_url_but_different_settings_are_cached_separately() {
-    let (url, server_thread) = start_server(vec![("200 OK", KEYS.to_owned()); 2]);
+    let (url, server_thread) = start_server(vec![("200 OK", JWKS_BODY.to_owned()); 2]);
     let fetched = KeySetCache::default();
     let sources = [80_000, 90_000].map(|refresh| {
         let refresh = format!("sasl.oauthbearer.jwks.endpoint.refresh.ms={refresh}");
@@ -141,7 +140,7 @@ fn key_sets_with_same_url_but_different_settings_are_cached_separately() {
 #[test]
 fn key_file_is_cached_with_background_refresh() {
     let file = tempfile::NamedTempFile::new().expect("a file");
-    std::fs::write(file.path(), KEYS).expect("written");
+    std::fs::write(file.path(), JWKS_BODY).expect("written");
     let source = settings::SigningKeys::File(file.path().to_owned());
     let fetched = KeySetCache::default();
     assert!(fetched.cached_keys(&source).is_ok());
@@ -234,7 +233,7 @@ fn token_request_fails_after_connect_timeout() {
 
 #[test]
 fn refresh_interval_of_zero_is_raised_to_one_second() {
-    let (url, server_thread) = start_server(vec![("200 OK", KEYS.to_owned())]);
+    let (url, server_thread) = start_server(vec![("200 OK", JWKS_BODY.to_owned())]);
     let config = config_with(&url, &url, "sasl.oauthbearer.jwks.endpoint.refresh.ms=0");
     let tokens = config.sasl["SASL_PLAINTEXT"].tokens.as_ref();
     let delay = keys::Refresher::new(&tokens.expect("tokens").keys).refresh();

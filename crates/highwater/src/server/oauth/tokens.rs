@@ -43,7 +43,7 @@ fn form_encode(text: &str) -> String {
 /// Returns the HTTP Basic authorization header for the client credentials.
 pub(super) fn authorization_header(endpoint: &TokenEndpoint) -> Secret {
     let (id, secret) = (endpoint.client_id.trim(), endpoint.client_secret.0.trim());
-    let text = match endpoint.encodes_credentials {
+    let text = match endpoint.url_encode_credentials {
         true => format!("{}:{}", form_encode(id), form_encode(secret)),
         false => format!("{id}:{secret}"),
     };

@@ -11,8 +11,7 @@ const LENGTH_MAX: usize = 64;
 /// Maximum number of distinct label sets. Clients choose the names, so they must be bounded.
 const LABEL_SETS_MAX: usize = 100;
 /// The label for clients beyond [`LABEL_SETS_MAX`].
-// RENAME OTHERS OVERFLOW_LABEL
-const OTHERS: &str = "others";
+const OVERFLOW_LABEL: &str = "others";
 
 /// The name and version of a client library.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -54,8 +53,8 @@ impl ConnectionCounts {
         let mut key = (software.clone(), listener.to_owned());
         if self.0.len() >= LABEL_SETS_MAX && !self.0.contains_key(&key) {
             key.0 = ClientSoftware {
-                name: OTHERS.to_owned(),
-                version: OTHERS.to_owned(),
+                name: OVERFLOW_LABEL.to_owned(),
+                version: OVERFLOW_LABEL.to_owned(),
             };
         }
         *self.0.entry(key).or_default() += 1;
@@ -99,7 +98,7 @@ mod tests {
         }
         let others = clients
             .counts()
-            .find(|(software, ..)| software.name == OTHERS);
+            .find(|(software, ..)| software.name == OVERFLOW_LABEL);
         assert_eq!(others.map(|(_, _, count)| count), Some(5));
         assert_eq!(clients.counts().count(), LABEL_SETS_MAX + 1);
     }

@@ -85,7 +85,9 @@ fn check_addresses(config: &BrokerConfig) -> Findings {
         Err(error) => findings.errors.push(error),
     }
     findings.errors.extend(own_address::check_listeners(config));
-    findings.errors.extend(certificates::check(config));
+    findings
+        .errors
+        .extend(certificates::find_load_error(config));
     let tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
     findings
         .errors

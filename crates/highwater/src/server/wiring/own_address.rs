@@ -23,7 +23,7 @@ enum HostLocation {
 /// Rejects a `controller.quorum.bootstrap.servers` that points to another machine if this node
 /// would bootstrap a new cluster. A node that has already bootstrapped one only gets a warning.
 pub(super) fn check_bootstrap(config: &BrokerConfig) -> Result<Option<String>, String> {
-    check(config, |host| locate_host(host, &host_name()))
+    check_bootstrap_with(config, |host| locate_host(host, &host_name()))
 }
 
 /// Returns an error for each listener whose host is not an address of this machine.
@@ -64,8 +64,7 @@ fn bind_problem(host: &str) -> Option<&'static str> {
         .then_some("is not an address of this machine")
 }
 
-// RENAME check check_bootstrap_with
-fn check(
+fn check_bootstrap_with(
     config: &BrokerConfig,
     machine: impl Fn(&str) -> HostLocation,
 ) -> Result<Option<String>, String> {
@@ -90,7 +89,7 @@ fn check(
     }
     let (has_bootstrapped, reason) = match machine(host) {
         HostLocation::This => return Ok(None),
-        HostLocation::Other => (has_led(config), "is the address of another machine"),
+        HostLocation::Other => (has_led_quorum(config), "is the address of another machine"),
         HostLocation::Unknown => (is_formatted(config), "does not resolve"),
     };
     if has_bootstrapped {
@@ -108,8 +107,7 @@ fn check(
 
 /// Returns whether this node has voted for itself or been the leader, as the only controller of a
 /// cluster would have.
-// RENAME has_led has_led_quorum
-fn has_led(config: &BrokerConfig) -> bool {
+fn has_led_quorum(config: &BrokerConfig) -> bool {
     let log = config.metadata_log_dir.join("__cluster_metadata-0");
     let state = std::fs::read(log.join("quorum-state")).unwrap_or_default();
     let state: Value = serde_json::from_slice(&state).unwrap_or_default();
@@ -171,7 +169,7 @@ mod tests {
         );
         let properties = Properties::parse(&text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
-        let checked = check(&config, |host| match host {
+        let checked = check_bootstrap_with(&config, |host| match host {
             "alias" => HostLocation::This,
             "other" => HostLocation::Other,
             _ => HostLocation::Unknown,

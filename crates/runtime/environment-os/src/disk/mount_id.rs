@@ -13,8 +13,7 @@ use rustix::fs::{AtFlags, CWD, Statx, StatxFlags};
 const MNT_ID_UNIQUE: StatxFlags = StatxFlags::from_bits_retain(0x4000);
 
 /// Implements [`environment::Disk::boot_and_mount_id`].
-// RENAME read read_boot_and_mount_id
-pub(super) fn read(path: &Path) -> io::Result<String> {
+pub(super) fn read_boot_and_mount_id(path: &Path) -> io::Result<String> {
     let boot = fs::read_to_string("/proc/sys/kernel/random/boot_id")?;
     let mask = MNT_ID_UNIQUE | StatxFlags::INO | StatxFlags::BTIME;
     let stat = rustix::fs::statx(CWD, path, AtFlags::empty(), mask)?;

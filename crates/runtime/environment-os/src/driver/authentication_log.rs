@@ -13,19 +13,17 @@ use super::listen::ListenerInfo;
 
 /// Limits how often one listener's failed connections are logged and audited.
 #[derive(Debug, Default)]
-// RENAME FailureLimits FailureLogLimiters
-pub(super) struct FailureLimits {
+pub(super) struct FailureLogLimiters {
     log: FailureLimiter,
     audit: FailureLimiter,
 }
 
-// RENAME NewClient UnauthenticatedClient
-pub(super) struct NewClient<'a> {
+pub(super) struct UnauthenticatedClient<'a> {
     pub(super) listener: &'a ListenerInfo,
     pub(super) host: &'a Arc<str>,
 }
 
-impl<'a> NewClient<'a> {
+impl<'a> UnauthenticatedClient<'a> {
     pub(super) fn new(listener: &'a ListenerInfo, host: &'a Arc<str>) -> Self {
         Self { listener, host }
     }
@@ -33,7 +31,7 @@ impl<'a> NewClient<'a> {
     /// Logs why the connection is being closed, unless the rate limit suppresses the line.
     pub(super) fn log_failure(&self, now: Instant, message: &dyn Display) {
         let Self { listener, host } = self;
-        if let Some(count) = listener.failures.log.admit(now, host) {
+        if let Some(count) = listener.failure_limiters.log.admit(now, host) {
             let suppressed = (count > 0).then_some(count);
             info!(listener = %listener.name, %host, suppressed, "{message}");
         }
@@ -45,7 +43,7 @@ impl<'a> NewClient<'a> {
 
     /// Audits a rejected certificate, unless the rate limit suppresses the line.
     pub(super) fn audit_rejection(&self, now: Instant, reason: &str) {
-        let Some(suppressed) = self.listener.failures.audit.admit(now, self.host) else {
+        let Some(suppressed) = self.listener.failure_limiters.audit.admit(now, self.host) else {
             return;
         };
         let mut details: Vec<(_, &dyn Display)> = vec![("reason", &reason)];

@@ -25,8 +25,7 @@ const MEMORY_STREAM_BYTES: usize = 64 << 10;
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-// RENAME Phase SetupPhase
-enum Phase {
+enum SetupPhase {
     Connect,
     Tls,
     Login,
@@ -35,7 +34,7 @@ enum Phase {
 /// Holds the process's dialer and rate-limits warnings about failed connections.
 pub(super) struct Connector {
     pub(super) dialer: Dialer,
-    last_warnings: Mutex<BTreeMap<(Endpoint, Phase), Instant>>,
+    last_warnings: Mutex<BTreeMap<(Endpoint, SetupPhase), Instant>>,
 }
 
 impl Connector {
@@ -50,21 +49,25 @@ impl Connector {
     /// 1.3, that happens after the handshake.
     pub(super) fn on_closed(&self, endpoint: &Endpoint, error: &io::Error) {
         if tls::is_rejected_by_peer(error) {
-            self.warn(endpoint, Phase::Tls, &tls::explain_server_failure(error));
+            self.warn(
+                endpoint,
+                SetupPhase::Tls,
+                &tls::explain_server_failure(error),
+            );
         }
     }
 
     pub(super) fn on_authentication_failure(&self, endpoint: &Endpoint, reason: &str) {
-        self.warn(endpoint, Phase::Login, &reason);
+        self.warn(endpoint, SetupPhase::Login, &reason);
     }
 
     /// Warns that a dial was cancelled after `timeout`.
     pub(super) fn on_timeout(&self, endpoint: &Endpoint, timeout: Duration) {
         let cause = self.dialer.describe_timeout(&endpoint.host, timeout);
-        self.warn(endpoint, Phase::Connect, &cause);
+        self.warn(endpoint, SetupPhase::Connect, &cause);
     }
 
-    fn warn(&self, endpoint: &Endpoint, phase: Phase, cause: &dyn fmt::Display) {
+    fn warn(&self, endpoint: &Endpoint, phase: SetupPhase, cause: &dyn fmt::Display) {
         {
             let key = (endpoint.clone(), phase);
             let mut last_warnings = lock(&self.last_warnings);
@@ -75,13 +78,13 @@ impl Connector {
             last_warnings.insert(key, Instant::now());
         }
         match phase {
-            Phase::Connect => warn!(
+            SetupPhase::Connect => warn!(
                 "cannot connect to node {endpoint}: {cause}. If that node is running, check its \
                  address in advertised.listeners or controller.quorum.voters, the name servers \
                  and the firewall"
             ),
-            Phase::Tls => warn!("cannot connect to node {endpoint} over TLS: {cause}"),
-            Phase::Login => warn!("cannot log in at node {endpoint}: {cause}"),
+            SetupPhase::Tls => warn!("cannot connect to node {endpoint} over TLS: {cause}"),
+            SetupPhase::Login => warn!("cannot log in at node {endpoint}: {cause}"),
         }
     }
 }
@@ -116,7 +119,7 @@ pub(super) async fn dial(
             return Err(CallError::Refused);
         }
         Err(error) => {
-            connector.warn(&endpoint, Phase::Connect, &error);
+            connector.warn(&endpoint, SetupPhase::Connect, &error);
             return Err(CallError::Disconnected);
         }
     };
@@ -126,7 +129,7 @@ pub(super) async fn dial(
     match tls.connect(&endpoint.host, dialed.stream).await {
         Ok(stream) => Ok((Stream::Tls(Box::new(stream)), dialed.address_change)),
         Err(reason) => {
-            connector.warn(&endpoint, Phase::Tls, &reason);
+            connector.warn(&endpoint, SetupPhase::Tls, &reason);
             Err(CallError::Disconnected)
         }
     }

@@ -59,9 +59,9 @@ impl Shared {
     /// because client responses wait for them.
     pub(super) fn run_on_disk(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
         let (pools, key) = match &work {
-            DiskWork::Flush(_) => (self.flushers(), work.device()),
-            DiskWork::Job(job) if job.file().is_some() => (self.workers(), work.device()),
-            DiskWork::Job(_) => (&self.offload, node as u64),
+            DiskWork::Flush(_) => (self.flush_pools(), work.device()),
+            DiskWork::Job(job) if job.file().is_some() => (self.job_pools(), work.device()),
+            DiskWork::Job(_) => (&self.offload_pools, node as u64),
         };
         let shared = self.clone();
         pools.run(key, move || shared.run_now(node, id, work));
@@ -75,7 +75,7 @@ impl Shared {
             return self.run_later(node, id, work);
         }
         drop(work);
-        self.on(node, Event::JobCompleted(id, result), None);
+        self.deliver_event(node, Event::JobCompleted(id, result), None);
     }
 
     /// Retries the work after a backoff, during which other files may be closed. Does not block a

@@ -16,7 +16,7 @@ use tokio::net::TcpStream;
 use tracing::{debug, warn};
 
 use super::DriverSettings;
-use super::authentication_log::FailureLimits;
+use super::authentication_log::FailureLogLimiters;
 use super::serve;
 use super::shared::Shared;
 use super::stream::Stream;
@@ -42,8 +42,7 @@ pub struct ListenerSpec {
     /// Whether clients must authenticate with SASL.
     pub has_sasl: bool,
     /// Rules that map certificate subjects to principal names.
-    // RENAME names name_rules
-    pub names: Arc<NameRules>,
+    pub name_rules: Arc<NameRules>,
 }
 
 /// A listener that is bound but not yet accepting connections.
@@ -54,8 +53,7 @@ pub struct BoundListener {
     listener: Option<TcpListener>,
     address: SocketAddr,
     aliases: Vec<Endpoint>,
-    // RENAME failures failure_limiters
-    failures: Arc<FailureLimits>,
+    failure_limiters: Arc<FailureLogLimiters>,
 }
 
 impl BoundListener {
@@ -68,7 +66,7 @@ impl BoundListener {
             listener: Some(listener),
             address,
             aliases: Vec::new(),
-            failures: Arc::default(),
+            failure_limiters: Arc::default(),
         })
     }
 
@@ -82,7 +80,7 @@ impl BoundListener {
             privileged: true,
             tls: None,
             has_sasl: false,
-            names: Arc::default(),
+            name_rules: Arc::default(),
         };
         let address = SocketAddr::from(([0, 0, 0, 0], 0));
         Self {
@@ -90,7 +88,7 @@ impl BoundListener {
             listener: None,
             address,
             aliases: vec![endpoint],
-            failures: Arc::default(),
+            failure_limiters: Arc::default(),
         }
     }
 
@@ -123,8 +121,8 @@ impl BoundListener {
             privileged: self.spec.privileged,
             tls: self.spec.tls.clone(),
             has_sasl: self.spec.has_sasl,
-            names: self.spec.names.clone(),
-            failures: Arc::clone(&self.failures),
+            name_rules: self.spec.name_rules.clone(),
+            failure_limiters: Arc::clone(&self.failure_limiters),
         }
     }
 }
@@ -136,10 +134,8 @@ pub(super) struct ListenerInfo {
     pub(super) privileged: bool,
     pub(super) tls: Option<ReloadableTls<ServerConfig>>,
     pub(super) has_sasl: bool,
-    // RENAME names name_rules
-    pub(super) names: Arc<NameRules>,
-    // RENAME failures failure_limiters
-    pub(super) failures: Arc<FailureLimits>,
+    pub(super) name_rules: Arc<NameRules>,
+    pub(super) failure_limiters: Arc<FailureLogLimiters>,
 }
 
 /// A listener and the index of its node.
@@ -154,7 +150,7 @@ pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<
     let Some(listener) = bound.listener else {
         return Ok(());
     };
-    configure(&listener, shared.settings())?;
+    configure_socket(&listener, shared.settings())?;
     let runtime = shared.runtime(node).clone();
     let listener = {
         let _entered = runtime.enter();
@@ -164,15 +160,14 @@ pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<
     runtime.spawn(async move {
         let mut closed = shared.accepting_stopped();
         tokio::select! {
-            () = accept(&shared, &listener, node, &info) => {}
+            () = accept_loop(&shared, &listener, node, &info) => {}
             _ = closed.wait_for(|closed| *closed) => {}
         }
     });
     Ok(())
 }
 
-// RENAME accept accept_loop
-async fn accept(
+async fn accept_loop(
     shared: &Arc<Shared>,
     listener: &tokio::net::TcpListener,
     node: usize,
@@ -289,8 +284,7 @@ fn warn_cannot_accept(
 
 /// Sets the backlog and the socket buffer sizes, which accepted connections inherit. The receive
 /// buffer must be set on the listener to take effect in the TCP handshake.
-// RENAME configure configure_socket
-fn configure(listener: &TcpListener, settings: &DriverSettings) -> io::Result<()> {
+fn configure_socket(listener: &TcpListener, settings: &DriverSettings) -> io::Result<()> {
     if let Some(bytes) = settings.send_buffer_bytes {
         sockopt::set_socket_send_buffer_size(listener, bytes as usize)?;
     }
@@ -315,7 +309,7 @@ mod tests {
             receive_buffer_bytes: Some(40_000),
             ..DriverSettings::default()
         };
-        configure(&listener, &settings).expect("configured");
+        configure_socket(&listener, &settings).expect("configured");
         let address = listener.local_addr().expect("an address");
         let _client = TcpStream::connect(address).expect("connected");
         let (accepted, _) = listener.accept().expect("accepted");
@@ -331,7 +325,7 @@ mod tests {
             listen_backlog: 2,
             ..DriverSettings::default()
         };
-        configure(&listener, &settings).expect("configured");
+        configure_socket(&listener, &settings).expect("configured");
         let address = listener.local_addr().expect("an address");
         // Linux queues one more than the backlog. Further attempts are dropped rather than refused.
         let try_connect = |_| TcpStream::connect_timeout(&address, Duration::from_millis(200)).ok();

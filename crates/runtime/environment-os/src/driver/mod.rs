@@ -121,10 +121,8 @@ pub struct HostedNodeSpec {
 /// The running nodes of one process.
 pub struct Driver {
     shared: Arc<Shared>,
-    // RENAME data data_runtime
-    data: Runtime,
-    // RENAME control control_thread
-    control: ControlThread,
+    data_runtime: Runtime,
+    control_thread: ControlThread,
 }
 
 /// The thread of the single-threaded control runtime.
@@ -191,8 +189,8 @@ impl Driver {
         }
         Ok(Self {
             shared,
-            data,
-            control,
+            data_runtime: data,
+            control_thread: control,
         })
     }
 
@@ -226,16 +224,16 @@ impl Driver {
         let deadline = std::time::Instant::now() + grace;
         let mut clean = true;
         for index in 0..self.shared.nodes().len() {
-            self.shared.on(index, Event::Stop, None);
+            self.shared.deliver_event(index, Event::Stop, None);
             clean &= self.shared.wait_for_stopped(index, deadline);
         }
         clean &= self.shared.close_sessions(deadline);
         self.shared.stop_accepting();
         clean &= self.shared.wait_for_connections_closed(deadline);
         self.shared.stop_threads();
-        let _ = self.control.stop.send(());
-        clean &= self.control.thread.join().is_ok();
-        self.data.shutdown_timeout(Duration::from_secs(1));
+        let _ = self.control_thread.stop.send(());
+        clean &= self.control_thread.thread.join().is_ok();
+        self.data_runtime.shutdown_timeout(Duration::from_secs(1));
         clean
     }
 }

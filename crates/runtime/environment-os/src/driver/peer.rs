@@ -8,7 +8,7 @@ use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
-use environment::{Call, CallError, Connections, Event, Output};
+use environment::{Call, CallError, ConnectionSelector, Event, Output};
 use peers::{Peer, PeerAction, PeerKey};
 use tokio::time::Sleep;
 use tracing::debug;
@@ -38,9 +38,8 @@ struct MailboxState {
 }
 
 /// Passes a call to the task of its connection, spawning the task if necessary.
-// RENAME call submit_call
-pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
-    let key = PeerKey::of(&call);
+pub(super) fn submit_call(shared: &Arc<Shared>, node: usize, call: Call) {
+    let key = PeerKey::for_call(&call);
     let mut peers = lock(&shared.node(node).peers);
     if let Some(mailbox) = peers.get(&key) {
         // Keep the table locked: an exiting task checks for new calls under the same lock.
@@ -64,7 +63,7 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
     peers.insert(key.clone(), mailbox.clone());
     drop(peers);
     let now = shared.now().instant;
-    let (limits, versions) = (shared.peer_limits().clone(), shared.versions().clone());
+    let (limits, versions) = (shared.peer_limits().clone(), shared.version_cache().clone());
     let machine = Peer::new(limits, key.endpoint.clone(), versions, now);
     let runtime = shared.lane_runtime(node, key.lane).clone();
     let shared = shared.clone();
@@ -74,11 +73,11 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
             shared,
             node,
             key,
-            machine,
+            peer: machine,
             mailbox,
             sleep,
             stream: None,
-            dialling: None,
+            pending_dial: None,
             failed_dials: 0,
             out: Vec::new(),
             calls: Vec::new(),
@@ -88,7 +87,7 @@ pub(super) fn call(shared: &Arc<Shared>, node: usize, call: Call) {
 }
 
 /// Closes the selected connections and fails their calls.
-pub(super) fn disconnect(shared: &Shared, node: usize, connections: Connections) {
+pub(super) fn disconnect(shared: &Shared, node: usize, connections: ConnectionSelector) {
     for (key, mailbox) in lock(&shared.node(node).peers).iter() {
         if connections.contains(key.peer, key.role, key.lane) {
             let mut state = lock(&mailbox.state);
@@ -106,13 +105,11 @@ struct PeerTask {
     shared: Arc<Shared>,
     node: usize,
     key: PeerKey,
-    // RENAME machine peer
-    machine: Peer,
+    peer: Peer,
     mailbox: Arc<PeerMailbox>,
     sleep: Pin<Box<Sleep>>,
     stream: Option<(Stream, AddressChange)>,
-    // RENAME dialling pending_dial
-    dialling: Option<DialFuture>,
+    pending_dial: Option<DialFuture>,
     /// Number of dials since the peer last sent anything.
     failed_dials: usize,
     out: Vec<Output>,
@@ -131,14 +128,14 @@ impl PeerTask {
         let must_disconnect = std::mem::take(&mut state.must_disconnect);
         drop(state);
         if must_disconnect {
-            (self.stream, self.dialling) = (None, None);
-            self.machine.on_disconnected();
-            self.machine.on_dial_failed(&CallError::Disconnected);
+            (self.stream, self.pending_dial) = (None, None);
+            self.peer.on_disconnected();
+            self.peer.on_dial_failed(&CallError::Disconnected);
         }
         let now = self.shared.now().instant;
         let progressed = must_disconnect || !self.calls.is_empty();
         for call in self.calls.drain(..) {
-            self.machine.call(now, call);
+            self.peer.call(now, call);
         }
         progressed
     }
@@ -146,11 +143,11 @@ impl PeerTask {
     fn poll_actions(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progressed = false;
         loop {
-            match self.machine.next_action(self.shared.now().instant) {
+            match self.peer.next_action(self.shared.now().instant) {
                 PeerAction::Wait => break,
                 PeerAction::Close => {
                     self.stream = None;
-                    if self.dialling.take().is_some() {
+                    if self.pending_dial.take().is_some() {
                         let timeout = self.shared.peer_limits().dial_timeout;
                         self.shared
                             .connector()
@@ -160,15 +157,15 @@ impl PeerTask {
                 PeerAction::Reauthenticate => {
                     if let Some(sasl_client) = self.shared.sasl_client_for(self.node, self.key.role)
                     {
-                        self.machine
+                        self.peer
                             .authenticate(self.shared.now().instant, sasl_client);
                     }
                 }
                 PeerAction::Dial => {
-                    self.dialling = Some(Box::pin(dial(
+                    self.pending_dial = Some(Box::pin(dial(
                         self.shared.clone(),
                         self.key.endpoint.clone(),
-                        self.shared.tls_to(self.node, self.key.role),
+                        self.shared.client_tls_for(self.node, self.key.role),
                         self.failed_dials,
                     )));
                     self.failed_dials = self.failed_dials.wrapping_add(1);
@@ -176,11 +173,11 @@ impl PeerTask {
             }
             progressed = true;
         }
-        if let Some(dialling) = &mut self.dialling
+        if let Some(dialling) = &mut self.pending_dial
             && let Poll::Ready(outcome) = dialling.as_mut().poll(cx)
         {
             progressed = true;
-            self.dialling = None;
+            self.pending_dial = None;
             match outcome {
                 Ok((stream, address_change)) => {
                     let sasl_client = match &stream {
@@ -189,9 +186,9 @@ impl PeerTask {
                     };
                     self.stream = Some((stream, address_change));
                     let now = self.shared.now().instant;
-                    self.machine.on_connected(now, sasl_client);
+                    self.peer.on_connected(now, sasl_client);
                 }
-                Err(error) => self.machine.on_dial_failed(&error),
+                Err(error) => self.peer.on_dial_failed(&error),
             }
         }
         progressed
@@ -199,11 +196,11 @@ impl PeerTask {
 
     fn deliver_outcomes(&mut self) -> bool {
         let mut progressed = false;
-        if let Some(reason) = self.machine.take_authentication_error() {
+        if let Some(reason) = self.peer.take_authentication_error() {
             let connector = self.shared.connector();
             connector.on_authentication_failure(&self.key.endpoint, &reason);
         }
-        while let Some((id, outcome)) = self.machine.next_outcome() {
+        while let Some((id, outcome)) = self.peer.next_outcome() {
             progressed = true;
             let (now, out) = (self.shared.now(), &mut self.out);
             let hosted = self.shared.node(self.node);
@@ -223,9 +220,9 @@ impl PeerTask {
             return Err(error);
         }
         let mut progressed = false;
-        while !self.machine.writer().is_empty() {
-            match stream.poll_send(cx, self.machine.writer()) {
-                Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
+        while !self.peer.writer().is_empty() {
+            match stream.poll_send(cx, self.peer.writer()) {
+                Poll::Ready(sent) => self.peer.on_written(self.shared.now().instant, sent?),
                 Poll::Pending => break,
             }
             progressed = true;
@@ -235,14 +232,14 @@ impl PeerTask {
         if stream.poll_readable(cx).is_pending() {
             return Ok(progressed);
         }
-        if let Some(bytes) = self.machine.buffer_bytes_wanted() {
-            self.machine.give_buffer(buffers::acquire(bytes));
+        if let Some(bytes) = self.peer.buffer_bytes_wanted() {
+            self.peer.give_buffer(buffers::acquire(bytes));
         }
-        match stream.poll_read(cx, &mut self.machine.read_buffer()) {
+        match stream.poll_read(cx, &mut self.peer.read_buffer()) {
             Poll::Ready(Ok(0)) => Err(io::ErrorKind::UnexpectedEof.into()),
             Poll::Ready(Ok(bytes)) => {
                 self.failed_dials = 0;
-                self.machine.on_read(self.shared.now().instant, bytes);
+                self.peer.on_read(self.shared.now().instant, bytes);
                 Ok(true)
             }
             Poll::Ready(Err(error)) => Err(error),
@@ -252,11 +249,11 @@ impl PeerTask {
 
     fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
         let now = self.shared.now().instant;
-        let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
-        if wait.is_zero() && !self.machine.is_expired(now) {
+        let wait = self.peer.deadline().since(now).min(SLEEP_MAX);
+        if wait.is_zero() && !self.peer.is_expired(now) {
             // Handle the deadline now. A zero-length timer would fire only on the next tick, and
             // every poll would reset it before then.
-            self.machine.on_deadline(now);
+            self.peer.on_deadline(now);
             return true;
         }
         let until = tokio::time::Instant::now() + wait;
@@ -268,7 +265,7 @@ impl PeerTask {
         if self.sleep.as_mut().poll(cx).is_pending() {
             return false;
         }
-        self.machine.on_deadline(self.shared.now().instant);
+        self.peer.on_deadline(self.shared.now().instant);
         true
     }
 
@@ -300,7 +297,7 @@ impl Future for PeerTask {
                     debug!(peer = %this.key.peer, host = %this.key.endpoint.host, %error,
                         "connection ended");
                     this.stream = None;
-                    this.machine.on_disconnected();
+                    this.peer.on_disconnected();
                     true
                 }
             };
@@ -308,10 +305,10 @@ impl Future for PeerTask {
             if progress || this.take_calls(cx.waker()) || this.poll_deadline(cx) {
                 continue;
             }
-            if this.machine.is_expired(this.shared.now().instant) && this.try_unregister() {
+            if this.peer.is_expired(this.shared.now().instant) && this.try_unregister() {
                 return Poll::Ready(());
             }
-            if let Some(buffer) = this.machine.take_buffer() {
+            if let Some(buffer) = this.peer.take_buffer() {
                 buffers::release(buffer);
             }
             return Poll::Pending;

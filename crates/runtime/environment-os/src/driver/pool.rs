@@ -15,10 +15,8 @@ type Job = Box<dyn FnOnce() + Send>;
 #[derive(Default)]
 struct Queue {
     jobs: VecDeque<Job>,
-    // RENAME threads thread_count
-    threads: usize,
-    // RENAME idle idle_threads
-    idle: usize,
+    thread_count: usize,
+    idle_threads: usize,
     stopped: bool,
 }
 
@@ -30,14 +28,13 @@ struct Pool {
 }
 
 /// One pool per disk, for one kind of work.
-// RENAME Pools DiskPools
-pub(super) struct Pools {
+pub(super) struct DiskPools {
     name: &'static str,
     parallelism: usize,
     pools: Mutex<BTreeMap<u64, Arc<Pool>>>,
 }
 
-impl Pools {
+impl DiskPools {
     pub(super) fn new(name: &'static str, parallelism: usize) -> Self {
         Self {
             name,
@@ -51,17 +48,17 @@ impl Pools {
         let pool = lock(&self.pools).entry(device).or_default().clone();
         let mut queue = lock(&pool.queue);
         queue.jobs.push_back(Box::new(job));
-        if queue.idle >= queue.jobs.len() {
+        if queue.idle_threads >= queue.jobs.len() {
             pool.job_available.notify_one();
-        } else if queue.threads < self.parallelism {
-            queue.threads += 1;
+        } else if queue.thread_count < self.parallelism {
+            queue.thread_count += 1;
             let running = pool.clone();
             let started = thread::Builder::new()
                 .name(self.name.into())
-                .spawn(move || running.work());
+                .spawn(move || running.run_worker());
             if started.is_err() {
-                queue.threads -= 1;
-                if queue.threads == 0 {
+                queue.thread_count -= 1;
+                if queue.thread_count == 0 {
                     // No thread could be spawned, so run the job on the calling thread.
                     let job = queue.jobs.pop_front();
                     drop(queue);
@@ -80,33 +77,31 @@ impl Pools {
 }
 
 impl Pool {
-    // RENAME work run_worker
-    fn work(&self) {
-        while let Some(job) = self.next() {
+    fn run_worker(&self) {
+        while let Some(job) = self.next_job() {
             job();
         }
     }
 
-    // RENAME next next_job
-    fn next(&self) -> Option<Job> {
+    fn next_job(&self) -> Option<Job> {
         let mut queue = lock(&self.queue);
         loop {
             if let Some(job) = queue.jobs.pop_front() {
                 return Some(job);
             }
             if queue.stopped {
-                queue.threads -= 1;
+                queue.thread_count -= 1;
                 return None;
             }
-            queue.idle += 1;
+            queue.idle_threads += 1;
             let (relocked, wait_result) = self
                 .job_available
                 .wait_timeout(queue, IDLE_TIMEOUT)
                 .unwrap_or_else(PoisonError::into_inner);
             queue = relocked;
-            queue.idle -= 1;
+            queue.idle_threads -= 1;
             if wait_result.timed_out() && queue.jobs.is_empty() {
-                queue.threads -= 1;
+                queue.thread_count -= 1;
                 return None;
             }
         }
@@ -121,7 +116,7 @@ mod tests {
 
     #[test]
     fn concurrent_jobs_are_limited_to_parallelism() {
-        let pools = Pools::new("test", 2);
+        let pools = DiskPools::new("test", 2);
         let (started, starts) = channel();
         let (release, released) = channel::<()>();
         let released = Arc::new(Mutex::new(released));
@@ -139,7 +134,7 @@ mod tests {
         {
             let pools = lock(&pools.pools);
             let queue = lock(&pools[&7].queue);
-            assert_eq!((queue.threads, queue.jobs.len()), (2, 1));
+            assert_eq!((queue.thread_count, queue.jobs.len()), (2, 1));
         }
         release.send(()).expect("awaited");
         starts.recv().expect("the third follows the first");

@@ -22,8 +22,7 @@ const LOG_INTERVAL: Duration = Duration::from_secs(60);
 
 /// A node's connection limits, across all listeners.
 #[derive(Clone, PartialEq, Eq, Debug)]
-// RENAME Quota ConnectionLimits
-pub(super) struct Quota {
+pub(super) struct ConnectionLimits {
     /// `max.connections`.
     pub(super) total: usize,
     /// `max.connections.per.ip`.
@@ -32,7 +31,7 @@ pub(super) struct Quota {
     pub(super) per_ip_overrides: BTreeMap<String, usize>,
 }
 
-impl Default for Quota {
+impl Default for ConnectionLimits {
     /// No limit.
     fn default() -> Self {
         Self {
@@ -45,8 +44,7 @@ impl Default for Quota {
 
 /// Counts a node's open connections against its limits.
 #[derive(Debug, Default)]
-// RENAME Quotas ConnectionQuotas
-pub(super) struct Quotas {
+pub(super) struct ConnectionQuotas {
     /// The dedicated inter-broker listener, if there is one.
     protected_listener: Option<Arc<str>>,
     /// `socket.listen.backlog.size`: the maximum number of waiting connections. Further ones are
@@ -59,19 +57,15 @@ pub(super) struct Quotas {
 
 #[derive(Debug, Default)]
 struct Counts {
-    // RENAME quota limits
-    quota: Quota,
+    limits: ConnectionLimits,
     overrides: HashMap<IpAddr, usize>,
-    // RENAME open open_count
-    open: usize,
-    // RENAME queued queued_count
-    queued: usize,
+    open_count: usize,
+    queued_count: usize,
     /// Open connections per address. The inter-broker listener is counted separately, so that
     /// clients on a broker's host cannot lock that broker out.
     by_address: HashMap<(IpAddr, bool), usize>,
     /// The connections that may be closed when the total limit is exceeded.
-    // RENAME clients evictable
-    clients: HashMap<ConnectionId, Arc<Mailbox>>,
+    evictable: HashMap<ConnectionId, Arc<Mailbox>>,
     waiting_log: LogRateLimiter,
     rejection_log: LogRateLimiter,
 }
@@ -79,8 +73,7 @@ struct Counts {
 /// Allows one log line per [`LOG_INTERVAL`] and counts the suppressed ones.
 #[derive(Debug, Default)]
 struct LogRateLimiter {
-    // RENAME next next_log_at
-    next: Option<Instant>,
+    next_log_at: Option<Instant>,
     suppressed: u64,
 }
 
@@ -88,11 +81,11 @@ impl LogRateLimiter {
     /// Returns the number of lines suppressed since the last one, or `None` if this line must be
     /// suppressed too.
     fn try_log(&mut self, now: Instant) -> Option<u64> {
-        if self.next.is_some_and(|next| now < next) {
+        if self.next_log_at.is_some_and(|next| now < next) {
             self.suppressed += 1;
             return None;
         }
-        self.next = Some(now + LOG_INTERVAL);
+        self.next_log_at = Some(now + LOG_INTERVAL);
         Some(std::mem::take(&mut self.suppressed))
     }
 }
@@ -100,7 +93,7 @@ impl LogRateLimiter {
 /// Counts as one open connection until it is dropped.
 #[derive(Debug)]
 pub(super) struct Slot {
-    quotas: Arc<Quotas>,
+    quotas: Arc<ConnectionQuotas>,
     address: IpAddr,
     is_protected: bool,
     connection: Option<ConnectionId>,
@@ -112,7 +105,7 @@ impl Slot {
         self.connection = Some(id);
         if !self.is_protected {
             lock(&self.quotas.counts)
-                .clients
+                .evictable
                 .insert(id, mailbox.clone());
         }
     }
@@ -122,9 +115,9 @@ impl Drop for Slot {
     fn drop(&mut self) {
         let mut counts = lock(&self.quotas.counts);
         if let Some(id) = self.connection {
-            counts.clients.remove(&id);
+            counts.evictable.remove(&id);
         }
-        counts.open -= 1;
+        counts.open_count -= 1;
         let key = (self.address, self.is_protected);
         if let Some(open) = counts.by_address.get_mut(&key) {
             *open -= 1;
@@ -137,9 +130,9 @@ impl Drop for Slot {
     }
 }
 
-impl Quotas {
+impl ConnectionQuotas {
     pub(super) fn new(
-        quota: Quota,
+        quota: ConnectionLimits,
         protected_listener: Option<Arc<str>>,
         queue_max: usize,
     ) -> Arc<Self> {
@@ -148,7 +141,7 @@ impl Quotas {
             queue_max,
             ..Self::default()
         };
-        quotas.set(quota);
+        quotas.set_limits(quota);
         Arc::new(quotas)
     }
 
@@ -159,8 +152,8 @@ impl Quotas {
 
     /// Applies new limits and resolves the host names in them. Closes client connections that
     /// exceed the total limit.
-    pub(super) fn update_limits(self: &Arc<Self>, quota: &Quota, runtime: &Handle) {
-        self.set(quota.clone());
+    pub(super) fn update_limits(self: &Arc<Self>, quota: &ConnectionLimits, runtime: &Handle) {
+        self.set_limits(quota.clone());
         let hosts = quota.per_ip_overrides.keys();
         for host in hosts.filter(|host| host.parse::<IpAddr>().is_err()) {
             let (quotas, quota, host) = (self.clone(), quota.clone(), host.clone());
@@ -182,25 +175,24 @@ impl Quotas {
         }
     }
 
-    // RENAME set set_limits
-    fn set(&self, quota: Quota) {
+    fn set_limits(&self, quota: ConnectionLimits) {
         let addresses = quota.per_ip_overrides.iter();
         let addresses = addresses.filter_map(|(host, limit)| Some((host.parse().ok()?, *limit)));
         {
             let mut counts = lock(&self.counts);
             counts.overrides = addresses.collect();
-            counts.quota = quota;
-            counts.close_excess();
+            counts.limits = quota;
+            counts.evict_excess_clients();
         }
         self.changed.notify_waiters();
     }
 
     /// Records the resolved addresses of an override, unless the limits have changed in the
     /// meantime.
-    fn add_resolved_override(&self, quota: &Quota, host: &str, addresses: &[IpAddr]) {
+    fn add_resolved_override(&self, quota: &ConnectionLimits, host: &str, addresses: &[IpAddr]) {
         let mut counts = lock(&self.counts);
         if let Some(&limit) = quota.per_ip_overrides.get(host)
-            && counts.quota == *quota
+            && counts.limits == *quota
         {
             let addresses = addresses
                 .iter()
@@ -224,13 +216,13 @@ impl Quotas {
             let full = matches!(entry, SlotResult::Full);
             if queued != full {
                 let mut counts = lock(&self.counts);
-                if full && counts.queued >= self.queue_max {
+                if full && counts.queued_count >= self.queue_max {
                     return None;
                 }
-                counts.queued = if full {
-                    counts.queued + 1
+                counts.queued_count = if full {
+                    counts.queued_count + 1
                 } else {
-                    counts.queued - 1
+                    counts.queued_count - 1
                 };
                 queued = full;
             }
@@ -249,8 +241,8 @@ impl Quotas {
     fn try_acquire_slot(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> SlotResult {
         let mut counts = lock(&self.counts);
         let (now, is_protected) = (Instant::now(), self.is_protected_listener(listener));
-        let limit = counts.quota.total;
-        if !is_protected && counts.open >= limit {
+        let limit = counts.limits.total;
+        if !is_protected && counts.open_count >= limit {
             if let Some(suppressed_count) = counts.waiting_log.try_log(now) {
                 warn!(
                     %listener, suppressed = suppressed_count,
@@ -261,7 +253,7 @@ impl Quotas {
             return SlotResult::Full;
         }
         let override_limit = counts.overrides.get(&address).copied();
-        let limit = override_limit.unwrap_or(counts.quota.per_ip);
+        let limit = override_limit.unwrap_or(counts.limits.per_ip);
         let open = counts.by_address.get(&(address, is_protected)).copied();
         let open = open.unwrap_or_default();
         if open >= limit {
@@ -274,9 +266,9 @@ impl Quotas {
             }
             return SlotResult::Rejected;
         }
-        counts.open += 1;
+        counts.open_count += 1;
         counts.by_address.insert((address, is_protected), open + 1);
-        counts.close_excess();
+        counts.evict_excess_clients();
         SlotResult::Open(Slot {
             quotas: self.clone(),
             address,
@@ -288,14 +280,13 @@ impl Quotas {
 
 impl Counts {
     /// Closes the least recently used client connections until the total limit is met.
-    // RENAME close_excess evict_excess_clients
-    fn close_excess(&self) {
-        let excess = self.open.saturating_sub(self.quota.total);
+    fn evict_excess_clients(&self) {
+        let excess = self.open_count.saturating_sub(self.limits.total);
         if excess == 0 {
             return;
         }
         let (already_closing, mut others): (Vec<_>, Vec<_>) = self
-            .clients
+            .evictable
             .values()
             .partition(|client| client.is_closing());
         let evict_count = excess
@@ -330,15 +321,15 @@ mod tests {
         .into()
     }
 
-    fn quotas(quota: Quota) -> Arc<Quotas> {
-        Quotas::new(quota, Some("INTERNAL".into()), 2)
+    fn quotas(quota: ConnectionLimits) -> Arc<ConnectionQuotas> {
+        ConnectionQuotas::new(quota, Some("INTERNAL".into()), 2)
     }
 
     fn address(last_octet: u8) -> IpAddr {
         [127, 0, 0, last_octet].into()
     }
 
-    fn open_slot(quotas: &Arc<Quotas>, is_protected: bool, last_octet: u8) -> Slot {
+    fn open_slot(quotas: &Arc<ConnectionQuotas>, is_protected: bool, last_octet: u8) -> Slot {
         match quotas.try_acquire_slot(&listener(is_protected), address(last_octet)) {
             SlotResult::Open(slot) => slot,
             SlotResult::Full => panic!("the connection has to wait"),
@@ -348,12 +339,12 @@ mod tests {
 
     #[test]
     fn max_connections_blocks_clients_but_not_brokers() {
-        let quotas = quotas(Quota {
+        let quotas = quotas(ConnectionLimits {
             total: 2,
-            ..Quota::default()
+            ..ConnectionLimits::default()
         });
         let clients = [open_slot(&quotas, false, 1), open_slot(&quotas, false, 1)];
-        let waits = |quotas: &Arc<Quotas>| {
+        let waits = |quotas: &Arc<ConnectionQuotas>| {
             matches!(
                 quotas.try_acquire_slot(&listener(false), address(1)),
                 SlotResult::Full
@@ -368,9 +359,9 @@ mod tests {
 
     #[test]
     fn least_recently_used_clients_are_evicted_when_over_limit() {
-        let quotas = quotas(Quota {
+        let quotas = quotas(ConnectionLimits {
             total: 3,
-            ..Quota::default()
+            ..ConnectionLimits::default()
         });
         let mut slots = Vec::new();
         let mailboxes = [5, 3, 4].map(|used| {
@@ -384,19 +375,19 @@ mod tests {
         let closing = || mailboxes.each_ref().map(|mailbox| mailbox.is_closing());
         slots.push(open_slot(&quotas, true, 2));
         assert_eq!(closing(), [false, true, false]);
-        quotas.set(Quota {
+        quotas.set_limits(ConnectionLimits {
             total: 2,
-            ..Quota::default()
+            ..ConnectionLimits::default()
         });
         assert_eq!(closing(), [false, true, true]);
     }
 
     #[test]
     fn per_ip_limit_rejects_excess_connections() {
-        let quota = Quota {
+        let quota = ConnectionLimits {
             per_ip: 1,
             per_ip_overrides: [("127.0.0.2".to_owned(), 2), ("broker2".to_owned(), 0)].into(),
-            ..Quota::default()
+            ..ConnectionLimits::default()
         };
         let quotas = quotas(quota.clone());
         let is_rejected = |is_protected, last_octet| {
@@ -413,7 +404,7 @@ mod tests {
         assert!(is_rejected(false, 2));
         quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
         assert!(is_rejected(false, 3));
-        quotas.set(Quota::default());
+        quotas.set_limits(ConnectionLimits::default());
         quotas.add_resolved_override(&quota, "broker2", &[address(3)]);
         assert!(!is_rejected(false, 1) && !is_rejected(false, 3));
     }

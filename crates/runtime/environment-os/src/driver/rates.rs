@@ -25,11 +25,11 @@ impl ConnectionRateLimiter {
             span: rates.window,
         };
         let limits = ConnectionLimits {
-            all: rates.all,
+            all: rates.node_rate,
             listeners: rates.by_listener,
             addresses: AddressLimits {
                 addresses: rates.by_address,
-                default: rates.per_address,
+                default: rates.address_default,
             },
         };
         let is_limited = limits != ConnectionLimits::default();

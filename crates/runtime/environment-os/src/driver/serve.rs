@@ -14,7 +14,7 @@ use tokio::time::Sleep;
 use tracing::{debug, info};
 use types::{Instant, Principal};
 
-use super::authentication_log::NewClient;
+use super::authentication_log::UnauthenticatedClient;
 use super::listen::ListenerInfo;
 use super::shared::{Mailbox, Shared};
 use super::stream::Stream;
@@ -44,7 +44,7 @@ pub(super) fn start(
                 return;
             }
         }
-        let client = NewClient::new(&listener, &host);
+        let client = UnauthenticatedClient::new(&listener, &host);
         let Some(stream) = accept_tls(&shared, &client, stream).await else {
             return;
         };
@@ -64,7 +64,7 @@ pub(super) fn start(
             privileged: listener.privileged,
             host: Arc::clone(&host),
             principal: Arc::new(principal),
-            login: initial_authentication_state(&stream, listener.has_sasl),
+            authentication: initial_authentication_state(&stream, listener.has_sasl),
         };
         let machine = Connection::new(
             info,
@@ -76,7 +76,7 @@ pub(super) fn start(
         let mut task = ConnectionTask {
             shared: shared.clone(),
             node,
-            machine,
+            connection: machine,
             stream,
             mailbox,
             sleep,
@@ -88,18 +88,22 @@ pub(super) fn start(
         };
         let result = (&mut task).await;
         task.stream.shutdown().await;
-        log_close(&shared, &client, &task.machine, result);
+        log_close(&shared, &client, &task.connection, result);
         drop(task);
         drop(slot);
         shared.connections().remove(id);
-        shared.on(node, Event::Disconnected(id), None);
+        shared.deliver_event(node, Event::Disconnected(id), None);
     });
 }
 
 /// Returns the principal of the client's certificate. Logs the reason and returns `None` if the
 /// certificate maps to no name.
-fn identify_client(shared: &Shared, client: &NewClient<'_>, stream: &Stream) -> Option<Principal> {
-    let principal = stream.principal(&client.listener.names);
+fn identify_client(
+    shared: &Shared,
+    client: &UnauthenticatedClient<'_>,
+    stream: &Stream,
+) -> Option<Principal> {
+    let principal = stream.principal(&client.listener.name_rules);
     match &principal {
         Err(reason) => {
             let now = shared.now().instant;
@@ -124,7 +128,7 @@ fn initial_authentication_state(stream: &Stream, has_sasl: bool) -> Authenticati
 /// Returns whether the client is anonymous or has yet to authenticate. Log lines about such
 /// connections are rate limited.
 fn is_unauthenticated(info: &ConnectionInfo) -> bool {
-    match info.login {
+    match info.authentication {
         AuthenticationState::Pending => true,
         AuthenticationState::NotNeeded => *info.principal == Principal::anonymous(),
         AuthenticationState::OwnProcess | AuthenticationState::Authenticated { .. } => false,
@@ -133,7 +137,7 @@ fn is_unauthenticated(info: &ConnectionInfo) -> bool {
 
 fn log_close(
     shared: &Shared,
-    client: &NewClient<'_>,
+    client: &UnauthenticatedClient<'_>,
     connection: &Connection,
     result: io::Result<()>,
 ) {
@@ -158,7 +162,11 @@ fn log_close(
 
 /// Performs the TLS handshake if the listener uses TLS. Logs the reason and returns `None` if it
 /// fails.
-async fn accept_tls(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> Option<Stream> {
+async fn accept_tls(
+    shared: &Shared,
+    client: &UnauthenticatedClient<'_>,
+    stream: Stream,
+) -> Option<Stream> {
     match (stream, &client.listener.tls) {
         (Stream::Tcp(plain), Some(tls)) => match tls.accept(plain.socket).await {
             Ok(stream) => Some(Stream::Tls(Box::new(stream))),
@@ -181,8 +189,7 @@ async fn accept_tls(shared: &Shared, client: &NewClient<'_>, stream: Stream) -> 
 struct ConnectionTask {
     shared: Arc<Shared>,
     node: usize,
-    // RENAME machine connection
-    machine: Connection,
+    connection: Connection,
     stream: Stream,
     mailbox: Arc<Mailbox>,
     sleep: Pin<Box<Sleep>>,
@@ -199,19 +206,19 @@ impl ConnectionTask {
     /// Passes all complete requests to the node. Returns whether there were any.
     fn handle_requests(&mut self) -> bool {
         let mut progressed = false;
-        while let Some((id, request)) = self.machine.next_request() {
+        while let Some((id, request)) = self.connection.next_request() {
             progressed = true;
-            let (now, info, out) = (self.shared.now(), self.machine.info(), &mut self.out);
+            let (now, info, out) = (self.shared.now(), self.connection.info(), &mut self.out);
             self.mailbox.mark_used(now.instant);
             let hosted = self.shared.node(self.node);
             let reply =
                 hosted.call_node("a request", |node| node.handle(now, info, id, request, out));
             let reply =
                 reply.unwrap_or_else(|| Reply::Close("the request handler panicked".into()));
-            self.machine.complete(id.sequence, reply);
+            self.connection.complete(id.sequence, reply);
             if !self.out.is_empty() {
                 self.shared
-                    .execute(self.node, &mut self.out, Some(&mut self.machine));
+                    .execute(self.node, &mut self.out, Some(&mut self.connection));
             }
         }
         progressed
@@ -219,16 +226,16 @@ impl ConnectionTask {
 
     fn send(&mut self, cx: &mut Context<'_>) -> io::Result<bool> {
         let mut progressed = false;
-        while !self.machine.writer().is_empty() {
-            let readers = self.shared.readers();
+        while !self.connection.writer().is_empty() {
+            let readers = self.shared.read_pools();
             if !self
                 .cache_warmer
-                .is_warm(self.machine.writer(), readers, cx.waker())
+                .is_warm(self.connection.writer(), readers, cx.waker())
             {
                 break;
             }
-            match self.stream.poll_send(cx, self.machine.writer()) {
-                Poll::Ready(sent) => self.machine.on_written(self.shared.now().instant, sent?),
+            match self.stream.poll_send(cx, self.connection.writer()) {
+                Poll::Ready(sent) => self.connection.on_written(self.shared.now().instant, sent?),
                 Poll::Pending => break,
             }
             self.cache_warmer.reset();
@@ -244,20 +251,20 @@ impl ConnectionTask {
         if self.stream.poll_readable(cx).is_pending() {
             return Ok(Some(false));
         }
-        if let Some(bytes) = self.machine.buffer_bytes_wanted() {
-            self.machine.give_buffer(buffers::acquire(bytes));
+        if let Some(bytes) = self.connection.buffer_bytes_wanted() {
+            self.connection.give_buffer(buffers::acquire(bytes));
         }
-        let Some(mut space) = self.machine.read_buffer() else {
-            if !self.machine.is_paused() {
+        let Some(mut space) = self.connection.read_buffer() else {
+            if !self.connection.is_paused() {
                 self.shared.budget().register_waker(cx.waker());
-                return Ok(Some(!self.machine.waits_for_memory()));
+                return Ok(Some(!self.connection.waits_for_memory()));
             }
             return Ok(Some(false));
         };
         match self.stream.poll_read(cx, &mut space) {
             Poll::Ready(Ok(0)) => Ok(None),
             Poll::Ready(Ok(bytes)) => {
-                self.machine.on_read(self.shared.now().instant, bytes);
+                self.connection.on_read(self.shared.now().instant, bytes);
                 Ok(Some(true))
             }
             Poll::Ready(Err(error)) => Err(error),
@@ -268,15 +275,15 @@ impl ConnectionTask {
     /// Resets the timer if the deadline is now earlier; a timer that fires too early is simply set
     /// again. Returns whether throttling has just ended.
     fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
-        while self.machine.closing().is_none() {
+        while self.connection.closing().is_none() {
             // A new throttle period must be started immediately.
-            let is_due = self.machine.deadline() == Instant::default();
-            if !is_due && self.machine.deadline() < self.sleeps_until {
+            let is_due = self.connection.deadline() == Instant::default();
+            if !is_due && self.connection.deadline() < self.sleeps_until {
                 let now = self.shared.now().instant;
-                let wait = self.machine.deadline().since(now).min(SLEEP_MAX);
+                let wait = self.connection.deadline().since(now).min(SLEEP_MAX);
                 // Cap this at the deadline. Otherwise, once the deadline has passed, the check
                 // above would reset the timer on every wakeup.
-                self.sleeps_until = self.machine.deadline().min(now + wait);
+                self.sleeps_until = self.connection.deadline().min(now + wait);
                 self.sleep
                     .as_mut()
                     .reset(tokio::time::Instant::now() + wait);
@@ -284,10 +291,10 @@ impl ConnectionTask {
             if !is_due && self.sleep.as_mut().poll(cx).is_pending() {
                 return false;
             }
-            let was_throttled = self.machine.is_throttled();
-            self.machine.on_deadline(self.shared.now().instant);
+            let was_throttled = self.connection.is_throttled();
+            self.connection.on_deadline(self.shared.now().instant);
             self.sleeps_until = Instant::NEVER;
-            if was_throttled && !self.machine.is_throttled() {
+            if was_throttled && !self.connection.is_throttled() {
                 return true;
             }
         }
@@ -303,7 +310,7 @@ impl Future for ConnectionTask {
         loop {
             let mut progress = this.handle_requests();
             progress |= this.send(cx)?;
-            if this.machine.closing().is_some() {
+            if this.connection.closing().is_some() {
                 return Poll::Ready(Ok(()));
             }
             match this.receive(cx)? {
@@ -313,24 +320,24 @@ impl Future for ConnectionTask {
             if progress {
                 continue;
             }
-            let closing = this.mailbox.take(&mut this.replies, cx.waker());
+            let closing = this.mailbox.take_replies(&mut this.replies, cx.waker());
             if !this.replies.is_empty() {
                 for (sequence, reply) in this.replies.drain(..) {
-                    this.machine.complete(sequence, reply);
+                    this.connection.complete(sequence, reply);
                 }
                 continue;
             }
-            if closing && this.machine.writer().is_empty() && this.is_flushed {
+            if closing && this.connection.writer().is_empty() && this.is_flushed {
                 return Poll::Ready(Ok(()));
             }
             if this.poll_deadline(cx) {
                 continue;
             }
-            if this.machine.closing().is_some() {
+            if this.connection.closing().is_some() {
                 this.send(cx)?;
                 return Poll::Ready(Ok(()));
             }
-            if let Some(buffer) = this.machine.take_buffer() {
+            if let Some(buffer) = this.connection.take_buffer() {
                 buffers::release(buffer);
             }
             return Poll::Pending;

@@ -25,8 +25,8 @@ use super::dial::Connector;
 use super::jobs::DiskWork;
 use super::listen::{BoundListener, ListenerInfo, NodeListener};
 use super::peer::{self, PeerMailbox};
-use super::pool::Pools;
-use super::quotas::{Quota, Quotas};
+use super::pool::DiskPools;
+use super::quotas::{ConnectionLimits, ConnectionQuotas};
 use super::rates::ConnectionRateLimiter;
 use super::signals::TerminationSignals;
 use super::timer::Timer;
@@ -55,12 +55,11 @@ pub(super) struct HostedNode {
     pub(super) name: &'static str,
     pub(super) node: Arc<dyn Node>,
     pub(super) timer: Timer,
-    pub(super) quotas: Arc<Quotas>,
+    pub(super) quotas: Arc<ConnectionQuotas>,
     pub(super) rates: ConnectionRateLimiter,
     pub(super) peers: Mutex<HashMap<PeerKey, Arc<PeerMailbox>>>,
     pub(super) zookeeper: Mutex<super::zookeeper::ZookeeperHandle>,
-    // RENAME control uses_control_thread
-    control: bool,
+    uses_control_thread: bool,
     tls: NodeTls,
     credentials: CredentialsProvider,
 }
@@ -131,8 +130,7 @@ impl Mailbox {
 
     /// Moves the delivered replies into `replies`. If there are none, registers `waker` for the
     /// next one. Returns whether the connection must be closed once its responses are sent.
-    // RENAME take take_replies
-    pub(super) fn take(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
+    pub(super) fn take_replies(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
         let mut state = lock(&self.state);
         replies.append(&mut state.replies);
         state.waker = replies.is_empty().then(|| waker.clone());
@@ -140,23 +138,20 @@ impl Mailbox {
     }
 }
 
-// RENAME SHARDS SHARD_COUNT
-const SHARDS: usize = 16;
+const SHARD_COUNT: usize = 16;
 
 /// The mailboxes of all accepted connections.
 #[derive(Default)]
-// RENAME Connections ConnectionTable
-pub(super) struct Connections {
-    shards: [Mutex<HashMap<ConnectionId, Arc<Mailbox>>>; SHARDS],
+pub(super) struct ConnectionTable {
+    shards: [Mutex<HashMap<ConnectionId, Arc<Mailbox>>>; SHARD_COUNT],
     len: AtomicUsize,
-    // RENAME next next_id
-    next: AtomicU64,
+    next_id: AtomicU64,
     changed: ChangeNotifier,
 }
 
-impl Connections {
+impl ConnectionTable {
     pub(super) fn add(&self) -> (ConnectionId, Arc<Mailbox>) {
-        let id = ConnectionId(self.next.fetch_add(1, Ordering::Relaxed));
+        let id = ConnectionId(self.next_id.fetch_add(1, Ordering::Relaxed));
         let mailbox = Arc::new(Mailbox::default());
         self.len.fetch_add(1, Ordering::SeqCst);
         self.shard(id).insert(id, mailbox.clone());
@@ -174,7 +169,7 @@ impl Connections {
     }
 
     fn shard(&self, id: ConnectionId) -> MutexGuard<'_, HashMap<ConnectionId, Arc<Mailbox>>> {
-        let index = usize::try_from(id.0 % SHARDS as u64).unwrap_or_default();
+        let index = usize::try_from(id.0 % SHARD_COUNT as u64).unwrap_or_default();
         lock(self.shards.get(index).unwrap_or(&self.shards[0]))
     }
 
@@ -233,17 +228,17 @@ pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 
 /// Returns a node's initial connection limits. A privileged listener is exempt from
 /// `max.connections` only if clients have a separate listener.
-fn initial_quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<Quotas> {
-    let quota = Quota {
+fn initial_quotas(settings: &DriverSettings, listeners: &[BoundListener]) -> Arc<ConnectionQuotas> {
+    let quota = ConnectionLimits {
         total: settings.connections_max,
         per_ip: settings.connections_per_ip_max,
-        ..Quota::default()
+        ..ConnectionLimits::default()
     };
     let mut infos = listeners.iter().map(BoundListener::info);
     let for_clients = infos.clone().any(|info| !info.privileged);
     let for_brokers = infos.find(|info| info.privileged && for_clients);
     let queue_max = settings.listen_backlog as usize;
-    Quotas::new(quota, for_brokers.map(|info| info.name), queue_max)
+    ConnectionQuotas::new(quota, for_brokers.map(|info| info.name), queue_max)
 }
 
 pub(super) struct Shared {
@@ -251,37 +246,26 @@ pub(super) struct Shared {
     settings: DriverSettings,
     connection_limits: Arc<server::Limits>,
     peer_limits: Arc<peers::Limits>,
-    // RENAME versions version_cache
-    versions: peers::VersionCache,
+    version_cache: peers::VersionCache,
     budget: Arc<Budget>,
     nodes: Vec<HostedNode>,
-    connections: Connections,
-    // RENAME local local_listeners
-    local: BTreeMap<Endpoint, (usize, ListenerInfo)>,
-    // RENAME flushers flush_pools
-    flushers: Pools,
-    // RENAME workers job_pools
-    workers: Pools,
-    // RENAME readers read_pools
-    readers: Pools,
+    connections: ConnectionTable,
+    local_listeners: BTreeMap<Endpoint, (usize, ListenerInfo)>,
+    flush_pools: DiskPools,
+    job_pools: DiskPools,
+    read_pools: DiskPools,
     /// One thread per node, for [`Output::Defer`].
-    // RENAME background background_pools
-    background: Pools,
+    background_pools: DiskPools,
     /// One pool per node, for jobs without a file.
-    // RENAME offload offload_pools
-    pub(super) offload: Pools,
-    // RENAME data data_runtime
-    data: Handle,
-    // RENAME control control_runtime
-    control: Handle,
+    pub(super) offload_pools: DiskPools,
+    data_runtime: Handle,
+    control_runtime: Handle,
     accepting_stopped: watch::Sender<bool>,
     /// Whether a node has emitted [`Output::Ready`].
     ready: AtomicBool,
     exit_reason: Mutex<Option<ExitReason>>,
-    // RENAME stopped stopped_nodes
-    stopped: Mutex<Vec<bool>>,
-    // RENAME sessions zookeeper_session_count
-    sessions: AtomicUsize,
+    stopped_nodes: Mutex<Vec<bool>>,
+    zookeeper_session_count: AtomicUsize,
     changed: ChangeNotifier,
     connector: Connector,
 }
@@ -315,7 +299,7 @@ impl Shared {
                 rates: ConnectionRateLimiter::default(),
                 peers: Mutex::default(),
                 zookeeper: Mutex::default(),
-                control: hosted.uses_control_thread,
+                uses_control_thread: hosted.uses_control_thread,
                 tls: hosted.tls,
                 credentials: hosted.credentials,
             });
@@ -325,24 +309,24 @@ impl Shared {
             connector: Connector::new(&control),
             connection_limits: Arc::new(settings.connection_limits.clone()),
             peer_limits: Arc::new(settings.peer_limits.clone()),
-            versions: peers::VersionCache::default(),
+            version_cache: peers::VersionCache::default(),
             budget: Arc::new(Budget::new(settings.request_bytes_in_flight_max)),
-            flushers: Pools::new("flush", settings.flush_parallelism),
-            workers: Pools::new("disk", 1),
-            readers: Pools::new("read", settings.read_parallelism),
-            background: Pools::new("background", 1),
-            offload: Pools::new("offload", 8),
+            flush_pools: DiskPools::new("flush", settings.flush_parallelism),
+            job_pools: DiskPools::new("disk", 1),
+            read_pools: DiskPools::new("read", settings.read_parallelism),
+            background_pools: DiskPools::new("background", 1),
+            offload_pools: DiskPools::new("offload", 8),
             settings,
-            stopped: Mutex::new(vec![false; nodes.len()]),
+            stopped_nodes: Mutex::new(vec![false; nodes.len()]),
             nodes,
-            connections: Connections::default(),
-            local,
-            data,
-            control,
+            connections: ConnectionTable::default(),
+            local_listeners: local,
+            data_runtime: data,
+            control_runtime: control,
             accepting_stopped: watch::channel(false).0,
             ready: AtomicBool::new(false),
             exit_reason: Mutex::default(),
-            sessions: AtomicUsize::new(0),
+            zookeeper_session_count: AtomicUsize::new(0),
             changed: ChangeNotifier::default(),
         };
         (Arc::new(shared), listeners)
@@ -368,9 +352,8 @@ impl Shared {
         &self.peer_limits
     }
 
-    // RENAME versions version_cache
-    pub(super) fn versions(&self) -> &peers::VersionCache {
-        &self.versions
+    pub(super) fn version_cache(&self) -> &peers::VersionCache {
+        &self.version_cache
     }
 
     pub(super) fn budget(&self) -> &Arc<Budget> {
@@ -386,29 +369,29 @@ impl Shared {
         &self.nodes[index]
     }
 
-    pub(super) fn connections(&self) -> &Connections {
+    pub(super) fn connections(&self) -> &ConnectionTable {
         &self.connections
     }
 
     pub(super) fn find_local_listener(&self, endpoint: &Endpoint) -> Option<(usize, ListenerInfo)> {
-        self.local.get(endpoint).cloned()
+        self.local_listeners.get(endpoint).cloned()
     }
 
     /// Returns the runtime for a node's accepted connections.
     pub(super) fn runtime(&self, node: usize) -> &Handle {
-        if self.node(node).control {
-            &self.control
+        if self.node(node).uses_control_thread {
+            &self.control_runtime
         } else {
-            &self.data
+            &self.data_runtime
         }
     }
 
     /// Returns the runtime for a node's calls on `lane`.
     pub(super) fn lane_runtime(&self, node: usize, lane: Lane) -> &Handle {
-        if self.node(node).control || lane.uses_control_thread() {
-            &self.control
+        if self.node(node).uses_control_thread || lane.uses_control_thread() {
+            &self.control_runtime
         } else {
-            &self.data
+            &self.data_runtime
         }
     }
 
@@ -417,8 +400,11 @@ impl Shared {
     }
 
     /// Returns a node's TLS configuration for peers in `role`, or `None` for plaintext.
-    // RENAME tls_to client_tls_for
-    pub(super) fn tls_to(&self, node: usize, role: Role) -> Option<ReloadableTls<ClientConfig>> {
+    pub(super) fn client_tls_for(
+        &self,
+        node: usize,
+        role: Role,
+    ) -> Option<ReloadableTls<ClientConfig>> {
         let tls = &self.node(node).tls;
         match role {
             Role::Broker => tls.brokers.clone(),
@@ -436,15 +422,15 @@ impl Shared {
 
     /// Returns the runtime for ZooKeeper sessions, which disk I/O must never delay.
     pub(super) fn zookeeper_runtime(&self) -> &Handle {
-        &self.control
+        &self.control_runtime
     }
 
     pub(super) fn session_opened(&self) {
-        self.sessions.fetch_add(1, Ordering::Relaxed);
+        self.zookeeper_session_count.fetch_add(1, Ordering::Relaxed);
     }
 
     pub(super) fn session_ended(&self) {
-        self.sessions.fetch_sub(1, Ordering::Relaxed);
+        self.zookeeper_session_count.fetch_sub(1, Ordering::Relaxed);
         self.changed.notify();
     }
 
@@ -453,8 +439,9 @@ impl Shared {
         for hosted in &self.nodes {
             lock(&hosted.zookeeper).close();
         }
-        self.changed
-            .wait_until(deadline, || self.sessions.load(Ordering::Relaxed) == 0)
+        self.changed.wait_until(deadline, || {
+            self.zookeeper_session_count.load(Ordering::Relaxed) == 0
+        })
     }
 
     pub(super) fn accepting_stopped(&self) -> watch::Receiver<bool> {
@@ -462,8 +449,7 @@ impl Shared {
     }
 
     /// Delivers an event to a node and executes its outputs.
-    // RENAME on deliver_event
-    pub(super) fn on(
+    pub(super) fn deliver_event(
         self: &Arc<Self>,
         node: usize,
         event: Event,
@@ -492,7 +478,7 @@ impl Shared {
                     }
                     _ => self.connections.reply(id.connection, id.sequence, reply),
                 },
-                Output::Call(call) => peer::call(self, node, call),
+                Output::Call(call) => peer::submit_call(self, node, call),
                 Output::Disconnect(connections) => peer::disconnect(self, node, connections),
                 Output::Resolve(host) => self.connector().dialer.prefetch(&host),
                 Output::Flush(id, files) => {
@@ -501,8 +487,9 @@ impl Shared {
                 Output::Run(id, job) => self.run_on_disk(node, id, DiskWork::Job(job)),
                 Output::Defer(id) => {
                     let shared = self.clone();
-                    let resume = move || shared.on(node, Event::JobCompleted(id, Ok(())), None);
-                    self.background.run(node as u64, resume);
+                    let resume =
+                        move || shared.deliver_event(node, Event::JobCompleted(id, Ok(())), None);
+                    self.background_pools.run(node as u64, resume);
                 }
                 Output::Zookeeper(request) => super::zookeeper::handle_request(self, node, request),
                 Output::LimitConnections {
@@ -510,12 +497,14 @@ impl Shared {
                     per_ip,
                     per_ip_overrides,
                 } => {
-                    let quota = Quota {
+                    let quota = ConnectionLimits {
                         total,
                         per_ip,
                         per_ip_overrides,
                     };
-                    self.node(node).quotas.update_limits(&quota, &self.control);
+                    self.node(node)
+                        .quotas
+                        .update_limits(&quota, &self.control_runtime);
                 }
                 Output::LimitConnectionRates(rates) => self.node(node).rates.update_limits(rates),
                 Output::WakeAt(at) => self.node(node).timer.wake_at(at),
@@ -525,7 +514,7 @@ impl Shared {
                 }
                 Output::Exit(reason) => self.request_exit(ExitReason::Exit(reason)),
                 Output::Stopped => {
-                    if let Some(stopped) = lock(&self.stopped).get_mut(node) {
+                    if let Some(stopped) = lock(&self.stopped_nodes).get_mut(node) {
                         *stopped = true;
                     }
                     self.changed.notify();
@@ -534,20 +523,17 @@ impl Shared {
         }
     }
 
-    // RENAME flushers flush_pools
-    pub(super) fn flushers(&self) -> &Pools {
-        &self.flushers
+    pub(super) fn flush_pools(&self) -> &DiskPools {
+        &self.flush_pools
     }
 
     /// Returns the pools for long-running jobs, with one thread per disk.
-    // RENAME workers job_pools
-    pub(super) fn workers(&self) -> &Pools {
-        &self.workers
+    pub(super) fn job_pools(&self) -> &DiskPools {
+        &self.job_pools
     }
 
-    // RENAME readers read_pools
-    pub(super) fn readers(&self) -> &Pools {
-        &self.readers
+    pub(super) fn read_pools(&self) -> &DiskPools {
+        &self.read_pools
     }
 
     pub(super) fn request_exit(&self, reason: ExitReason) {
@@ -577,8 +563,9 @@ impl Shared {
     }
 
     pub(super) fn wait_for_stopped(&self, node: usize, deadline: StdInstant) -> bool {
-        self.changed
-            .wait_until(deadline, || lock(&self.stopped).get(node) == Some(&true))
+        self.changed.wait_until(deadline, || {
+            lock(&self.stopped_nodes).get(node) == Some(&true)
+        })
     }
 
     /// Stops accepting, and closes each connection once its responses are sent.
@@ -594,9 +581,14 @@ impl Shared {
     }
 
     pub(super) fn stop_threads(&self) {
-        let disk_pools = [&self.flushers, &self.workers, &self.readers, &self.offload];
-        disk_pools.into_iter().for_each(Pools::stop);
-        self.background.stop();
+        let disk_pools = [
+            &self.flush_pools,
+            &self.job_pools,
+            &self.read_pools,
+            &self.offload_pools,
+        ];
+        disk_pools.into_iter().for_each(DiskPools::stop);
+        self.background_pools.stop();
         for hosted in &self.nodes {
             hosted.timer.stop();
         }
@@ -605,10 +597,10 @@ impl Shared {
 
 /// Requests an exit when the process receives a termination signal.
 pub(super) fn exit_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
-    let _entered = shared.control.enter();
+    let _entered = shared.control_runtime.enter();
     let mut signals = TerminationSignals::listen()?;
     let shared = shared.clone();
-    shared.control.clone().spawn(async move {
+    shared.control_runtime.clone().spawn(async move {
         signals.next().await;
         shared.request_exit(ExitReason::Signal);
     });

@@ -140,7 +140,7 @@ fn start_fixture(settings: DriverSettings) -> Fixture {
         privileged: false,
         tls: None,
         has_sasl: false,
-        names: Arc::default(),
+        name_rules: Arc::default(),
     };
     let mut bound = BoundListener::bind(spec).expect("bound");
     bound.add_alias(Endpoint {
@@ -182,8 +182,7 @@ impl Fixture {
         stream
     }
 
-    // RENAME next next_event
-    fn next(&self) -> NodeEvent {
+    fn next_event(&self) -> NodeEvent {
         self.events.recv_timeout(TIMEOUT).expect("an event")
     }
 
@@ -225,8 +224,7 @@ fn request(command: u8, tag: u32, len: usize) -> Vec<u8> {
     request
 }
 
-// RENAME framed with_length_prefix
-fn framed(request: &[u8]) -> Vec<u8> {
+fn with_length_prefix(request: &[u8]) -> Vec<u8> {
     [
         &u32::try_from(request.len()).expect("short").to_be_bytes(),
         request,
@@ -262,15 +260,15 @@ fn responses_are_sent_in_request_order() {
     ];
     for (command, tag, len) in commands {
         first
-            .write_all(&framed(&request(command, tag, len)))
+            .write_all(&with_length_prefix(&request(command, tag, len)))
             .expect("sent");
     }
     assert_eq!(receive(&mut first), request(b'e', 0, 9));
-    fixture.next();
-    fixture.next();
+    fixture.next_event();
+    fixture.next_event();
     let mut second = fixture.dial();
     second
-        .write_all(&framed(&request(b'r', 9, 9)))
+        .write_all(&with_length_prefix(&request(b'r', 9, 9)))
         .expect("sent");
     assert_eq!(receive(&mut second), request(b'r', 9, 9));
     for (command, tag, len) in commands
@@ -282,10 +280,10 @@ fn responses_are_sent_in_request_order() {
     }
     // Release a parked request from its own connection.
     first
-        .write_all(&framed(&request(b'p', 6, 9)))
+        .write_all(&with_length_prefix(&request(b'p', 6, 9)))
         .expect("sent");
     first
-        .write_all(&framed(&request(b'r', 7, 9)))
+        .write_all(&with_length_prefix(&request(b'r', 7, 9)))
         .expect("sent");
     assert_eq!(receive(&mut first), request(b'p', 6, 9));
     assert_eq!(receive(&mut first), request(b'r', 7, 9));
@@ -300,16 +298,16 @@ fn invalid_request_closes_connection_after_earlier_responses() {
         (-1_i32).to_be_bytes().to_vec(),
         vec![0; 4],
         i32::MAX.to_be_bytes().to_vec(),
-        framed(&request(b'?', 0, 9)),
-        framed(&request(b'd', 0, 9)),
+        with_length_prefix(&request(b'?', 0, 9)),
+        with_length_prefix(&request(b'd', 0, 9)),
     ] {
         let mut stream = fixture.dial();
         stream
-            .write_all(&[framed(&request(b'e', 7, 9)), bad].concat())
+            .write_all(&[with_length_prefix(&request(b'e', 7, 9)), bad].concat())
             .expect("sent");
         assert_eq!(receive(&mut stream), request(b'e', 7, 9));
         assert!(is_closed(&mut stream));
-        assert!(matches!(fixture.next(), NodeEvent::Disconnected(_)));
+        assert!(matches!(fixture.next_event(), NodeEvent::Disconnected(_)));
     }
 }
 
@@ -317,16 +315,16 @@ fn invalid_request_closes_connection_after_earlier_responses() {
 fn slow_clients_do_not_block_other_clients() {
     let fixture = start_fixture(DriverSettings::default());
     let mut half = fixture.dial();
-    half.write_all(&framed(&request(b'e', 1, 100_000))[..60_000])
+    half.write_all(&with_length_prefix(&request(b'e', 1, 100_000))[..60_000])
         .expect("sent");
     let mut slow = fixture.dial();
     for tag in 0..4 {
-        slow.write_all(&framed(&request(b'f', tag, 9)))
+        slow.write_all(&with_length_prefix(&request(b'f', tag, 9)))
             .expect("sent");
     }
     let mut quick = fixture.dial();
     quick
-        .write_all(&framed(&request(b'e', 1, 9)))
+        .write_all(&with_length_prefix(&request(b'e', 1, 9)))
         .expect("sent");
     assert_eq!(receive(&mut quick), request(b'e', 1, 9));
     for tag in 0..4 {
@@ -334,7 +332,7 @@ fn slow_clients_do_not_block_other_clients() {
         assert_eq!(reply[..9], request(b'f', tag, 9));
         assert!(reply[9..] == fixture.content, "the content of the file");
     }
-    half.write_all(&framed(&request(b'e', 1, 100_000))[60_000..])
+    half.write_all(&with_length_prefix(&request(b'e', 1, 100_000))[60_000..])
         .expect("sent");
     assert_eq!(receive(&mut half), request(b'e', 1, 100_000));
 }
@@ -344,19 +342,20 @@ fn disconnect_is_detected_while_response_is_pending() {
     let fixture = start_fixture(DriverSettings::default());
     let mut stream = fixture.dial();
     stream
-        .write_all(&framed(&request(b'p', 1, 9)))
+        .write_all(&with_length_prefix(&request(b'p', 1, 9)))
         .expect("sent");
-    let NodeEvent::Parked(id) = fixture.next() else {
+    let NodeEvent::Parked(id) = fixture.next_event() else {
         panic!("expected a parked request")
     };
     stream.shutdown(Shutdown::Both).expect("shut");
-    assert_eq!(fixture.next(), NodeEvent::Disconnected(id.connection));
+    assert_eq!(fixture.next_event(), NodeEvent::Disconnected(id.connection));
 }
 
-// RENAME echo assert_echo
-fn echo(stream: &mut TcpStream) {
+fn assert_echo(stream: &mut TcpStream) {
     let request = request(b'e', 1, 9);
-    stream.write_all(&framed(&request)).expect("sent");
+    stream
+        .write_all(&with_length_prefix(&request))
+        .expect("sent");
     assert_eq!(receive(stream), request);
 }
 
@@ -367,12 +366,12 @@ fn connection_above_per_ip_limit_is_closed() {
         ..DriverSettings::default()
     });
     let mut streams = [fixture.dial(), fixture.dial()];
-    streams.iter_mut().for_each(echo);
+    streams.iter_mut().for_each(assert_echo);
     assert!(is_closed(&mut fixture.dial()));
     drop(streams);
-    fixture.next();
-    fixture.next();
-    echo(&mut fixture.dial());
+    fixture.next_event();
+    fixture.next_event();
+    assert_echo(&mut fixture.dial());
 }
 
 #[test]
@@ -382,19 +381,19 @@ fn connection_above_total_limit_waits_for_free_slot() {
         ..DriverSettings::default()
     });
     let mut streams = [fixture.dial(), fixture.dial()];
-    streams.iter_mut().for_each(echo);
+    streams.iter_mut().for_each(assert_echo);
     let mut third = fixture.dial();
     third
-        .write_all(&framed(&request(b'p', 3, 9)))
+        .write_all(&with_length_prefix(&request(b'p', 3, 9)))
         .expect("sent");
     let [first, mut second] = streams;
-    echo(&mut second);
+    assert_echo(&mut second);
     assert!(
         fixture.events.try_recv().is_err(),
         "the third connection must wait"
     );
     drop(first);
-    let mut events = [fixture.next(), fixture.next()];
+    let mut events = [fixture.next_event(), fixture.next_event()];
     events.sort_by_key(|events| matches!(events, NodeEvent::Parked(_)));
     assert!(matches!(
         events,
@@ -406,8 +405,8 @@ fn connection_above_total_limit_waits_for_free_slot() {
 fn lowering_connection_limit_closes_least_recently_used() {
     let fixture = start_fixture(DriverSettings::default());
     let mut streams = [fixture.dial(), fixture.dial(), fixture.dial()];
-    streams.iter_mut().for_each(echo);
-    echo(&mut streams[0]);
+    streams.iter_mut().for_each(assert_echo);
+    assert_echo(&mut streams[0]);
     let limit = Output::LimitConnections {
         total: 2,
         per_ip: usize::MAX,
@@ -415,8 +414,8 @@ fn lowering_connection_limit_closes_least_recently_used() {
     };
     fixture.driver.execute(0, vec![limit]);
     assert!(is_closed(&mut streams[1]));
-    echo(&mut streams[2]);
-    echo(&mut streams[0]);
+    assert_echo(&mut streams[2]);
+    assert_echo(&mut streams[0]);
 }
 
 #[test]
@@ -436,13 +435,13 @@ fn requests_above_memory_limit_eventually_complete() {
     };
     let fixture = start_fixture(settings);
     let mut streams: Vec<_> = (0..8).map(|_| fixture.dial()).collect();
-    let large = framed(&request(b'e', 1, 250_000));
+    let large = with_length_prefix(&request(b'e', 1, 250_000));
     for stream in &mut streams {
         stream.write_all(&large[..200_000]).expect("sent");
     }
     let mut small = fixture.dial();
     small
-        .write_all(&framed(&request(b'e', 1, 9)))
+        .write_all(&with_length_prefix(&request(b'e', 1, 9)))
         .expect("sent");
     assert_eq!(receive(&mut small), request(b'e', 1, 9));
     std::thread::scope(|scope| {
@@ -473,7 +472,7 @@ fn driver_reports_outcome_of_tcp_and_in_memory_calls() {
         request[4..8].copy_from_slice(&[0, 0, 0, id]);
         fixture.call(u64::from(id), lane, host, port, request.clone());
         assert_eq!(
-            fixture.next(),
+            fixture.next_event(),
             NodeEvent::CallCompleted(CallId(u64::from(id)), Ok(request.clone().into()))
         );
         expected.push(request);
@@ -485,11 +484,11 @@ fn driver_reports_outcome_of_tcp_and_in_memory_calls() {
         .port();
     fixture.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
     assert_eq!(
-        fixture.next(),
+        fixture.next_event(),
         NodeEvent::CallCompleted(CallId(9), Err(CallError::Refused))
     );
     fixture.call(10, Lane::Forward, "here", 1, request(b'?', 0, 9));
-    let mut events = [fixture.next(), fixture.next()];
+    let mut events = [fixture.next_event(), fixture.next_event()];
     events.sort_by_key(|events| matches!(events, NodeEvent::Disconnected(_)));
     assert_eq!(
         events[0],
@@ -498,7 +497,7 @@ fn driver_reports_outcome_of_tcp_and_in_memory_calls() {
     fixture
         .driver
         .execute(0, vec![Output::Flush(JobId(4), vec![fixture.file.clone()])]);
-    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(4)));
+    assert_eq!(fixture.next_event(), NodeEvent::JobCompleted(JobId(4)));
     fixture.driver.execute(0, vec![Output::Ready]);
     assert!(fixture.driver.wait_for_ready());
     fixture
@@ -518,14 +517,14 @@ fn call_without_response_times_out() {
         echo_request.copy_within(4..8, 0);
         caller.call(id, lane, "127.0.0.1", callee.port, echo_request.clone());
         assert_eq!(
-            caller.next(),
+            caller.next_event(),
             NodeEvent::CallCompleted(CallId(id), Ok(Bytes::from(echo_request)))
         );
         let timeout = Duration::from_millis(200);
         let parked = request(b'p', 2, 20);
         caller.call_within(timeout, id + 1, lane, "127.0.0.1", callee.port, parked);
         let timed_out = NodeEvent::CallCompleted(CallId(id + 1), Err(CallError::TimedOut));
-        assert_eq!(caller.next(), timed_out);
+        assert_eq!(caller.next_event(), timed_out);
     }
 }
 
@@ -597,11 +596,11 @@ fn disk_jobs_are_retried_when_out_of_file_descriptors() {
     let files = vec![fixture.file.clone(), directory.clone() as Arc<dyn File>];
     let flush = Output::Flush(JobId(1), files);
     fixture.driver.execute(0, vec![flush]);
-    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(1)));
+    assert_eq!(fixture.next_event(), NodeEvent::JobCompleted(JobId(1)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
     lock(&directory.failures_left).push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
     fixture.driver.execute(0, vec![job]);
-    assert_eq!(fixture.next(), NodeEvent::JobCompleted(JobId(2)));
+    assert_eq!(fixture.next_event(), NodeEvent::JobCompleted(JobId(2)));
     assert_eq!(*lock(&directory.failures_left), [0; 0]);
 }

@@ -13,8 +13,7 @@ use super::shared::Shared;
 
 #[derive(Debug)]
 pub(super) struct Timer {
-    // RENAME due next_tick_nanos
-    due: AtomicU64,
+    next_tick_nanos: AtomicU64,
     thread: OnceLock<Thread>,
     stopped: AtomicBool,
 }
@@ -22,7 +21,7 @@ pub(super) struct Timer {
 impl Default for Timer {
     fn default() -> Self {
         Self {
-            due: AtomicU64::new(Instant::NEVER.0),
+            next_tick_nanos: AtomicU64::new(Instant::NEVER.0),
             thread: OnceLock::new(),
             stopped: AtomicBool::new(false),
         }
@@ -31,7 +30,7 @@ impl Default for Timer {
 
 impl Timer {
     pub(super) fn wake_at(&self, at: Instant) {
-        if self.due.fetch_min(at.0, Ordering::SeqCst) > at.0 {
+        if self.next_tick_nanos.fetch_min(at.0, Ordering::SeqCst) > at.0 {
             self.unpark();
         }
     }
@@ -69,9 +68,11 @@ fn run(shared: &Arc<Shared>, node: usize) {
     let mut out = Vec::new();
     while !timer.stopped.load(Ordering::SeqCst) {
         let now = shared.now();
-        let due = Instant(timer.due.load(Ordering::SeqCst));
+        let due = Instant(timer.next_tick_nanos.load(Ordering::SeqCst));
         if due <= now.instant {
-            timer.due.store(Instant::NEVER.0, Ordering::SeqCst);
+            timer
+                .next_tick_nanos
+                .store(Instant::NEVER.0, Ordering::SeqCst);
             hosted.call_node("a tick", |node| node.tick(now, &mut out));
             shared.execute(node, &mut out, None);
         } else if due == Instant::NEVER {

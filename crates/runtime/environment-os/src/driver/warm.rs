@@ -8,7 +8,7 @@ use std::task::Waker;
 use codec::FileRange;
 use codec::framing::FrameWriter;
 
-use super::pool::Pools;
+use super::pool::DiskPools;
 use crate::OsFile;
 
 const CHUNK_BYTES: u64 = 256 << 10;
@@ -25,7 +25,12 @@ pub(super) struct CacheWarmer {
 impl CacheWarmer {
     /// Returns whether the next data to send is in memory, judging by its first and last byte. If
     /// not, starts loading it and wakes `waker` when done.
-    pub(super) fn is_warm(&mut self, writer: &FrameWriter, pools: &Pools, waker: &Waker) -> bool {
+    pub(super) fn is_warm(
+        &mut self,
+        writer: &FrameWriter,
+        pools: &DiskPools,
+        waker: &Waker,
+    ) -> bool {
         let Some(range) = writer.front_file() else {
             return true;
         };

@@ -46,8 +46,7 @@ fn call(id: u64, correlation_id: i32, deadline: Instant) -> Call {
 }
 
 /// Returns a call whose version is negotiated.
-// RENAME heartbeat heartbeat_call
-fn heartbeat(id: u64, level: Option<MetadataVersion>) -> Call {
+fn heartbeat_call(id: u64, level: Option<MetadataVersion>) -> Call {
     let request = crate::negotiated_request(BrokerHeartbeatRequest::default(), "test", level);
     call_with_request(id, request, NOW + Duration::from_secs(5))
 }
@@ -139,9 +138,9 @@ fn connected_peer(cache: &VersionCache, first: Call) -> Peer {
 #[test]
 fn request_uses_highest_version_supported_by_both_sides() {
     let cache = VersionCache::default();
-    let mut peer = connected_peer(&cache, heartbeat(1, None));
+    let mut peer = connected_peer(&cache, heartbeat_call(1, None));
     assert_eq!(drain_requests(&mut peer), [(ApiKey::ApiVersions, 3, 1)]);
-    peer.call(NOW, heartbeat(2, None));
+    peer.call(NOW, heartbeat_call(2, None));
     peer.feed(NOW, &versions_response(1, 1));
     let sent_now = drain_requests(&mut peer);
     let sent_now: Vec<_> = sent_now
@@ -154,9 +153,9 @@ fn request_uses_highest_version_supported_by_both_sides() {
 #[test]
 fn new_connection_uses_cached_versions() {
     let cache = VersionCache::default();
-    let mut first = connected_peer(&cache, heartbeat(1, None));
+    let mut first = connected_peer(&cache, heartbeat_call(1, None));
     first.feed(NOW, &versions_response(1, 1));
-    let mut second = connected_peer(&cache, heartbeat(1, None));
+    let mut second = connected_peer(&cache, heartbeat_call(1, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
     assert_eq!(drain_requests(&mut second), expected);
 }
@@ -165,7 +164,7 @@ fn new_connection_uses_cached_versions() {
 fn first_request_uses_api_version_guaranteed_by_metadata_version() {
     let mut peer = connected_peer(
         &VersionCache::default(),
-        heartbeat(1, Some(MetadataVersion(29))),
+        heartbeat_call(1, Some(MetadataVersion(29))),
     );
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 1, 2)];
     assert_eq!(drain_requests(&mut peer), expected);
@@ -174,9 +173,9 @@ fn first_request_uses_api_version_guaranteed_by_metadata_version() {
 #[test]
 fn request_to_downgraded_peer_is_retried_in_older_version() {
     let cache = VersionCache::default();
-    let mut before = connected_peer(&cache, heartbeat(1, None));
+    let mut before = connected_peer(&cache, heartbeat_call(1, None));
     before.feed(NOW, &versions_response(1, 2));
-    let mut peer = connected_peer(&cache, heartbeat(7, None));
+    let mut peer = connected_peer(&cache, heartbeat_call(7, None));
     let expected = [(ApiKey::ApiVersions, 3, 1), (ApiKey::BrokerHeartbeat, 2, 2)];
     assert_eq!(drain_requests(&mut peer), expected);
     peer.feed(NOW, &versions_response(1, 1));
@@ -200,14 +199,14 @@ fn request_to_downgraded_peer_is_retried_in_older_version() {
 
 #[test]
 fn call_without_common_version_fails_as_unsupported() {
-    let mut peer = connected_peer(&VersionCache::default(), heartbeat(1, None));
+    let mut peer = connected_peer(&VersionCache::default(), heartbeat_call(1, None));
     peer.feed(NOW, &versions_response(1, -1));
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Unsupported))]);
 }
 
 #[test]
 fn disconnect_fails_calls_waiting_for_api_versions() {
-    let mut peer = connected_peer(&VersionCache::default(), heartbeat(1, None));
+    let mut peer = connected_peer(&VersionCache::default(), heartbeat_call(1, None));
     peer.on_disconnected();
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
 }
@@ -303,8 +302,11 @@ fn connection_ends_on_disconnect_or_idle_timeout() {
     assert!(peer.is_expired(idle));
 }
 
-// RENAME framed encode_response_frame
-fn framed<M: codec::Message>(api: ApiKey, correlation_id: i32, response: &M) -> Vec<u8> {
+fn encode_response_frame<M: codec::Message>(
+    api: ApiKey,
+    correlation_id: i32,
+    response: &M,
+) -> Vec<u8> {
     let frame = encode_response(api, 1, correlation_id, response);
     let frame = frame.expect("short").into_bytes().expect("memory");
     let len = u32::try_from(frame.len()).expect("short");
@@ -328,7 +330,8 @@ fn authenticating_peer() -> (Peer, i32) {
     let [(ApiKey::SaslHandshake, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("a call was sent before authentication");
     };
-    let handshake_response = framed(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
+    let handshake_response =
+        encode_response_frame(ApiKey::SaslHandshake, id, &SaslHandshakeResponse::default());
     peer.feed(NOW, &handshake_response);
     let [(ApiKey::SaslAuthenticate, 1, id)] = drain_requests(&mut peer)[..] else {
         panic!("expected a SaslAuthenticate request");
@@ -344,7 +347,10 @@ fn calls_wait_for_authentication() {
         session_lifetime_ms: 100_000,
         ..SaslAuthenticateResponse::default()
     };
-    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &success));
+    peer.feed(
+        NOW,
+        &encode_response_frame(ApiKey::SaslAuthenticate, id, &success),
+    );
     assert_eq!(peer.writer().len(), 12, "the call that waited");
     peer.feed(NOW, &response(11));
     assert_eq!(outcomes(&mut peer), [(1, Ok(6))]);
@@ -365,7 +371,10 @@ fn failed_authentication_fails_queued_calls() {
         error_message: Some("wrong".into()),
         ..SaslAuthenticateResponse::default()
     };
-    peer.feed(NOW, &framed(ApiKey::SaslAuthenticate, id, &failure));
+    peer.feed(
+        NOW,
+        &encode_response_frame(ApiKey::SaslAuthenticate, id, &failure),
+    );
     assert_eq!(outcomes(&mut peer), [(1, Err(CallError::Disconnected))]);
     assert_eq!(
         peer.take_authentication_error().as_deref(),
@@ -444,7 +453,7 @@ fn sending_a_large_request_extends_only_its_own_timeout() {
 #[test]
 fn request_timeout_restarts_after_connection_setup() {
     let mut peer = peer(Limits::default(), &VersionCache::default());
-    peer.call(NOW, heartbeat(1, None));
+    peer.call(NOW, heartbeat_call(1, None));
     assert_eq!(peer.next_action(NOW), PeerAction::Dial);
     peer.on_connected(NOW + SECOND * 4, None);
     assert_eq!(peer.deadline(), NOW + SECOND * 9);

@@ -19,11 +19,11 @@ impl Peer {
     /// Transfers never extend a call on a control lane, so a slow peer cannot delay an election or
     /// a heartbeat.
     pub(super) fn record_transfer(&mut self, now: Instant, bytes: u64) {
-        self.transferred += bytes;
-        if self.transferred < PROGRESS_BYTES {
+        self.transferred_bytes += bytes;
+        if self.transferred_bytes < PROGRESS_BYTES {
             return;
         }
-        self.transferred = 0;
+        self.transferred_bytes = 0;
         for sent in &mut self.in_flight {
             if let Some(call) = sent.kind.call()
                 && !call.lane.uses_control_thread()

@@ -4,8 +4,8 @@ use bytes::BytesMut;
 use bytes::buf::Limit;
 
 use super::Connection;
-use crate::SMALL_BYTES_MAX;
-use crate::traffic::Traffic;
+use crate::SMALL_REQUEST_BYTES_MAX;
+use crate::traffic::TrafficClass;
 
 impl Connection {
     /// Returns the buffer to read into, or `None` if the connection [is
@@ -20,8 +20,11 @@ impl Connection {
             return Some(self.reader.read_buffer(None));
         }
         let held_bytes = self.held_bytes();
-        if held_bytes < SMALL_BYTES_MAX {
-            return Some(self.reader.read_buffer(Some(SMALL_BYTES_MAX - held_bytes)));
+        if held_bytes < SMALL_REQUEST_BYTES_MAX {
+            return Some(
+                self.reader
+                    .read_buffer(Some(SMALL_REQUEST_BYTES_MAX - held_bytes)),
+            );
         }
         if let Some((traffic, missing)) = self.overdraft_candidate() {
             if self.overdraft.is_none() {
@@ -42,7 +45,7 @@ impl Connection {
             |(traffic, _)| self.overdraft.is_some() || self.budget.has_overdraft(traffic);
         !self.is_paused()
             && self.budget.is_exhausted()
-            && self.held_bytes() >= SMALL_BYTES_MAX
+            && self.held_bytes() >= SMALL_REQUEST_BYTES_MAX
             && !self.overdraft_candidate().is_some_and(can_overdraw)
     }
 
@@ -53,11 +56,11 @@ impl Connection {
     /// Returns the traffic class and the number of missing bytes of the partly received request.
     /// Returns `None` while earlier requests are in flight: completing them will free memory, so no
     /// overdraft is needed.
-    fn overdraft_candidate(&self) -> Option<(Traffic, usize)> {
+    fn overdraft_candidate(&self) -> Option<(TrafficClass, usize)> {
         let (received, missing) = self.reader.partial_frame()?;
         self.slots
             .is_empty()
-            .then(|| (Traffic::of(&self.info, received), missing))
+            .then(|| (TrafficClass::of_request(&self.info, received), missing))
     }
 
     /// Reduces the memory charged for the request in slot `index` to at most `held_bytes`.
@@ -71,7 +74,7 @@ impl Connection {
         self.budget.release(released);
         // An overdraft always belongs to the first request.
         if index == 0
-            && slot.charged_bytes <= SMALL_BYTES_MAX
+            && slot.charged_bytes <= SMALL_REQUEST_BYTES_MAX
             && let Some(overdraft) = self.overdraft.take()
         {
             self.budget.return_overdraft(overdraft);

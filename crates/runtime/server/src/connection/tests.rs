@@ -7,7 +7,7 @@ use codec::framing::Outgoing;
 use protocol::ApiKey;
 
 use super::*;
-use crate::traffic::Traffic;
+use crate::traffic::TrafficClass;
 
 const NOW: Instant = Instant(1_000_000_000);
 
@@ -182,7 +182,7 @@ fn close_reason_identifies_non_kafka_protocol() {
 fn unauthenticated_client_has_size_and_time_limits() {
     let budget = large_budget();
     let info = || ConnectionInfo {
-        login: AuthenticationState::Pending,
+        authentication: AuthenticationState::Pending,
         ..ConnectionInfo::anonymous(ConnectionId(1), "L".into(), false, "h".into())
     };
     let limits = Arc::new(Limits {
@@ -220,7 +220,10 @@ fn unauthenticated_client_has_size_and_time_limits() {
     };
     authenticated.complete(0, Reply::Authenticated(frame, alice.clone(), login));
     assert_eq!(
-        (&authenticated.info().principal, authenticated.info().login),
+        (
+            &authenticated.info().principal,
+            authenticated.info().authentication
+        ),
         (&alice, login)
     );
     feed(&mut authenticated, &request(1001), &mut requests);
@@ -286,7 +289,7 @@ fn exhausted_budget_admits_small_requests_and_one_large_request() {
     assert_eq!(taken, large.len(), "the overdraft covers one request");
     let mut third = connection(Limits::default(), &budget);
     let taken = feed(&mut third, &large, &mut requests);
-    assert_eq!(taken, SMALL_BYTES_MAX, "the second must wait");
+    assert_eq!(taken, SMALL_REQUEST_BYTES_MAX, "the second must wait");
     assert!(third.waits_for_memory());
     let mut fourth = connection(Limits::default(), &budget);
     requests.clear();
@@ -299,7 +302,7 @@ fn exhausted_budget_admits_small_requests_and_one_large_request() {
     assert_eq!(requests, [0, 0]);
     drop((first, second, third, fourth));
     assert_eq!(budget.used_bytes(), 0);
-    assert!(budget.has_overdraft(Traffic::Client));
+    assert!(budget.has_overdraft(TrafficClass::Client));
 }
 
 #[test]
@@ -363,11 +366,10 @@ fn throttled_connection_is_muted() {
     assert!(connection.writer().is_empty() && connection.is_throttled());
 }
 
-// RENAME LARGE LARGE_REQUEST_BYTES
-const LARGE: usize = 120_000;
+const LARGE_REQUEST_BYTES: usize = 120_000;
 
 fn large_request_of(api: ApiKey) -> Vec<u8> {
-    let mut bytes = request(LARGE);
+    let mut bytes = request(LARGE_REQUEST_BYTES);
     bytes[4..6].copy_from_slice(&api.code().to_be_bytes());
     bytes
 }
@@ -385,10 +387,10 @@ fn send_large(budget: &Arc<Budget>, api: ApiKey, privileged: bool) -> (Connectio
 /// Returns an exhausted budget, and the connections whose pending requests hold its memory and the
 /// client overdraft.
 fn exhausted_budget() -> (Arc<Budget>, Vec<Connection>) {
-    let budget = Arc::new(Budget::new(5 * LARGE as u64));
+    let budget = Arc::new(Budget::new(5 * LARGE_REQUEST_BYTES as u64));
     let producers = (0..6).map(|_| send_large(&budget, ApiKey::Produce, true).0);
     let producers = producers.collect();
-    assert!(budget.is_exhausted() && !budget.has_overdraft(Traffic::Client));
+    assert!(budget.is_exhausted() && !budget.has_overdraft(TrafficClass::Client));
     (budget, producers)
 }
 
@@ -426,7 +428,11 @@ fn only_one_pipelined_request_may_exceed_memory_limit() {
     let budget = Arc::new(Budget::new(1));
     let mut connection = connection(Limits::default(), &budget);
     let mut requests = Vec::new();
-    feed(&mut connection, &request(LARGE).repeat(3), &mut requests);
+    feed(
+        &mut connection,
+        &request(LARGE_REQUEST_BYTES).repeat(3),
+        &mut requests,
+    );
     assert_eq!(requests, [0]);
 }
 
@@ -438,7 +444,7 @@ fn delayed_request_releases_memory_once_its_buffer_is_dropped() {
         assert!(!producer.is_drained());
     }
     assert_eq!(budget.used_bytes(), 600);
-    assert!(budget.has_overdraft(Traffic::Client));
+    assert!(budget.has_overdraft(TrafficClass::Client));
     for producer in &mut producers {
         producer.complete(0, reply("a"));
         producer.complete(0, Reply::Parked { held_bytes: 100 });
@@ -451,7 +457,7 @@ fn delayed_request_releases_memory_once_its_buffer_is_dropped() {
 fn client_that_waits_for_memory_is_not_closed_as_stalled() {
     let budget = Arc::new(Budget::new(50_000));
     let mut waiting = connection(Limits::default(), &budget);
-    let bytes = request(LARGE);
+    let bytes = request(LARGE_REQUEST_BYTES);
     feed(&mut waiting, &bytes[..40_000], &mut Vec::new());
     let _producer = send_large(&budget, ApiKey::Produce, false);
     assert_eq!(feed(&mut waiting, &bytes[40_000..], &mut Vec::new()), 0);

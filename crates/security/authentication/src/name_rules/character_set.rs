@@ -6,8 +6,7 @@ use regex_syntax::hir::{Class, ClassUnicode, ClassUnicodeRange, HirKind};
 const DEPTH_MAX: usize = 32;
 
 /// Java's POSIX classes, which contain only ASCII.
-// RENAME POSIX POSIX_CLASSES
-const POSIX: [&str; 13] = [
+const POSIX_CLASSES: [&str; 13] = [
     "Alnum", "Alpha", "ASCII", "Blank", "Cntrl", "Digit", "Graph", "Lower", "Print", "Punct",
     "Space", "Upper", "XDigit",
 ];
@@ -75,8 +74,7 @@ impl<'a> Scanner<'a> {
         Ok(taken)
     }
 
-    // RENAME dot dot_set
-    pub(super) fn dot(&self) -> ClassUnicode {
+    pub(super) fn dot_set(&self) -> ClassUnicode {
         let line_terminators = ['\n', '\r', '\u{85}', '\u{2028}', '\u{2029}'];
         let excluded = line_terminators.into_iter().filter(|_| !self.flags.dot_all);
         let mut set = ClassUnicode::new(excluded.map(|it| ClassUnicodeRange::new(it, it)));
@@ -99,8 +97,7 @@ impl<'a> Scanner<'a> {
     }
 
     /// Parses a character class after its `[`.
-    // RENAME class parse_class
-    pub(super) fn class(&mut self, depth: usize) -> Result<ClassUnicode, String> {
+    pub(super) fn parse_class(&mut self, depth: usize) -> Result<ClassUnicode, String> {
         if depth > DEPTH_MAX {
             return Err(format!(
                 "character classes are nested more than {DEPTH_MAX} deep"
@@ -118,7 +115,7 @@ impl<'a> Scanner<'a> {
                     continue;
                 }
                 '[' => self.nested_class(depth)?,
-                '\\' => match self.escape()? {
+                '\\' => match self.parse_escape()? {
                     Escape::Character(first) => self.range_from(first)?,
                     Escape::Set(set) => set,
                 },
@@ -137,9 +134,9 @@ impl<'a> Scanner<'a> {
     /// support.
     fn nested_class(&mut self, depth: usize) -> Result<ClassUnicode, String> {
         let is_next = |name: &&str| self.eat(&format!(":{}:]", name.to_lowercase()));
-        match POSIX.into_iter().find(is_next) {
+        match POSIX_CLASSES.into_iter().find(is_next) {
             Some(name) => self.named_set(name),
-            None => self.class(depth + 1),
+            None => self.parse_class(depth + 1),
         }
     }
 
@@ -149,7 +146,7 @@ impl<'a> Scanner<'a> {
             return Ok(self.range(first, first));
         }
         let last = match self.next()? {
-            '\\' => self.escape()?,
+            '\\' => self.parse_escape()?,
             last => Escape::Character(last),
         };
         match last {
@@ -162,14 +159,13 @@ impl<'a> Scanner<'a> {
 
     /// Parses the text after a backslash outside of a class.
     pub(super) fn escaped_set(&mut self) -> Result<ClassUnicode, String> {
-        Ok(match self.escape()? {
+        Ok(match self.parse_escape()? {
             Escape::Character(character) => self.range(character, character),
             Escape::Set(set) => set,
         })
     }
 
-    // RENAME escape parse_escape
-    fn escape(&mut self) -> Result<Escape, String> {
+    fn parse_escape(&mut self) -> Result<Escape, String> {
         let letter = self.next()?;
         let set = match letter.to_ascii_lowercase() {
             'd' => parse_set("[0-9]")?,
@@ -230,7 +226,7 @@ impl<'a> Scanner<'a> {
         let has_case =
             ["Lower", "Upper", "Lowercase", "Uppercase", "Ll", "Lu", "Lt"].contains(&unprefixed);
         let ignores_case = has_case && self.flags.ignore_case;
-        let is_posix = POSIX.contains(&name);
+        let is_posix = POSIX_CLASSES.contains(&name);
         let pattern = match unprefixed.len() {
             _ if is_posix && ignores_case => "[[:alpha:]]".to_owned(),
             _ if is_posix => format!("[[:{}:]]", name.to_lowercase()),
@@ -266,8 +262,7 @@ pub(super) fn hex_escape(character: char) -> String {
 }
 
 /// Writes a set as a character class for `fancy_regex`.
-// RENAME render render_class
-pub(super) fn render(set: &ClassUnicode) -> String {
+pub(super) fn render_class(set: &ClassUnicode) -> String {
     if set.ranges().is_empty() {
         return r"[^\x{0}-\x{10ffff}]".to_owned();
     }

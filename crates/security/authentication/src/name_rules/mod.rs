@@ -26,13 +26,12 @@ enum Rule {
     Replace {
         pattern: Box<JavaPattern>,
         replacement: Replacement,
-        case: Case,
+        case: CaseConversion,
     },
 }
 
 #[derive(Clone, Copy, Debug)]
-// RENAME Case CaseConversion
-enum Case {
+enum CaseConversion {
     Unchanged,
     Lower,
     Upper,
@@ -122,9 +121,9 @@ impl Rule {
             ))
         })?;
         let (case, rest) = match (rest.strip_prefix('L'), rest.strip_prefix('U')) {
-            (Some(rest), _) => (Case::Lower, rest),
-            (_, Some(rest)) => (Case::Upper, rest),
-            (None, None) => (Case::Unchanged, rest),
+            (Some(rest), _) => (CaseConversion::Lower, rest),
+            (_, Some(rest)) => (CaseConversion::Upper, rest),
+            (None, None) => (CaseConversion::Unchanged, rest),
         };
         let pattern = JavaPattern::compile(pattern).map_err(|reason| {
             NameRulesError(format!("the pattern {pattern} is not supported: {reason}"))
@@ -167,9 +166,9 @@ impl Rule {
             ))
         })?;
         Ok(name.map(|name| match case {
-            Case::Unchanged => name,
-            Case::Lower => name.to_lowercase(),
-            Case::Upper => name.to_uppercase(),
+            CaseConversion::Unchanged => name,
+            CaseConversion::Lower => name.to_lowercase(),
+            CaseConversion::Upper => name.to_uppercase(),
         }))
     }
 }

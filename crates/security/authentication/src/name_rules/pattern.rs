@@ -161,7 +161,7 @@ impl Translator<'_> {
     fn translate(&mut self, character: char) -> Result<(), String> {
         let multiline = self.scanner.flags.multiline;
         let text = match character {
-            '(' => self.group()?,
+            '(' => self.translate_group()?,
             ')' => {
                 self.scanner.flags = self.outer_flags.pop().ok_or("a ) has no matching (")?;
                 ")".to_owned()
@@ -179,18 +179,17 @@ impl Translator<'_> {
                 }
                 format!("{{{bounds}}}")
             }
-            '.' => set::render(&self.scanner.dot()),
-            '[' => set::render(&self.scanner.class(0)?),
-            '\\' => self.escape()?,
-            literal => set::render(&self.scanner.range(literal, literal)),
+            '.' => set::render_class(&self.scanner.dot_set()),
+            '[' => set::render_class(&self.scanner.parse_class(0)?),
+            '\\' => self.translate_escape()?,
+            literal => set::render_class(&self.scanner.range(literal, literal)),
         };
         self.out.push_str(&text);
         Ok(())
     }
 
     /// Translates the text after a backslash.
-    // RENAME escape translate_escape
-    fn escape(&mut self) -> Result<String, String> {
+    fn translate_escape(&mut self) -> Result<String, String> {
         for (java, translation) in [
             ("A", r"\A"),
             ("z", r"\z"),
@@ -210,7 +209,7 @@ impl Translator<'_> {
             self.scanner.rest = rest;
             group
         } else {
-            return Ok(set::render(&self.scanner.escaped_set()?));
+            return Ok(set::render_class(&self.scanner.escaped_set()?));
         };
         match self.scanner.flags.ignore_case {
             true => Err("a backreference cannot be case-insensitive".to_owned()),
@@ -219,8 +218,7 @@ impl Translator<'_> {
     }
 
     /// Translates the text after an opening parenthesis.
-    // RENAME group translate_group
-    fn group(&mut self) -> Result<String, String> {
+    fn translate_group(&mut self) -> Result<String, String> {
         self.outer_flags.push(self.scanner.flags);
         for kind in ["?=", "?!", "?<=", "?<!", "?>"] {
             if self.scanner.eat(kind) {
@@ -234,7 +232,7 @@ impl Translator<'_> {
                 return Err(format!("two groups are named {name}"));
             }
         } else if self.scanner.eat("?") {
-            return self.flags();
+            return self.translate_flags();
         }
         self.groups.count += 1;
         Ok("(".to_owned())
@@ -242,8 +240,7 @@ impl Translator<'_> {
 
     /// Parses inline flags. `(?flags)` applies to the rest of the enclosing group, and `(?flags:`
     /// opens a non-capturing group.
-    // RENAME flags translate_flags
-    fn flags(&mut self) -> Result<String, String> {
+    fn translate_flags(&mut self) -> Result<String, String> {
         let mut enable = true;
         loop {
             let letter = self.scanner.next()?;

@@ -17,8 +17,7 @@ pub(crate) struct ScramClient {
     password: Secret,
     nonce: String,
     /// The client-first message without its GS2 header, as it is signed.
-    // RENAME first client_first_bare
-    first: String,
+    client_first_bare: String,
     /// The expected server signature, once the proof has been sent.
     expected_signature: Option<Vec<u8>>,
 }
@@ -34,15 +33,14 @@ impl ScramClient {
         Self {
             hash,
             password,
-            first: ClientFirst::write(user, &nonce, is_token),
+            client_first_bare: ClientFirst::write(user, &nonce, is_token),
             nonce,
             expected_signature: None,
         }
     }
 
-    // RENAME first first_message
-    pub(crate) fn first(&self) -> Vec<u8> {
-        format!("n,,{}", self.first).into_bytes()
+    pub(crate) fn first_message(&self) -> Vec<u8> {
+        format!("n,,{}", self.client_first_bare).into_bytes()
     }
 
     /// Returns the next message, or `None` once the server's signature is verified.
@@ -93,7 +91,7 @@ impl ScramClient {
             .hash
             .salt_password(&self.password.0, &server.salt, iterations);
         let without_proof = ClientFinal::write(server.nonce);
-        let messages = format!("{},{message},{without_proof}", self.first);
+        let messages = format!("{},{message},{without_proof}", self.client_first_bare);
         let proof = proof(self.hash, &salted, messages.as_bytes());
         let keys =
             ScramKeys::from_salted_password(self.hash, &salted, server.salt, server.iterations);

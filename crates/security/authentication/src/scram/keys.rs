@@ -114,8 +114,7 @@ impl ScramKeys {
     }
 
     /// Returns whether `proof` is a valid client proof for `messages`.
-    // RENAME accepts verify_proof
-    pub(crate) fn accepts(&self, hash: Hash, messages: &[u8], proof: &[u8]) -> bool {
+    pub(crate) fn verify_proof(&self, hash: Hash, messages: &[u8], proof: &[u8]) -> bool {
         let signature = hash.sign(&self.stored_key, messages);
         let client_key = xor(&signature, proof);
         proof.len() == self.stored_key.len()

@@ -33,8 +33,7 @@ struct Challenge {
     /// The client's nonce followed by the server's.
     nonce: String,
     /// The messages so far, in the form that is signed.
-    // RENAME messages signed_messages
-    messages: String,
+    signed_messages: String,
 }
 
 impl ScramServer {
@@ -117,7 +116,7 @@ impl ScramServer {
             identity: authenticated,
             client_nonce: first.nonce.to_owned(),
             nonce,
-            messages: format!("{},{response}", first.bare),
+            signed_messages: format!("{},{response}", first.bare),
         }));
         Ok(Step::Continue(response.into_bytes()))
     }
@@ -164,9 +163,10 @@ impl Challenge {
                 "the SCRAM nonce of {display_name} does not match the challenge"
             ));
         }
-        let messages = format!("{},{}", self.messages, client_final.without_proof);
+        let messages = format!("{},{}", self.signed_messages, client_final.without_proof);
         let mut valid = std::iter::once(&self.keys).chain(&self.second_keys);
-        let keys = valid.find(|keys| keys.accepts(hash, messages.as_bytes(), &client_final.proof));
+        let keys =
+            valid.find(|keys| keys.verify_proof(hash, messages.as_bytes(), &client_final.proof));
         let keys = keys.ok_or_else(|| format!("the password of {display_name} is wrong"))?;
         let signature = hash.sign(&keys.server_key, messages.as_bytes());
         let response = format!("v={}", base64(&signature));

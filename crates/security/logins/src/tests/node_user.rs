@@ -4,8 +4,7 @@ use super::*;
 
 /// Returns a node whose CLIENTS listener has a login module with the user `node`. Its inter-broker
 /// connections use another listener.
-// RENAME node fixture_with_node_user
-pub(super) fn node(controller_listeners: &str) -> Fixture {
+pub(super) fn fixture_with_node_user(controller_listeners: &str) -> Fixture {
     let module = "sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
                   required username=\"node\" password=\"secret\";";
     let settings = format!(
@@ -27,7 +26,7 @@ pub(super) fn node(controller_listeners: &str) -> Fixture {
 
 #[test]
 fn second_controller_listener_accepts_the_configured_user() {
-    let mut fixture = node("CONTROLLER,CLIENTS");
+    let mut fixture = fixture_with_node_user("CONTROLLER,CLIENTS");
     assert!(
         fixture
             .log_in(&credentials(SCRAM, "node", "wrong"))
@@ -43,12 +42,16 @@ fn second_controller_listener_accepts_the_configured_user() {
 #[test]
 fn client_listener_rejects_scram_user_from_jaas_config() {
     let configured = credentials(SCRAM, "node", "secret");
-    assert!(node("CONTROLLER").log_in(&configured).is_err());
+    assert!(
+        fixture_with_node_user("CONTROLLER")
+            .log_in(&configured)
+            .is_err()
+    );
 }
 
 #[test]
 fn metadata_credentials_replace_configured_password() {
-    let mut fixture = node("CONTROLLER,CLIENTS");
+    let mut fixture = fixture_with_node_user("CONTROLLER,CLIENTS");
     fixture.apply_records(&[scram_user("node", "new")]);
     assert!(
         fixture

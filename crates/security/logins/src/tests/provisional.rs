@@ -11,7 +11,7 @@ const REQUEST: RequestId = RequestId {
 };
 
 fn restarted_controller(snapshot: &[Record]) -> Fixture {
-    let mut fixture = node_user::node("CONTROLLER,CLIENTS");
+    let mut fixture = node_user::fixture_with_node_user("CONTROLLER,CLIENTS");
     fixture.apply_records(snapshot);
     fixture.source.is_controller = true;
     fixture.source.is_caught_up.store(false, Ordering::Relaxed);
@@ -35,15 +35,14 @@ fn catch_up(fixture: &Fixture, log: &[Record]) -> Vec<Output> {
 }
 
 fn is_held<R: Request + Default>(fixture: &Fixture) -> bool {
-    let (request, mut out) = (encoded(1, &R::default()), Vec::new());
+    let (request, mut out) = (encode_request_frame(1, &R::default()), Vec::new());
     let reply = fixture
         .guard
         .handle(fixture.now, &fixture.from, REQUEST, request, &mut out);
     matches!(reply, Reply::Later)
 }
 
-// RENAME removal user_removal_record
-fn removal(user: &str) -> Record {
+fn user_removal_record(user: &str) -> Record {
     let record = RemoveUserScramCredentialRecord {
         name: user.into(),
         mechanism: Hash::Sha256.number(),
@@ -56,7 +55,7 @@ fn non_quorum_requests_are_deferred_until_controller_catches_up() {
     for (change, is_valid) in [
         (scram_user("bob", "unrelated"), true),
         (scram_user("alice", "changed"), false),
-        (removal("alice"), false),
+        (user_removal_record("alice"), false),
     ] {
         let mut fixture = restarted_controller(&[scram_user("alice", "secret")]);
         let alice = credentials(SCRAM, "alice", "secret");
@@ -80,7 +79,7 @@ fn user_deleted_during_sasl_exchange_is_rejected_after_catch_up() {
     let challenge = fixture
         .authenticate(client.initial_response())
         .expect("a challenge");
-    catch_up(&fixture, &[removal("alice")]);
+    catch_up(&fixture, &[user_removal_record("alice")]);
     let proof = client
         .evaluate_challenge(&challenge.auth_bytes)
         .expect("valid");

@@ -36,7 +36,7 @@ pub(super) fn decrypt(
         let encrypted = EncryptedPrivateKeyInfoRef::try_from(der).ok();
         let encrypted = encrypted.filter(|it| it.encryption_algorithm.pbes2().is_some());
         let encrypted = encrypted.ok_or_else(|| {
-            unsupported(&format!("the scheme {} or its parameters", algorithm.oid))
+            unsupported_encryption(&format!("the scheme {} or its parameters", algorithm.oid))
         })?;
         let key = encrypted
             .decrypt(password)
@@ -55,7 +55,7 @@ fn decrypt_3des(
 ) -> Result<Vec<u8>, StoreError> {
     let Pkcs12PbeParams { salt, iterations } = parameters;
     if !(1..=ITERATIONS_MAX).contains(iterations) {
-        return Err(unsupported(&format!(
+        return Err(unsupported_encryption(&format!(
             "{iterations} iterations (the limit is {ITERATIONS_MAX})"
         )));
     }
@@ -78,8 +78,7 @@ fn corrupt_key_error(error: impl std::fmt::Display) -> StoreError {
     StoreError::Corrupt(format!("the encrypted private key: {error}"))
 }
 
-// RENAME unsupported unsupported_encryption
-pub(super) fn unsupported(encryption: &str) -> StoreError {
+pub(super) fn unsupported_encryption(encryption: &str) -> StoreError {
     StoreError::Unsupported(format!(
         "the encryption of its private key is not supported: {encryption}. Convert the key with \
          openssl pkcs8 -topk8 -v2 aes256"

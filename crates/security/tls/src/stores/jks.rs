@@ -12,10 +12,8 @@ use sha1::{Digest as _, Sha1};
 
 use super::{Identity, StoreError};
 
-// RENAME PRIVATE_KEY PRIVATE_KEY_TAG
-const PRIVATE_KEY: u32 = 1;
-// RENAME TRUSTED_CERTIFICATE TRUSTED_CERT_TAG
-const TRUSTED_CERTIFICATE: u32 = 2;
+const PRIVATE_KEY_TAG: u32 = 1;
+const TRUSTED_CERT_TAG: u32 = 2;
 /// A fixed string that Java includes in the digest.
 const WHITENER: &[u8] = b"Mighty Aphrodite";
 /// OID of Sun's proprietary key protection algorithm.
@@ -108,7 +106,7 @@ fn read_entries<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'
         let _name = rest.read_string()?;
         let _time = rest.take(8)?;
         match tag {
-            PRIVATE_KEY => {
+            PRIVATE_KEY_TAG => {
                 let key = rest.read_bytes()?;
                 let certificates = rest.read_u32()?;
                 let mut chain = Vec::new();
@@ -117,7 +115,7 @@ fn read_entries<'a>(bytes: &'a [u8], password: Option<&str>) -> Result<Entries<'
                 }
                 entries.keys.push(KeyEntry { key, chain });
             }
-            TRUSTED_CERTIFICATE => entries.trusted.push(rest.read_certificate(version)?),
+            TRUSTED_CERT_TAG => entries.trusted.push(rest.read_certificate(version)?),
             _ => {
                 return Err(StoreError::Corrupt(format!(
                     "entries of kind {tag} are not known"
@@ -189,8 +187,7 @@ pub(crate) fn identity(
 }
 
 /// Returns the certificates that Java trusts: trusted entries and the leaf certificate of each key.
-// RENAME trusted trusted_certificates
-pub(crate) fn trusted(
+pub(crate) fn trusted_certificates(
     bytes: &[u8],
     password: Option<&str>,
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {

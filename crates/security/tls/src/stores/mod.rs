@@ -93,8 +93,8 @@ pub fn trusted(
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {
     let certificates = match Format::detect(bytes)? {
         Format::Pem => pem::certificates(bytes)?,
-        Format::Pkcs12 => pkcs12::trusted(bytes, store_password)?,
-        Format::Jks => jks::trusted(bytes, store_password)?,
+        Format::Pkcs12 => pkcs12::trusted_certificates(bytes, store_password)?,
+        Format::Jks => jks::trusted_certificates(bytes, store_password)?,
     };
     if let Some(index) = certificates
         .iter()

@@ -35,7 +35,7 @@ fn parse_sections(bytes: &[u8]) -> Result<Vec<Section>, StoreError> {
             .ok_or_else(|| corrupt(format!("{name} has no end")))?;
         // Old encrypted keys begin with lines such as `Proc-Type: 4,ENCRYPTED`.
         if body.contains("Proc-Type:") {
-            return Err(encrypted_key::unsupported(
+            return Err(encrypted_key::unsupported_encryption(
                 "the traditional format of OpenSSL (Proc-Type: 4,ENCRYPTED)",
             ));
         }

@@ -41,8 +41,7 @@ pub(crate) fn identity(bytes: &[u8], password: Option<&str>) -> Result<Identity,
 /// Returns the certificates that Java trusts: those marked as trusted, and the leaf certificate of
 /// each key. OpenSSL does not mark certificates, so all are trusted if the store has neither keys
 /// nor marked certificates.
-// RENAME trusted trusted_certificates
-pub(crate) fn trusted(
+pub(crate) fn trusted_certificates(
     bytes: &[u8],
     password: Option<&str>,
 ) -> Result<Vec<CertificateDer<'static>>, StoreError> {

@@ -3,7 +3,7 @@
 
 use types::{Offset, TopicPartition};
 
-use super::claim::Claim;
+use super::claim::CleanerClaim;
 use crate::environment::DirectoryState;
 use crate::error::LogError;
 
@@ -13,12 +13,11 @@ impl DirectoryState {
     ///
     /// A log revokes the claim before it resets its checkpoint entry. So either the reset is
     /// applied after this write, or this write sees the revocation and is skipped.
-    // RENAME set_cleaned set_cleaner_offset
-    pub(super) fn set_cleaned(
+    pub(super) fn set_cleaner_offset(
         &self,
         partition: &TopicPartition,
         offset: Offset,
-        claim: &Claim,
+        claim: &CleanerClaim,
     ) -> Result<(), LogError> {
         self.cleaner_offsets.update(self, partition, |cleaned| {
             if claim.is_revoked() {
@@ -36,8 +35,7 @@ impl DirectoryState {
     }
 
     /// Lowers a log's entry to `offset` after a truncation.
-    // RENAME lower_cleaned lower_cleaner_offset
-    pub(crate) fn lower_cleaned(
+    pub(crate) fn lower_cleaner_offset(
         &self,
         partition: &TopicPartition,
         offset: Offset,
@@ -47,8 +45,7 @@ impl DirectoryState {
     }
 
     /// Removes a log's entry, so that a new log of the same name does not inherit it.
-    // RENAME forget_cleaned remove_cleaner_offset
-    pub(crate) fn forget_cleaned(&self, partition: &TopicPartition) -> Result<(), LogError> {
+    pub(crate) fn remove_cleaner_offset(&self, partition: &TopicPartition) -> Result<(), LogError> {
         self.cleaner_offsets.update(self, partition, |_| None)
     }
 }

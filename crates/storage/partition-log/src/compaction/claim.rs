@@ -5,12 +5,11 @@ use std::sync::{Arc, Weak};
 
 /// The exclusive right to compact a log. Dropping it allows the next cleaning to begin.
 #[derive(Debug, Default)]
-// RENAME Claim CleanerClaim
-pub(crate) struct Claim {
+pub(crate) struct CleanerClaim {
     is_revoked: AtomicBool,
 }
 
-impl Claim {
+impl CleanerClaim {
     /// Returns whether the log was emptied, deleted or closed after the cleaning began. If so, its
     /// directory may belong to another log by now.
     pub(super) fn is_revoked(&self) -> bool {
@@ -20,11 +19,11 @@ impl Claim {
 
 /// The log's reference to the current [`CleanerClaim`]. Dropping it revokes the claim.
 #[derive(Debug, Default)]
-pub(crate) struct ClaimSlot(Weak<Claim>);
+pub(crate) struct ClaimSlot(Weak<CleanerClaim>);
 
 impl ClaimSlot {
     /// Claims the log, or returns `None` if another cleaning has not ended yet.
-    pub(super) fn acquire(&mut self) -> Option<Arc<Claim>> {
+    pub(super) fn acquire(&mut self) -> Option<Arc<CleanerClaim>> {
         if self.0.strong_count() > 0 {
             return None;
         }
@@ -38,7 +37,7 @@ impl ClaimSlot {
         self.0.upgrade().is_some_and(|claim| !claim.is_revoked())
     }
 
-    pub(super) fn is_held_by(&self, claim: &Arc<Claim>) -> bool {
+    pub(super) fn is_held_by(&self, claim: &Arc<CleanerClaim>) -> bool {
         self.0.as_ptr() == Arc::as_ptr(claim)
     }
 

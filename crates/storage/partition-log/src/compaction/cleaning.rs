@@ -11,7 +11,7 @@ use log_state::AbortedTransaction;
 use records::{AppendLimits, Batch, BatchError};
 use types::{Offset, ProducerId, Timestamp};
 
-use super::claim::Claim;
+use super::claim::CleanerClaim;
 use super::copying::{
     CleanedSegment, ReadItem, SegmentReader, SourceSegment, corruption_error,
     is_caused_by_log_change,
@@ -51,21 +51,18 @@ pub enum CleaningProgress {
 
 /// A cleaning in progress. Each run of the job reads and writes a bounded number of bytes.
 pub struct Cleaning {
-    pub(super) claim: Arc<Claim>,
+    pub(super) claim: Arc<CleanerClaim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     /// The segments from the start of the log to the end of the dirty range.
     pub(super) sources: Vec<SourceSegment>,
-    // RENAME range dirty_range
-    pub(super) range: Range<Offset>,
+    pub(super) dirty_range: Range<Offset>,
     pub(super) filter: BatchFilter,
     /// Tombstones in legacy message formats are retained if their segment's last append is later
     /// than this time.
-    // RENAME old_tombstones_since legacy_tombstone_cutoff
-    pub(super) old_tombstones_since: Timestamp,
+    pub(super) legacy_tombstone_cutoff: Timestamp,
     /// The log's truncation counter when the cleaning began.
-    // RENAME truncations truncation_count
-    pub(super) truncations: u64,
+    pub(super) truncation_count: u64,
     pub(super) file: Arc<dyn File>,
     step_bytes: AtomicU64,
     state: Mutex<CleaningState>,
@@ -75,7 +72,7 @@ impl std::fmt::Debug for Cleaning {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Cleaning")
             .field("partition", &self.files.partition)
-            .field("range", &self.range)
+            .field("range", &self.dirty_range)
             .finish_non_exhaustive()
     }
 }
@@ -85,16 +82,12 @@ pub(super) struct CleaningState {
     pub(super) phase: Phase,
     /// Aborted transactions for the second pass.
     pub(super) aborted: Vec<AbortedTransaction>,
-    // RENAME groups segment_groups
-    pub(super) groups: Vec<Range<usize>>,
+    pub(super) segment_groups: Vec<Range<usize>>,
     /// Base offsets of the replaced segments. The next step removes their files.
-    // RENAME replaced replaced_segments
-    pub(super) replaced: Vec<Offset>,
-    // RENAME totals stats
-    pub(super) totals: CleaningStats,
+    pub(super) replaced_segments: Vec<Offset>,
+    pub(super) stats: CleaningStats,
     /// Bytes read and written since progress was last reported.
-    // RENAME bytes unreported_bytes
-    pub(super) bytes: u64,
+    pub(super) unreported_bytes: u64,
     pub(super) error: Option<LogError>,
 }
 
@@ -126,46 +119,41 @@ pub(super) struct GroupCopy {
 
 /// The inputs of a cleaning, collected under the partition lock.
 pub(super) struct CleaningInputs {
-    pub(super) claim: Arc<Claim>,
+    pub(super) claim: Arc<CleanerClaim>,
     pub(super) files: LogFiles,
     pub(super) config: Arc<LogConfig>,
     pub(super) sources: Vec<SourceSegment>,
-    // RENAME range dirty_range
-    pub(super) range: Range<Offset>,
-    // RENAME rules filter
-    pub(super) rules: BatchFilter,
-    // RENAME old_tombstones_since legacy_tombstone_cutoff
-    pub(super) old_tombstones_since: Timestamp,
-    // RENAME truncations truncation_count
-    pub(super) truncations: u64,
+    pub(super) dirty_range: Range<Offset>,
+    pub(super) filter: BatchFilter,
+    pub(super) legacy_tombstone_cutoff: Timestamp,
+    pub(super) truncation_count: u64,
     pub(super) file: Arc<dyn File>,
     pub(super) aborted: Vec<AbortedTransaction>,
-    // RENAME map offset_map
-    pub(super) map: OffsetMap,
+    pub(super) offset_map: OffsetMap,
 }
 
 impl Cleaning {
     pub(super) fn new(inputs: CleaningInputs) -> Self {
-        let Range { start, end } = inputs.range;
+        let Range { start, end } = inputs.dirty_range;
         let source_count = inputs.sources.len();
         // A partially cleaned segment is read again from its start.
         let first = inputs.sources.partition_point(|source| source.end <= start);
         let dirty_aborted = inputs.aborted.iter().copied();
         let dirty_aborted = dirty_aborted.filter(|it| it.last_offset >= start).collect();
         let state = CleaningState {
-            offset_map: inputs.map,
+            offset_map: inputs.offset_map,
             phase: Phase::Mapping(
-                SegmentReader::over(first..source_count),
+                SegmentReader::for_segments(first..source_count),
                 TransactionTracker::new(dirty_aborted),
             ),
             aborted: inputs.aborted,
-            groups: Vec::new(),
-            replaced: Vec::new(),
-            totals: CleaningStats {
+            segment_groups: Vec::new(),
+            replaced_segments: Vec::new(),
+            stats: CleaningStats {
                 from: start,
                 ..CleaningStats::default()
             },
-            bytes: 0,
+            unreported_bytes: 0,
             error: None,
         };
         Self {
@@ -173,10 +161,10 @@ impl Cleaning {
             files: inputs.files,
             config: inputs.config,
             sources: inputs.sources,
-            range: start..end,
-            filter: inputs.rules,
-            old_tombstones_since: inputs.old_tombstones_since,
-            truncations: inputs.truncations,
+            dirty_range: start..end,
+            filter: inputs.filter,
+            legacy_tombstone_cutoff: inputs.legacy_tombstone_cutoff,
+            truncation_count: inputs.truncation_count,
             file: inputs.file,
             step_bytes: AtomicU64::new(u64::MAX),
             state: Mutex::new(state),
@@ -193,29 +181,28 @@ impl Cleaning {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    // RENAME step run_step
-    fn step(&self, state: &mut CleaningState) -> Result<(), LogError> {
+    fn run_step(&self, state: &mut CleaningState) -> Result<(), LogError> {
         // Remove the replaced segments immediately; readers keep their open file handles. Waiting
         // for `file.delete.delay.ms` would keep the whole old log on disk next to its compacted
         // copy.
-        for base in std::mem::take(&mut state.replaced) {
+        for base in std::mem::take(&mut state.replaced_segments) {
             self.files.remove_deleted(base)?;
         }
         let bytes_max = self.step_bytes.load(Ordering::Relaxed);
-        while state.bytes < bytes_max {
+        while state.unreported_bytes < bytes_max {
             let has_more = match &mut state.phase {
-                Phase::Mapping(reader, transactions) => self.map_next(
+                Phase::Mapping(reader, transactions) => self.map_next_batch(
                     reader,
                     transactions,
                     &mut state.offset_map,
-                    &mut state.bytes,
+                    &mut state.unreported_bytes,
                 )?,
                 Phase::Copying(copying) => {
-                    let (bytes, totals) = (&mut state.bytes, &mut state.totals);
-                    self.copy_next(copying, &state.offset_map, bytes, totals)?
+                    let (bytes, totals) = (&mut state.unreported_bytes, &mut state.stats);
+                    self.copy_next_batch(copying, &state.offset_map, bytes, totals)?
                 }
                 Phase::Closing => {
-                    self.close(state.totals.cleaned_end)?;
+                    self.write_cleaner_checkpoint(state.stats.cleaned_end)?;
                     state.phase = Phase::Closed;
                     return Ok(());
                 }
@@ -227,7 +214,8 @@ impl Cleaning {
                     _ => {
                         self.group_segments(state);
                         let environment = &self.files.environment;
-                        environment.write_recovery_point(&self.files.partition, self.range.end)?;
+                        environment
+                            .write_recovery_point(&self.files.partition, self.dirty_range.end)?;
                         Phase::Mapped
                     }
                 };
@@ -239,8 +227,7 @@ impl Cleaning {
 
     /// Adds the keys of the next batch to the offset map. Returns `false` at the end of the dirty
     /// range or when the map is full.
-    // RENAME map_next map_next_batch
-    fn map_next(
+    fn map_next_batch(
         &self,
         reader: &mut SegmentReader,
         transactions: &mut TransactionTracker,
@@ -257,7 +244,7 @@ impl Cleaning {
             }
             ReadItem::End => return Ok(false),
         };
-        let (header, from) = (batch.header(), self.range.start);
+        let (header, from) = (batch.header(), self.dirty_range.start);
         *bytes += header.size_in_bytes() as u64;
         let has_keys = if header.is_control() {
             transactions.on_marker(&batch);
@@ -288,8 +275,8 @@ impl Cleaning {
     fn group_segments(&self, state: &mut CleaningState) {
         let below = state
             .offset_map
-            .latest()
-            .map_or(self.range.start, Offset::next);
+            .latest_offset()
+            .map_or(self.dirty_range.start, Offset::next);
         let sources = self.sources.iter().take_while(|it| it.base < below);
         let footprints: Vec<_> = sources
             .map(|source| SegmentSizes {
@@ -301,13 +288,12 @@ impl Cleaning {
             })
             .collect();
         let (bytes, index_bytes) = (self.config.segment_bytes, self.config.segment_index_bytes);
-        state.groups = group_segments(&footprints, bytes, index_bytes);
-        state.totals.cleaned_end = below;
+        state.segment_groups = group_segments(&footprints, bytes, index_bytes);
+        state.stats.cleaned_end = below;
     }
 
     /// Filters and copies the next batch. Returns `false` when the new segment is complete.
-    // RENAME copy_next copy_next_batch
-    fn copy_next(
+    fn copy_next_batch(
         &self,
         copying: &mut GroupCopy,
         map: &OffsetMap,
@@ -321,7 +307,7 @@ impl Cleaning {
                 return Ok(true);
             }
             ReadItem::End => {
-                let aborted = copying.transactions.take_kept();
+                let aborted = copying.transactions.take_retained_aborted();
                 *bytes += copying.output.finish(&self.files, &aborted)?;
                 return Ok(false);
             }
@@ -343,7 +329,7 @@ impl Cleaning {
 
     pub(super) fn keeps_old_tombstones(&self, index: usize) -> bool {
         let source = self.sources.get(index);
-        source.is_none_or(|source| source.appended > self.old_tombstones_since)
+        source.is_none_or(|source| source.last_append_time > self.legacy_tombstone_cutoff)
     }
 
     /// Returns the filter context for the given range of source segments.
@@ -355,18 +341,17 @@ impl Cleaning {
         let last = indexes.end.checked_sub(1);
         let last = last.and_then(|last| self.sources.get(last));
         GroupContext {
-            end: last.map_or(self.range.end, |last| last.end),
+            end: last.map_or(self.dirty_range.end, |last| last.end),
             producers,
             keeps_old_tombstones: self.keeps_old_tombstones(indexes.start),
         }
     }
 
     /// Flushes the directory and checkpoints the new first dirty offset.
-    // RENAME close write_cleaner_checkpoint
-    fn close(&self, below: Offset) -> Result<(), LogError> {
+    fn write_cleaner_checkpoint(&self, below: Offset) -> Result<(), LogError> {
         self.files.sync_directory()?;
         let environment = &self.files.environment;
-        environment.set_cleaned(&self.files.partition, below, &self.claim)
+        environment.set_cleaner_offset(&self.files.partition, below, &self.claim)
     }
 }
 
@@ -389,7 +374,7 @@ impl Job for Cleaning {
         if state.error.is_some() || self.files.is_closed() || self.claim.is_revoked() {
             return Ok(());
         }
-        match self.step(&mut state) {
+        match self.run_step(&mut state) {
             Err(LogError::Storage { operation, source }) => {
                 let error = LogError::Storage { operation, source };
                 if is_caused_by_log_change(&error) {

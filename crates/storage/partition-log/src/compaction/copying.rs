@@ -12,12 +12,11 @@ use types::{Offset, Timestamp};
 use crate::config::LogConfig;
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
-use crate::names::{CLEANED, FileKind, file_name};
+use crate::names::{CLEANED_SUFFIX, FileKind, file_name};
 use crate::scan::BatchScan;
 use crate::segment::Segment;
 
-// RENAME WRITE_BYTES WRITE_BUFFER_BYTES
-const WRITE_BYTES: usize = 1 << 20;
+const WRITE_BUFFER_BYTES: usize = 1 << 20;
 
 /// A source segment's state when the cleaning began.
 #[derive(Clone, Debug)]
@@ -28,12 +27,9 @@ pub(super) struct SourceSegment {
     pub(super) size: u64,
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
-    // RENAME created created_at
-    pub(super) created: Timestamp,
-    // RENAME appended last_append_time
-    pub(super) appended: Timestamp,
-    // RENAME has_aborted has_transaction_index
-    pub(super) has_aborted: bool,
+    pub(super) created_at: Timestamp,
+    pub(super) last_append_time: Timestamp,
+    pub(super) has_transaction_index: bool,
 }
 
 pub(super) enum ReadItem {
@@ -49,17 +45,15 @@ pub(super) struct SegmentReader {
     index: usize,
     end: usize,
     /// The scan of the current segment, and the next expected offset.
-    // RENAME open current_scan
-    open: Option<(BatchScan, Offset)>,
+    current_scan: Option<(BatchScan, Offset)>,
 }
 
 impl SegmentReader {
-    // RENAME over for_segments
-    pub(super) fn over(indexes: std::ops::Range<usize>) -> Self {
+    pub(super) fn for_segments(indexes: std::ops::Range<usize>) -> Self {
         Self {
             index: indexes.start,
             end: indexes.end,
-            open: None,
+            current_scan: None,
         }
     }
 
@@ -71,13 +65,13 @@ impl SegmentReader {
         let Some(source) = sources.get(self.index).filter(|_| self.index < self.end) else {
             return Ok(ReadItem::End);
         };
-        let (mut scan, expected) = match self.open.take() {
+        let (mut scan, expected) = match self.current_scan.take() {
             Some(open) => open,
             None => (open_source_segment(files, source)?, source.base),
         };
         match scan.next(source.base, expected)? {
             Some(Ok(batch)) => {
-                self.open = Some((scan, batch.header().next_offset()));
+                self.current_scan = Some((scan, batch.header().next_offset()));
                 Ok(ReadItem::Batch(batch))
             }
             Some(Err(invalid)) => Err(corruption_error(expected..source.end, invalid.reason)),
@@ -118,16 +112,11 @@ fn open_source_segment(files: &LogFiles, source: &SourceSegment) -> Result<Batch
 pub(super) struct CleanedSegment {
     pub(super) segment: Segment,
     log: Arc<dyn File>,
-    // RENAME offsets offset_index
-    offsets: Arc<dyn File>,
-    // RENAME times time_index
-    times: Arc<dyn File>,
-    // RENAME transactions transaction_index
-    transactions: Option<Arc<dyn File>>,
-    // RENAME pending write_buffer
-    pending: Vec<u8>,
-    // RENAME written written_bytes
-    written: u64,
+    offset_index: Arc<dyn File>,
+    time_index: Arc<dyn File>,
+    transaction_index: Option<Arc<dyn File>>,
+    write_buffer: Vec<u8>,
+    written_bytes: u64,
 }
 
 impl CleanedSegment {
@@ -146,32 +135,35 @@ impl CleanedSegment {
         let first = replaced.first();
         let base = first.map_or(Offset::ZERO, |first| first.base);
         let create = |kind| {
-            let path = files.path(&format!("{}{CLEANED}", file_name(base, kind)));
+            let path = files.path(&format!("{}{CLEANED_SUFFIX}", file_name(base, kind)));
             let file = files.disk().open(&path, OpenMode::Truncate);
             file.context(|| format!("creating {}", path.display()))
         };
-        let has_aborted = replaced.iter().any(|source| source.has_aborted);
-        let mut segment = Segment::new(base, first.map_or(Timestamp::NONE, |first| first.created));
+        let has_aborted = replaced.iter().any(|source| source.has_transaction_index);
+        let mut segment = Segment::new(
+            base,
+            first.map_or(Timestamp::NONE, |first| first.created_at),
+        );
         segment.last_append_time = replaced
             .last()
-            .map_or(Timestamp::NONE, |last| last.appended);
+            .map_or(Timestamp::NONE, |last| last.last_append_time);
         Ok(Self {
             segment,
             log: create(FileKind::Log)?,
-            offsets: create(FileKind::OffsetIndex)?,
-            times: create(FileKind::TimeIndex)?,
-            transactions: match has_aborted {
+            offset_index: create(FileKind::OffsetIndex)?,
+            time_index: create(FileKind::TimeIndex)?,
+            transaction_index: match has_aborted {
                 true => Some(create(FileKind::TransactionIndex)?),
                 false => None,
             },
-            pending: Vec::new(),
-            written: 0,
+            write_buffer: Vec::new(),
+            written_bytes: 0,
         })
     }
 
     /// The kinds of files that were created, in the order in which they are renamed.
     pub(super) fn kinds(&self) -> impl Iterator<Item = FileKind> + use<> {
-        let has_transactions = self.transactions.is_some();
+        let has_transactions = self.transaction_index.is_some();
         Self::KINDS
             .into_iter()
             .filter(move |kind| *kind != FileKind::TransactionIndex || has_transactions)
@@ -181,7 +173,10 @@ impl CleanedSegment {
     /// has the size that was written.
     pub(super) fn verify(&self, files: &LogFiles) -> Result<(), LogError> {
         for kind in self.kinds() {
-            let path = files.path(&format!("{}{CLEANED}", file_name(self.segment.base, kind)));
+            let path = files.path(&format!(
+                "{}{CLEANED_SUFFIX}",
+                file_name(self.segment.base, kind)
+            ));
             let opened = files.disk().open(&path, OpenMode::Read);
             let problem = match opened.and_then(|file| file.len()) {
                 Ok(len) if kind != FileKind::Log || len == self.segment.size => continue,
@@ -200,7 +195,7 @@ impl CleanedSegment {
     /// Removes the files of an unfinished segment.
     pub(super) fn discard(files: &LogFiles, base: Offset) -> Result<(), LogError> {
         for kind in Self::KINDS {
-            files.remove(&format!("{}{CLEANED}", file_name(base, kind)))?;
+            files.remove(&format!("{}{CLEANED_SUFFIX}", file_name(base, kind)))?;
         }
         Ok(())
     }
@@ -213,16 +208,15 @@ impl CleanedSegment {
         config: &LogConfig,
     ) -> Result<u64, LogError> {
         self.segment.index_batch(batch.header(), config);
-        self.pending.extend_from_slice(batch.bytes());
-        if self.pending.len() < WRITE_BYTES {
+        self.write_buffer.extend_from_slice(batch.bytes());
+        if self.write_buffer.len() < WRITE_BUFFER_BYTES {
             return Ok(0);
         }
-        self.write(files)
+        self.write_buffered(files)
     }
 
-    // RENAME write write_buffered
-    fn write(&mut self, files: &LogFiles) -> Result<u64, LogError> {
-        let bytes = self.pending.len() as u64;
+    fn write_buffered(&mut self, files: &LogFiles) -> Result<u64, LogError> {
+        let bytes = self.write_buffer.len() as u64;
         let operation = || format!("compacting {}", files.partition);
         if !files.environment.has_spare_space(bytes) {
             let operation = format!(
@@ -232,10 +226,10 @@ impl CleanedSegment {
             return Err(LogError::DiskFull { operation });
         }
         self.log
-            .write_all_at(&[&self.pending], self.written)
+            .write_all_at(&[&self.write_buffer], self.written_bytes)
             .context(operation)?;
-        self.written += bytes;
-        self.pending.clear();
+        self.written_bytes += bytes;
+        self.write_buffer.clear();
         if self.segment.has_many_unsaved_entries() {
             self.save_indexes()?;
         }
@@ -245,12 +239,12 @@ impl CleanedSegment {
     fn save_indexes(&mut self) -> Result<(), LogError> {
         let Self {
             segment,
-            offsets,
-            times,
+            offset_index: offsets,
+            time_index: times,
             ..
         } = self;
-        segment.offsets.save(|| Ok(Arc::clone(offsets)))?;
-        segment.times.save(|| Ok(Arc::clone(times)))
+        segment.offset_index.save(|| Ok(Arc::clone(offsets)))?;
+        segment.time_index.save(|| Ok(Arc::clone(times)))
     }
 
     /// Writes the buffered batches and the indexes, and flushes all files.
@@ -259,21 +253,21 @@ impl CleanedSegment {
         files: &LogFiles,
         aborted: &[AbortedTransaction],
     ) -> Result<u64, LogError> {
-        let bytes = self.write(files)?;
+        let bytes = self.write_buffered(files)?;
         self.segment.index_max_timestamp();
         self.save_indexes()?;
         let operation = || format!("compacting {}", files.partition);
-        if let Some(file) = &self.transactions {
+        if let Some(file) = &self.transaction_index {
             let entries: Vec<_> = aborted.iter().map(AbortedTransaction::encode).collect();
             let entries: Vec<&[u8]> = entries.iter().map(<[u8; _]>::as_slice).collect();
             file.write_all_at(&entries, 0).context(operation)?;
-            self.segment.has_aborted = !aborted.is_empty();
+            self.segment.has_transaction_index = !aborted.is_empty();
         }
-        let files = [&self.log, &self.offsets, &self.times];
-        for file in files.into_iter().chain(&self.transactions) {
+        let files = [&self.log, &self.offset_index, &self.time_index];
+        for file in files.into_iter().chain(&self.transaction_index) {
             file.sync_data().context(operation)?;
         }
-        self.pending = Vec::new();
+        self.write_buffer = Vec::new();
         Ok(bytes)
     }
 }

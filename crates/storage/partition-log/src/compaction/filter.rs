@@ -137,7 +137,10 @@ fn should_retain_record(
     keeps_tombstones: bool,
     keyless_records: &mut u64,
 ) -> bool {
-    if map.latest().is_none_or(|latest| record.offset > latest) {
+    if map
+        .latest_offset()
+        .is_none_or(|latest| record.offset > latest)
+    {
         return true;
     }
     let Some(key) = record.key else {

@@ -91,7 +91,7 @@ impl PartitionLog {
             segment.first_timestamp = first.ok().map(|header| header.max_timestamp);
         }
         Ok(Some(
-            segment.plausible_first_time().unwrap_or(segment.created),
+            segment.plausible_first_time().unwrap_or(segment.created_at),
         ))
     }
 }

@@ -25,7 +25,7 @@ use types::{Now, Offset};
 
 pub(crate) use claim::ClaimSlot;
 pub use cleaning::{Cleaning, CleaningProgress, CleaningStats};
-pub use selection::Cleanable;
+pub use selection::CleanableRange;
 
 use crate::error::LogError;
 use crate::log::PartitionLog;
@@ -34,8 +34,7 @@ use crate::log::PartitionLog;
 #[derive(Clone, Copy, PartialEq, Debug)]
 pub struct CleaningOptions {
     /// Maximum size of the offset map in bytes (`log.cleaner.dedupe.buffer.size`).
-    // RENAME keys_bytes_max offset_map_bytes_max
-    pub keys_bytes_max: u64,
+    pub offset_map_bytes_max: u64,
     /// Maximum load factor of the offset map (`log.cleaner.io.buffer.load.factor`).
     pub load_factor: f64,
     /// Secret hash key, which prevents clients from crafting colliding record keys.
@@ -52,7 +51,7 @@ impl PartitionLog {
         &mut self,
         stable_end: Offset,
         now: Now,
-    ) -> Result<Option<Cleanable>, LogError> {
+    ) -> Result<Option<CleanableRange>, LogError> {
         let wall = self.files.environment.retention_time(now);
         let active = self.active_segment_base();
         let from = self.first_dirty_offset();
@@ -74,13 +73,13 @@ impl PartitionLog {
             let mut bases = self.segments.iter().rev().map(|segment| segment.base);
             let last_clean_base = bases.find(|base| has_expired_tombstones && *base < from)?;
             let candidate = selection::cleanable(last_clean_base, end, active, sizes)?;
-            Some(Cleanable {
+            Some(CleanableRange {
                 clean_bytes: candidate.clean_bytes + candidate.dirty_bytes,
                 dirty_bytes: 0,
                 ..candidate
             })
         });
-        Ok(candidate.map(|candidate| Cleanable {
+        Ok(candidate.map(|candidate| CleanableRange {
             is_overdue,
             has_expired_tombstones,
             ..candidate
@@ -89,7 +88,7 @@ impl PartitionLog {
 
     /// Returns whether the cleaner is reading the segments. If so, no segment may be deleted.
     pub(crate) fn is_being_cleaned(&self) -> bool {
-        self.config.compacted && self.cleaning.is_active()
+        self.config.compacted && self.cleaner_claim.is_active()
     }
 
     /// Durably records that the log has offset gaps from compaction. A follower calls this before

@@ -28,8 +28,7 @@ pub(super) struct OffsetMap {
     hash_key: [u8; 16],
     len: usize,
     len_max: usize,
-    // RENAME latest latest_offset
-    latest: Option<Offset>,
+    latest_offset: Option<Offset>,
 }
 
 impl std::fmt::Debug for OffsetMap {
@@ -37,7 +36,7 @@ impl std::fmt::Debug for OffsetMap {
         f.debug_struct("OffsetMap")
             .field("len", &self.len)
             .field("len_max", &self.len_max)
-            .field("latest", &self.latest)
+            .field("latest", &self.latest_offset)
             .finish_non_exhaustive()
     }
 }
@@ -57,7 +56,7 @@ impl OffsetMap {
             hash_key,
             len: 0,
             len_max: usize::try_from(len_max).unwrap_or(usize::MAX),
-            latest: None,
+            latest_offset: None,
         }
     }
 
@@ -123,7 +122,7 @@ impl OffsetMap {
             self.len += usize::from(slot[2] == 0);
             *slot = [hash[0], hash[1], offset.next().0.unsigned_abs()];
         }
-        self.latest = Some(offset);
+        self.latest_offset = Some(offset);
         true
     }
 
@@ -135,13 +134,12 @@ impl OffsetMap {
 
     /// Records that all offsets up to and including `offset` have been mapped.
     pub(super) fn update_latest_offset(&mut self, offset: Offset) {
-        self.latest = self.latest.max(Some(offset));
+        self.latest_offset = self.latest_offset.max(Some(offset));
     }
 
     /// Returns the last mapped offset, if any.
-    // RENAME latest latest_offset
-    pub(super) fn latest(&self) -> Option<Offset> {
-        self.latest
+    pub(super) fn latest_offset(&self) -> Option<Offset> {
+        self.latest_offset
     }
 }
 
@@ -165,7 +163,7 @@ mod tests {
             let key = number.to_be_bytes();
             assert_eq!(map.get(&key), expected.get(&key).copied());
         }
-        assert_eq!(map.latest(), Some(Offset(4999)));
+        assert_eq!(map.latest_offset(), Some(Offset(4999)));
     }
 
     #[test]
@@ -175,7 +173,7 @@ mod tests {
             let accepted = (0..200_i64).take_while(|it| map.put(&it.to_be_bytes(), Offset(*it)));
             let accepted = i64::try_from(accepted.count()).expect("small");
             assert_eq!(accepted, if load_factor < 1.0 { 50 } else { 100 });
-            assert_eq!(map.latest(), Some(Offset(accepted - 1)));
+            assert_eq!(map.latest_offset(), Some(Offset(accepted - 1)));
             for number in 0..200_i64 {
                 let found = map.get(&number.to_be_bytes());
                 assert_eq!(found, (number < accepted).then_some(Offset(number)));

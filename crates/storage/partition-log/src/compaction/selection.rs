@@ -5,13 +5,10 @@ use std::ops::Range;
 use types::Offset;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Cleanable CleanableRange
-pub struct Cleanable {
-    // RENAME from first_dirty_offset
-    pub from: Offset,
+pub struct CleanableRange {
+    pub first_dirty_offset: Offset,
     /// Exclusive end of the cleanable range. Always a segment's base offset.
-    // RENAME below end_offset
-    pub below: Offset,
+    pub end_offset: Offset,
     /// Total size of the segments that were cleaned before.
     pub clean_bytes: u64,
     pub dirty_bytes: u64,
@@ -21,7 +18,7 @@ pub struct Cleanable {
     pub has_expired_tombstones: bool,
 }
 
-impl Cleanable {
+impl CleanableRange {
     /// Returns the ratio that is compared with `min.cleanable.dirty.ratio`.
     #[must_use]
     pub fn dirty_ratio(&self) -> f64 {
@@ -43,7 +40,7 @@ pub(super) fn cleanable(
     end: Offset,
     active: Offset,
     segments: impl Iterator<Item = (Offset, u64)> + Clone,
-) -> Option<Cleanable> {
+) -> Option<CleanableRange> {
     let end = end.max(from);
     let end_segment = segments.clone().take_while(|(base, _)| *base <= end).last();
     let below = end_segment.map_or(active, |(base, _)| base).min(active);
@@ -57,9 +54,9 @@ pub(super) fn cleanable(
         let within = segments.clone().filter(|(base, _)| range.contains(base));
         within.map(|(_, size)| size).sum()
     };
-    Some(Cleanable {
-        from,
-        below,
+    Some(CleanableRange {
+        first_dirty_offset: from,
+        end_offset: below,
         clean_bytes: bytes(Offset(i64::MIN)..from),
         dirty_bytes: bytes(first..below),
         is_overdue: false,
@@ -128,7 +125,7 @@ mod tests {
 
     fn cleanable_range(from: i64, end: i64) -> Option<(i64, u64, u64)> {
         let found = cleanable(Offset(from), Offset(end), Offset(30), SEGMENTS.into_iter());
-        found.map(|it| (it.below.0, it.clean_bytes, it.dirty_bytes))
+        found.map(|it| (it.end_offset.0, it.clean_bytes, it.dirty_bytes))
     }
 
     #[test]
@@ -148,7 +145,7 @@ mod tests {
         let half = cleanable(Offset(20), Offset(30), Offset(30), SEGMENTS.into_iter());
         let half = half.expect("there is something");
         assert!(half.is_due(0.5) && !half.is_due(0.6));
-        let overdue = Cleanable {
+        let overdue = CleanableRange {
             is_overdue: true,
             ..half
         };

@@ -17,20 +17,16 @@ use super::copying::{CleanedSegment, SegmentReader, SourceSegment, is_caused_by_
 use super::filter::{BatchFilter, LastBatch};
 use super::offset_map::OffsetMap;
 use super::transactions::TransactionTracker;
-use super::{Cleanable, CleaningOptions, to_millis};
+use super::{CleanableRange, CleaningOptions, to_millis};
 use crate::error::LogError;
 use crate::log::PartitionLog;
-use crate::names::{CLEANED, FileKind, SWAP, file_name};
+use crate::names::{CLEANED_SUFFIX, FileKind, SWAP_SUFFIX, file_name};
 use crate::segment::Segment;
 
-// RENAME TRUNCATED REASON_TRUNCATED
-const TRUNCATED: &str = "the log was truncated meanwhile";
-// RENAME NOT_COMPACTED REASON_NOT_COMPACTED
-const NOT_COMPACTED: &str = "cleanup.policy of the topic does not have compact any more";
-// RENAME DELETED REASON_DELETED
-const DELETED: &str = "segments were deleted meanwhile";
-// RENAME STOPPING REASON_STOPPING
-const STOPPING: &str = "this broker is stopping";
+const REASON_TRUNCATED: &str = "the log was truncated meanwhile";
+const REASON_NOT_COMPACTED: &str = "cleanup.policy of the topic does not have compact any more";
+const REASON_DELETED: &str = "segments were deleted meanwhile";
+const REASON_STOPPING: &str = "this broker is stopping";
 
 impl PartitionLog {
     /// Starts cleaning the range that [`PartitionLog::cleanable`] returned. No segment is changed
@@ -39,18 +35,18 @@ impl PartitionLog {
     /// Fails if the log has a corrupt range, or if another cleaning is in progress.
     pub fn begin_cleaning(
         &mut self,
-        cleanable: &Cleanable,
+        cleanable: &CleanableRange,
         options: &CleaningOptions,
         now: Now,
     ) -> Result<Cleaning, LogError> {
         if let Some(corrupt) = self.corrupt_ranges.first() {
             return Err(corrupt.error());
         }
-        let claim = self.cleaning.acquire().ok_or_else(|| {
+        let claim = self.cleaner_claim.acquire().ok_or_else(|| {
             LogError::Inconsistent("another cleaning of this log is in progress".into())
         })?;
-        self.remove_unfinished()?;
-        let (from, below) = (cleanable.from, cleanable.below);
+        self.remove_leftover_files()?;
+        let (from, below) = (cleanable.first_dirty_offset, cleanable.end_offset);
         let count = self.segments.partition_point(|it| it.base < below);
         let indexes = 0..count;
         let sources: Vec<_> = indexes
@@ -62,15 +58,15 @@ impl PartitionLog {
         let retention = to_millis(self.config.delete_retention_ms);
         let clean = sources.iter().take_while(|source| source.base < from);
         let old_tombstones_since = clean.last().map_or(Timestamp(0), |last| {
-            Timestamp(last.appended.0.saturating_sub(retention))
+            Timestamp(last.last_append_time.0.saturating_sub(retention))
         });
         let offsets = u64::try_from(below - from).unwrap_or(0);
         let inputs = CleaningInputs {
             claim,
             files: self.files.clone(),
             config: Arc::clone(&self.config),
-            range: from..below,
-            rules: BatchFilter {
+            dirty_range: from..below,
+            filter: BatchFilter {
                 now: self.files.environment.retention_time(now),
                 delete_retention: self.config.delete_retention_ms,
                 keeps_tombstones: options.keeps_tombstones,
@@ -78,13 +74,13 @@ impl PartitionLog {
                 cleaned_end: below,
                 epoch_boundaries: self.epoch_boundaries()?,
             },
-            old_tombstones_since,
-            truncations: self.truncation_count,
+            legacy_tombstone_cutoff: old_tombstones_since,
+            truncation_count: self.truncation_count,
             file: self.files.open(first.base, FileKind::Log)?,
             // A transaction's marker may lie above the cleaned range.
-            aborted: self.aborted_in(first.base..below)?,
-            map: OffsetMap::new(
-                options.keys_bytes_max,
+            aborted: self.aborted_transactions_in(first.base..below)?,
+            offset_map: OffsetMap::new(
+                options.offset_map_bytes_max,
                 options.load_factor,
                 offsets,
                 options.hash_key,
@@ -107,20 +103,19 @@ impl PartitionLog {
             base: segment.base,
             end: self.segment_end(index),
             size: segment.size,
-            offset_index_bytes: segment.offsets.bytes(),
-            time_index_bytes: segment.times.bytes(),
-            created: segment.created,
-            appended: segment.last_append_time,
-            has_aborted: segment.has_aborted,
+            offset_index_bytes: segment.offset_index.bytes(),
+            time_index_bytes: segment.time_index.bytes(),
+            created_at: segment.created_at,
+            last_append_time: segment.last_append_time,
+            has_transaction_index: segment.has_transaction_index,
         })
     }
 
     /// Removes files left by an earlier cleaning. After a crash, a stale `.cleaned` file would make
     /// complete `.swap` files look unfinished.
-    // RENAME remove_unfinished remove_leftover_files
-    fn remove_unfinished(&self) -> Result<(), LogError> {
+    fn remove_leftover_files(&self) -> Result<(), LogError> {
         for name in self.files.list_file_names()? {
-            if name.ends_with(CLEANED) || name.ends_with(SWAP) {
+            if name.ends_with(CLEANED_SUFFIX) || name.ends_with(SWAP_SUFFIX) {
                 self.files.remove(&name)?;
             }
         }
@@ -136,28 +131,27 @@ impl PartitionLog {
         cleaning: &Cleaning,
         now: Now,
     ) -> Result<CleaningProgress, LogError> {
-        if !self.cleaning.is_held_by(&cleaning.claim) {
-            return Ok(CleaningProgress::Abandoned(DELETED));
+        if !self.cleaner_claim.is_held_by(&cleaning.claim) {
+            return Ok(CleaningProgress::Abandoned(REASON_DELETED));
         }
         let mut state = cleaning.lock_state();
-        let progress = self.advance(cleaning, &mut state, now);
+        let progress = self.advance_cleaning(cleaning, &mut state, now);
         if matches!(progress, Ok(CleaningProgress::Continue(_))) {
             return progress;
         }
-        self.cleaning.release();
+        self.cleaner_claim.release();
         let phase = std::mem::take(&mut state.phase);
         let has_failed = progress.as_ref().is_err_and(LogError::is_disk_failure);
         if self.exists && !self.files.is_closed() && !has_failed {
             if let Phase::Copying(copying) | Phase::Copied(copying) = phase {
                 CleanedSegment::discard(&self.files, copying.output.segment.base)?;
             }
-            self.drop_below_start(now)?;
+            self.drop_segments_below_start(now)?;
         }
         progress
     }
 
-    // RENAME advance advance_cleaning
-    fn advance(
+    fn advance_cleaning(
         &mut self,
         cleaning: &Cleaning,
         state: &mut CleaningState,
@@ -168,7 +162,7 @@ impl PartitionLog {
         }
         if let Some(error) = state.error.take() {
             return match is_caused_by_log_change(&error) {
-                true => Ok(CleaningProgress::Abandoned(DELETED)),
+                true => Ok(CleaningProgress::Abandoned(REASON_DELETED)),
                 false => Err(error),
             };
         }
@@ -189,27 +183,29 @@ impl PartitionLog {
                 let index = copying.group_index;
                 let Some(transactions) = self.replace_segments(cleaning, state, copying, now)?
                 else {
-                    return Ok(CleaningProgress::Abandoned(DELETED));
+                    return Ok(CleaningProgress::Abandoned(REASON_DELETED));
                 };
                 self.begin_group(cleaning, state, index + 1, transactions)?;
             }
             Phase::Closed => {
                 self.unflushed_swap = false;
-                self.next_delete_horizon = state.totals.next_delete_horizon;
-                return Ok(CleaningProgress::Done(state.totals));
+                self.next_delete_horizon = state.stats.next_delete_horizon;
+                return Ok(CleaningProgress::Done(state.stats));
             }
             in_progress => state.phase = in_progress,
         }
-        Ok(CleaningProgress::Continue(std::mem::take(&mut state.bytes)))
+        Ok(CleaningProgress::Continue(std::mem::take(
+            &mut state.unreported_bytes,
+        )))
     }
 
     fn abort_reason(&self, cleaning: &Cleaning) -> Option<&'static str> {
         if self.files.is_closed() {
-            Some(STOPPING)
-        } else if self.truncation_count != cleaning.truncations || !self.exists {
-            Some(TRUNCATED)
+            Some(REASON_STOPPING)
+        } else if self.truncation_count != cleaning.truncation_count || !self.exists {
+            Some(REASON_TRUNCATED)
         } else if !self.config.compacted {
-            Some(NOT_COMPACTED)
+            Some(REASON_NOT_COMPACTED)
         } else {
             None
         }
@@ -223,7 +219,7 @@ impl PartitionLog {
         index: usize,
         transactions: TransactionTracker,
     ) -> Result<(), LogError> {
-        let Some(indexes) = state.groups.get(index).cloned() else {
+        let Some(indexes) = state.segment_groups.get(index).cloned() else {
             state.phase = Phase::Closing;
             return Ok(());
         };
@@ -238,7 +234,7 @@ impl PartitionLog {
         let replaced = cleaning.sources.get(indexes.clone()).unwrap_or_default();
         state.phase = Phase::Copying(Box::new(GroupCopy {
             group_index: index,
-            reader: SegmentReader::over(indexes),
+            reader: SegmentReader::for_segments(indexes),
             transactions,
             group,
             output: CleanedSegment::create(&self.files, replaced)?,
@@ -256,7 +252,7 @@ impl PartitionLog {
         now: Now,
     ) -> Result<Option<TransactionTracker>, LogError> {
         let indexes = state
-            .groups
+            .segment_groups
             .get(copying.group_index)
             .cloned()
             .unwrap_or_default();
@@ -279,22 +275,22 @@ impl PartitionLog {
             self.files.partition
         );
         // From here on, the superseded records are permanently removed.
-        self.cleaned_end = self.cleaned_end.max(state.totals.cleaned_end);
+        self.cleaned_end = self.cleaned_end.max(state.stats.cleaned_end);
         self.unflushed_swap = true;
         self.swap_files(&copying.output, replaced, now)?;
-        state.replaced = replaced.iter().map(|source| source.base).collect();
+        state.replaced_segments = replaced.iter().map(|source| source.base).collect();
         let GroupCopy {
             transactions,
             output,
             ..
         } = *copying;
-        state.totals.bytes_before += replaced.iter().map(|source| source.size).sum::<u64>();
-        state.totals.bytes_after += output.segment.size;
+        state.stats.bytes_before += replaced.iter().map(|source| source.size).sum::<u64>();
+        state.stats.bytes_after += output.segment.size;
         let indexes = first..first + replaced.len();
         self.segments.splice(indexes, [output.segment]);
-        self.positions.clear();
+        self.position_cache.clear();
         self.replacement_count += 1;
-        self.flush.directory_changed = true;
+        self.flush_state.directory_changed = true;
         Ok(Some(transactions))
     }
 
@@ -307,7 +303,8 @@ impl PartitionLog {
         let base = output.segment.base;
         let name = |kind: FileKind, suffix: &str| format!("{}{suffix}", file_name(base, kind));
         for kind in output.kinds() {
-            self.files.rename(&name(kind, CLEANED), &name(kind, SWAP))?;
+            self.files
+                .rename(&name(kind, CLEANED_SUFFIX), &name(kind, SWAP_SUFFIX))?;
         }
         // From here on the `.swap` files may be the only copy, and only a restart completes the
         // swap. Any error must take the log offline, or the next cleaning would remove them.
@@ -337,7 +334,7 @@ impl PartitionLog {
         }
         for kind in output.kinds() {
             let name = file_name(base, kind);
-            self.files.rename(&format!("{name}{SWAP}"), &name)?;
+            self.files.rename(&format!("{name}{SWAP_SUFFIX}"), &name)?;
         }
         Ok(())
     }

@@ -24,8 +24,7 @@ pub(super) struct TransactionTracker {
     aborted: BTreeMap<ProducerId, OpenAbortedTransaction>,
     committed: BTreeSet<ProducerId>,
     /// Aborted transactions that still have batches, for the new segment's transaction index.
-    // RENAME kept retained_aborted
-    kept: Vec<AbortedTransaction>,
+    retained_aborted: Vec<AbortedTransaction>,
 }
 
 impl TransactionTracker {
@@ -81,7 +80,7 @@ impl TransactionTracker {
             Some(marker) if marker.committed => !self.committed.remove(&header.producer_id),
             Some(_) => match self.aborted.remove(&header.producer_id) {
                 Some(aborted) if aborted.has_batches => {
-                    self.kept.push(aborted.transaction);
+                    self.retained_aborted.push(aborted.transaction);
                     false
                 }
                 _ => true,
@@ -91,8 +90,7 @@ impl TransactionTracker {
     }
 
     /// Returns the aborted transactions that ended since the last call and still have batches.
-    // RENAME take_kept take_retained_aborted
-    pub(super) fn take_kept(&mut self) -> Vec<AbortedTransaction> {
-        std::mem::take(&mut self.kept)
+    pub(super) fn take_retained_aborted(&mut self) -> Vec<AbortedTransaction> {
+        std::mem::take(&mut self.retained_aborted)
     }
 }

@@ -14,13 +14,12 @@ use crate::log::PartitionLog;
 
 /// A disk job that checkpoints the current high watermarks, recovery points and log start offsets.
 /// It does nothing after its directory has been closed or dropped.
-// RENAME Checkpoint CheckpointJob
-pub struct Checkpoint {
+pub struct CheckpointJob {
     environment: Arc<DirectoryState>,
     file: Arc<dyn File>,
 }
 
-impl Checkpoint {
+impl CheckpointJob {
     /// Recovers the [`LogError`] from an error of [`Job::run`]. Not every error is a disk failure.
     #[must_use]
     pub fn log_error(error: io::Error) -> LogError {
@@ -29,14 +28,14 @@ impl Checkpoint {
     }
 }
 
-impl fmt::Debug for Checkpoint {
+impl fmt::Debug for CheckpointJob {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let path = &self.environment.path;
         f.debug_tuple("Checkpoint").field(path).finish()
     }
 }
 
-impl Job for Checkpoint {
+impl Job for CheckpointJob {
     fn file(&self) -> Option<&Arc<dyn File>> {
         Some(&self.file)
     }
@@ -50,17 +49,17 @@ impl Job for Checkpoint {
 impl LogDirectory {
     /// Creates the job for a periodic checkpoint. The first call opens a file to identify the disk,
     /// which can fail.
-    pub fn begin_checkpoint(&self) -> Result<Checkpoint, LogError> {
+    pub fn begin_checkpoint(&self) -> Result<CheckpointJob, LogError> {
         let file = match self.disk_handle.get() {
             Some(file) => file,
             None => {
-                let path = self.path().join(identity::FILE);
+                let path = self.path().join(identity::META_PROPERTIES_FILE);
                 let opened = self.disk().open(&path, OpenMode::Read);
                 let file = opened.context(|| format!("opening {}", path.display()))?;
                 self.disk_handle.get_or_init(|| file)
             }
         };
-        Ok(Checkpoint {
+        Ok(CheckpointJob {
             environment: Arc::clone(&self.environment),
             file: Arc::clone(file),
         })

@@ -9,12 +9,11 @@ use super::{LogDirectory, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
-// RENAME CONTROLLER CONTROLLER_EPOCH_FILE
-const CONTROLLER: &str = ".highwater-controller";
+const CONTROLLER_EPOCH_FILE: &str = ".highwater-controller";
 
 impl LogDirectory {
     fn controller_path(&self) -> PathBuf {
-        self.path().join(CONTROLLER)
+        self.path().join(CONTROLLER_EPOCH_FILE)
     }
 
     /// Returns the stored epoch, or [`ControllerEpoch::NONE`] if the file is missing or unreadable.

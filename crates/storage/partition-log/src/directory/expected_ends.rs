@@ -12,10 +12,9 @@ use crate::names::DirectoryKind;
 /// The minimum end offset of each log when it is first opened. No other lock is taken while this
 /// one is held.
 #[derive(Debug)]
-// RENAME ExpectedEnds ExpectedEndOffsets
-pub(super) struct ExpectedEnds(Mutex<BTreeMap<TopicPartition, Offset>>);
+pub(super) struct ExpectedEndOffsets(Mutex<BTreeMap<TopicPartition, Offset>>);
 
-impl ExpectedEnds {
+impl ExpectedEndOffsets {
     /// Derives the expected log end offsets from the checkpoints. There are none after a machine
     /// crash, because records below the high watermark may not have been flushed. In that case the
     /// broker reports the unclean shutdown when it registers.
@@ -47,7 +46,7 @@ impl ExpectedEnds {
         let renamed = partitions_of_kind(&[DirectoryKind::Delete, DirectoryKind::Stray]);
         for partition in renamed.difference(&partitions_of_kind(&[DirectoryKind::Log])) {
             self.take(partition);
-            environment.forget(partition);
+            environment.forget_log(partition);
         }
     }
 

@@ -47,6 +47,6 @@ impl DirectoryHandle {
     }
 
     pub(super) fn disk(&self) -> &dyn Disk {
-        &**self.environment.files.disk()
+        &**self.environment.file_cache.disk()
     }
 }

@@ -9,8 +9,7 @@ use super::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
-// RENAME FILE META_PROPERTIES_FILE
-pub(super) const FILE: &str = "meta.properties";
+pub(super) const META_PROPERTIES_FILE: &str = "meta.properties";
 
 /// The cluster and node that a log directory must belong to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -39,10 +38,10 @@ impl Identity {
         expected: &ClusterIdentity,
         has_partitions: bool,
     ) -> Result<Self, LogError> {
-        let Some(content) = read_if_present(disk, &path.join(FILE))? else {
+        let Some(content) = read_if_present(disk, &path.join(META_PROPERTIES_FILE))? else {
             if has_partitions {
                 return Err(LogError::Inconsistent(format!(
-                    "{} holds partitions but no {FILE}, so their cluster and node are unknown: \
+                    "{} holds partitions but no {META_PROPERTIES_FILE}, so their cluster and node are unknown: \
                      restore the file, or set log.dirs to an empty directory",
                     path.display()
                 )));
@@ -60,17 +59,22 @@ impl Identity {
         let stored = MetaProperties::parse(&text).ok_or_else(|| {
             LogError::Inconsistent(format!(
                 "{} has no valid version or node ID: restore it from a backup",
-                path.join(FILE).display()
+                path.join(META_PROPERTIES_FILE).display()
             ))
         })?;
         check_property(
-            Key::NodeId,
+            IdentityProperty::NodeId,
             path,
             Some(&stored.node_id.0.to_string()),
             &expected.node_id.0.to_string(),
         )?;
         if let Some(cluster) = &expected.cluster_id {
-            check_property(Key::ClusterId, path, stored.cluster_id.as_deref(), cluster)?;
+            check_property(
+                IdentityProperty::ClusterId,
+                path,
+                stored.cluster_id.as_deref(),
+                cluster,
+            )?;
         }
         let complete = stored.directory_id.is_some()
             && stored.version == 1
@@ -95,7 +99,12 @@ impl Identity {
         path: &Path,
         cluster_id: &str,
     ) -> Result<(), LogError> {
-        check_property(Key::ClusterId, path, self.cluster_id.as_deref(), cluster_id)?;
+        check_property(
+            IdentityProperty::ClusterId,
+            path,
+            self.cluster_id.as_deref(),
+            cluster_id,
+        )?;
         if self.cluster_id.is_none() {
             self.cluster_id = Some(cluster_id.to_owned());
             self.write(disk, path)?;
@@ -114,7 +123,7 @@ impl Identity {
             ("node.id", &node),
             ("version", "1"),
         ]);
-        let path = path.join(FILE);
+        let path = path.join(META_PROPERTIES_FILE);
         disk.write_atomically(&path, &write_properties(&properties))
             .context(|| format!("writing {}", path.display()))
     }
@@ -122,7 +131,7 @@ impl Identity {
 
 /// Returns the cluster ID from the `meta.properties` in `path`, if it is readable.
 pub(crate) fn stored_cluster_id(disk: &dyn Disk, path: &Path) -> Option<String> {
-    let content = disk.read(&path.join(FILE)).ok()?;
+    let content = disk.read(&path.join(META_PROPERTIES_FILE)).ok()?;
     MetaProperties::parse(&String::from_utf8_lossy(&content))?.cluster_id
 }
 
@@ -151,14 +160,13 @@ impl MetaProperties {
 }
 
 #[derive(Clone, Copy)]
-// RENAME Key IdentityProperty
-enum Key {
+enum IdentityProperty {
     NodeId,
     ClusterId,
 }
 
 fn check_property(
-    key: Key,
+    key: IdentityProperty,
     path: &Path,
     stored: Option<&str>,
     expected: &str,
@@ -168,11 +176,11 @@ fn check_property(
     };
     let path = path.display();
     Err(LogError::Inconsistent(match key {
-        Key::NodeId => format!(
+        IdentityProperty::NodeId => format!(
             "{path} belongs to node.id={stored}, but node.id here is {expected}. Set log.dirs to \
              the directories of this node, or correct node.id"
         ),
-        Key::ClusterId => format!(
+        IdentityProperty::ClusterId => format!(
             "{path} belongs to cluster.id={stored}, but this node belongs to \
              cluster.id={expected}. Set log.dirs to directories of the same cluster"
         ),

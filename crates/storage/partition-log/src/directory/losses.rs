@@ -9,14 +9,13 @@ use environment::OpenMode;
 use super::{DirectoryHandle, read_if_present};
 use crate::error::{IoContext, LogError};
 
-// RENAME LOSSES LOSSES_FILE
-const LOSSES: &str = ".highwater-losses";
+const LOSSES_FILE: &str = ".highwater-losses";
 /// Size limit in bytes. When it is exceeded, the oldest lines are dropped.
 const BYTES_MAX: usize = 256 << 10;
 
 impl DirectoryHandle {
     fn losses_path(&self) -> PathBuf {
-        self.path().join(LOSSES)
+        self.path().join(LOSSES_FILE)
     }
 
     /// Returns the recorded losses, oldest first.
@@ -29,7 +28,7 @@ impl DirectoryHandle {
     /// Appends a line and flushes the file (blocking).
     pub fn append_loss_report(&self, line: &str) -> Result<(), LogError> {
         debug_assert!(!line.contains('\n'), "a loss must fit on one line");
-        let writer = &self.environment.loss_writer;
+        let writer = &self.environment.loss_file_lock;
         let _writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
         let path = self.losses_path();
         let mut lines = self.read_loss_reports()?;

@@ -21,8 +21,7 @@ use crate::files::allow_missing;
 use crate::names::PARTITION_METADATA;
 use crate::text_files;
 
-// RENAME FILE NEW_LOGS_FILE
-const FILE: &str = ".highwater-new-logs";
+const NEW_LOGS_FILE: &str = ".highwater-new-logs";
 
 /// The logs listed in the file. The lock is held while the file is written, and no other lock is
 /// taken meanwhile.
@@ -44,7 +43,7 @@ impl DirectoryHandle {
     pub fn register_new_logs(&self, logs: &[(TopicPartition, TopicId)]) -> Result<(), LogError> {
         let (disk, path) = (self.disk(), self.path());
         let written = self.environment.new_logs.state().write(disk, path, logs);
-        written.context(|| format!("writing {}", path.join(FILE).display()))
+        written.context(|| format!("writing {}", path.join(NEW_LOGS_FILE).display()))
     }
 }
 
@@ -53,11 +52,11 @@ impl NewLogs {
     /// `partition.metadata` files. After a warm restart, keeps the entries, because those files may
     /// still be unflushed.
     pub(super) fn load(disk: &dyn Disk, path: &Path, restart: Restart) -> Result<Self, LogError> {
-        let file = path.join(FILE);
+        let file = path.join(NEW_LOGS_FILE);
         let Some(content) = read_if_present(disk, &file)? else {
             return Ok(Self::default());
         };
-        let listed_logs = read(&content);
+        let listed_logs = parse_topic_ids(&content);
         if matches!(restart, Restart::Warm { .. }) {
             let state = State {
                 file: None,
@@ -106,7 +105,10 @@ impl State {
         }
         let (file, is_new) = match &self.file {
             Some(file) => (Arc::clone(file), false),
-            None => (disk.open(&path.join(FILE), OpenMode::Create)?, true),
+            None => (
+                disk.open(&path.join(NEW_LOGS_FILE), OpenMode::Create)?,
+                true,
+            ),
         };
         let mut lines = String::new();
         for (log, id) in logs {
@@ -125,8 +127,7 @@ impl State {
 }
 
 /// Parses the file. The last line for a partition wins, and a truncated line is ignored.
-// RENAME read parse_topic_ids
-fn read(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
+fn parse_topic_ids(content: &[u8]) -> BTreeMap<TopicPartition, TopicId> {
     let text = String::from_utf8_lossy(content);
     let complete_lines = text
         .split_inclusive('\n')
@@ -175,7 +176,7 @@ mod tests {
             &two.to_string()[..9]
         );
         let expected = BTreeMap::from([(partition(0), two), (partition(1), one)]);
-        assert_eq!(read(text.as_bytes()), expected);
-        assert_eq!(read(b"t x y\n\n\xff 0 1\n"), BTreeMap::new());
+        assert_eq!(parse_topic_ids(text.as_bytes()), expected);
+        assert_eq!(parse_topic_ids(b"t x y\n\n\xff 0 1\n"), BTreeMap::new());
     }
 }

@@ -56,8 +56,7 @@ impl OpenedDirectories {
     }
 
     /// Returns the open directory at `path`, or an error that explains why it is unavailable.
-    // RENAME at directory_at
-    pub fn at(&self, path: &Path) -> Result<&LogDirectory, LogError> {
+    pub fn directory_at(&self, path: &Path) -> Result<&LogDirectory, LogError> {
         if let Some(found) = self.open.iter().find(|directory| directory.path() == path) {
             return Ok(found);
         }

@@ -21,7 +21,7 @@ pub enum Restart {
     New,
     /// The previous run flushed and closed every log.
     Clean {
-        /// The broker epoch of the previous run. [`BrokerEpoch::NOT_NUMBERED`] if Kafka wrote the
+        /// The broker epoch of the previous run. [`BrokerEpoch::UNRECORDED`] if Kafka wrote the
         /// marker without an epoch. [`BrokerEpoch::NONE`] if the broker never registered, or may
         /// have lost data and has not registered since.
         broker_epoch: BrokerEpoch,
@@ -74,7 +74,7 @@ impl Restart {
         // correct. After an unclean shutdown, omit the boot ID, so that a crash before the logs are
         // recovered does not count as a warm restart.
         let boot = boot.filter(|_| restart != Self::Unclean);
-        write_running(disk, path, boot, restart.broker_epoch())?;
+        write_running_marker(disk, path, boot, restart.broker_epoch())?;
         let clean = path.join(CLEAN_SHUTDOWN_MARKER);
         allow_missing(disk.remove_file(&clean))
             .context(|| format!("removing {}", clean.display()))?;
@@ -101,7 +101,7 @@ fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
 fn parse_clean_shutdown_marker(marker: &[u8]) -> BrokerEpoch {
     let text = String::from_utf8_lossy(marker);
     if text.trim().is_empty() {
-        return BrokerEpoch::NOT_NUMBERED;
+        return BrokerEpoch::UNRECORDED;
     }
     let value = text
         .split_once("\"brokerEpoch\"")
@@ -115,15 +115,14 @@ fn parse_clean_shutdown_marker(marker: &[u8]) -> BrokerEpoch {
     value.map(str::trim_start).and_then(digits).map_or(
         BrokerEpoch::NONE,
         |epoch| match BrokerEpoch(epoch) {
-            BrokerEpoch::NONE => BrokerEpoch::NOT_NUMBERED,
+            BrokerEpoch::NONE => BrokerEpoch::UNRECORDED,
             epoch => epoch,
         },
     )
 }
 
 /// Writes the running marker with the boot ID and the broker epoch.
-// RENAME write_running write_running_marker
-pub(super) fn write_running(
+pub(super) fn write_running_marker(
     disk: &dyn Disk,
     path: &Path,
     boot: Option<&str>,
@@ -142,22 +141,20 @@ pub(super) fn write_running(
 
 /// Removes the running marker, so that the next start counts as unclean. Errors are ignored,
 /// because the disk has already failed.
-// RENAME remove_running remove_running_marker
-pub(super) fn remove_running(disk: &dyn Disk, path: &Path) {
+pub(super) fn remove_running_marker(disk: &dyn Disk, path: &Path) {
     let _ = disk.remove_file(&path.join(RUNNING_MARKER));
     let _ = disk.sync_dir(path);
 }
 
 /// Writes Kafka's clean shutdown marker and removes the running marker.
-// RENAME write_clean write_clean_shutdown_marker
-pub(super) fn write_clean(
+pub(super) fn write_clean_shutdown_marker(
     disk: &dyn Disk,
     path: &Path,
     broker_epoch: BrokerEpoch,
 ) -> Result<(), LogError> {
     let marker = match broker_epoch {
         BrokerEpoch::NONE => "{\"version\":0}".to_owned(),
-        BrokerEpoch::NOT_NUMBERED => "{\"version\":0,\"brokerEpoch\":-1}".to_owned(),
+        BrokerEpoch::UNRECORDED => "{\"version\":0,\"brokerEpoch\":-1}".to_owned(),
         epoch => format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}"),
     };
     let clean = path.join(CLEAN_SHUTDOWN_MARKER);
@@ -179,9 +176,9 @@ mod tests {
         );
         assert_eq!(
             parse_clean_shutdown_marker(b"{ \"brokerEpoch\" : -1, \"version\": 0}"),
-            BrokerEpoch::NOT_NUMBERED
+            BrokerEpoch::UNRECORDED
         );
-        assert_eq!(parse_clean_shutdown_marker(b""), BrokerEpoch::NOT_NUMBERED);
+        assert_eq!(parse_clean_shutdown_marker(b""), BrokerEpoch::UNRECORDED);
         assert_eq!(
             parse_clean_shutdown_marker(b"{\"version\":0}"),
             BrokerEpoch::NONE

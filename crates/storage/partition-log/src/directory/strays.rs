@@ -22,25 +22,22 @@ const STATE_FILE: &str = ".highwater-stray";
 /// The stray directories of one log directory. The lock is held while state files are written, and
 /// no other lock is taken meanwhile.
 #[derive(Debug, Default)]
-// RENAME Strays StrayDirectories
-pub(crate) struct Strays(Mutex<Vec<Stray>>);
+pub(crate) struct StrayDirectories(Mutex<Vec<StrayDirectory>>);
 
 #[derive(Clone, Debug)]
-// RENAME Stray StrayDirectory
-struct Stray {
+struct StrayDirectory {
     path: PathBuf,
     partition: PartitionIndex,
     /// `None` if `partition.metadata` is missing. No metadata record can then match the directory.
     topic_id: Option<TopicId>,
     /// When the directory became stray. If it has no state file, this is `None` until the first
     /// retention check.
-    // RENAME since stray_since
-    since: Option<Timestamp>,
+    stray_since: Option<Timestamp>,
     /// Whether a metadata record removed the topic or this replica.
     removed: bool,
 }
 
-impl Strays {
+impl StrayDirectories {
     /// Loads the stray directories among `listed`.
     pub(super) fn load(
         disk: &dyn Disk,
@@ -50,7 +47,8 @@ impl Strays {
         let strays = listed
             .iter()
             .filter(|listed| listed.kind == DirectoryKind::Stray);
-        let strays = strays.map(|listed| read(disk, path.join(&listed.name), &listed.partition));
+        let strays =
+            strays.map(|listed| load_stray(disk, path.join(&listed.name), &listed.partition));
         Ok(Self(Mutex::new(strays.collect::<Result<_, _>>()?)))
     }
 
@@ -62,8 +60,8 @@ impl Strays {
         partition: &TopicPartition,
         wall: Timestamp,
     ) -> Result<(), LogError> {
-        let mut stray = read(disk, path.to_owned(), partition)?;
-        stray.since = Some(wall);
+        let mut stray = load_stray(disk, path.to_owned(), partition)?;
+        stray.stray_since = Some(wall);
         stray.write(disk)?;
         self.lock().push(stray);
         Ok(())
@@ -82,7 +80,7 @@ impl Strays {
                 && partition.is_none_or(|partition| partition == stray.partition);
             if is_match && !stray.removed {
                 stray.removed = true;
-                stray.since.get_or_insert(wall);
+                stray.stray_since.get_or_insert(wall);
                 stray.write(disk)?;
             }
         }
@@ -100,13 +98,16 @@ impl Strays {
         let mut due = Vec::new();
         let mut kept = Vec::new();
         let mut strays = self.lock();
-        for stray in strays.iter_mut().filter(|stray| stray.since.is_none()) {
-            stray.since = Some(wall);
+        for stray in strays
+            .iter_mut()
+            .filter(|stray| stray.stray_since.is_none())
+        {
+            stray.stray_since = Some(wall);
             stray.write(disk)?;
         }
         for stray in strays.drain(..) {
             let age_ms = stray
-                .since
+                .stray_since
                 .map_or(0, |since| wall.0.saturating_sub(since.0));
             if stray.removed && age_ms >= kept_ms {
                 due.push(stray.path);
@@ -118,14 +119,14 @@ impl Strays {
         Ok(due)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<Stray>> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<StrayDirectory>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Stray {
+impl StrayDirectory {
     fn write(&self, disk: &dyn Disk) -> Result<(), LogError> {
-        let since = self.since.map_or(0, |since| since.0).to_string();
+        let since = self.stray_since.map_or(0, |since| since.0).to_string();
         let state_file = write_properties(&[
             ("version", "1"),
             ("set.aside.ms", &since),
@@ -137,18 +138,21 @@ impl Stray {
     }
 }
 
-// RENAME read load_stray
-fn read(disk: &dyn Disk, path: PathBuf, partition: &TopicPartition) -> Result<Stray, LogError> {
+fn load_stray(
+    disk: &dyn Disk,
+    path: PathBuf,
+    partition: &TopicPartition,
+) -> Result<StrayDirectory, LogError> {
     let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
     let state_file = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
     let state_file = String::from_utf8_lossy(&state_file);
     let since = find_property(&state_file, "set.aside.ms").and_then(|text| text.parse().ok());
-    Ok(Stray {
+    Ok(StrayDirectory {
         partition: partition.partition,
         topic_id: metadata
             .as_deref()
             .and_then(text_files::read_partition_metadata),
-        since: since.map(Timestamp),
+        stray_since: since.map(Timestamp),
         removed: find_property(&state_file, "removed") == Some("true"),
         path,
     })

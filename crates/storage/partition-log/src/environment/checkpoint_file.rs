@@ -17,15 +17,13 @@ pub(crate) type Offsets = BTreeMap<TopicPartition, Offset>;
 pub(crate) struct CheckpointFile {
     name: &'static str,
     /// Held from choosing the new content until it is durable.
-    // RENAME writer write_lock
-    writer: Mutex<()>,
+    write_lock: Mutex<()>,
     /// This lock is never held during I/O.
-    versions: Mutex<Versions>,
+    versions: Mutex<ContentVersions>,
 }
 
 #[derive(Debug)]
-// RENAME Versions ContentVersions
-struct Versions {
+struct ContentVersions {
     durable: Arc<Offsets>,
     /// The content that is being written. After a crash, the file has either this or the durable
     /// content.
@@ -34,13 +32,13 @@ struct Versions {
 
 impl CheckpointFile {
     pub(crate) fn new(name: &'static str, offsets: Vec<(TopicPartition, Offset)>) -> Self {
-        let versions = Versions {
+        let versions = ContentVersions {
             durable: Arc::new(offsets.into_iter().collect()),
             in_flight: None,
         };
         Self {
             name,
-            writer: Mutex::default(),
+            write_lock: Mutex::default(),
             versions: Mutex::new(versions),
         }
     }
@@ -74,7 +72,7 @@ impl CheckpointFile {
         environment: &DirectoryState,
         choose: impl FnOnce(&Offsets) -> Option<Offsets>,
     ) -> Result<(), LogError> {
-        let _writer = lock(&self.writer);
+        let _writer = lock(&self.write_lock);
         let offsets = {
             let mut versions = lock(&self.versions);
             let Some(offsets) = choose(&versions.durable) else {
@@ -84,7 +82,10 @@ impl CheckpointFile {
         };
         let path = environment.path.join(self.name);
         let content = text_files::write_offsets(offsets.iter());
-        let written = environment.files.disk().write_atomically(&path, &content);
+        let written = environment
+            .file_cache
+            .disk()
+            .write_atomically(&path, &content);
         let mut versions = lock(&self.versions);
         versions.in_flight = None;
         if written.is_ok() {
@@ -132,6 +133,6 @@ impl CheckpointFile {
 
     /// Blocks until the write in flight, if any, has ended.
     pub(super) fn wait_for_writer(&self) {
-        drop(lock(&self.writer));
+        drop(lock(&self.write_lock));
     }
 }

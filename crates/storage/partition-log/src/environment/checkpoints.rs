@@ -30,8 +30,7 @@ pub(crate) struct Checkpoints {
     high_watermarks: CheckpointFile,
     /// Partition directories to flush before log start offsets are written. No other lock is taken
     /// while this one is held.
-    // RENAME unflushed unflushed_directories
-    unflushed: Mutex<BTreeSet<PathBuf>>,
+    unflushed_directories: Mutex<BTreeSet<PathBuf>>,
     /// Set when the directory is released, which cancels periodic writes.
     is_cancelled: AtomicBool,
 }
@@ -62,14 +61,13 @@ pub(crate) enum LogState {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-// RENAME Kind CheckpointKind
-enum Kind {
+enum CheckpointKind {
     HighWatermarks,
     RecoveryPoints,
     LogStarts,
 }
 
-impl Kind {
+impl CheckpointKind {
     const ALL: [Self; 3] = [Self::HighWatermarks, Self::RecoveryPoints, Self::LogStarts];
 
     fn offset(self, offsets: &LogOffsets) -> Option<Offset> {
@@ -99,20 +97,20 @@ impl Checkpoints {
             recovery_points: CheckpointFile::new(RECOVERY_POINTS, recovery_points),
             log_starts: CheckpointFile::new(LOG_STARTS, log_starts),
             high_watermarks: CheckpointFile::new(HIGH_WATERMARKS, high_watermarks),
-            unflushed: Mutex::default(),
+            unflushed_directories: Mutex::default(),
             is_cancelled: AtomicBool::new(false),
         }
     }
 
-    fn file(&self, kind: Kind) -> &CheckpointFile {
+    fn file(&self, kind: CheckpointKind) -> &CheckpointFile {
         match kind {
-            Kind::HighWatermarks => &self.high_watermarks,
-            Kind::RecoveryPoints => &self.recovery_points,
-            Kind::LogStarts => &self.log_starts,
+            CheckpointKind::HighWatermarks => &self.high_watermarks,
+            CheckpointKind::RecoveryPoints => &self.recovery_points,
+            CheckpointKind::LogStarts => &self.log_starts,
         }
     }
 
-    fn current_offsets(&self, kind: Kind) -> Offsets {
+    fn current_offsets(&self, kind: CheckpointKind) -> Offsets {
         let known = lock(&self.logs);
         let entries = known.iter();
         entries
@@ -121,8 +119,11 @@ impl Checkpoints {
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
-    // RENAME change update_offsets
-    fn change(&self, partition: &TopicPartition, change: impl FnOnce(&mut LogOffsets)) -> bool {
+    fn update_offsets(
+        &self,
+        partition: &TopicPartition,
+        change: impl FnOnce(&mut LogOffsets),
+    ) -> bool {
         lock(&self.logs).get_mut(partition).map(change).is_some()
     }
 
@@ -134,7 +135,7 @@ impl Checkpoints {
     /// Cancels periodic writes, and blocks until the one in flight has ended.
     pub(crate) fn end_periodic_writes(&self) {
         self.cancel_periodic_writes();
-        for kind in Kind::ALL {
+        for kind in CheckpointKind::ALL {
             self.file(kind).wait_for_writer();
         }
     }
@@ -168,7 +169,7 @@ impl DirectoryState {
     /// Records the high watermark of a log for the next checkpoint.
     pub(crate) fn record_high_watermark(&self, partition: &TopicPartition, offset: Offset) {
         self.checkpoints
-            .change(partition, |offsets| offsets.high_watermark = Some(offset));
+            .update_offsets(partition, |offsets| offsets.high_watermark = Some(offset));
     }
 
     /// Returns the high watermark in the checkpoint file.
@@ -183,10 +184,12 @@ impl DirectoryState {
         partition: &TopicPartition,
         offset: Offset,
     ) -> Result<(), LogError> {
-        self.checkpoints.change(partition, |offsets| {
+        self.checkpoints.update_offsets(partition, |offsets| {
             offsets.recovery_point = offsets.recovery_point.min(Some(offset));
         });
-        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it <= Some(offset))
+        self.write_unless_guaranteed(CheckpointKind::RecoveryPoints, partition, |it| {
+            it <= Some(offset)
+        })
     }
 
     /// Durably sets the log start offset before a log is emptied. With a lower value in the
@@ -199,10 +202,10 @@ impl DirectoryState {
     ) -> Result<(), LogError> {
         let start = Some(offset).filter(|start| *start > Offset::ZERO);
         let checkpoints = &self.checkpoints;
-        if !checkpoints.change(partition, |offsets| offsets.log_start = start) {
+        if !checkpoints.update_offsets(partition, |offsets| offsets.log_start = start) {
             return Ok(());
         }
-        self.write_unless_guaranteed(Kind::LogStarts, partition, |it| it == start)
+        self.write_unless_guaranteed(CheckpointKind::LogStarts, partition, |it| it == start)
     }
 
     /// Durably lowers the high watermark before a log is truncated to `offset`. Otherwise the
@@ -214,7 +217,7 @@ impl DirectoryState {
     ) -> Result<(), LogError> {
         let lower = |high_watermark: Option<Offset>| high_watermark.min(Some(offset));
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |offsets| {
+        checkpoints.update_offsets(partition, |offsets| {
             offsets.high_watermark = lower(offsets.high_watermark);
         });
         checkpoints.high_watermarks.update(self, partition, lower)
@@ -230,7 +233,9 @@ impl DirectoryState {
         if self.log_offsets(partition).recovery_point.is_none() {
             return Ok(());
         }
-        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it >= Some(offset))
+        self.write_unless_guaranteed(CheckpointKind::RecoveryPoints, partition, |it| {
+            it >= Some(offset)
+        })
     }
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
@@ -250,10 +255,9 @@ impl DirectoryState {
 
     /// Forgets a deleted log. Its entries may stay in the files, because
     /// [`Self::forget_checkpoints`] runs before a log of the same name is created.
-    // RENAME forget forget_log
-    pub(crate) fn forget(&self, partition: &TopicPartition) {
+    pub(crate) fn forget_log(&self, partition: &TopicPartition) {
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |offsets| {
+        checkpoints.update_offsets(partition, |offsets| {
             (offsets.recovery_point, offsets.high_watermark) = (None, None);
             offsets.state = LogState::Closed;
         });
@@ -267,34 +271,34 @@ impl DirectoryState {
     /// inherit its entries.
     pub(crate) fn forget_checkpoints(&self, partition: &TopicPartition) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
-        checkpoints.change(partition, |offsets| {
+        checkpoints.update_offsets(partition, |offsets| {
             (
                 offsets.recovery_point,
                 offsets.log_start,
                 offsets.high_watermark,
             ) = (None, None, None);
         });
-        self.write_unless_guaranteed(Kind::RecoveryPoints, partition, |it| it.is_none())?;
-        self.write_unless_guaranteed(Kind::LogStarts, partition, |it| it.is_none())?;
+        self.write_unless_guaranteed(CheckpointKind::RecoveryPoints, partition, |it| it.is_none())?;
+        self.write_unless_guaranteed(CheckpointKind::LogStarts, partition, |it| it.is_none())?;
         lock(&checkpoints.logs).remove(partition);
         let high_watermarks = &checkpoints.high_watermarks;
         high_watermarks.update(self, partition, |_| None)?;
-        self.forget_cleaned(partition)
+        self.remove_cleaner_offset(partition)
     }
 
     pub(crate) fn write_checkpoints(&self) -> Result<(), LogError> {
-        self.write_current(Kind::RecoveryPoints)?;
-        self.write_current(Kind::LogStarts)
+        self.write_current(CheckpointKind::RecoveryPoints)?;
+        self.write_current(CheckpointKind::LogStarts)
     }
 
     pub(crate) fn write_high_watermarks(&self) -> Result<(), LogError> {
-        self.write_current(Kind::HighWatermarks)
+        self.write_current(CheckpointKind::HighWatermarks)
     }
 
     /// Writes all three files. Skips the remaining ones if the directory is released meanwhile.
     pub(crate) fn write_periodic_checkpoints(&self) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
-        for kind in Kind::ALL {
+        for kind in CheckpointKind::ALL {
             self.flush_prerequisites(kind)?;
             checkpoints.file(kind).replace(self, |_| {
                 let is_cancelled = checkpoints.is_cancelled.load(Ordering::SeqCst);
@@ -306,24 +310,24 @@ impl DirectoryState {
 
     /// Makes the next checkpoint of log start offsets flush a partition directory first.
     pub(crate) fn flush_before_log_starts(&self, directory: PathBuf) {
-        lock(&self.checkpoints.unflushed).insert(directory);
+        lock(&self.checkpoints.unflushed_directories).insert(directory);
     }
 
-    fn flush_prerequisites(&self, kind: Kind) -> Result<(), LogError> {
-        if kind != Kind::LogStarts {
+    fn flush_prerequisites(&self, kind: CheckpointKind) -> Result<(), LogError> {
+        if kind != CheckpointKind::LogStarts {
             return Ok(());
         }
-        let unflushed = lock(&self.checkpoints.unflushed).clone();
+        let unflushed = lock(&self.checkpoints.unflushed_directories).clone();
         for directory in unflushed {
             // The log may have been deleted since.
-            allow_missing(self.files.disk().sync_dir(&directory))
+            allow_missing(self.file_cache.disk().sync_dir(&directory))
                 .context(|| format!("flushing {}", directory.display()))?;
-            lock(&self.checkpoints.unflushed).remove(&directory);
+            lock(&self.checkpoints.unflushed_directories).remove(&directory);
         }
         Ok(())
     }
 
-    fn write_current(&self, kind: Kind) -> Result<(), LogError> {
+    fn write_current(&self, kind: CheckpointKind) -> Result<(), LogError> {
         self.flush_prerequisites(kind)?;
         let file = self.checkpoints.file(kind);
         file.replace(self, |_| Some(self.checkpoints.current_offsets(kind)))
@@ -333,7 +337,7 @@ impl DirectoryState {
     /// both on disk and in any write in flight.
     fn write_unless_guaranteed(
         &self,
-        kind: Kind,
+        kind: CheckpointKind,
         partition: &TopicPartition,
         condition: impl Fn(Option<Offset>) -> bool,
     ) -> Result<(), LogError> {
@@ -344,8 +348,7 @@ impl DirectoryState {
     }
 
     /// Returns whether any log other than the metadata log is still open.
-    // RENAME any_open has_open_logs
-    pub(crate) fn any_open(&self) -> bool {
+    pub(crate) fn has_open_logs(&self) -> bool {
         let metadata_partition = lock(&self.metadata_partition).clone();
         let logs = lock(&self.checkpoints.logs);
         let mut others = logs

@@ -13,8 +13,7 @@ use super::SharedEntries;
 #[derive(Debug)]
 pub(super) struct EvictingDisk {
     pub(super) disk: Arc<dyn Disk>,
-    // RENAME cached cache_entries
-    pub(super) cached: Arc<SharedEntries>,
+    pub(super) cache_entries: Arc<SharedEntries>,
 }
 
 impl EvictingDisk {
@@ -24,7 +23,8 @@ impl EvictingDisk {
     ) -> io::Result<T> {
         loop {
             match operation(&*self.disk) {
-                Err(error) if is_out_of_descriptors(&error) && self.cached.close_half() => {}
+                Err(error)
+                    if is_out_of_descriptors(&error) && self.cache_entries.evict_older_half() => {}
                 result => return result,
             }
         }

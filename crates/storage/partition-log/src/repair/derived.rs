@@ -87,13 +87,13 @@ impl PartitionLog {
     ) -> Result<(), LogError> {
         let mut entries = self.replay_segment(index, stop, producers)?;
         if stop < self.segment_end(index) {
-            let Some(stored) = self.read_aborted(index)? else {
+            let Some(stored) = self.read_transaction_index(index)? else {
                 // A malformed index is rebuilt entirely before it is used.
                 return Ok(());
             };
             entries.extend(stored.into_iter().filter(|it| it.last_offset >= stop));
         }
-        self.replace_aborted(index, &entries)
+        self.replace_transaction_index(index, &entries)
     }
 
     /// Removes the snapshots above `stale.start` and below `stale.end`, then writes `snapshots`. If
@@ -105,7 +105,7 @@ impl PartitionLog {
         snapshots: &[Snapshot],
     ) -> Result<(), LogError> {
         self.startup_snapshots = None;
-        for offset in self.snapshots()? {
+        for offset in self.snapshot_offsets()? {
             if offset > stale.start && offset < stale.end {
                 self.files.remove(&file_name(offset, FileKind::Snapshot))?;
                 self.files.remove(&file_name(offset, FileKind::Window))?;

@@ -21,14 +21,13 @@ struct TransactionSpan {
 }
 
 #[derive(Debug, Default)]
-// RENAME Markers SliceTransactions
-pub(super) struct Markers {
+pub(super) struct SliceTransactions {
     open: BTreeMap<ProducerId, TransactionSpan>,
     /// Aborted transactions by the offset of their marker.
     aborted: BTreeMap<Offset, (ProducerId, TransactionSpan)>,
 }
 
-impl Markers {
+impl SliceTransactions {
     /// Records the next valid batch of the slice.
     pub(super) fn add(&mut self, batch: &Batch) {
         let header = batch.header();
@@ -78,7 +77,7 @@ impl PartitionLog {
         &mut self,
         segment: Offset,
         offsets: &Range<Offset>,
-        markers: &Markers,
+        markers: &SliceTransactions,
     ) -> Result<(), LogError> {
         let Some((index, _)) = self.segment_at(segment) else {
             return Ok(());
@@ -86,7 +85,7 @@ impl PartitionLog {
         if !self.corrupt_ranges.is_empty() || index < self.first_live_segment() {
             return Ok(());
         }
-        let entries = self.read_aborted(index)?;
+        let entries = self.read_transaction_index(index)?;
         if entries.is_some_and(|entries| markers.matches(offsets, &entries)) {
             return Ok(());
         }

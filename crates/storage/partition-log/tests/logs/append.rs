@@ -14,13 +14,13 @@ fn log_has_no_directory_before_first_append() {
     assert!(
         !fixture
             .disk
-            .names(Path::new(ROOT))
+            .file_names(Path::new(ROOT))
             .contains(&"orders-0".to_owned())
     );
     let outcome = fixture.log().read(&read_to_end(0)).unwrap();
     assert!(outcome.records.is_empty() && outcome.reached_end);
     fixture.append(0, &["one"]);
-    let names = fixture.disk.names(&log_path());
+    let names = fixture.disk.file_names(&log_path());
     assert_eq!(names, ["00000000000000000000.log", "partition.metadata"]);
 }
 
@@ -86,7 +86,7 @@ fn follower_segments_are_identical_to_leader_segments() {
     }
     let segments: Vec<_> = leader
         .disk
-        .names(&log_path())
+        .file_names(&log_path())
         .into_iter()
         .filter(|name| name.ends_with(".log"))
         .collect();

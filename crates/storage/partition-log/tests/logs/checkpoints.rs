@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use environment::Job as _;
-use partition_log::{Checkpoint, LogConfig};
+use partition_log::{CheckpointJob, LogConfig};
 use types::Offset;
 
 use crate::support::{Fixture, ROOT, fill_with_pairs, partition, small_config};
@@ -12,7 +12,7 @@ const HIGH_WATERMARKS: &str = "replication-offset-checkpoint";
 const RECOVERY_POINTS: &str = "recovery-point-offset-checkpoint";
 
 /// Returns a log with 20 flushed and committed records, and a checkpoint job that has not run yet.
-fn with_pending_checkpoint() -> (Fixture, Checkpoint) {
+fn with_pending_checkpoint() -> (Fixture, CheckpointJob) {
     let mut fixture = Fixture::new(small_config());
     fill_with_pairs(&mut fixture, 10);
     fixture.flush();
@@ -21,8 +21,7 @@ fn with_pending_checkpoint() -> (Fixture, Checkpoint) {
     (fixture, checkpoint)
 }
 
-// RENAME run run_checkpoint
-fn run(checkpoint: &Checkpoint) {
+fn run_checkpoint(checkpoint: &CheckpointJob) {
     checkpoint.run().unwrap();
 }
 
@@ -36,7 +35,10 @@ fn checkpointed_offset(fixture: &Fixture, file: &str) -> Option<i64> {
 #[test]
 fn appends_rolls_and_flushes_do_not_wait_for_checkpoint() {
     let (mut fixture, _) = with_pending_checkpoint();
-    let (gate, directory) = (fixture.disk.gate.clone(), fixture.directory.take().unwrap());
+    let (gate, directory) = (
+        fixture.disk.flush_gate.clone(),
+        fixture.directory.take().unwrap(),
+    );
     gate.while_flush_blocked(
         || directory.write_checkpoints().unwrap(),
         |_| {
@@ -61,7 +63,7 @@ fn delayed_checkpoint_does_not_undo_truncation() {
     let now = fixture.now;
     fixture.log().truncate_to(Offset(6), now).unwrap();
     fill_with_pairs(&mut fixture, 10);
-    run(&checkpoint);
+    run_checkpoint(&checkpoint);
     assert_eq!(checkpointed_offset(&fixture, HIGH_WATERMARKS), Some(6));
     assert_eq!(checkpointed_offset(&fixture, RECOVERY_POINTS), Some(6));
 }
@@ -70,7 +72,10 @@ fn delayed_checkpoint_does_not_undo_truncation() {
 fn truncation_lowers_offset_written_by_concurrent_checkpoint() {
     for file in [HIGH_WATERMARKS, RECOVERY_POINTS] {
         let (mut fixture, _) = with_pending_checkpoint();
-        let (gate, directory) = (fixture.disk.gate.clone(), fixture.directory.take().unwrap());
+        let (gate, directory) = (
+            fixture.disk.flush_gate.clone(),
+            fixture.directory.take().unwrap(),
+        );
         let write = || match file {
             HIGH_WATERMARKS => directory.write_high_watermarks().unwrap(),
             _ => directory.write_checkpoints().unwrap(),
@@ -91,7 +96,7 @@ fn delayed_checkpoint_omits_deleted_log() {
     let now = fixture.now.instant;
     fixture.log().delete(now).unwrap();
     fill_with_pairs(&mut fixture, 1);
-    run(&checkpoint);
+    run_checkpoint(&checkpoint);
     assert_eq!(checkpointed_offset(&fixture, HIGH_WATERMARKS), None);
     assert_eq!(checkpointed_offset(&fixture, RECOVERY_POINTS), Some(0));
 }
@@ -102,7 +107,7 @@ fn pending_checkpoint_writes_nothing_after_close_or_crash() {
         let (mut fixture, checkpoint) = with_pending_checkpoint();
         release(&mut fixture);
         let syncs = fixture.disk.sync_count();
-        run(&checkpoint);
+        run_checkpoint(&checkpoint);
         assert_eq!(fixture.disk.sync_count(), syncs);
     }
 }
@@ -123,7 +128,8 @@ fn log_start_marker_is_flushed_by_next_checkpoint() {
         let now = fixture.now;
         fixture.log().advance_log_start(Offset(4), now).unwrap();
     };
-    let checkpoint = |fixture: &mut Fixture| run(&fixture.directory().begin_checkpoint().unwrap());
+    let checkpoint =
+        |fixture: &mut Fixture| run_checkpoint(&fixture.directory().begin_checkpoint().unwrap());
     let usual = syncs_during(&mut fixture, checkpoint);
     assert_eq!(syncs_during(&mut fixture, advance), 0);
     assert_eq!(syncs_during(&mut fixture, checkpoint), usual + 1);

@@ -12,7 +12,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::support::dying_disk::DyingDisk;
+use crate::support::dying_disk::CrashingDisk;
 use crate::support::{CountingEntropy, MemoryDisk, ROOT, Rng, log_path, partition};
 use environment::Job as _;
 use partition_log::{
@@ -23,13 +23,12 @@ use records::{Batch, BatchBuilder};
 use types::{BrokerId, LeaderEpoch, Now, Offset, Timestamp, TopicId};
 
 const OPTIONS: CleaningOptions = CleaningOptions {
-    keys_bytes_max: 1 << 20,
+    offset_map_bytes_max: 1 << 20,
     load_factor: 0.9,
     hash_key: [3; 16],
     keeps_tombstones: false,
 };
-// RENAME DAY DAY_MS
-const DAY: i64 = 24 * 3600 * 1000;
+const DAY_MS: i64 = 24 * 3600 * 1000;
 
 /// A record's key and value. A tombstone has no value.
 type KeyValue = (Option<u8>, Option<String>);
@@ -47,7 +46,7 @@ fn config() -> LogConfig {
 }
 
 struct CompactionFixture {
-    disk: DyingDisk,
+    disk: CrashingDisk,
     directory: Option<LogDirectory>,
     log: Option<PartitionLog>,
     config: Arc<LogConfig>,
@@ -58,13 +57,13 @@ struct CompactionFixture {
 impl CompactionFixture {
     fn new(config: LogConfig) -> Self {
         let mut fixture = Self {
-            disk: DyingDisk::new(MemoryDisk::default()),
+            disk: CrashingDisk::new(MemoryDisk::default()),
             directory: None,
             log: None,
             config: Arc::new(config),
             now: Now {
                 instant: types::Instant(1),
-                wall: Timestamp(10 * DAY),
+                wall: Timestamp(10 * DAY_MS),
             },
             epoch: 0,
         };
@@ -134,8 +133,7 @@ impl CompactionFixture {
         }
     }
 
-    // RENAME clean run_cleaning
-    fn clean(
+    fn run_cleaning(
         &mut self,
         stable_end: i64,
         options: &CleaningOptions,
@@ -193,14 +191,12 @@ impl CompactionFixture {
         }
     }
 
-    // RENAME names file_names
-    fn names(&self) -> Vec<String> {
-        self.disk.disk.names(&log_path())
+    fn file_names(&self) -> Vec<String> {
+        self.disk.disk.file_names(&log_path())
     }
 
-    // RENAME has_leftovers has_leftover_files
-    fn has_leftovers(&self) -> bool {
-        let names = self.names();
+    fn has_leftover_files(&self) -> bool {
+        let names = self.file_names();
         names
             .iter()
             .any(|name| name.ends_with(".swap") || name.ends_with(".cleaned"))
@@ -208,7 +204,7 @@ impl CompactionFixture {
 
     fn segment_bases(&self) -> BTreeSet<i64> {
         let names = match self.log.as_ref().is_some_and(PartitionLog::exists) {
-            true => self.names(),
+            true => self.file_names(),
             false => Vec::new(),
         };
         let bases = names.iter().filter_map(|name| name.strip_suffix(".log"));
@@ -225,8 +221,7 @@ struct Model {
 #[derive(Clone)]
 struct ModelBatch {
     records: Records,
-    // RENAME horizon delete_horizon
-    horizon: Option<i64>,
+    delete_horizon: Option<i64>,
 }
 
 impl Model {
@@ -249,15 +244,17 @@ impl Model {
                 .is_some_and(|(first, _)| *first < copied)
         });
         for batch in copied {
-            let has_expired = batch.horizon.is_some_and(|horizon| horizon <= now);
+            let has_expired = batch.delete_horizon.is_some_and(|horizon| horizon <= now);
             batch.records.retain(|offset, (key, value)| {
                 *offset >= below
                     || key.is_some()
                         && newest.get(key) == Some(offset)
                         && (value.is_some() || !has_expired)
             });
-            if batch.horizon.is_none() && batch.records.values().any(|(_, value)| value.is_none()) {
-                batch.horizon = Some(now + retention);
+            if batch.delete_horizon.is_none()
+                && batch.records.values().any(|(_, value)| value.is_none())
+            {
+                batch.delete_horizon = Some(now + retention);
             }
         }
     }
@@ -288,7 +285,7 @@ fn compaction_retains_latest_record_per_key() {
                 end += batch.len() as i64;
                 model.batches.push(ModelBatch {
                     records: batch,
-                    horizon: None,
+                    delete_horizon: None,
                 });
             }
             fixture.flush();
@@ -302,22 +299,22 @@ fn compaction_retains_latest_record_per_key() {
             };
             let keys = 24 * (3 + rng.next_below(40));
             let options = CleaningOptions {
-                keys_bytes_max: if rng.one_in(2) { keys } else { 1 << 20 },
+                offset_map_bytes_max: if rng.one_in(2) { keys } else { 1 << 20 },
                 ..OPTIONS
             };
             let segments = fixture.segment_bases();
-            if let Some(cleaned) = fixture.clean(stable_end, &options).unwrap() {
+            if let Some(cleaned) = fixture.run_cleaning(stable_end, &options).unwrap() {
                 let below = cleaned.cleaned_end.0;
                 assert!(below <= stable_end, "seed {seed}");
                 let copied = segments.range(below..).next().copied().unwrap_or(i64::MAX);
-                model.clean(below, copied, fixture.now.wall.0, DAY);
+                model.clean(below, copied, fixture.now.wall.0, DAY_MS);
             }
             assert!(
                 fixture.records() == model.records(),
                 "seed {seed}, round {round}"
             );
             assert_eq!(fixture.log().log_end_offset().0, end);
-            assert!(end == 0 || !fixture.has_leftovers());
+            assert!(end == 0 || !fixture.has_leftover_files());
             fixture.advance_time(Duration::from_secs(rng.next_below(40) * 3600));
             let instant = fixture.now.instant;
             fixture.log().take_removal(instant).run().unwrap();
@@ -349,16 +346,16 @@ fn latest_values(records: &Records) -> BTreeMap<Option<u8>, Option<String>> {
 fn crash_at_any_point_of_cleaning_loses_no_records() {
     let mut intact = log_with_batches(60);
     let before = intact.records();
-    intact.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    intact.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = intact.records();
     assert!(clean.len() < 40, "{}", clean.len());
     let mut crashes = 0;
     for changes in 0.. {
         for seed in [0, 1] {
             let mut fixture = log_with_batches(60);
-            fixture.disk.die_after(changes);
-            let outcome = fixture.clean(i64::MAX, &OPTIONS);
-            fixture.disk.die_after(u64::MAX);
+            fixture.disk.crash_after(changes);
+            let outcome = fixture.run_cleaning(i64::MAX, &OPTIONS);
+            fixture.disk.crash_after(u64::MAX);
             if outcome.is_ok() {
                 assert!(crashes > 20, "{crashes}");
                 return;
@@ -375,9 +372,9 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
             }
             fixture.open();
             assert!(
-                !fixture.has_leftovers(),
+                !fixture.has_leftover_files(),
                 "after {changes} changes: {:?}",
-                fixture.names()
+                fixture.file_names()
             );
             let recovered = fixture.records();
             assert!(
@@ -391,7 +388,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
             );
             assert_eq!(fixture.log().log_end_offset(), Offset(120));
             fixture.flush();
-            fixture.clean(i64::MAX, &OPTIONS).unwrap();
+            fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap();
             assert!(fixture.records() == clean, "after {changes} changes");
         }
     }
@@ -400,7 +397,7 @@ fn crash_at_any_point_of_cleaning_loses_no_records() {
 #[test]
 fn compacted_log_survives_loss_of_checkpoints() {
     let mut fixture = filled_log();
-    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     let clean = fixture.records();
     fixture.log = None;
     fixture.directory = None;
@@ -419,9 +416,9 @@ fn compacted_log_survives_loss_of_checkpoints() {
 #[test]
 fn replaced_segments_are_removed_during_cleaning() {
     let mut fixture = filled_log();
-    let cleaned = fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    let cleaned = fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(cleaned.bytes_after < cleaned.bytes_before);
-    let mut deleted = fixture.names();
+    let mut deleted = fixture.file_names();
     deleted.retain(|name| name.ends_with(".deleted"));
     assert_eq!(deleted, [""; 0]);
 }
@@ -432,13 +429,13 @@ fn full_disk_aborts_cleaning_without_data_loss() {
         let mut fixture = filled_log();
         let before = fixture.records();
         fixture.disk.disk.limit_space(Some(space));
-        let error = fixture.clean(i64::MAX, &OPTIONS).unwrap_err();
+        let error = fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap_err();
         assert!(matches!(error, LogError::DiskFull { .. }), "{error}");
         let remaining = fixture.records();
         assert!(latest_values(&remaining) == latest_values(&before));
         fixture.disk.disk.limit_space(None);
-        fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
-        assert!(fixture.records().len() < 40 && !fixture.has_leftovers());
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+        assert!(fixture.records().len() < 40 && !fixture.has_leftover_files());
     }
 }
 
@@ -503,7 +500,7 @@ fn concurrent_log_change_is_not_overwritten_by_cleaning() {
                     false => remaining == records_before,
                 };
                 assert!(is_same, "change {index} after {steps} steps");
-                assert!(!fixture.has_leftovers());
+                assert!(!fixture.has_leftover_files());
             }
         }
     }
@@ -540,13 +537,13 @@ fn toggling_cleanup_policy_during_cleaning_keeps_latest_values() {
                 break;
             }
         }
-        fixture.clean(i64::MAX, &OPTIONS).unwrap();
+        fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap();
         let remaining = fixture.records();
         assert!(
             latest_values(&remaining) == latest_values(&records_before),
             "after {steps} steps"
         );
-        assert!(remaining.len() < 40 && !fixture.has_leftovers());
+        assert!(remaining.len() < 40 && !fixture.has_leftover_files());
     }
 }
 
@@ -562,10 +559,10 @@ fn key_larger_than_all_buffers_is_compacted() {
     fixture.append(&[(Some(1), Some("another key".into()))]);
     fixture.flush();
     let options = CleaningOptions {
-        keys_bytes_max: 24 * 3,
+        offset_map_bytes_max: 24 * 3,
         ..OPTIONS
     };
-    fixture.clean(i64::MAX, &options).unwrap().unwrap();
+    fixture.run_cleaning(i64::MAX, &options).unwrap().unwrap();
     let offsets: Vec<i64> = fixture.records().into_keys().collect();
     assert_eq!(offsets, [2, 3]);
 }
@@ -573,7 +570,7 @@ fn key_larger_than_all_buffers_is_compacted() {
 #[test]
 fn truncation_below_cleaned_offset_empties_log() {
     let mut fixture = filled_log();
-    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     fixture.restart_clean();
     let now = fixture.now;
     // Compaction removed the record of key 0 at offset 20 in favor of records that are now
@@ -590,10 +587,10 @@ fn corrupt_log_is_not_cleaned() {
     let mut content = fixture.disk.disk.content(&path);
     content[100] ^= 1;
     fixture.disk.disk.set_content(&path, content);
-    let before = fixture.names();
-    let error = fixture.clean(i64::MAX, &OPTIONS).unwrap_err();
+    let before = fixture.file_names();
+    let error = fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap_err();
     assert!(matches!(error, LogError::Corrupt { .. }), "{error}");
-    assert_eq!(fixture.names(), before);
+    assert_eq!(fixture.file_names(), before);
 }
 
 #[test]
@@ -618,5 +615,8 @@ fn cleanable_range_respects_lag_settings_and_last_stable_offset() {
     fixture.log().set_config(Arc::new(old));
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     assert!(cleanable.is_overdue && cleanable.is_due(1.0));
-    assert_eq!(Some(&cleanable.below.0), fixture.segment_bases().last());
+    assert_eq!(
+        Some(&cleanable.end_offset.0),
+        fixture.segment_bases().last()
+    );
 }

@@ -10,8 +10,7 @@ use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 use crate::support::scrubbing::{read_batches, repair_all, scrub, segment_bases};
 use crate::support::{Fixture, log_path, segment_path, small_config};
 
-// RENAME END LOG_END_OFFSET
-const END: i64 = 120;
+const LOG_END_OFFSET: i64 = 120;
 
 fn append(fixture: &mut Fixture, batch: &bytes::Bytes) {
     let (batch, now) = (Batch::parse_first(batch).unwrap(), fixture.now);
@@ -48,7 +47,10 @@ fn transactional_log() -> Fixture {
 }
 
 fn aborted_transactions(fixture: &mut Fixture) -> Vec<(i64, i64, i64)> {
-    let found = fixture.log().aborted_in(Offset(0)..Offset(END)).unwrap();
+    let found = fixture
+        .log()
+        .aborted_transactions_in(Offset(0)..Offset(LOG_END_OFFSET))
+        .unwrap();
     let found = found.iter();
     found
         .map(|it| (it.producer_id.0, it.first_offset.0, it.last_offset.0))
@@ -60,7 +62,7 @@ fn producers(fixture: &mut Fixture) -> Vec<ProducerView> {
 }
 
 fn remove_files(fixture: &Fixture, is_lost: impl Fn(&str) -> bool) {
-    for name in fixture.disk.names(&log_path()) {
+    for name in fixture.disk.file_names(&log_path()) {
         if is_lost(&name) {
             fixture.disk.remove_file(&log_path().join(name)).unwrap();
         }
@@ -166,14 +168,14 @@ fn scrub_rebuilds_transaction_index_that_contradicts_markers() {
 fn repair_restores_transactions_and_producers() {
     let mut intact = transactional_log();
     let expected = (aborted_transactions(&mut intact), producers(&mut intact));
-    for offset in (0..END).step_by(7) {
+    for offset in (0..LOG_END_OFFSET).step_by(7) {
         // Test both corruption found by recovery and corruption found later by a scrub.
         for (is_recovered, count) in [(true, 1), (true, 3), (false, 3)] {
             let case = format!("offset {offset}, {count} batches, recovered: {is_recovered}");
             let mut fixture = transactional_log();
             fixture.close_clean();
             let corrupt = [offset, offset + 1, offset + 30].into_iter().take(count);
-            for offset in corrupt.filter(|offset| *offset < END) {
+            for offset in corrupt.filter(|offset| *offset < LOG_END_OFFSET) {
                 corrupt_batch(&fixture, &mut intact, offset);
             }
             if is_recovered {
@@ -237,8 +239,18 @@ fn repaired_commit_and_abort_markers_take_effect() {
 fn read_committed_fails_if_transaction_marker_may_be_corrupt() {
     let mut intact = transactional_log();
     let mut fixture = recovered_without_marker(&mut intact, 7);
-    let undecided = fixture.log().aborted_in(Offset(0)..Offset(6));
+    let undecided = fixture.log().aborted_transactions_in(Offset(0)..Offset(6));
     assert!(matches!(undecided, Err(LogError::Corrupt { .. })));
-    assert!(fixture.log().aborted_in(Offset(0)..Offset(5)).is_ok());
-    assert!(fixture.log().aborted_in(Offset(8)..Offset(END)).is_ok());
+    assert!(
+        fixture
+            .log()
+            .aborted_transactions_in(Offset(0)..Offset(5))
+            .is_ok()
+    );
+    assert!(
+        fixture
+            .log()
+            .aborted_transactions_in(Offset(8)..Offset(LOG_END_OFFSET))
+            .is_ok()
+    );
 }

@@ -71,7 +71,7 @@ fn log_recreated_after_deletion_starts_empty() {
     let marked = |fixture: &Fixture| {
         fixture
             .disk
-            .names(Path::new(ROOT))
+            .file_names(Path::new(ROOT))
             .iter()
             .any(|name| name.ends_with("-delete"))
     };
@@ -98,7 +98,7 @@ fn recreated_topic_does_not_inherit_records() {
     assert!(
         fixture
             .disk
-            .names(Path::new(ROOT))
+            .file_names(Path::new(ROOT))
             .iter()
             .any(|name| name.ends_with("-stray"))
     );
@@ -108,7 +108,7 @@ fn recreated_topic_does_not_inherit_records() {
 fn stray_log_is_kept_for_retention_time_after_topic_deletion() {
     const KEPT_MS: i64 = 7 * 86_400_000;
     let strays = |fixture: &Fixture| {
-        let names = fixture.disk.names(Path::new(ROOT));
+        let names = fixture.disk.file_names(Path::new(ROOT));
         names.iter().filter(|name| name.ends_with("-stray")).count()
     };
     let mut fixture = Fixture::new(small_config());

@@ -22,13 +22,12 @@ use types::{
     Timestamp, TopicId, TopicName, TopicPartition,
 };
 
-// RENAME Kafka KafkaTools
-struct Kafka {
+struct KafkaTools {
     jars: PathBuf,
     home: PathBuf,
 }
 
-impl Kafka {
+impl KafkaTools {
     fn new(home: &Path) -> Self {
         let jars = std::env::var_os("HIGHWATER_KAFKA_JARS").expect("HIGHWATER_KAFKA_JARS is set");
         Self {
@@ -77,8 +76,7 @@ impl Kafka {
         text
     }
 
-    // RENAME dump dump_log
-    fn dump(&self, files: &[PathBuf], more: &[&str]) -> String {
+    fn dump_log(&self, files: &[PathBuf], more: &[&str]) -> String {
         let names: Vec<_> = files
             .iter()
             .map(|file| file.display().to_string())
@@ -129,8 +127,7 @@ fn append(log: &mut PartitionLog, epoch: i32, batch: &Batch) {
         .unwrap();
 }
 
-// RENAME write append_batches
-fn write(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
+fn append_batches(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
     let codecs = [
         Compression::None,
         Compression::Gzip,
@@ -151,8 +148,7 @@ fn write(log: &mut PartitionLog, epoch: i32, prefix: &str, batches: i32) {
     }
 }
 
-// RENAME values read_values
-fn values(log: &mut PartitionLog) -> Vec<String> {
+fn read_values(log: &mut PartitionLog) -> Vec<String> {
     let request = ReadRequest {
         from: log.log_start_offset(),
         up_to: log.log_end_offset(),
@@ -188,11 +184,11 @@ fn with_suffix(files: &[PathBuf], suffix: &str) -> Vec<PathBuf> {
 #[ignore = "needs Java and Kafka's jars"]
 fn kafka_dump_log_tool_reads_all_files() {
     let home = tempfile::tempdir().unwrap();
-    let kafka = Kafka::new(home.path());
+    let kafka = KafkaTools::new(home.path());
     let root = home.path().join("logs");
     let directory = open_directory(&root, 1);
     let mut log = open_log(&directory, "orders", Some(TopicId::from_u128(4711)));
-    write(&mut log, 0, "first", 300);
+    append_batches(&mut log, 0, "first", 300);
     for aborted in [true, false] {
         let mut builder = BatchBuilder::new(Offset(0))
             .producer(ProducerId(5), ProducerEpoch(0), -1)
@@ -212,7 +208,7 @@ fn kafka_dump_log_tool_reads_all_files() {
     let files = files_of(&root.join("orders-0"));
     let logs = with_suffix(&files, "log");
     assert!(logs.len() > 2);
-    let text = kafka.dump(&logs, &["--print-data-log"]);
+    let text = kafka.dump_log(&logs, &["--print-data-log"]);
     assert!(
         !text.contains("isvalid: false") && !text.contains("Found"),
         "{text}"
@@ -224,25 +220,25 @@ fn kafka_dump_log_tool_reads_all_files() {
         .collect();
     assert_eq!(offsets, (0..604).collect::<Vec<_>>());
     assert!(text.contains("payload: first-299-1-xxx") && text.contains("endTxnMarker: ABORT"));
-    let text = kafka.dump(&with_suffix(&files, "index"), &["--index-sanity-check"]);
+    let text = kafka.dump_log(&with_suffix(&files, "index"), &["--index-sanity-check"]);
     assert_eq!(
         text.matches("passed sanity check").count(),
         logs.len(),
         "{text}"
     );
-    let text = kafka.dump(&with_suffix(&files, "index"), &["--verify-index-only"]);
+    let text = kafka.dump_log(&with_suffix(&files, "index"), &["--verify-index-only"]);
     assert!(!text.contains("mismatch"), "{text}");
-    let text = kafka.dump(&with_suffix(&files, "timeindex"), &[]);
+    let text = kafka.dump_log(&with_suffix(&files, "timeindex"), &[]);
     assert!(
         !text.contains("Found") && text.contains("timestamp: 1700000000299"),
         "{text}"
     );
-    let text = kafka.dump(&with_suffix(&files, "snapshot"), &[]);
+    let text = kafka.dump_log(&with_suffix(&files, "snapshot"), &[]);
     assert!(
         text.contains("producerId: 77") && text.contains("lastSequence: 599"),
         "{text}"
     );
-    let text = kafka.dump(&with_suffix(&files, "txnindex"), &[]);
+    let text = kafka.dump_log(&with_suffix(&files, "txnindex"), &[]);
     assert!(
         text.contains("producerId: 5 firstOffset: 600 lastOffset: 601"),
         "{text}"
@@ -250,14 +246,13 @@ fn kafka_dump_log_tool_reads_all_files() {
 }
 
 /// A Kafka process with the broker and controller roles.
-// RENAME Broker KafkaBroker
-struct Broker {
+struct KafkaBroker {
     child: Child,
     port: u16,
 }
 
-impl Broker {
-    fn start(kafka: &Kafka, root: &Path) -> Self {
+impl KafkaBroker {
+    fn start(kafka: &KafkaTools, root: &Path) -> Self {
         let free = || {
             TcpListener::bind("127.0.0.1:0")
                 .unwrap()
@@ -303,7 +298,7 @@ impl Broker {
         format!("127.0.0.1:{}", self.port)
     }
 
-    fn create_topic(&self, kafka: &Kafka, topic: &str) {
+    fn create_topic(&self, kafka: &KafkaTools, topic: &str) {
         // The tool waits for the broker to come up.
         let arguments = [
             "--bootstrap-server",
@@ -317,7 +312,7 @@ impl Broker {
         kafka.run("org.apache.kafka.tools.TopicCommand", &arguments, "");
     }
 
-    fn produce(&self, kafka: &Kafka, topic: &str, lines: &[String]) {
+    fn produce(&self, kafka: &KafkaTools, topic: &str, lines: &[String]) {
         let arguments = [
             "--bootstrap-server",
             &self.address(),
@@ -333,7 +328,7 @@ impl Broker {
         );
     }
 
-    fn consume(&self, kafka: &Kafka, topic: &str, count: usize) -> Vec<String> {
+    fn consume(&self, kafka: &KafkaTools, topic: &str, count: usize) -> Vec<String> {
         let count = count.to_string();
         let arguments = [
             "--bootstrap-server",
@@ -376,9 +371,9 @@ impl Broker {
 #[ignore = "needs Java and Kafka's jars"]
 fn log_directory_is_interchangeable_with_kafka() {
     let home = tempfile::tempdir().unwrap();
-    let kafka = Kafka::new(home.path());
+    let kafka = KafkaTools::new(home.path());
     let root = home.path().join("logs");
-    let broker = Broker::start(&kafka, &root);
+    let broker = KafkaBroker::start(&kafka, &root);
     broker.create_topic(&kafka, "orders");
     let mut expected: Vec<String> = (0..500)
         .map(|number| format!("kafka-{number}-{}", "y".repeat(50)))
@@ -393,17 +388,17 @@ fn log_directory_is_interchangeable_with_kafka() {
     let id = directory.topic_id_of(&partition("orders")).unwrap();
     assert!(id.is_some());
     let mut log = open_log(&directory, "orders", id);
-    assert_eq!(values(&mut log), expected);
+    assert_eq!(read_values(&mut log), expected);
     assert!(!log.producers().unwrap().is_empty());
     let epoch = log.epochs().unwrap().latest().unwrap().epoch.0;
-    write(&mut log, epoch, "ours", 200);
-    expected.extend(values(&mut log).into_iter().skip(500));
+    append_batches(&mut log, epoch, "ours", 200);
+    expected.extend(read_values(&mut log).into_iter().skip(500));
     assert_eq!(expected.len(), 900);
     log.close_clean().unwrap();
     assert!(directory.close_clean(BrokerEpoch(-1)).unwrap());
 
     // After a clean shutdown of Highwater, Kafka serves all records, appends more and is killed.
-    let broker = Broker::start(&kafka, &root);
+    let broker = KafkaBroker::start(&kafka, &root);
     assert_eq!(broker.consume(&kafka, "orders", 900), expected);
     let more: Vec<String> = (0..100).map(|number| format!("again-{number}")).collect();
     broker.produce(&kafka, "orders", &more);
@@ -415,13 +410,13 @@ fn log_directory_is_interchangeable_with_kafka() {
     assert_eq!(directory.restart(), Restart::Unclean);
     let mut log = open_log(&directory, "orders", id);
     assert!(log.corrupt_ranges().is_empty());
-    assert_eq!(values(&mut log), expected);
-    write(&mut log, epoch + 5, "tail", 20);
-    expected.extend(values(&mut log).into_iter().skip(1000));
+    assert_eq!(read_values(&mut log), expected);
+    append_batches(&mut log, epoch + 5, "tail", 20);
+    expected.extend(read_values(&mut log).into_iter().skip(1000));
     // Kafka recovers the log after an unclean shutdown of Highwater.
     drop(log);
     drop(directory);
-    let broker = Broker::start(&kafka, &root);
+    let broker = KafkaBroker::start(&kafka, &root);
     assert_eq!(broker.consume(&kafka, "orders", expected.len()), expected);
     broker.stop("-TERM");
 }

@@ -24,14 +24,13 @@ use types::{
 const RETENTION_MS: i64 = 3_600_000;
 
 /// Kafka's log cleaner, running in a child process.
-// RENAME Cleaner KafkaCleaner
-struct Cleaner {
+struct KafkaCleaner {
     child: Child,
     input: ChildStdin,
     output: BufReader<ChildStdout>,
 }
 
-impl Cleaner {
+impl KafkaCleaner {
     fn start(home: &Path) -> Self {
         let jars = PathBuf::from(
             std::env::var_os("HIGHWATER_KAFKA_JARS").expect("HIGHWATER_KAFKA_JARS is set"),
@@ -73,15 +72,14 @@ impl Cleaner {
     }
 }
 
-impl Drop for Cleaner {
+impl Drop for KafkaCleaner {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-// RENAME Writer RandomWriter
-struct Writer<'a> {
+struct RandomWriter<'a> {
     log: &'a mut PartitionLog,
     rng: &'a mut Rng,
     now: Now,
@@ -89,7 +87,7 @@ struct Writer<'a> {
     producers: [(i32, bool); 4],
 }
 
-impl Writer<'_> {
+impl RandomWriter<'_> {
     fn append(&mut self, bytes: &Bytes, epoch: i32) {
         let batch = Batch::parse_first(bytes).unwrap();
         let (batches, now) = ([LeaderBatch::trusted(&batch)], self.now);
@@ -98,8 +96,7 @@ impl Writer<'_> {
             .unwrap();
     }
 
-    // RENAME write append_random_batch
-    fn write(&mut self, epoch: i32) {
+    fn append_random_batch(&mut self, epoch: i32) {
         let codec = Compression::ALL[self.rng.next_below(5) as usize];
         let mut builder = BatchBuilder::new(Offset(0)).compression(codec);
         let count = 1 + self.rng.next_below(6) as i32;
@@ -158,10 +155,9 @@ fn close(directory: LogDirectory, mut log: PartitionLog) {
     assert!(directory.close_clean(BrokerEpoch(1)).unwrap());
 }
 
-// RENAME clean run_cleaning
-fn clean(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
+fn run_cleaning(log: &mut PartitionLog, keys_bytes_max: u64, now: Now) -> (i64, i64) {
     let options = CleaningOptions {
-        keys_bytes_max,
+        offset_map_bytes_max: keys_bytes_max,
         load_factor: 0.9,
         hash_key: [5; 16],
         keeps_tombstones: false,
@@ -208,8 +204,7 @@ fn records(log: &Path) -> Vec<(HeaderFields, Record)> {
     all
 }
 
-// RENAME copy copy_directory
-fn copy(from: &Path, to: &Path) {
+fn copy_directory(from: &Path, to: &Path) {
     std::fs::create_dir_all(to).unwrap();
     for entry in std::fs::read_dir(from).unwrap() {
         let entry = entry.unwrap();
@@ -221,7 +216,7 @@ fn copy(from: &Path, to: &Path) {
 #[ignore = "needs Java and Kafka's jars"]
 fn compaction_retains_same_records_as_kafka() {
     let home = tempfile::tempdir().unwrap();
-    let mut kafka = Cleaner::start(home.path());
+    let mut kafka = KafkaCleaner::start(home.path());
     let seeds = std::env::var("HIGHWATER_SEEDS")
         .ok()
         .and_then(|it| it.parse().ok());
@@ -246,21 +241,21 @@ fn compaction_retains_same_records_as_kafka() {
         let mut producers = [(0, false); 4];
         for round in 0..4 {
             let (directory, mut log) = open(&ours, &config, now);
-            let mut writer = Writer {
+            let mut writer = RandomWriter {
                 log: &mut log,
                 rng: &mut rng,
                 now,
                 producers,
             };
             for _ in 0..150 {
-                writer.write(round);
+                writer.append_random_batch(round);
             }
             (now, producers) = (writer.now, writer.producers);
             close(directory, log);
             let path = ours.join("orders-0");
             let copied = theirs.join("orders-0");
             let _ = std::fs::remove_dir_all(&copied);
-            copy(&path, &copied);
+            copy_directory(&path, &copied);
             let keys = if rng.one_in(2) {
                 24 * (3 + rng.next_below(30))
             } else {
@@ -272,7 +267,7 @@ fn compaction_retains_same_records_as_kafka() {
                 wall: Timestamp(now.wall.0 + i64::from(round / 2) * (RETENTION_MS + 10_000)),
             };
             let (directory, mut log) = open(&ours, &config, cleaning_time);
-            let (from, below) = clean(&mut log, keys, cleaning_time);
+            let (from, below) = run_cleaning(&mut log, keys, cleaning_time);
             log.take_removal(cleaning_time.instant + Duration::from_secs(1))
                 .run()
                 .unwrap();

@@ -20,7 +20,7 @@ fn lost_indexes_are_rebuilt() {
         } else {
             fixture.close_clean();
         }
-        for (number, name) in fixture.disk.names(&log_path()).into_iter().enumerate() {
+        for (number, name) in fixture.disk.file_names(&log_path()).into_iter().enumerate() {
             let path = log_path().join(&name);
             if name.ends_with("index") && number % 3 == 0 {
                 environment::Disk::remove_file(&fixture.disk, &path).unwrap();
@@ -46,15 +46,14 @@ type IndexFault = fn(&[u8]) -> Vec<u8>;
 
 #[test]
 fn corrupt_time_index_affects_neither_retention_nor_lookups() {
-    // RENAME ENTRY TIME_ENTRY_BYTES
-    const ENTRY: usize = 12;
+    const TIME_ENTRY_BYTES: usize = 12;
     let zeroes = |intact: &[u8]| vec![0; intact.len()];
     let nothing = |_: &[u8]| Vec::<u8>::new();
-    let beginning = |intact: &[u8]| intact[..ENTRY].to_vec();
+    let beginning = |intact: &[u8]| intact[..TIME_ENTRY_BYTES].to_vec();
     let end = |intact: &[u8]| {
         let mut corrupted = intact.to_vec();
-        let last = intact.len() - ENTRY;
-        for entry in corrupted[..last].chunks_exact_mut(ENTRY) {
+        let last = intact.len() - TIME_ENTRY_BYTES;
+        for entry in corrupted[..last].chunks_exact_mut(TIME_ENTRY_BYTES) {
             entry[..8].fill(0);
         }
         corrupted
@@ -76,7 +75,7 @@ fn corrupt_time_index_affects_neither_retention_nor_lookups() {
             fixture.directory().write_checkpoints().unwrap();
             let index = segment_path(0, "timeindex");
             let intact = fixture.disk.content(&index);
-            assert!(intact.len() > 2 * ENTRY);
+            assert!(intact.len() > 2 * TIME_ENTRY_BYTES);
             fixture.crash_machine(&mut Rng::new(1));
             fixture.disk.set_content(&index, corrupted(&intact));
             fixture.open();
@@ -143,9 +142,8 @@ fn truncated_epoch_checkpoint_is_rebuilt() {
 }
 
 /// Corrupts a random file by flipping a bit, or by truncating, overwriting or extending its tail.
-// RENAME corrupt corrupt_random_file
-fn corrupt(fixture: &Fixture, rng: &mut Rng) {
-    let names = fixture.disk.names(&log_path());
+fn corrupt_random_file(fixture: &Fixture, rng: &mut Rng) {
+    let names = fixture.disk.file_names(&log_path());
     let name = &names[rng.next_below(names.len() as u64) as usize];
     let path = log_path().join(name);
     let mut content = fixture.disk.content(&path);
@@ -183,7 +181,7 @@ fn random_file_corruption_causes_no_panic_or_wrong_record() {
             }
             _ => fixture.crash_process(),
         }
-        corrupt(&fixture, &mut rng);
+        corrupt_random_file(&fixture, &mut rng);
         let directory = fixture.open_directory();
         let id = Some(types::TopicId::from_u128(4711));
         let config = std::sync::Arc::clone(&fixture.config);

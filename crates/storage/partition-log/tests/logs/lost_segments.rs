@@ -52,7 +52,7 @@ fn lost_first_segment_is_reported() {
     fixture.close_clean();
     fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
     fixture.open();
-    assert_eq!(fixture.recovery.missing, Some(Offset::ZERO..second));
+    assert_eq!(fixture.recovery.missing_offsets, Some(Offset::ZERO..second));
 }
 
 #[test]
@@ -62,7 +62,7 @@ fn interrupted_segment_deletion_is_not_reported_as_loss() {
     let (from, to) = (segment_path(0, "log"), segment_path(0, "log.deleted"));
     fixture.disk.rename(&from, &to).unwrap();
     fixture.open();
-    assert_eq!(fixture.recovery.missing, None);
+    assert_eq!(fixture.recovery.missing_offsets, None);
 }
 
 #[test]
@@ -71,11 +71,14 @@ fn lost_directory_is_reported_once() {
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();
     fixture.open();
-    assert_eq!(fixture.recovery.missing, Some(Offset::ZERO..Offset(80)));
+    assert_eq!(
+        fixture.recovery.missing_offsets,
+        Some(Offset::ZERO..Offset(80))
+    );
     let (config, id) = (fixture.config.clone(), types::TopicId::from_u128(1));
     let directory = fixture.directory();
     let successor = directory.open_log(&partition(), Some(id), config, fixture.now);
-    assert_eq!(successor.unwrap().1.missing, None);
+    assert_eq!(successor.unwrap().1.missing_offsets, None);
 }
 
 #[test]
@@ -86,10 +89,10 @@ fn recreated_log_ignores_checkpoints_of_deleted_log() {
     fixture.log().delete(now).unwrap();
     fixture.crash_process();
     fixture.open();
-    assert_eq!(fixture.recovery.missing, None);
+    assert_eq!(fixture.recovery.missing_offsets, None);
     fixture.directory().handle().delete_due(now).unwrap();
     fixture.restart_clean();
-    assert_eq!(fixture.recovery.missing, None);
+    assert_eq!(fixture.recovery.missing_offsets, None);
 }
 
 #[test]
@@ -120,5 +123,5 @@ fn replica_assigned_after_startup_is_not_reported_as_lost() {
     directory.forget_expected_ends();
     let (config, id) = (fixture.config.clone(), types::TopicId::from_u128(1));
     let opened = directory.open_log(&partition(), Some(id), config, fixture.now);
-    assert_eq!(opened.unwrap().1.missing, None);
+    assert_eq!(opened.unwrap().1.missing_offsets, None);
 }

@@ -15,8 +15,7 @@ struct Model {
     /// The base offsets of all batches, and the log end offset.
     boundaries: BTreeSet<i64>,
     /// All values ever written at each offset, because a crash may restore truncated records.
-    // RENAME written written_values
-    written: BTreeMap<i64, BTreeSet<String>>,
+    written_values: BTreeMap<i64, BTreeSet<String>>,
     epoch: i32,
 }
 
@@ -38,8 +37,7 @@ impl Model {
         self.boundaries.insert(end);
     }
 
-    // RENAME advance advance_start
-    fn advance(&mut self, offset: i64) {
+    fn advance_start(&mut self, offset: i64) {
         self.values.drain(..(offset - self.start) as usize);
         self.start = offset;
     }
@@ -50,8 +48,7 @@ struct ModelTest {
     model: Model,
     rng: Rng,
     next_value: u64,
-    // RENAME flushed flushed_offset
-    flushed: i64,
+    flushed_offset: i64,
 }
 
 impl ModelTest {
@@ -72,7 +69,7 @@ impl ModelTest {
             model,
             rng,
             next_value: 0,
-            flushed: 0,
+            flushed_offset: 0,
         }
     }
 
@@ -138,7 +135,7 @@ impl ModelTest {
         for value in values {
             for value in value {
                 self.model
-                    .written
+                    .written_values
                     .entry(self.model.end())
                     .or_default()
                     .insert(value.clone());
@@ -157,7 +154,7 @@ impl ModelTest {
         self.model.truncate(offset);
         // A truncation implies a new leader.
         self.model.epoch += 1;
-        self.flushed = self.flushed.min(self.model.end());
+        self.flushed_offset = self.flushed_offset.min(self.model.end());
     }
 
     fn advance_start(&mut self) {
@@ -168,7 +165,7 @@ impl ModelTest {
             .log()
             .advance_log_start(Offset(offset), now)
             .unwrap();
-        self.model.advance(offset);
+        self.model.advance_start(offset);
     }
 
     fn enforce_retention(&mut self) {
@@ -181,7 +178,7 @@ impl ModelTest {
             .unwrap();
         let start = self.fixture.log().log_start_offset().0;
         assert!(start == self.model.start || start <= high_watermark);
-        self.model.advance(start);
+        self.model.advance_start(start);
     }
 
     fn flush(&mut self) {
@@ -201,7 +198,7 @@ impl ModelTest {
             self.truncate();
         }
         self.fixture.log().finish_flush(flush.up_to);
-        self.flushed = self.fixture.log().recovery_point().0;
+        self.flushed_offset = self.fixture.log().recovery_point().0;
         if self.rng.one_in(2) {
             self.fixture.directory().write_checkpoints().unwrap();
         }
@@ -219,7 +216,11 @@ impl ModelTest {
             self.fixture.log().log_start_offset().0,
             self.fixture.log().log_end_offset().0,
         );
-        assert!(end >= self.flushed.max(start), "{end} {}", self.flushed);
+        assert!(
+            end >= self.flushed_offset.max(start),
+            "{end} {}",
+            self.flushed_offset
+        );
         // The log start offset is not checkpointed on every change, so deleted records may
         // reappear.
         assert!(start <= self.model.start);
@@ -228,11 +229,11 @@ impl ModelTest {
             let expected = usize::try_from(offset - self.model.start)
                 .ok()
                 .and_then(|at| self.model.values.get(at));
-            if *offset < self.flushed && *offset >= self.model.start {
+            if *offset < self.flushed_offset && *offset >= self.model.start {
                 assert_eq!(Some(value), expected, "a flushed record at {offset}");
             }
             assert!(
-                self.model.written[offset].contains(value),
+                self.model.written_values[offset].contains(value),
                 "{value} at {offset}"
             );
         }
@@ -254,8 +255,7 @@ impl ModelTest {
         boundaries
     }
 
-    // RENAME check assert_matches_model
-    fn check(&mut self) {
+    fn assert_matches_model(&mut self) {
         let log = self.fixture.log();
         assert_eq!(log.log_start_offset().0, self.model.start);
         assert_eq!(log.log_end_offset().0, self.model.end());
@@ -278,8 +278,7 @@ impl ModelTest {
         }
     }
 
-    // RENAME step run_random_operation
-    fn step(&mut self) {
+    fn run_random_operation(&mut self) {
         self.fixture.now.instant.0 += 1_000_000_000;
         self.fixture.now.wall.0 += 1000;
         match self.rng.next_below(24) {
@@ -292,7 +291,7 @@ impl ModelTest {
             18 => {
                 self.fixture.restart_clean();
                 assert!(!self.fixture.recovery.scanned);
-                self.flushed = self.model.end();
+                self.flushed_offset = self.model.end();
             }
             19 => {
                 self.fixture.directory().write_checkpoints().unwrap();
@@ -303,7 +302,9 @@ impl ModelTest {
                     self.fixture.recovery.truncated_bytes, 0,
                     "only the process died"
                 );
-                self.flushed = self.flushed.min(self.fixture.log().recovery_point().0);
+                self.flushed_offset = self
+                    .flushed_offset
+                    .min(self.fixture.log().recovery_point().0);
             }
             20 => self.crash_machine(),
             21 => {
@@ -338,12 +339,12 @@ impl ModelTest {
                     self.model.values.clear();
                     self.model.boundaries = BTreeSet::from([end]);
                     self.model.epoch += 1;
-                    self.flushed = self.flushed.min(end);
+                    self.flushed_offset = self.flushed_offset.min(end);
                     self.fixture.directory().write_checkpoints().unwrap();
                 }
             }
         }
-        self.check();
+        self.assert_matches_model();
     }
 }
 
@@ -361,7 +362,7 @@ fn log_matches_model_under_random_operations() {
         let result = std::panic::catch_unwind(|| {
             let mut run = ModelTest::new(seed);
             for _ in 0..150 {
-                run.step();
+                run.run_random_operation();
             }
         });
         assert!(result.is_ok(), "HIGHWATER_SEED={seed} HIGHWATER_SEEDS=1");

@@ -6,8 +6,7 @@ use crate::support::*;
 use partition_log::{LeaderBatch, PartitionLog};
 use types::{BrokerEpoch, LeaderEpoch, PartitionIndex, TopicId, TopicPartition};
 
-// RENAME ID TOPIC_ID
-const ID: TopicId = TopicId::from_u128(4711);
+const TOPIC_ID: TopicId = TopicId::from_u128(4711);
 
 fn partition_with_index(partition: i32) -> TopicPartition {
     TopicPartition {
@@ -38,7 +37,9 @@ fn append(fixture: &Fixture, log: &mut PartitionLog) {
 #[test]
 fn logs_registered_in_bulk_need_no_individual_flush() {
     let fixture = Fixture::new(small_config());
-    let new_logs: Vec<_> = (1..50).map(|it| (partition_with_index(it), ID)).collect();
+    let new_logs: Vec<_> = (1..50)
+        .map(|it| (partition_with_index(it), TOPIC_ID))
+        .collect();
     let before = fixture.disk.sync_count();
     fixture
         .directory()
@@ -47,10 +48,10 @@ fn logs_registered_in_bulk_need_no_individual_flush() {
         .unwrap();
     let flushes = fixture.disk.sync_count() - before;
     assert!(flushes <= 2, "{flushes} flushes to register the logs");
-    let mut logs: Vec<_> = (1..50).map(|it| open(&fixture, it, ID)).collect();
+    let mut logs: Vec<_> = (1..50).map(|it| open(&fixture, it, TOPIC_ID)).collect();
     logs.iter_mut().for_each(|log| append(&fixture, log));
     assert_eq!(fixture.disk.sync_count() - before, flushes);
-    let mut other = open(&fixture, 50, ID);
+    let mut other = open(&fixture, 50, TOPIC_ID);
     append(&fixture, &mut other);
     assert!(
         fixture.disk.sync_count() > before + flushes,
@@ -66,16 +67,16 @@ fn topic_id_of_new_log_survives_machine_crash() {
         fixture
             .directory()
             .handle()
-            .register_new_logs(&[(partition_with_index(1), ID)])
+            .register_new_logs(&[(partition_with_index(1), TOPIC_ID)])
             .unwrap();
-        let mut log = open(&fixture, 1, ID);
+        let mut log = open(&fixture, 1, TOPIC_ID);
         append(&fixture, &mut log);
         if seed % 3 == 0 {
             // The process crashes first, and the machine later.
             drop(log);
             fixture.crash_process();
             fixture.open();
-            log = open(&fixture, 1, ID);
+            log = open(&fixture, 1, TOPIC_ID);
         }
         drop(log);
         fixture.crash_machine(&mut Rng::new(seed));
@@ -84,14 +85,14 @@ fn topic_id_of_new_log_survives_machine_crash() {
             !fixture
                 .disk
                 .content(&path)
-                .ends_with(ID.to_string().as_bytes()),
+                .ends_with(TOPIC_ID.to_string().as_bytes()),
         );
         fixture.open();
         let topic_id = fixture
             .directory()
             .topic_id_of(&partition_with_index(1))
             .unwrap();
-        assert_eq!(topic_id, Some(ID), "seed {seed}");
+        assert_eq!(topic_id, Some(TOPIC_ID), "seed {seed}");
         // A recreated topic of the same name gets a new log.
         let log = open(&fixture, 1, TopicId::from_u128(9));
         assert!(!log.exists(), "seed {seed}");
@@ -106,14 +107,14 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
         fixture
             .directory()
             .handle()
-            .register_new_logs(&[(partition_with_index(1), ID)])
+            .register_new_logs(&[(partition_with_index(1), TOPIC_ID)])
             .unwrap();
-        let mut log = open(&fixture, 1, ID);
+        let mut log = open(&fixture, 1, TOPIC_ID);
         append(&fixture, &mut log);
         log.close_clean().unwrap();
         fixture.close_clean();
         fixture.open();
-        let names = fixture.disk.names(Path::new(ROOT));
+        let names = fixture.disk.file_names(Path::new(ROOT));
         assert!(
             !names.iter().any(|name| name.contains("new-logs")),
             "{names:?}"
@@ -124,7 +125,7 @@ fn new_logs_file_is_removed_after_clean_shutdown() {
             .directory()
             .topic_id_of(&partition_with_index(1))
             .unwrap();
-        assert_eq!(topic_id, Some(ID), "seed {seed}");
+        assert_eq!(topic_id, Some(TOPIC_ID), "seed {seed}");
     }
 }
 

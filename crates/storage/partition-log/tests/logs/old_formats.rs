@@ -15,8 +15,7 @@ fn crc32(bytes: &[u8]) -> u32 {
     })
 }
 
-// RENAME message legacy_message
-fn message(magic: u8, attributes: u8, offset: i64, time: i64, value: &[u8]) -> Vec<u8> {
+fn legacy_message(magic: u8, attributes: u8, offset: i64, time: i64, value: &[u8]) -> Vec<u8> {
     let mut body = vec![magic, attributes];
     if magic == 1 {
         body.extend(time.to_be_bytes());
@@ -51,16 +50,23 @@ fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
     let mut log = Vec::new();
     for first in (0..pairs).map(|pair| pair * 2) {
         if !is_compressed {
-            log.extend(message(magic, 0, first, first * 1000, &value(first)));
+            log.extend(legacy_message(magic, 0, first, first * 1000, &value(first)));
             let second = first + 1;
-            log.extend(message(magic, 0, second, second * 1000, &value(second)));
+            log.extend(legacy_message(
+                magic,
+                0,
+                second,
+                second * 1000,
+                &value(second),
+            ));
             continue;
         }
         // With magic 1, inner offsets are relative.
         let offset = |at| if magic == 0 { first + at } else { at };
         let time = |at| (first + at) * 1000;
-        let inner = [0, 1].map(|at| message(magic, 0, offset(at), time(at), &value(first + at)));
-        log.extend(message(
+        let inner =
+            [0, 1].map(|at| legacy_message(magic, 0, offset(at), time(at), &value(first + at)));
+        log.extend(legacy_message(
             magic,
             1,
             first + 1,
@@ -72,8 +78,7 @@ fn old_messages(magic: u8, is_compressed: bool, pairs: i64) -> Vec<u8> {
 }
 
 /// Returns a closed log with 20 legacy messages followed by one v2 batch.
-// RENAME fixture legacy_log
-fn fixture(magic: u8, is_compressed: bool) -> Fixture {
+fn legacy_log(magic: u8, is_compressed: bool) -> Fixture {
     let mut fixture = Fixture::new(small_config());
     for number in 0..21 {
         fixture.append(0, &[&format!("new {number}")]);
@@ -81,7 +86,7 @@ fn fixture(magic: u8, is_compressed: bool) -> Fixture {
     fixture.close_clean();
     let mut content = old_messages(magic, is_compressed, 10);
     content.extend(batch(20, &["new 20"], 1_000_000).bytes());
-    for name in fixture.disk.names(&log_path()) {
+    for name in fixture.disk.file_names(&log_path()) {
         if name != "partition.metadata" {
             fixture.disk.remove_file(&log_path().join(name)).unwrap();
         }
@@ -115,13 +120,12 @@ fn read(fixture: &mut Fixture, from: i64) -> Vec<(i64, String)> {
 fn for_each_format(check: impl Fn(Fixture, u8)) {
     for magic in [0, 1] {
         for is_compressed in [false, true] {
-            check(fixture(magic, is_compressed), magic);
+            check(legacy_log(magic, is_compressed), magic);
         }
     }
 }
 
-// RENAME expected expected_records
-fn expected(from: i64, end: i64) -> Vec<(i64, String)> {
+fn expected_records(from: i64, end: i64) -> Vec<(i64, String)> {
     let age = |offset| if offset < 20 { "old" } else { "new" };
     (from..end)
         .map(|offset| (offset, format!("{} {offset}", age(offset))))
@@ -135,13 +139,13 @@ fn log_with_legacy_messages_and_v2_batches_is_readable() {
         assert!(!fixture.recovery.scanned);
         assert_eq!(fixture.log().log_end_offset(), Offset(21));
         for from in 0..21 {
-            assert_eq!(read(&mut fixture, from), expected(from, 21));
+            assert_eq!(read(&mut fixture, from), expected_records(from, 21));
         }
         let appended = fixture.append(0, &["new 21"]);
         assert_eq!(appended.first_offset, Offset(21));
-        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
         fixture.restart_clean();
-        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
     });
 }
 
@@ -155,11 +159,11 @@ fn legacy_messages_survive_crashes() {
         fixture.open();
         assert!(fixture.recovery.scanned);
         assert_eq!(fixture.recovery.corrupt_ranges, []);
-        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
         fixture.crash_machine(&mut Rng::new(7));
         fixture.open();
         assert_eq!(fixture.recovery.corrupt_ranges, []);
-        assert_eq!(read(&mut fixture, 0), expected(0, 22));
+        assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
     });
 }
 
@@ -185,7 +189,7 @@ fn follower_appends_legacy_messages_unchanged() {
         let batches = batches.unwrap();
         follower.log().append_as_follower(&batches, now).unwrap();
         assert_eq!(follower.disk.content(&segment_path(0, "log")), content);
-        assert_eq!(read(&mut follower, 0), expected(0, 21));
+        assert_eq!(read(&mut follower, 0), expected_records(0, 21));
     });
 }
 
@@ -206,7 +210,7 @@ fn corrupt_legacy_message_does_not_affect_other_messages() {
             panic!("{:?}", fixture.recovery);
         };
         let (start, end) = (corrupt.start, corrupt.end.0);
-        assert_eq!(read(&mut fixture, end), expected(end, 21));
+        assert_eq!(read(&mut fixture, end), expected_records(end, 21));
         let request = ReadRequest {
             from: start,
             up_to: Offset::MAX,

@@ -61,7 +61,7 @@ fn leader_epochs_are_flushed_after_descriptors_become_available() {
     let path = log_path().join("leader-epoch-checkpoint");
     let expected = fixture.disk.content(&path);
     for seed in 0..20 {
-        let disk = fixture.disk.copy();
+        let disk = fixture.disk.deep_copy();
         disk.crash_machine(&mut Rng::new(seed));
         assert_eq!(disk.content(&path), expected, "seed {seed}");
     }

@@ -10,7 +10,7 @@ use crate::support::scrubbing::*;
 use crate::support::*;
 
 fn previous_segment_bases(fixture: &Fixture) -> Vec<i64> {
-    let names = fixture.disk.names(&log_path());
+    let names = fixture.disk.file_names(&log_path());
     let bases = names
         .iter()
         .filter_map(|it| it.strip_suffix(".log.previous"));
@@ -93,7 +93,7 @@ fn old_segments_are_removed_after_copy_from_leader_finishes() {
     fixture.log().finish_copy().unwrap();
     let later = now.instant + Duration::from_secs(3600);
     fixture.log().take_removal(later).run().unwrap();
-    let names = fixture.disk.names(&log_path());
+    let names = fixture.disk.file_names(&log_path());
     assert!(
         !names.iter().any(|name| name.contains(".log.")),
         "{names:?}"

@@ -12,7 +12,7 @@ use types::{LeaderEpoch, Offset, ProducerEpoch, ProducerId, Timestamp};
 fn log_files(fixture: &Fixture) -> Vec<String> {
     fixture
         .disk
-        .names(&log_path())
+        .file_names(&log_path())
         .into_iter()
         .filter(|name| name.ends_with(".log"))
         .collect()
@@ -29,7 +29,7 @@ fn torn_tail_is_truncated_to_batch_boundary() {
     let batch = content.len() / 7;
     for removed_bytes in 0..=batch {
         let mut torn = Fixture {
-            disk: fixture.disk.copy(),
+            disk: fixture.disk.deep_copy(),
             ..Fixture::new(small_config())
         };
         torn.directory = None;
@@ -139,7 +139,7 @@ fn corruption_in_older_segment_is_found_when_snapshots_are_lost() {
     fixture.crash_process();
     // Corrupt the first batch's length, so that the next batch cannot be found from its header.
     flip_bit(&fixture, 0, 10);
-    let names = fixture.disk.names(&log_path());
+    let names = fixture.disk.file_names(&log_path());
     let snapshots = names.iter().filter(|name| name.ends_with(".snapshot"));
     assert!(snapshots.clone().count() > 1, "{names:?}");
     for name in snapshots {
@@ -466,7 +466,10 @@ fn write_transactions(
 }
 
 fn all_aborted_transactions(fixture: &mut Fixture) -> Vec<(Offset, Offset)> {
-    let found = fixture.log().aborted_in(Offset(0)..Offset(1000)).unwrap();
+    let found = fixture
+        .log()
+        .aborted_transactions_in(Offset(0)..Offset(1000))
+        .unwrap();
     let found = found.iter();
     found
         .map(|found| (found.first_offset, found.last_offset))
@@ -490,7 +493,7 @@ fn aborted_transactions_survive_restart_and_truncation() {
     assert_eq!(
         fixture
             .log()
-            .aborted_in(Offset(10)..Offset(12))
+            .aborted_transactions_in(Offset(10)..Offset(12))
             .unwrap()
             .len(),
         1
@@ -543,7 +546,7 @@ fn interrupted_compaction_is_completed_or_rolled_back() {
     assert!(
         !fixture
             .disk
-            .names(&log_path())
+            .file_names(&log_path())
             .iter()
             .any(|name| name.ends_with(".swap") || name.ends_with(".cleaned"))
     );

@@ -16,13 +16,13 @@ fn fixture_with(bytes: usize, config: LogConfig) -> Fixture {
 #[test]
 fn idle_log_releases_preallocated_space() {
     let mut fixture = fixture_with(3 * MIB, LogConfig::default());
-    assert!(fixture.disk.reserved() > 0);
+    assert!(fixture.disk.reserved_bytes() > 0);
     fixture.log().release_unused_space().unwrap();
     fixture.append(0, &["it is in use"]);
     fixture.log().release_unused_space().unwrap();
-    assert!(fixture.disk.reserved() > 0);
+    assert!(fixture.disk.reserved_bytes() > 0);
     fixture.log().release_unused_space().unwrap();
-    assert_eq!(fixture.disk.reserved(), 0);
+    assert_eq!(fixture.disk.reserved_bytes(), 0);
     fixture.append(0, &["and goes on"]);
     assert_eq!(fixture.values().len(), 5);
 }
@@ -31,12 +31,12 @@ fn idle_log_releases_preallocated_space() {
 fn preallocated_space_is_released_on_unload_and_after_crash() {
     let mut fixture = fixture_with(3 * MIB, LogConfig::default());
     fixture.log().release_memory().unwrap();
-    assert_eq!(fixture.disk.reserved(), 0);
+    assert_eq!(fixture.disk.reserved_bytes(), 0);
     fixture.append(0, &[&"x".repeat(MIB)]);
-    assert!(fixture.disk.reserved() > 0);
+    assert!(fixture.disk.reserved_bytes() > 0);
     fixture.crash_process();
     fixture.open();
-    assert_eq!(fixture.disk.reserved(), 0);
+    assert_eq!(fixture.disk.reserved_bytes(), 0);
     assert_eq!(fixture.values().len(), 4);
 }
 
@@ -44,12 +44,12 @@ fn preallocated_space_is_released_on_unload_and_after_crash() {
 fn preallocation_is_limited_to_share_of_free_space() {
     let disk = MemoryDisk::default();
     disk.limit_space(Some(20 * MIB as u64));
-    let mut fixture = Fixture::on(disk, LogConfig::default());
+    let mut fixture = Fixture::with_disk(disk, LogConfig::default());
     for _ in 0..4 {
         fixture.append(0, &[&"x".repeat(MIB)]);
-        assert!(fixture.disk.reserved() <= 20 * MIB as u64 / 8);
+        assert!(fixture.disk.reserved_bytes() <= 20 * MIB as u64 / 8);
     }
-    assert!(fixture.disk.reserved() > 0);
+    assert!(fixture.disk.reserved_bytes() > 0);
 }
 
 #[test]
@@ -63,5 +63,5 @@ fn preallocate_setting_keeps_whole_segment_reserved() {
     for _ in 0..3 {
         fixture.log().release_unused_space().unwrap();
     }
-    assert!(fixture.disk.reserved() > 6 * MIB as u64);
+    assert!(fixture.disk.reserved_bytes() > 6 * MIB as u64);
 }

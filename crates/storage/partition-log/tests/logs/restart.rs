@@ -192,7 +192,7 @@ fn pending_registration_survives_restart_without_data_loss() {
         fixture.open();
         assert_eq!(pending(&mut fixture).as_deref(), Some("second run=7"));
     }
-    let before = fixture.disk.copy();
+    let before = fixture.disk.deep_copy();
     fixture
         .directory()
         .set_broker_epoch(BrokerEpoch(9))

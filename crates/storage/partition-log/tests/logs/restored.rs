@@ -15,7 +15,7 @@ fn log_restored_from_older_backup_accepts_writes() {
         fill_with_pairs(&mut fixture, 3);
         let old = fixture.values();
         fixture.close_clean();
-        let backup = fixture.disk.copy();
+        let backup = fixture.disk.deep_copy();
         fixture.open();
         fill_with_pairs(&mut fixture, added);
         let end = fixture.log().log_end_offset();
@@ -24,7 +24,7 @@ fn log_restored_from_older_backup_accepts_writes() {
             fixture.disk.remove_dir_all(&log_path()).unwrap();
             fixture.disk.create_dir_all(&log_path()).unwrap();
         }
-        for name in backup.names(&log_path()) {
+        for name in backup.file_names(&log_path()) {
             let path = log_path().join(name);
             fixture.disk.set_content(&path, backup.content(&path));
         }

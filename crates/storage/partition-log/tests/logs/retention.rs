@@ -19,7 +19,7 @@ fn advancing_log_start_durably_deletes_segments() {
     let deleted = |fixture: &Fixture| {
         fixture
             .disk
-            .names(&log_path())
+            .file_names(&log_path())
             .iter()
             .filter(|n| n.ends_with(".deleted"))
             .count()

@@ -73,7 +73,7 @@ fn truncation_below_log_start_survives_crash() {
             fixture.directory().write_checkpoints().unwrap();
         }
         fixture.log().truncate_to(Offset(40), now).unwrap();
-        let mut crashed = fixture.disk.copy();
+        let mut crashed = fixture.disk.deep_copy();
         fixture.append(2, &["stays"]);
         fixture.crash_process();
         fixture.open();

@@ -7,11 +7,10 @@ use std::path::{Path, PathBuf};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-use super::release::{Release, VERSION, copy, write};
+use super::release::{Release, VERSION, copy_file, write_file};
 
 const CONFIG_PATH: &str = "etc/highwater/server.properties";
-// RENAME SCRIPTS MAINTAINER_SCRIPTS
-const SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
+const MAINTAINER_SCRIPTS: [&str; 3] = ["postinst", "prerm", "postrm"];
 
 /// Release files and their installation paths.
 const INSTALL_PATHS: [(&str, &str); 9] = [
@@ -47,28 +46,28 @@ impl Release {
         let tree = self.packages_dir().join("deb");
         drop(fs::remove_dir_all(&tree));
         for (from, to) in INSTALL_PATHS {
-            copy(&self.dir.join(from), &tree.join(to))?;
+            copy_file(&self.dir.join(from), &tree.join(to))?;
         }
         let pages = tree.join("usr/share/man/man1");
         for page in list_files(&self.dir.join("man"))? {
-            copy(&page, &pages.join(page.file_name().unwrap_or_default()))?;
+            copy_file(&page, &pages.join(page.file_name().unwrap_or_default()))?;
         }
-        run(Run::new("gzip").args(["-9n"]).args(list_files(&pages)?))?;
-        let architecture = run(Run::new("dpkg").args(["--print-architecture"]))?;
+        run_command(Run::new("gzip").args(["-9n"]).args(list_files(&pages)?))?;
+        let architecture = run_command(Run::new("dpkg").args(["--print-architecture"]))?;
         let architecture = architecture.trim();
         let control = render_control_file(architecture, &tree)?;
-        write(&tree.join("DEBIAN/control"), &control)?;
-        write(&tree.join("DEBIAN/conffiles"), &format!("/{CONFIG_PATH}\n"))?;
-        for script in SCRIPTS {
+        write_file(&tree.join("DEBIAN/control"), &control)?;
+        write_file(&tree.join("DEBIAN/conffiles"), &format!("/{CONFIG_PATH}\n"))?;
+        for script in MAINTAINER_SCRIPTS {
             let to = tree.join("DEBIAN").join(script);
-            copy(&root().join("packaging").join(script), &to)?;
+            copy_file(&root().join("packaging").join(script), &to)?;
             let executable = fs::Permissions::from_mode(0o755);
             fs::set_permissions(&to, executable).map_err(|error| error.to_string())?;
         }
         let package = format!("highwater_{VERSION}_{architecture}.deb");
         let package = self.packages_dir().join(package);
         let build = ["--root-owner-group", "-Zxz", "--build"];
-        run(Run::new("dpkg-deb").args(build).args([&tree, &package]))?;
+        run_command(Run::new("dpkg-deb").args(build).args([&tree, &package]))?;
         fs::remove_dir_all(&tree).map_err(|error| error.to_string())?;
         Ok(package)
     }
@@ -78,7 +77,7 @@ fn render_control_file(architecture: &str, tree: &Path) -> Result<String, String
     let binary = fs::read(tree.join("usr/bin/highwater")).map_err(|error| error.to_string())?;
     let glibc =
         newest_glibc_version(&binary).ok_or("the binary does not name the glibc that it needs")?;
-    let size = run(Run::new("du").args(["-sk"]).args([tree]))?;
+    let size = run_command(Run::new("du").args(["-sk"]).args([tree]))?;
     let size = size.split_whitespace().next().unwrap_or("0");
     Ok(format!(
         "Package: highwater\nVersion: {VERSION}\nArchitecture: {architecture}\nMaintainer: \
@@ -111,10 +110,9 @@ fn list_files(dir: &Path) -> Result<Vec<PathBuf>, String> {
     Ok(listed.flatten().map(|entry| entry.path()).collect())
 }
 
-// RENAME run run_command
-fn run(run: Run) -> Result<String, String> {
+fn run_command(run: Run) -> Result<String, String> {
     run.output()
-        .and_then(Output::success)
+        .and_then(Output::require_success)
         .map(|output| output.text())
 }
 

@@ -42,14 +42,13 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
         steps.step(name, || check(&packages));
     }
     if is_wanted(INSTALL_CHECK_NAME) {
-        steps.step(INSTALL_CHECK_NAME, install);
+        steps.step(INSTALL_CHECK_NAME, install_from_git);
     }
     steps.result()
 }
 
 /// Installs the last commit of this repository.
-// RENAME install install_from_git
-fn install() -> Result<(), String> {
+fn install_from_git() -> Result<(), String> {
     let repository = format!("file://{}", root().display());
     let dir = target().join("install");
     let (to, target) = (dir.display().to_string(), target().display().to_string());

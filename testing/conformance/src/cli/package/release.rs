@@ -28,7 +28,7 @@ impl Release {
         drop(fs::remove_dir_all(&packages));
         let name = format!("highwater-{VERSION}-linux-{}", std::env::consts::ARCH);
         let dir = packages.join(name);
-        copy(&binary, &dir.join("highwater"))?;
+        copy_file(&binary, &dir.join("highwater"))?;
         for file in [
             "LICENSE",
             "NOTICE",
@@ -36,20 +36,20 @@ impl Release {
             "packaging/highwater.service",
         ] {
             let name = Path::new(file).file_name().unwrap_or_default();
-            copy(&root().join(file), &dir.join(name))?;
+            copy_file(&root().join(file), &dir.join(name))?;
         }
-        write(
+        write_file(
             &dir.join("THIRD-PARTY-LICENSES"),
             &licences::render_licences()?,
         )?;
         let docs = |arguments: &[&str]| {
             let run = Run::new(&binary).args(["docs"]).args(arguments);
-            run.output().and_then(Output::success)
+            run.output().and_then(Output::require_success)
         };
         docs(&["man", &dir.join("man").display().to_string()])?;
         for shell in SHELLS {
             let script = docs(&["completions", shell])?.text();
-            write(&dir.join("completions").join(shell), &script)?;
+            write_file(&dir.join("completions").join(shell), &script)?;
         }
         Ok(Self { dir })
     }
@@ -62,7 +62,7 @@ impl Release {
             .args(["--sort=name", "--owner=0", "--group=0", "--numeric-owner"])
             .args(["-C".as_ref(), self.packages_dir().as_os_str()])
             .args(["-czf".as_ref(), archive.as_os_str(), name]);
-        run.output().and_then(Output::success)?;
+        run.output().and_then(Output::require_success)?;
         Ok(archive)
     }
 
@@ -71,15 +71,13 @@ impl Release {
     }
 }
 
-// RENAME copy copy_file
-pub(super) fn copy(from: &Path, to: &Path) -> Result<(), String> {
+pub(super) fn copy_file(from: &Path, to: &Path) -> Result<(), String> {
     create_parent_dir(to)?;
     let copied = fs::copy(from, to).map(drop);
     copied.map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
 }
 
-// RENAME write write_file
-pub(super) fn write(path: &Path, text: &str) -> Result<(), String> {
+pub(super) fn write_file(path: &Path, text: &str) -> Result<(), String> {
     create_parent_dir(path)?;
     fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }

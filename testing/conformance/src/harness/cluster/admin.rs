@@ -50,19 +50,17 @@ const BROKER_RESOURCE: i8 = 4;
 pub struct Admin {
     addresses: Vec<String>,
     /// Index of the broker to try first, normally the last one that responded.
-    // RENAME first preferred_index
-    first: Cell<usize>,
+    preferred_index: Cell<usize>,
     /// Whether the brokers run Kafka 3, which lacks the KRaft-only APIs in ZooKeeper mode.
     is_kafka_3: bool,
 }
 
 impl Admin {
     #[must_use]
-    // RENAME of from_addresses
-    pub fn of(addresses: Vec<String>) -> Self {
+    pub fn from_addresses(addresses: Vec<String>) -> Self {
         Self {
             addresses,
-            first: Cell::new(0),
+            preferred_index: Cell::new(0),
             is_kafka_3: false,
         }
     }
@@ -77,7 +75,7 @@ impl Admin {
     fn for_broker(&self, address: &str) -> Self {
         Self {
             is_kafka_3: self.is_kafka_3,
-            ..Self::of(vec![address.to_owned()])
+            ..Self::from_addresses(vec![address.to_owned()])
         }
     }
 
@@ -85,7 +83,7 @@ impl Admin {
         let count = self.addresses.len();
         let mut last_error = "no broker is running".to_owned();
         for attempt in 0..count {
-            let at = (self.first.get() + attempt) % count;
+            let at = (self.preferred_index.get() + attempt) % count;
             let Some(address) = self.addresses.get(at) else {
                 continue;
             };
@@ -93,7 +91,7 @@ impl Admin {
                 .and_then(|mut connection| connection.call(version, request));
             match response {
                 Ok(response) => {
-                    self.first.set(at);
+                    self.preferred_index.set(at);
                     return Ok(response);
                 }
                 Err(reason) => last_error = reason,
@@ -141,7 +139,7 @@ impl Admin {
             .addresses
             .iter()
             .position(|candidate| *candidate == address);
-        self.first
+        self.preferred_index
             .set(index.ok_or("the controller is not among the client's brokers")?);
         Ok(())
     }
@@ -150,7 +148,7 @@ impl Admin {
     pub fn quorum(&self) -> Result<QuorumView, Failure> {
         let mut last_error = "no node is running".to_owned();
         for address in &self.addresses {
-            match Self::of(vec![address.clone()]).describe_quorum() {
+            match Self::from_addresses(vec![address.clone()]).describe_quorum() {
                 Ok(view) => return Ok(view),
                 Err(reason) => last_error = reason,
             }
@@ -282,8 +280,7 @@ impl Admin {
     }
 
     /// Waits until the first partition of a topic satisfies a predicate.
-    // RENAME until_partition wait_for_partition
-    pub fn until_partition(
+    pub fn wait_for_partition(
         &self,
         topic: &str,
         timeout: Duration,
@@ -301,10 +298,9 @@ impl Admin {
 
     /// Creates a topic and waits until every broker of this client reports a leader for each
     /// partition.
-    // RENAME create create_topic
-    pub fn create(&self, topic: &NewTopic) -> Result<(), Failure> {
+    pub fn create_topic(&self, topic: &NewTopic) -> Result<(), Failure> {
         let request = CreateTopicsRequest {
-            topics: vec![topic.request()],
+            topics: vec![topic.to_creatable_topic()],
             timeout_ms: CONTROLLER_TIMEOUT_MS,
             validate_only: false,
         };
@@ -357,8 +353,7 @@ impl Admin {
             .set_config(BROKER_RESOURCE, &broker.to_string(), name, value)
     }
 
-    // RENAME delete delete_topic
-    pub fn delete(&self, topic: &str) -> Result<(), Failure> {
+    pub fn delete_topic(&self, topic: &str) -> Result<(), Failure> {
         let request = DeleteTopicsRequest {
             topics: vec![DeleteTopicState {
                 name: Some(text(topic)),

@@ -79,8 +79,7 @@ impl Layout {
 
     /// Adapts the layout to a metadata store. With ZooKeeper, any broker can become the controller.
     #[must_use]
-    // RENAME stored_in with_store
-    pub fn stored_in(mut self, store: Store) -> Self {
+    pub fn with_store(mut self, store: Store) -> Self {
         if store == Store::Zookeeper {
             if let Controllers::Separate(count) = self.controllers {
                 self.brokers = self.brokers.max(count);

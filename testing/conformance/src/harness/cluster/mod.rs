@@ -25,14 +25,13 @@ pub use admin::Admin;
 pub use layout::{Controllers, Layout, Store};
 pub use network::Network;
 pub use node::Node;
-pub use polling::{throughout, until};
+pub use polling::{check_repeatedly, until};
 pub use security::Security;
 pub use views::{NewTopic, PartitionView, QuorumView, TopicView};
 
 /// Timeout for all brokers to register and a controller to become active.
 const FORMATION_TIMEOUT: Duration = Duration::from_secs(300);
-// RENAME FIRST_CONTROLLER FIRST_CONTROLLER_ID
-pub const FIRST_CONTROLLER: i32 = 100;
+pub const FIRST_CONTROLLER_ID: i32 = 100;
 /// Port for clients and followers when each node has its own IP address.
 const CLIENT_PORT: u16 = 9092;
 /// Cluster ID used to format Kafka's storage.
@@ -43,8 +42,7 @@ const CLUSTER_ID: &str = "aGlnaHdhdGVyLXRlc3RzMw";
 pub struct Cluster {
     kind: BrokerKind,
     dir: PathBuf,
-    // RENAME keep keep_dir
-    keep: bool,
+    keep_dir: bool,
     nodes: Vec<Node>,
     network: Option<Network>,
     layout: Layout,
@@ -89,7 +87,7 @@ impl Cluster {
         let mut cluster = Self {
             kind: kind.clone(),
             dir,
-            keep: false,
+            keep_dir: false,
             nodes: Vec::new(),
             network,
             layout: layout.clone(),
@@ -117,7 +115,7 @@ impl Cluster {
             specs.push(cluster.allocate_node(index, id, true, is_controller)?);
         }
         for index in 0..separate {
-            let id = FIRST_CONTROLLER + id_from_index(index);
+            let id = FIRST_CONTROLLER_ID + id_from_index(index);
             specs.push(cluster.allocate_node(layout.brokers + index, id, false, true)?);
         }
         let hosts = specs
@@ -139,7 +137,7 @@ impl Cluster {
     /// Returns the `server.properties` line that selects the metadata store.
     fn store_setting(&self, specs: &[&NodeSpec]) -> String {
         match &self.zookeeper {
-            Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.broker_connect()),
+            Some(ensemble) => format!("zookeeper.connect={}\n", ensemble.broker_connect_string()),
             None => format!("controller.quorum.voters={}\n", format_voters(specs)),
         }
     }
@@ -184,7 +182,7 @@ impl Cluster {
         let node = Node::new(self.kind.clone(), spec, dir, namespace);
         node.configure(&text)?;
         if self.zookeeper.is_none() {
-            node.format(CLUSTER_ID, &self.layout.features)?;
+            node.format_storage(CLUSTER_ID, &self.layout.features)?;
         }
         self.nodes.push(node);
         Ok(())
@@ -216,7 +214,7 @@ impl Cluster {
                 node.check_not_exited()?;
             }
             let sees_all_brokers = |node: &&Node| {
-                let reported = Admin::of(vec![node.bootstrap()]).brokers();
+                let reported = Admin::from_addresses(vec![node.bootstrap()]).brokers();
                 reported.is_ok_and(|sees_all_brokers| {
                     brokers.iter().all(|id| sees_all_brokers.contains(id))
                 })
@@ -335,7 +333,7 @@ impl Cluster {
             .nodes
             .iter()
             .filter(|node| running.contains(&node.id()));
-        Admin::of(nodes.map(Node::bootstrap).collect()).for_kind(&self.kind)
+        Admin::from_addresses(nodes.map(Node::bootstrap).collect()).for_kind(&self.kind)
     }
 
     /// Returns a partition's high watermark, as reported by its leader.
@@ -348,7 +346,7 @@ impl Cluster {
         let leader = partition_view.map_or(-1, |view| view.leader);
         let node = self.nodes.iter().find(|node| node.id() == leader);
         let node = node.ok_or("there is no leader")?;
-        Admin::of(vec![node.bootstrap()]).high_watermark(topic, partition)
+        Admin::from_addresses(vec![node.bootstrap()]).high_watermark(topic, partition)
     }
 
     /// Returns an admin client that connects directly to all controllers except `id`.
@@ -358,7 +356,7 @@ impl Cluster {
             .nodes
             .iter()
             .filter(|node| node.is_controller() && node.id() != id);
-        Admin::of(others.map(Node::controller).collect())
+        Admin::from_addresses(others.map(Node::controller_address).collect())
     }
 
     pub fn node(&mut self, id: i32) -> Result<&mut Node, Failure> {
@@ -429,7 +427,7 @@ impl Cluster {
 
     /// Keeps the directory after the cluster is dropped, for debugging.
     pub fn keep(&mut self) -> String {
-        self.keep = true;
+        self.keep_dir = true;
         self.dir.display().to_string()
     }
 }
@@ -439,7 +437,7 @@ impl Drop for Cluster {
         for node in &mut self.nodes {
             node.kill();
         }
-        if !self.keep && std::env::var_os("KEEP_BROKERS").is_none() {
+        if !self.keep_dir && std::env::var_os("KEEP_BROKERS").is_none() {
             // A leftover directory under the target directory is harmless.
             drop(std::fs::remove_dir_all(&self.dir));
         }
@@ -466,7 +464,7 @@ impl NodeSpec {
         };
         let listeners: Vec<(String, SocketAddr)> = [
             listener("PLAINTEXT", self.client),
-            listener(security::LISTENER, self.secure),
+            listener(security::SECURE_LISTENER, self.secure),
             listener("CONTROLLER", self.controller),
         ]
         .into_iter()

@@ -15,8 +15,7 @@ pub struct Network {
     name: String,
     /// The first three octets of every address.
     prefix: [u8; 3],
-    // RENAME nodes node_count
-    nodes: usize,
+    node_count: usize,
     /// Commands that undo the active faults.
     undo_commands: Vec<String>,
 }
@@ -32,11 +31,11 @@ impl Network {
         for attempt in 0..50_u32 {
             let name = format!("hw{}x{attempt}", id % 100_000);
             // Another cluster in this process may already use the name.
-            if ip(&["netns", "add", &format!("{name}r")]).is_ok() {
+            if run_ip(&["netns", "add", &format!("{name}r")]).is_ok() {
                 let network = Self {
                     name,
                     prefix: [10, 50 + byte(id / 200 + attempt) % 200, byte(id)],
-                    nodes,
+                    node_count: nodes,
                     undo_commands: Vec::new(),
                 };
                 network.create_links()?;
@@ -53,26 +52,26 @@ impl Network {
 
     fn create_links(&self) -> Result<(), Failure> {
         let router = self.router();
-        self.on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
-        for link in 0..=self.nodes {
+        self.run_on_router("sysctl -q -w net.ipv4.ip_forward=1")?;
+        for link in 0..=self.node_count {
             let (inner, outer) = (
                 self.interface_name(link, 'r'),
                 self.interface_name(link, 'n'),
             );
-            ip(&[
+            run_ip(&[
                 "link", "add", &inner, "type", "veth", "peer", "name", &outer,
             ])?;
-            ip(&["link", "set", &inner, "netns", &router])?;
+            run_ip(&["link", "set", &inner, "netns", &router])?;
             let (gateway, end) = (self.link_address(link, 1), self.link_address(link, 2));
             let gateway_net = format!("{gateway}/30");
-            ip(&["-n", &router, "addr", "add", &gateway_net, "dev", &inner])?;
-            ip(&["-n", &router, "link", "set", &inner, "up"])?;
+            run_ip(&["-n", &router, "addr", "add", &gateway_net, "dev", &inner])?;
+            run_ip(&["-n", &router, "link", "set", &inner, "up"])?;
             let (end_net, gateway) = (format!("{end}/30"), gateway.to_string());
             if link == 0 {
-                ip(&["addr", "add", &end_net, "dev", &outer])?;
-                ip(&["link", "set", &outer, "up"])?;
+                run_ip(&["addr", "add", &end_net, "dev", &outer])?;
+                run_ip(&["link", "set", &outer, "up"])?;
                 let [a, b, c] = self.prefix;
-                ip(&[
+                run_ip(&[
                     "route",
                     "add",
                     &format!("{a}.{b}.{c}.0/24"),
@@ -82,12 +81,12 @@ impl Network {
                 continue;
             }
             let namespace = self.namespace(link - 1);
-            ip(&["netns", "add", &namespace])?;
-            ip(&["link", "set", &outer, "netns", &namespace])?;
-            ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
-            ip(&["-n", &namespace, "addr", "add", &end_net, "dev", &outer])?;
-            ip(&["-n", &namespace, "link", "set", &outer, "up"])?;
-            ip(&["-n", &namespace, "route", "add", "default", "via", &gateway])?;
+            run_ip(&["netns", "add", &namespace])?;
+            run_ip(&["link", "set", &outer, "netns", &namespace])?;
+            run_ip(&["-n", &namespace, "link", "set", "lo", "up"])?;
+            run_ip(&["-n", &namespace, "addr", "add", &end_net, "dev", &outer])?;
+            run_ip(&["-n", &namespace, "link", "set", &outer, "up"])?;
+            run_ip(&["-n", &namespace, "route", "add", "default", "via", &gateway])?;
         }
         Ok(())
     }
@@ -157,7 +156,7 @@ impl Network {
     /// Removes all faults.
     pub fn heal(&mut self) -> Result<(), Failure> {
         for command in std::mem::take(&mut self.undo_commands) {
-            self.on_router(&command)?;
+            self.run_on_router(&command)?;
         }
         Ok(())
     }
@@ -167,36 +166,34 @@ impl Network {
     }
 
     fn add_fault(&mut self, command: &str, arguments: &str) -> Result<(), Failure> {
-        self.on_router(&format!("{command} add {arguments}"))?;
+        self.run_on_router(&format!("{command} add {arguments}"))?;
         self.undo_commands
             .push(format!("{command} del {arguments}"));
         Ok(())
     }
 
-    // RENAME on_router run_on_router
-    fn on_router(&self, command: &str) -> Result<(), Failure> {
+    fn run_on_router(&self, command: &str) -> Result<(), Failure> {
         let router = self.router();
         let mut words = vec!["netns", "exec", &router];
         words.extend(command.split(' '));
-        ip(&words)
+        run_ip(&words)
     }
 }
 
 impl Drop for Network {
     fn drop(&mut self) {
         // Ignore errors: leftovers have unique names and do not affect later runs.
-        drop(ip(&["link", "del", &self.interface_name(0, 'n')]));
-        for index in 0..self.nodes {
-            drop(ip(&["netns", "del", &self.namespace(index)]));
+        drop(run_ip(&["link", "del", &self.interface_name(0, 'n')]));
+        for index in 0..self.node_count {
+            drop(run_ip(&["netns", "del", &self.namespace(index)]));
         }
-        drop(ip(&["netns", "del", &self.router()]));
+        drop(run_ip(&["netns", "del", &self.router()]));
     }
 }
 
-// RENAME ip run_ip
-fn ip(arguments: &[&str]) -> Result<(), Failure> {
+fn run_ip(arguments: &[&str]) -> Result<(), Failure> {
     let run = Run::new("ip").args(arguments).output()?;
-    run.success()
+    run.require_success()
         .map(drop)
         .map_err(|reason| format!("ip {}: {reason}", arguments.join(" ")))
 }

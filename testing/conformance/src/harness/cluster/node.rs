@@ -89,8 +89,7 @@ impl Node {
 
     /// Returns the controller address, or an empty string for a broker-only node.
     #[must_use]
-    // RENAME controller controller_address
-    pub fn controller(&self) -> String {
+    pub fn controller_address(&self) -> String {
         let shared = self
             .spec
             .client
@@ -120,8 +119,7 @@ impl Node {
 
     /// Returns the log directory.
     #[must_use]
-    // RENAME data data_dir
-    pub fn data(&self) -> PathBuf {
+    pub fn data_dir(&self) -> PathBuf {
         self.dir.join("data")
     }
 
@@ -131,43 +129,41 @@ impl Node {
     }
 
     #[must_use]
-    // RENAME partition partition_dir
-    pub fn partition(&self, topic: &str, partition: i32) -> PathBuf {
-        self.data().join(format!("{topic}-{partition}"))
+    pub fn partition_dir(&self, topic: &str, partition: i32) -> PathBuf {
+        self.data_dir().join(format!("{topic}-{partition}"))
     }
 
     /// Returns the node's output since its first start.
     #[must_use]
     pub fn log_text(&self) -> String {
-        let bytes = std::fs::read(self.log()).unwrap_or_default();
+        let bytes = std::fs::read(self.log_path()).unwrap_or_default();
         String::from_utf8_lossy(&bytes).into_owned()
     }
 
-    // RENAME log log_path
-    fn log(&self) -> PathBuf {
+    fn log_path(&self) -> PathBuf {
         self.dir.join("node.log")
     }
 
-    // RENAME properties properties_path
-    fn properties(&self) -> PathBuf {
+    fn properties_path(&self) -> PathBuf {
         self.dir.join("server.properties")
     }
 
     /// Overwrites `server.properties`. Takes effect at the next start.
     pub fn configure(&self, settings: &str) -> Result<(), Failure> {
-        std::fs::write(self.properties(), settings).map_err(|error| error.to_string())
+        std::fs::write(self.properties_path(), settings).map_err(|error| error.to_string())
     }
 
     /// Appends a line to `server.properties`. Takes effect at the next start.
     pub fn append_setting(&self, line: &str) -> Result<(), Failure> {
-        let path = self.properties();
+        let path = self.properties_path();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
         self.configure(&format!("{text}{line}\n"))
     }
 
     /// Replaces text in `server.properties`. Takes effect at the next start.
     pub(super) fn replace_in_settings(&self, old: &str, new: &str) -> Result<(), Failure> {
-        let text = std::fs::read_to_string(self.properties()).map_err(|error| error.to_string())?;
+        let text =
+            std::fs::read_to_string(self.properties_path()).map_err(|error| error.to_string())?;
         self.configure(&text.replace(old, new))
     }
 
@@ -184,8 +180,7 @@ impl Node {
     }
 
     /// Sets an environment variable for future starts.
-    // RENAME set_variable set_env_var
-    pub fn set_variable(&mut self, name: &str, value: &str) {
+    pub fn set_env_var(&mut self, name: &str, value: &str) {
         self.environment.push((name.to_owned(), value.to_owned()));
     }
 
@@ -196,7 +191,7 @@ impl Node {
 
     /// Adds a client-only listener. Takes effect at the next start.
     pub fn add_listener(&self, name: &str, address: &str) -> Result<(), Failure> {
-        let path = self.properties();
+        let path = self.properties_path();
         let text = std::fs::read_to_string(&path).map_err(|error| error.to_string())?;
         let text = text
             .replace(
@@ -208,23 +203,26 @@ impl Node {
     }
 
     /// Formats Kafka's storage. Does nothing for Highwater, which needs no formatting.
-    // RENAME format format_storage
-    pub(crate) fn format(&self, cluster_id: &str, features: &[String]) -> Result<(), Failure> {
+    pub(crate) fn format_storage(
+        &self,
+        cluster_id: &str,
+        features: &[String],
+    ) -> Result<(), Failure> {
         let BrokerKind::Kafka(java) = &self.kind else {
             return Ok(());
         };
-        let properties = self.properties().display().to_string();
+        let properties = self.properties_path().display().to_string();
         java.run("kafka.tools.StorageTool")
             .args(["format", "-t", cluster_id, "-c", &properties])
             .args(features.iter().flat_map(|feature| ["--feature", feature]))
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map(drop)
     }
 
     /// Starts the node without waiting for it.
     pub fn spawn(&mut self) -> Result<(), Failure> {
-        let properties = self.properties().display().to_string();
+        let properties = self.properties_path().display().to_string();
         let mut run = match &self.kind {
             BrokerKind::Highwater(program) => Run::new(program).args(["server", &properties]),
             BrokerKind::Kafka(java) => java
@@ -235,7 +233,7 @@ impl Node {
             run = run.env(name, value);
         }
         let prefix: Vec<&str> = self.wrapper.iter().map(String::as_str).collect();
-        self.running = Some(run.wrapped_in(&prefix).start(&self.log())?);
+        self.running = Some(run.wrapped_in(&prefix).start(&self.log_path())?);
         self.paused = false;
         Ok(())
     }
@@ -339,8 +337,8 @@ impl Node {
         if !self.kind.is_highwater() {
             return Ok(());
         }
-        let path = self.data().join(".highwater-running");
-        let text = read(&path)?;
+        let path = self.data_dir().join(".highwater-running");
+        let text = read_file(&path)?;
         let text = String::from_utf8_lossy(&text).replace("boot.id=", "boot.id=before-");
         std::fs::write(&path, text).map_err(|error| error.to_string())
     }
@@ -349,7 +347,7 @@ impl Node {
     pub fn tear_last_batch(&self, topic: &str, partition: i32) -> Result<(), Failure> {
         let segments = self.segments(topic, partition)?;
         let path = segments.last().ok_or("there is no segment")?;
-        let bytes = read(path)?;
+        let bytes = read_file(path)?;
         // A segment may be preallocated with zeros.
         let last = bytes.iter().rposition(|byte| *byte != 0);
         let last = last.ok_or("the segment is empty")?;
@@ -360,7 +358,7 @@ impl Node {
 
     /// Returns a partition's segment files, oldest first.
     pub fn segments(&self, topic: &str, partition: i32) -> Result<Vec<PathBuf>, Failure> {
-        let dir = self.partition(topic, partition);
+        let dir = self.partition_dir(topic, partition);
         let listed =
             std::fs::read_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
         let paths = listed.flatten().map(|entry| entry.path());
@@ -375,13 +373,12 @@ impl Node {
     pub fn log_bytes(&self, topic: &str, partition: i32) -> Result<Vec<u8>, Failure> {
         let mut bytes = Vec::new();
         for path in self.segments(topic, partition)? {
-            bytes.extend(read(&path)?);
+            bytes.extend(read_file(&path)?);
         }
         Ok(bytes)
     }
 }
 
-// RENAME read read_file
-fn read(path: &Path) -> Result<Vec<u8>, Failure> {
+fn read_file(path: &Path) -> Result<Vec<u8>, Failure> {
     std::fs::read(path).map_err(|error| format!("{}: {error}", path.display()))
 }

@@ -7,8 +7,7 @@ use crate::Failure;
 
 impl Admin {
     /// Waits until the ISR of every partition of a topic contains all replicas.
-    // RENAME until_in_sync wait_until_in_sync
-    pub fn until_in_sync(&self, topic: &str, timeout: Duration) -> Result<(), Failure> {
+    pub fn wait_until_in_sync(&self, topic: &str, timeout: Duration) -> Result<(), Failure> {
         until(timeout, "all replicas are in sync", || {
             let partitions = self.topic(topic)?.partitions;
             match partitions
@@ -47,8 +46,7 @@ pub fn until<T>(
 }
 
 /// Calls `check` repeatedly for `time`, and fails on its first error.
-// RENAME throughout check_repeatedly
-pub fn throughout(
+pub fn check_repeatedly(
     time: Duration,
     mut check: impl FnMut() -> Result<(), Failure>,
 ) -> Result<(), Failure> {

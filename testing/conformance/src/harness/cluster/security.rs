@@ -9,11 +9,9 @@ use crate::harness::brokers::BrokerKind;
 use crate::harness::process::Run;
 
 /// Name of the secure listener. Clients use it, and so does replication with [`Security::SaslSsl`].
-// RENAME LISTENER SECURE_LISTENER
-pub(super) const LISTENER: &str = "SECURE";
+pub(super) const SECURE_LISTENER: &str = "SECURE";
 const SECURITY_PACKAGE: &str = "org.apache.kafka.common.security";
-// RENAME CLIENT CLIENT_USER
-const CLIENT: &str = "client";
+const CLIENT_USER: &str = "client";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Security {
@@ -43,13 +41,13 @@ impl Security {
             Self::Ssl => ("SSL,CONTROLLER:PLAINTEXT", "PLAINTEXT", String::new()),
             Self::SaslSsl => (
                 "SASL_SSL,CONTROLLER:SASL_SSL",
-                LISTENER,
+                SECURE_LISTENER,
                 sasl_settings(kind),
             ),
         };
         let (tls, _) = create_certificate(dir, hosts)?;
         Ok(format!(
-            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{LISTENER}:{protocols}\n\
+            "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,{SECURE_LISTENER}:{protocols}\n\
              inter.broker.listener.name={replication}\n\
              {tls}{sasl}"
         ))
@@ -62,8 +60,8 @@ impl Security {
             Self::Plaintext => run,
             Self::Ssl => with_truststore(run),
             Self::SaslSsl => with_truststore(run)
-                .env("CLIENT_USER", CLIENT)
-                .env("CLIENT_PASSWORD", format!("{CLIENT}-secret")),
+                .env("CLIENT_USER", CLIENT_USER)
+                .env("CLIENT_PASSWORD", format!("{CLIENT_USER}-secret")),
         }
     }
 }
@@ -75,8 +73,9 @@ fn sasl_settings(kind: &BrokerKind) -> String {
     } else {
         "PLAIN"
     };
-    let users = ["node", CLIENT];
-    let modules = [LISTENER, "CONTROLLER"].map(|listener| jaas_settings(listener, "node", &users));
+    let users = ["node", CLIENT_USER];
+    let modules =
+        [SECURE_LISTENER, "CONTROLLER"].map(|listener| jaas_settings(listener, "node", &users));
     mechanism_settings(between_nodes) + &modules.concat()
 }
 

@@ -78,8 +78,7 @@ impl NewTopic {
     }
 
     #[must_use]
-    // RENAME with with_config
-    pub fn with(mut self, name: &str, value: &str) -> Self {
+    pub fn with_config(mut self, name: &str, value: &str) -> Self {
         self.configs.push((name.to_owned(), value.to_owned()));
         self
     }
@@ -88,8 +87,7 @@ impl NewTopic {
         &self.name
     }
 
-    // RENAME request to_creatable_topic
-    pub(super) fn request(&self) -> CreatableTopic {
+    pub(super) fn to_creatable_topic(&self) -> CreatableTopic {
         let assignments = self
             .assignment
             .iter()

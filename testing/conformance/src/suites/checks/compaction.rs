@@ -30,12 +30,10 @@ const TOPIC: &str = "compacted";
 /// Keys that are overwritten repeatedly. All other records have unique keys.
 const KEYS: [&str; 3] = ["k1", "k2", "k3"];
 /// Number of updates per key in one round.
-// RENAME UPDATES UPDATES_PER_KEY
-const UPDATES: usize = 300;
+const UPDATES_PER_KEY: usize = 300;
 /// Number of filler records. Together they exceed a segment, which makes all earlier records
 /// eligible for cleaning.
-// RENAME FILLERS FILLER_COUNT
-const FILLERS: usize = 24;
+const FILLER_COUNT: usize = 24;
 const FILLER_BYTES: usize = 64 << 10;
 /// Timeout for the cleaner to compact a topic.
 const CLEAN_TIMEOUT: Duration = Duration::from_secs(120);
@@ -61,7 +59,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         } else {
             &DISABLED_FEATURES
         };
-        let broker = Broker::start_with(broker.kind().clone(), &SETTINGS, features)?;
+        let broker = Broker::start_with_features(broker.kind().clone(), &SETTINGS, features)?;
         Ok((other, broker))
     });
     let (other, mut broker) = match started {
@@ -92,7 +90,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     for (suffix, options) in dumps {
         outcomes.push(Outcome::of(
             format!("compaction: kafka-dump-log reads a cleaned .{suffix}"),
-            check_dump_log(java, &broker.data(), TOPIC, suffix, options),
+            check_dump_log(java, &broker.data_dir(), TOPIC, suffix, options),
         ));
     }
     let name = "compaction: the other kind of broker goes on with the cleaned log";
@@ -126,8 +124,8 @@ fn now() -> Timestamp {
 /// Creates a topic and waits for its leader. Kafka lists the leader in metadata before it serves
 /// requests.
 fn create_topic(broker: &Broker, topic: &str) -> Result<(), Failure> {
-    let admin = Admin::of(broker.addresses());
-    admin.create(&NewTopic::auto_assigned(topic, 1, 1))?;
+    let admin = Admin::from_addresses(broker.addresses());
+    admin.create_topic(&NewTopic::auto_assigned(topic, 1, 1))?;
     until(CLEAN_TIMEOUT, "the leader answers", || {
         admin.high_watermark(topic, 0).map(|_| Some(()))
     })
@@ -150,7 +148,7 @@ fn rejects_record_without_key(broker: &Broker) -> Result<(), Failure> {
 /// verifies what it consumes.
 fn run_compaction_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
     // The tool leaves its produced and consumed data behind in the temporary directory.
-    let dir = broker.data().with_file_name("tester");
+    let dir = broker.data_dir().with_file_name("tester");
     std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
     let option = format!("-Djava.io.tmpdir={}", dir.display());
     let run = java
@@ -159,7 +157,10 @@ fn run_compaction_tester(java: &Java, broker: &Broker) -> Result<(), Failure> {
         .args(["--bootstrap-server", &broker.bootstrap()])
         .args(["--messages", "200000", "--duplicates", "20"])
         .args(["--percent-deletes", "10", "--topics", "2", "--sleep", "5"]);
-    run.timeout_seconds(300).output()?.success().map(drop)
+    run.timeout_seconds(300)
+        .output()?
+        .require_success()
+        .map(drop)
 }
 
 /// Produces a round of updates, waits for compaction, and checks that only the latest records and
@@ -185,12 +186,12 @@ fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), F
         }
     };
     let since = now().0;
-    for update in 0..UPDATES {
+    for update in 0..UPDATES_PER_KEY {
         let mut records: Vec<_> = KEYS
             .map(|key| (key.to_owned(), Some(format!("{key} {update}"))))
             .into();
         // The first key gets occasional tombstones and ends with one.
-        if update % 7 == 0 || update + 1 == UPDATES {
+        if update % 7 == 0 || update + 1 == UPDATES_PER_KEY {
             records[0].1 = None;
         }
         records.push((format!("only-{since}-{update}"), Some("once".to_owned())));
@@ -198,7 +199,7 @@ fn run_update_round(broker: &Broker, expected: &mut LogContents) -> Result<(), F
         send(&records, codecs[update % codecs.len()])?;
     }
     let filler = "f".repeat(FILLER_BYTES);
-    for number in 0..FILLERS {
+    for number in 0..FILLER_COUNT {
         let record = (format!("filler-{since}-{number}"), Some(filler.clone()));
         send(&[record], Compression::None)?;
     }

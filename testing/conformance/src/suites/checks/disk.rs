@@ -71,10 +71,10 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         ),
     ];
     for (name, topic, suffix, options) in dumps {
-        let result = check_dump_log(java, &broker.data(), topic, suffix, options);
+        let result = check_dump_log(java, &broker.data_dir(), topic, suffix, options);
         outcomes.push(Outcome::of(format!("disk: {name}"), result));
     }
-    let snapshot = check_dump_log(java, &broker.data(), TOPIC, "snapshot", &[]);
+    let snapshot = check_dump_log(java, &broker.data_dir(), TOPIC, "snapshot", &[]);
     outcomes.push(Outcome::of(
         "disk: kafka-dump-log reads producer snapshots",
         snapshot,
@@ -104,7 +104,7 @@ fn write_test_data(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
         .run(&broker.bootstrap())
         .args(["-G", "disk-group", "-q", "-c", "5000"]);
     let run = run.args(["-X", "auto.offset.reset=earliest", TOPIC]);
-    run.output()?.success()?;
+    run.output()?.require_success()?;
     write_non_transactional(kcat, broker, "before\n")?;
     let bootstrap = broker.bootstrap();
     for (id, result) in [
@@ -124,7 +124,10 @@ fn write_test_data(kcat: &Kcat, broker: &Broker) -> Result<(), Failure> {
 fn write_non_transactional(kcat: &Kcat, broker: &Broker, line: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args(["-P", "-t", TRANSACTION_TOPIC, "-p", "0"]);
-    run.stdin(line.to_owned()).output()?.success().map(drop)
+    run.stdin(line.to_owned())
+        .output()?
+        .require_success()
+        .map(drop)
 }
 
 /// Checks that a consumer sees only committed records, and reaches the log end once the open
@@ -149,7 +152,7 @@ fn check_restart(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
 /// Checks that Highwater starts from the log directory of a Kafka broker that was formatted with
 /// [`DISABLED_FEATURES`].
 fn check_takeover_by_highwater(kcat: &Kcat, kafka: &BrokerKind) -> Result<(), Failure> {
-    let mut broker = Broker::start_with(kafka.clone(), &[], &DISABLED_FEATURES)?;
+    let mut broker = Broker::start_with_features(kafka.clone(), &[], &DISABLED_FEATURES)?;
     write_test_data(kcat, &broker)?;
     broker.stop()?;
     check_takeover(kcat, highwater()?, &broker)
@@ -222,7 +225,11 @@ pub(super) fn check_dump_log(
     let run = java
         .run("org.apache.kafka.tools.DumpLogSegments")
         .args(["--files", &list]);
-    let output = run.args(options).timeout_seconds(120).output()?.success()?;
+    let output = run
+        .args(options)
+        .timeout_seconds(120)
+        .output()?
+        .require_success()?;
     let text = output.combined_text();
     let bad = [
         "isvalid: false",

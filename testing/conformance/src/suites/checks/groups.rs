@@ -23,12 +23,15 @@ type Scenario = fn(&mut Fixture) -> Result<(), Failure>;
 
 const SCENARIOS: [(&str, Scenario); 7] = [
     ("groups-that-do-not-exist", scenarios::missing_groups),
-    ("offsets-without-members", scenarios::offsets),
+    (
+        "offsets-without-members",
+        scenarios::offsets_without_members,
+    ),
     ("joins-that-are-refused", scenarios::rejected_joins),
     ("the-life-of-a-member", scenarios::member_lifecycle),
     ("static-members", scenarios::static_members),
     ("two-members-rebalance", scenarios::rebalance),
-    ("groups-are-deleted", scenarios::deletion),
+    ("groups-are-deleted", scenarios::list_and_delete_groups),
 ];
 
 /// The connection and transcript of one scenario.
@@ -63,7 +66,7 @@ pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
                 .transcript
                 .text()
                 .replace(&topic_id.to_string(), "<the topic's id>");
-            result.and_then(|()| compare(name, &actual, broker.kind().is_highwater()))
+            result.and_then(|()| compare_with_golden(name, &actual, broker.kind().is_highwater()))
         });
         outcomes.push(Outcome::of(
             format!("wire: {}", name.replace('-', " ")),
@@ -80,8 +83,7 @@ fn golden_path(name: &str) -> PathBuf {
 }
 
 /// Compares a transcript with Kafka's, line by line.
-// RENAME compare compare_with_golden
-fn compare(name: &str, transcript: &str, is_ours: bool) -> Result<(), Failure> {
+fn compare_with_golden(name: &str, transcript: &str, is_ours: bool) -> Result<(), Failure> {
     let path = golden_path(name);
     let with_path = |error: std::io::Error| format!("{}: {error}", path.display());
     if !is_ours && std::env::var_os("UPDATE_GOLDEN").is_some() {

@@ -13,7 +13,9 @@ use crate::tools::Java;
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     match &clients.java {
         Ok(java) => {
-            let run = java.checks().args(["checks", &broker.bootstrap(), "java"]);
+            let run = java
+                .checks_program()
+                .args(["checks", &broker.bootstrap(), "java"]);
             program_outcomes("java client", run.timeout_seconds(600).output())
         }
         Err(missing) => vec![Outcome::skipped("java client", missing)],
@@ -124,7 +126,7 @@ const CHECKS: [Check<Java>; 25] = [
     },
     Check {
         name: "configs, a bad value",
-        run: bad_config,
+        run: rejects_invalid_config,
     },
     Check {
         name: "delete-records",
@@ -134,7 +136,7 @@ const CHECKS: [Check<Java>; 25] = [
         name: "log-dirs --describe",
         run: |j, b, _| {
             expect_output(
-                tool(j, b, "LogDirsCommand").args(["--describe", "--topic-list", TOPIC]),
+                tool_command(j, b, "LogDirsCommand").args(["--describe", "--topic-list", TOPIC]),
                 "\"partition\":\"tools-0\"",
             )
         },
@@ -143,7 +145,7 @@ const CHECKS: [Check<Java>; 25] = [
         name: "metadata-quorum describe --status",
         run: |j, b, _| {
             expect_output(
-                tool(j, b, "MetadataQuorumCommand").args(["describe", "--status"]),
+                tool_command(j, b, "MetadataQuorumCommand").args(["describe", "--status"]),
                 "LeaderId: ",
             )
         },
@@ -174,22 +176,21 @@ const MULTI_BROKER_CHECKS: [Check<Java>; 2] = [
     },
 ];
 
-// RENAME tool tool_command
-fn tool(java: &Java, broker: &Broker, class: &str) -> Run {
+fn tool_command(java: &Java, broker: &Broker, class: &str) -> Run {
     java.run(&format!("{TOOLS_PACKAGE}.{class}"))
         .args(["--bootstrap-server", &broker.bootstrap()])
 }
 
 fn topics_tool(java: &Java, broker: &Broker) -> Run {
-    tool(java, broker, "TopicCommand").args(["--topic", TOPIC])
+    tool_command(java, broker, "TopicCommand").args(["--topic", TOPIC])
 }
 
 fn groups_tool(java: &Java, broker: &Broker) -> Run {
-    tool(java, broker, "consumer.group.ConsumerGroupCommand")
+    tool_command(java, broker, "consumer.group.ConsumerGroupCommand")
 }
 
 fn offsets_tool(java: &Java, broker: &Broker, time: &str) -> Run {
-    tool(java, broker, "GetOffsetShell").args(["--topic", TOPIC, "--time", time])
+    tool_command(java, broker, "GetOffsetShell").args(["--topic", TOPIC, "--time", time])
 }
 
 /// Runs a tool and checks that its output contains `text`, regardless of the exit code.
@@ -204,7 +205,7 @@ fn expect_output(run: Run, text: &str) -> Result<(), Failure> {
 
 fn api_versions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     expect_output(
-        tool(java, broker, "BrokerApiVersionsCommand"),
+        tool_command(java, broker, "BrokerApiVersionsCommand"),
         "Produce(0): 0 to 13 [usable: 13]",
     )
 }
@@ -223,8 +224,8 @@ fn reassign(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failur
     let cluster = broker.cluster()?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(unique, &[&[0]]))?;
-    let directory = cluster.node(1)?.data().display().to_string();
+        .create_topic(&NewTopic::with_assignment(unique, &[&[0]]))?;
+    let directory = cluster.node(1)?.data_dir().display().to_string();
     let file = cluster.dir().join("reassign.json");
     let text = format!(
         "{{\"version\":1,\"partitions\":[{{\"topic\":\"{unique}\",\"partition\":0,\"replicas\":\
@@ -267,7 +268,7 @@ fn unregister(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
         let run = tool(["unregister", &unregister], &bootstrap);
         expect_output(run, &format!("Broker {id} is no longer registered"))?;
         let listed = tool(["list-endpoints", "--include-fenced-brokers"], &bootstrap);
-        let listed = listed.output()?.success()?.text();
+        let listed = listed.output()?.require_success()?.text();
         let begins_with = |line: &&str| line.split_whitespace().next() == Some(&id);
         expect(
             listed.lines().find(begins_with).is_none(),
@@ -300,7 +301,7 @@ fn add_partitions(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failu
     topics_tool(java, broker)
         .args(["--alter", "--partitions", "5"])
         .output()?
-        .success()
+        .require_success()
         .map(drop)
 }
 
@@ -315,7 +316,7 @@ fn console_produce(
     count: usize,
     extra_args: &[&str],
 ) -> Result<(), Failure> {
-    let run = tool(java, broker, "ConsoleProducer").args(["--topic", topic]);
+    let run = tool_command(java, broker, "ConsoleProducer").args(["--topic", topic]);
     let run = run.args([
         "--reader-property",
         "parse.key=true",
@@ -325,13 +326,16 @@ fn console_produce(
     run.args(extra_args)
         .stdin(lines(count))
         .output()?
-        .success()
+        .require_success()
         .map(drop)
 }
 
 fn count_distinct_values(java: &Java, broker: &Broker, topic: &str) -> Result<usize, Failure> {
-    let run =
-        tool(java, broker, "consumer.ConsoleConsumer").args(["--topic", topic, "--from-beginning"]);
+    let run = tool_command(java, broker, "consumer.ConsoleConsumer").args([
+        "--topic",
+        topic,
+        "--from-beginning",
+    ]);
     let text = run.args(["--timeout-ms", "8000"]).output()?.text();
     let mut values: Vec<&str> = text.lines().filter(|line| line.starts_with('v')).collect();
     values.sort_unstable();
@@ -355,7 +359,10 @@ fn check_offset_sum(
     time: &str,
     expected: i64,
 ) -> Result<(), Failure> {
-    let text = offsets_tool(java, broker, time).output()?.success()?.text();
+    let text = offsets_tool(java, broker, time)
+        .output()?
+        .require_success()?
+        .text();
     let offset = |line: &str| {
         line.rsplit(':')
             .next()
@@ -369,8 +376,11 @@ fn check_offset_sum(
 }
 
 fn console_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let run =
-        tool(java, broker, "consumer.ConsoleConsumer").args(["--topic", TOPIC, "--from-beginning"]);
+    let run = tool_command(java, broker, "consumer.ConsoleConsumer").args([
+        "--topic",
+        TOPIC,
+        "--from-beginning",
+    ]);
     let run = run.args([
         "--group",
         "tools-group",
@@ -386,7 +396,7 @@ fn describe_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failu
     let output = groups_tool(java, broker)
         .args(["--describe", "--group", "tools-group"])
         .output()?
-        .success()?;
+        .require_success()?;
     let text = output.text();
     let rows: Vec<Vec<&str>> = text
         .lines()
@@ -406,7 +416,7 @@ fn reset_group(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure>
     let output = run
         .args(["--group", "tools-group", "--execute"])
         .output()?
-        .success()?;
+        .require_success()?;
     let text = output.text();
     let moved = text
         .lines()
@@ -445,8 +455,7 @@ fn alter_and_describe_configs(java: &Java, broker: &mut Broker, _: &str) -> Resu
     )
 }
 
-// RENAME bad_config rejects_invalid_config
-fn bad_config(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
+fn rejects_invalid_config(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
     let change = ["--alter", "--add-config", "cleanup.policy=nonsense"];
     expect_output(
         config_tool(java, broker).args(change),
@@ -455,11 +464,11 @@ fn bad_config(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> 
 }
 
 fn delete_records(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure> {
-    let file = broker.data().with_file_name("delete-records.json");
+    let file = broker.data_dir().with_file_name("delete-records.json");
     let text =
         "{\"partitions\":[{\"topic\":\"tools\",\"partition\":0,\"offset\":10}],\"version\":1}";
     std::fs::write(&file, text).map_err(|error| error.to_string())?;
-    let run = tool(java, broker, "DeleteRecordsCommand")
+    let run = tool_command(java, broker, "DeleteRecordsCommand")
         .args(["--offset-json-file"])
         .args([file]);
     expect_output(run, "low_watermark: 10")
@@ -485,7 +494,7 @@ fn producer_perf(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failur
 }
 
 fn verifiable_round_trip(java: &Java, broker: &mut Broker, unique: &str) -> Result<(), Failure> {
-    let run = tool(java, broker, "VerifiableProducer").args([
+    let run = tool_command(java, broker, "VerifiableProducer").args([
         "--topic",
         unique,
         "--max-messages",
@@ -496,8 +505,12 @@ fn verifiable_round_trip(java: &Java, broker: &mut Broker, unique: &str) -> Resu
         text.contains("\"acked\":5000"),
         "not all records were acknowledged",
     )?;
-    let run =
-        tool(java, broker, "VerifiableConsumer").args(["--topic", unique, "--group-id", unique]);
+    let run = tool_command(java, broker, "VerifiableConsumer").args([
+        "--topic",
+        unique,
+        "--group-id",
+        unique,
+    ]);
     let run = run.args(["--max-messages", "5000", "--reset-policy", "earliest"]);
     let text = run.timeout_seconds(40).output()?.text();
     let count = |line: &str| {
@@ -512,13 +525,13 @@ fn delete_topic(java: &Java, broker: &mut Broker, _: &str) -> Result<(), Failure
     topics_tool(java, broker)
         .args(["--delete"])
         .output()?
-        .success()?;
+        .require_success()?;
     let end = std::time::Instant::now() + std::time::Duration::from_secs(20);
     loop {
-        let text = tool(java, broker, "TopicCommand")
+        let text = tool_command(java, broker, "TopicCommand")
             .args(["--list"])
             .output()?
-            .success()?
+            .require_success()?
             .text();
         if !text.lines().any(|line| line == TOPIC) {
             return Ok(());

@@ -36,7 +36,7 @@ pub(super) fn smoke(kcat: &Kcat, broker: &mut Broker) -> Vec<Outcome> {
 const CHECKS: [Check<Kcat>; 15] = [
     Check {
         name: "metadata lists the broker",
-        run: metadata,
+        run: check_metadata,
     },
     Check {
         name: "produce and consume, none",
@@ -64,15 +64,15 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "acks=0",
-        run: |k, b, t| with_acks(k, b, t, "0"),
+        run: |k, b, t| produce_with_acks(k, b, t, "0"),
     },
     Check {
         name: "acks=1",
-        run: |k, b, t| with_acks(k, b, t, "1"),
+        run: |k, b, t| produce_with_acks(k, b, t, "1"),
     },
     Check {
         name: "keys, headers and null values",
-        run: record_fields,
+        run: check_record_fields,
     },
     Check {
         name: "reading ends at the end of an empty partition",
@@ -84,7 +84,7 @@ const CHECKS: [Check<Kcat>; 15] = [
     },
     Check {
         name: "reading from an offset, and the last ones",
-        run: from_offset,
+        run: consume_from_offset,
     },
     Check {
         name: "a group consumes and comes back",
@@ -112,7 +112,10 @@ pub(crate) fn produce(
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic])
         .args(settings);
-    run.stdin(text).output().and_then(Output::success).map(drop)
+    run.stdin(text)
+        .output()
+        .and_then(Output::require_success)
+        .map(drop)
 }
 
 fn consumer_command(kcat: &Kcat, broker: &Broker, topic: &str) -> Run {
@@ -123,19 +126,18 @@ fn consumer_command(kcat: &Kcat, broker: &Broker, topic: &str) -> Run {
 pub(crate) fn consume(kcat: &Kcat, broker: &Broker, topic: &str) -> Result<String, Failure> {
     Ok(consumer_command(kcat, broker, topic)
         .output()?
-        .success()?
+        .require_success()?
         .text())
 }
 
-// RENAME sorted sorted_lines
-fn sorted(text: &str) -> Vec<&str> {
+fn sorted_lines(text: &str) -> Vec<&str> {
     let mut lines: Vec<&str> = text.lines().collect();
     lines.sort_unstable();
     lines
 }
 
 fn expect_same_lines(actual: &str, expected: &str) -> Result<(), Failure> {
-    let (actual, expected_lines) = (sorted(actual), sorted(expected));
+    let (actual, expected_lines) = (sorted_lines(actual), sorted_lines(expected));
     expect(
         actual == expected_lines,
         format!(
@@ -146,14 +148,13 @@ fn expect_same_lines(actual: &str, expected: &str) -> Result<(), Failure> {
     )
 }
 
-// RENAME metadata check_metadata
-fn metadata(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn check_metadata(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     produce(kcat, broker, topic, "x\n", &[])?;
     let text = kcat
         .run(&broker.bootstrap())
         .args(["-L"])
         .output()?
-        .success()?
+        .require_success()?
         .text();
     let addresses = broker.addresses();
     expect(
@@ -190,15 +191,14 @@ fn idempotent_round_trip(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Resul
         "-X",
         "batch.num.messages=100",
     ]);
-    run.stdin(text.as_str()).output()?.success()?;
+    run.stdin(text.as_str()).output()?.require_success()?;
     expect(
         consume(kcat, broker, topic)? == text,
         "the consumed records differ in content or order",
     )
 }
 
-// RENAME with_acks produce_with_acks
-fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
+fn produce_with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<(), Failure> {
     let text = number_lines(0, 1000);
     // Create the topic first, because an unacknowledged record for a missing topic may be lost.
     produce(kcat, broker, topic, "first\n", &["acks=all"])?;
@@ -213,15 +213,16 @@ fn with_acks(kcat: &Kcat, broker: &Broker, topic: &str, acks: &str) -> Result<()
     }
 }
 
-// RENAME record_fields check_record_fields
-fn record_fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn check_record_fields(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat.run(&broker.bootstrap());
     let run = run.args([
         "-P", "-t", topic, "-p", "0", "-K", ":", "-Z", "-H", "a=1", "-H", "b=2",
     ]);
-    run.stdin("key:value\nempty:\n").output()?.success()?;
+    run.stdin("key:value\nempty:\n")
+        .output()?
+        .require_success()?;
     let run = consumer_command(kcat, broker, topic).args(["-f", "%k|%S|%h\n"]);
-    let actual = run.output()?.success()?.text();
+    let actual = run.output()?.require_success()?.text();
     expect(
         actual == "key|5|a=1,b=2\nempty|-1|a=1,b=2\n",
         format!("got {actual:?}"),
@@ -232,11 +233,11 @@ fn empty_partition(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), 
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
-    run.stdin("only\n").output()?.success()?;
+    run.stdin("only\n").output()?.require_success()?;
     let run =
         kcat.run(&broker.bootstrap())
             .args(["-C", "-t", topic, "-p", "1", "-o", "beginning", "-e"]);
-    let output = run.timeout_seconds(20).output()?.success()?;
+    let output = run.timeout_seconds(20).output()?.require_success()?;
     expect(output.stdout.is_empty(), "an empty partition has records")?;
     expect(
         output.combined_text().contains("Reached end of topic"),
@@ -248,14 +249,14 @@ fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
-    run.stdin(number_lines(0, 10)).output()?.success()?;
+    run.stdin(number_lines(0, 10)).output()?.require_success()?;
     let offset = |time: &str| -> Result<String, Failure> {
         let query = format!("{topic}:0:{time}");
         let output = kcat
             .run(&broker.bootstrap())
             .args(["-Q", "-t", &query])
             .output()?
-            .success()?;
+            .require_success()?;
         Ok(output
             .text()
             .rsplit(' ')
@@ -272,17 +273,18 @@ fn offsets_by_timestamp(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result
     )
 }
 
-// RENAME from_offset consume_from_offset
-fn from_offset(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
+fn consume_from_offset(kcat: &Kcat, broker: &mut Broker, topic: &str) -> Result<(), Failure> {
     let run = kcat
         .run(&broker.bootstrap())
         .args(["-P", "-t", topic, "-p", "0"]);
-    run.stdin(number_lines(0, 100)).output()?.success()?;
+    run.stdin(number_lines(0, 100))
+        .output()?
+        .require_success()?;
     for (start, first) in [("40", 40), ("-5", 95), ("beginning", 0)] {
         let run = kcat
             .run(&broker.bootstrap())
             .args(["-C", "-t", topic, "-p", "0", "-e", "-q"]);
-        let actual = run.args(["-o", start]).output()?.success()?.text();
+        let actual = run.args(["-o", start]).output()?.require_success()?.text();
         expect(
             actual == number_lines(first, 100),
             format!("from {start}: {} lines", actual.lines().count()),
@@ -303,7 +305,7 @@ fn group_resumes_from_commit(kcat: &Kcat, broker: &mut Broker, topic: &str) -> R
             "session.timeout.ms=6000",
             topic,
         ]);
-        Ok(run.output()?.success()?.text())
+        Ok(run.output()?.require_success()?.text())
     };
     produce(kcat, broker, topic, &number_lines(0, 100), &[])?;
     expect_same_lines(&member("100")?, &number_lines(0, 100))?;

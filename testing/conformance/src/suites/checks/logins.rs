@@ -9,20 +9,17 @@ use crate::report::Outcome;
 use crate::target;
 use crate::tools::{self, Java, Missing};
 
-// RENAME PLAIN PLAIN_MODULE
-const PLAIN: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
-// RENAME SCRAM SCRAM_MODULE
-const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule required";
+const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const USER: &str = "alice";
 const PASSWORD: &str = "alice-secret";
-// RENAME OAUTH OAUTH_MODULE
-const OAUTH: &str = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
-const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", BEARER];
+const OAUTH_MODULE: &str =
+    "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required";
+const MECHANISMS: &[&str] = &["PLAIN", "SCRAM-SHA-256", "SCRAM-SHA-512", OAUTH_MECHANISM];
 /// Prefix of the JVM properties (`.urls`, `.files`) that list the URLs and files allowed in OAuth
 /// settings.
 const ALLOW_LIST_PROPERTY: &str = "org.apache.kafka.sasl.oauthbearer.allowed";
-// RENAME BEARER OAUTH_MECHANISM
-const BEARER: &str = "OAUTHBEARER";
+const OAUTH_MECHANISM: &str = "OAUTHBEARER";
 /// Maximum length of client output in a failure message.
 const MAX_OUTPUT_CHARS: usize = 300;
 
@@ -49,7 +46,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         for mechanism in MECHANISMS {
             let forged = server.forged_token();
             let passwords = match *mechanism {
-                BEARER => [
+                OAUTH_MECHANISM => [
                     (&*server.token, "IN", "a token"),
                     (&forged, "REFUSED", "a forged token"),
                 ],
@@ -79,15 +76,16 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
 
 fn start_sasl_broker(template: &Broker, server: &AuthorizationServer) -> Result<Broker, Failure> {
     let plain = format!(
-        "listener.name.plaintext.plain.sasl.jaas.config={PLAIN} username=\"admin\" \
+        "listener.name.plaintext.plain.sasl.jaas.config={PLAIN_MODULE} username=\"admin\" \
          password=\"admin-secret\" user_admin=\"admin-secret\" user_{USER}=\"{PASSWORD}\";"
     );
-    let scram_setting =
-        |hash: &str| format!("listener.name.plaintext.scram-sha-{hash}.sasl.jaas.config={SCRAM};");
+    let scram_setting = |hash: &str| {
+        format!("listener.name.plaintext.scram-sha-{hash}.sasl.jaas.config={SCRAM_MODULE};")
+    };
     let mechanism_settings = [
         scram_setting("256"),
         scram_setting("512"),
-        format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={OAUTH};"),
+        format!("listener.name.plaintext.oauthbearer.sasl.jaas.config={OAUTH_MODULE};"),
         "listener.name.plaintext.oauthbearer.sasl.server.callback.handler.class=org.apache.kafka.\
          common.security.oauthbearer.OAuthBearerValidatorCallbackHandler"
             .to_owned(),
@@ -115,18 +113,18 @@ fn start_sasl_broker(template: &Broker, server: &AuthorizationServer) -> Result<
 
 /// Writes a Java client properties file and returns its path.
 fn write_client_config(broker: &Broker, mechanism: &str, user: &str, password: &str) -> String {
-    let path = broker.data().with_file_name("client.properties");
+    let path = broker.data_dir().with_file_name("client.properties");
     let secret = match mechanism {
-        BEARER => {
+        OAUTH_MECHANISM => {
             let token = token_file(broker);
             drop(std::fs::write(&token, password));
             format!(
-                "{OAUTH};\nsasl.oauthbearer.token.endpoint.url=file://{token}\n\
+                "{OAUTH_MODULE};\nsasl.oauthbearer.token.endpoint.url=file://{token}\n\
                  sasl.login.callback.handler.class=org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginCallbackHandler"
             )
         }
-        "PLAIN" => format!("{PLAIN} username=\"{user}\" password=\"{password}\";"),
-        _ => format!("{SCRAM} username=\"{user}\" password=\"{password}\";"),
+        "PLAIN" => format!("{PLAIN_MODULE} username=\"{user}\" password=\"{password}\";"),
+        _ => format!("{SCRAM_MODULE} username=\"{user}\" password=\"{password}\";"),
     };
     let text = format!(
         "security.protocol=SASL_PLAINTEXT\nsasl.mechanism={mechanism}\nsasl.jaas.config={secret}\n"
@@ -137,7 +135,7 @@ fn write_client_config(broker: &Broker, mechanism: &str, user: &str, password: &
 }
 
 fn token_file(broker: &Broker) -> String {
-    let path = broker.data().with_file_name("token");
+    let path = broker.data_dir().with_file_name("token");
     path.display().to_string()
 }
 
@@ -151,7 +149,7 @@ fn create_scram_users(java: &Java, broker: &Broker) -> Result<(), Failure> {
             .args(["--entity-name", USER, "--alter", "--add-config"])
             .args([format!("{mechanism}=[password={PASSWORD}]")])
             .output()?
-            .success()?;
+            .require_success()?;
     }
     Ok(())
 }

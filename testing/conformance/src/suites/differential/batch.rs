@@ -13,22 +13,22 @@ use super::context::Producer;
 use crate::Failure;
 
 /// Byte positions of the CRC and of the first byte that it covers.
-// RENAME CHECKSUM_AT CRC_POSITION
-const CHECKSUM_AT: usize = 17;
-// RENAME CHECKSUM_DATA_AT CRC_DATA_POSITION
-const CHECKSUM_DATA_AT: usize = 21;
-// RENAME BASE_TIMESTAMP_AT BASE_TIMESTAMP_POSITION
-const BASE_TIMESTAMP_AT: usize = 27;
-// RENAME MAX_TIMESTAMP_AT MAX_TIMESTAMP_POSITION
-const MAX_TIMESTAMP_AT: usize = 35;
+const CRC_POSITION: usize = 17;
+const CRC_DATA_POSITION: usize = 21;
+const BASE_TIMESTAMP_POSITION: usize = 27;
+const MAX_TIMESTAMP_POSITION: usize = 35;
 /// Byte position of the producer ID, which is followed by the epoch and base sequence.
-// RENAME PRODUCER_AT PRODUCER_ID_POSITION
-const PRODUCER_AT: usize = 43;
+const PRODUCER_ID_POSITION: usize = 43;
 /// Library name of Kafka's Java client.
-// RENAME JAVA JAVA_CLIENT
-const JAVA: &str = "java";
+const JAVA_CLIENT: &str = "java";
 /// Client libraries with captured batches. Each has its own encoders.
-pub(crate) const LIBRARIES: [&str; 5] = [JAVA, "librdkafka", "kafka-python", "sarama", "franz-go"];
+pub(crate) const LIBRARIES: [&str; 5] = [
+    JAVA_CLIENT,
+    "librdkafka",
+    "kafka-python",
+    "sarama",
+    "franz-go",
+];
 
 /// The compression codec of a batch and the encoder that applies it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -78,7 +78,7 @@ impl BatchSpec {
     #[must_use]
     pub(crate) fn record_count(&self) -> i32 {
         match self.codec {
-            Codec::WrittenBy(JAVA, _) => 200,
+            Codec::WrittenBy(JAVA_CLIENT, _) => 200,
             Codec::WrittenBy(..) => 20,
             _ => i32::try_from(self.records.len()).unwrap_or(i32::MAX),
         }
@@ -97,7 +97,7 @@ impl BatchSpec {
         };
         if let Some((producer, sequence)) = producer {
             let fields = bytes
-                .get_mut(PRODUCER_AT..)
+                .get_mut(PRODUCER_ID_POSITION..)
                 .ok_or("a batch without records")?;
             let mut fields = fields;
             fields.put_i64(producer.id);
@@ -107,7 +107,7 @@ impl BatchSpec {
         }
         match self.defect {
             None => {}
-            Some(Defect::WrongChecksum) => bytes[CHECKSUM_AT] ^= 1,
+            Some(Defect::WrongChecksum) => bytes[CRC_POSITION] ^= 1,
             Some(Defect::Truncated) => bytes.truncate(bytes.len() - 1),
             Some(Defect::Duplicated) => bytes = [&bytes[..], &bytes[..]].concat(),
             Some(Defect::Empty) => bytes.clear(),
@@ -188,15 +188,15 @@ fn compress_with(plain: &[u8], codec: Compression) -> std::io::Result<Vec<u8>> {
 }
 
 fn update_crc(batch: &mut [u8]) {
-    let checksum = crc32c::crc32c(batch.get(CHECKSUM_DATA_AT..).unwrap_or_default());
-    if let Some(field) = batch.get_mut(CHECKSUM_AT..CHECKSUM_DATA_AT) {
+    let checksum = crc32c::crc32c(batch.get(CRC_DATA_POSITION..).unwrap_or_default());
+    if let Some(field) = batch.get_mut(CRC_POSITION..CRC_DATA_POSITION) {
         field.copy_from_slice(&checksum.to_be_bytes());
     }
 }
 
 fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failure> {
     let path = crate::root().join(match library {
-        JAVA => format!("crates/formats/records/tests/golden/{codec}-200.bin"),
+        JAVA_CLIENT => format!("crates/formats/records/tests/golden/{codec}-200.bin"),
         _ => format!("testing/conformance/golden/batches/{library}-{codec}.bin"),
     });
     let mut bytes = std::fs::read(&path).map_err(|error| format!("{}: {error}", path.display()))?;
@@ -206,8 +206,8 @@ fn captured_batch(library: &str, codec: &str, now: i64) -> Result<Vec<u8>, Failu
     }
     // Shift the header timestamps to `now` so that retention does not delete the segment. Records
     // store only deltas.
-    let newest = read_timestamp(&bytes, MAX_TIMESTAMP_AT);
-    for at in [BASE_TIMESTAMP_AT, MAX_TIMESTAMP_AT] {
+    let newest = read_timestamp(&bytes, MAX_TIMESTAMP_POSITION);
+    for at in [BASE_TIMESTAMP_POSITION, MAX_TIMESTAMP_POSITION] {
         let moved = read_timestamp(&bytes, at) + now - newest;
         if let Some(field) = bytes.get_mut(at..at + 8) {
             field.copy_from_slice(&moved.to_be_bytes());

@@ -10,7 +10,7 @@ use kafka_protocol::messages::{
 };
 
 use super::connection::RawConnection;
-use super::context::{RunContext, TOPICS};
+use super::context::{RunContext, TOPIC_COUNT};
 use super::normalization::normalize;
 use super::requests::{encode_frame, request};
 use super::response::{Exchange, RequestOutcome, decode, to_tree, update_context};
@@ -18,8 +18,7 @@ use super::spec::{Corruption, RequestSpec, Step};
 use crate::Failure;
 
 /// Placeholder for a response to a corrupted request that cannot be decoded.
-// RENAME OTHER_VERSION UNDECODABLE_RESPONSE
-const OTHER_VERSION: &str = "an answer of another version";
+const UNDECODABLE_RESPONSE: &str = "an answer of another version";
 
 /// The clients' connections, keyed by client number and broker index, and their shared context.
 pub(crate) struct Clients {
@@ -166,13 +165,13 @@ impl Clients {
         ) {
             (Err(result), _) => result,
             // Decoding with the wrong version could allocate an unbounded amount of memory.
-            (Ok(_), None) => RequestOutcome::Unreadable(OTHER_VERSION.to_owned()),
+            (Ok(_), None) => RequestOutcome::Unreadable(UNDECODABLE_RESPONSE.to_owned()),
             (Ok(frame), Some(version)) => match decode(spec.key(), version, frame) {
                 Ok(response) => {
                     RequestOutcome::Message(normalize(to_tree(response), &self.context))
                 }
                 // The decoding error depends on cluster-specific IDs, so it is not compared.
-                Err(_) => RequestOutcome::Unreadable(OTHER_VERSION.to_owned()),
+                Err(_) => RequestOutcome::Unreadable(UNDECODABLE_RESPONSE.to_owned()),
             },
         };
         Ok(vec![Exchange {
@@ -213,7 +212,7 @@ impl Clients {
 
     /// Fetches the IDs of this run's existing topics from the first broker.
     pub(crate) fn refresh_topic_ids(&mut self) -> Result<(), Failure> {
-        let names = (0..TOPICS).map(|number| {
+        let names = (0..TOPIC_COUNT).map(|number| {
             MetadataRequestTopic::default().with_name(Some(TopicName(self.context.topic(number))))
         });
         let request = MetadataRequest::default()
@@ -228,7 +227,7 @@ impl Clients {
         for topic in response.topics.iter().filter(|topic| topic.error_code == 0) {
             let matches_topic =
                 |number: &u8| topic.name == Some(TopicName(self.context.topic(*number)));
-            if let Some(number) = (0..TOPICS).find(matches_topic) {
+            if let Some(number) = (0..TOPIC_COUNT).find(matches_topic) {
                 self.context
                     .topics
                     .insert(number, topic.topic_id.to_string());

@@ -17,13 +17,11 @@ use crate::clients::partition::{produce, read};
 use crate::clients::wire::Connection;
 use crate::harness::cluster::{Admin, NewTopic, until};
 
-// RENAME BATCHES UPDATE_BATCHES
-const BATCHES: usize = 60;
+const UPDATE_BATCHES: usize = 60;
 const KEYS: usize = 25;
 /// The filler records together exceed a minimum-size segment, which makes all earlier records
 /// eligible for cleaning.
-// RENAME FILLERS FILLER_COUNT
-const FILLERS: i64 = 3;
+const FILLER_COUNT: i64 = 3;
 const FILLER_BYTES: usize = 600_000;
 /// Timeout for the cleaner to compact the log.
 const CLEAN_TIMEOUT: Duration = Duration::from_secs(120);
@@ -36,17 +34,17 @@ impl Clients {
         let topic = format!("{}compacted", self.context.prefix);
         // The first broker has the only replica.
         let address = self.brokers.first().ok_or("no broker")?.to_string();
-        let admin = Admin::of(self.brokers.iter().map(ToString::to_string).collect());
+        let admin = Admin::from_addresses(self.brokers.iter().map(ToString::to_string).collect());
         let codec = random.choose(&["producer", "producer", "uncompressed", "gzip", "zstd"]);
         let new = NewTopic::with_assignment(&topic, &[&[0]])
-            .with("cleanup.policy", "compact")
-            .with("segment.bytes", "1048576")
-            .with("min.cleanable.dirty.ratio", "0")
-            .with("compression.type", codec);
-        admin.create(&new)?;
+            .with_config("cleanup.policy", "compact")
+            .with_config("segment.bytes", "1048576")
+            .with_config("min.cleanable.dirty.ratio", "0")
+            .with_config("compression.type", codec);
+        admin.create_topic(&new)?;
         let mut connection = Connection::open(&address)?;
         let mut codes = Vec::new();
-        for number in 0..BATCHES {
+        for number in 0..UPDATE_BATCHES {
             let batch = random_update_batch(
                 random,
                 self.context.now + i64::try_from(number).unwrap_or(0),
@@ -54,7 +52,7 @@ impl Clients {
             codes.push(produce(&mut connection, &topic, batch)?);
         }
         let end = read(&address, &topic, Offset(0), |_| {})?;
-        for number in 0..FILLERS {
+        for number in 0..FILLER_COUNT {
             let filler: Vec<u8> = (0..FILLER_BYTES / 8)
                 .flat_map(|_| random.next().to_be_bytes())
                 .collect();
@@ -78,7 +76,7 @@ impl Clients {
                 Ok(is_clean.then_some(remaining))
             },
         )?;
-        admin.delete(&topic)?;
+        admin.delete_topic(&topic)?;
         let codes = codes.into_iter().map(Value::leaf).collect();
         let result = Value::fields([
             ("error_codes", Value::List(codes)),
@@ -98,8 +96,8 @@ fn random_update_batch(random: &mut Random, now: i64) -> bytes::Bytes {
     for _ in 0..=random.below(5) {
         let key = format!("key-{}", random.below(KEYS));
         let value = "v".repeat(random.below(300));
-        let key = (!random.percent(1)).then_some(key.as_bytes());
-        let value = (!random.percent(15)).then_some(value.as_bytes());
+        let key = (!random.chance_percent(1)).then_some(key.as_bytes());
+        let value = (!random.chance_percent(15)).then_some(value.as_bytes());
         batch.append(Timestamp(now), key, value, &[(b"header", None)]);
     }
     batch.build()

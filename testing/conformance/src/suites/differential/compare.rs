@@ -183,15 +183,14 @@ fn compare_values(request: &str, path: &str, pair: (&Value, &Value), diffs: &mut
 /// Returns whether the array at `path` is keyed by name. For configs, API versions and features,
 /// one side may have more entries than the other.
 fn is_keyed_by_name(path: &str) -> bool {
-    // RENAME NAMED KEYED_ARRAYS
-    const NAMED: [&str; 4] = [
+    const KEYED_ARRAYS: [&str; 4] = [
         "configs",
         "api_keys",
         "supported_features",
         "finalized_features",
     ];
     let field = path.rsplit('.').next().unwrap_or_default();
-    NAMED.contains(&field)
+    KEYED_ARRAYS.contains(&field)
 }
 
 /// Indexes elements by their first non-empty field (a topic has either a name or an ID). Returns

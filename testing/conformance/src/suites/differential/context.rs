@@ -9,8 +9,7 @@ use super::spec::{MemberRef, PartitionRef};
 
 /// Number of topics that a sequence creates. Higher topic numbers refer to missing or invalid
 /// topics.
-// RENAME TOPICS TOPIC_COUNT
-pub(crate) const TOPICS: u8 = 3;
+pub(crate) const TOPIC_COUNT: u8 = 3;
 /// Number of transactional IDs that a sequence uses.
 pub(crate) const TRANSACTIONAL_IDS: u8 = 2;
 /// Topic number that maps to a topic that never exists.
@@ -18,8 +17,7 @@ pub(crate) const MISSING_TOPIC: u8 = 7;
 /// Topic number that maps to an invalid name.
 pub(crate) const INVALID_TOPIC: u8 = 8;
 /// Topic number that maps to an empty name.
-// RENAME NAMELESS_TOPIC EMPTY_NAME_TOPIC
-pub(crate) const NAMELESS_TOPIC: u8 = 9;
+pub(crate) const EMPTY_NAME_TOPIC: u8 = 9;
 /// Name of a topic that all runs share. One of its configs is updated as a barrier: a broker that
 /// reports the new value has applied all earlier metadata changes.
 pub(crate) const MARKER_TOPIC: &str = "marker";
@@ -93,7 +91,7 @@ impl RunContext {
     pub(crate) fn topic(&self, number: u8) -> StrBytes {
         let name = match number {
             INVALID_TOPIC => "not a name".to_owned(),
-            NAMELESS_TOPIC => String::new(),
+            EMPTY_NAME_TOPIC => String::new(),
             _ => format!("{}t{number}", self.prefix),
         };
         StrBytes::from_string(name)

@@ -22,8 +22,7 @@ use crate::harness::cluster::until;
 /// Error code of the response that assigns a new member its ID.
 const MEMBER_ID_REQUIRED: i16 = 79;
 /// First client number reserved for group membership requests.
-// RENAME FIRST_CLIENT FIRST_MEMBER_CLIENT
-const FIRST_CLIENT: u8 = 100;
+const FIRST_MEMBER_CLIENT: u8 = 100;
 /// Timeout for the coordinator to process a JoinGroup request.
 const JOIN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
 /// Timeout for the coordinator to expire a silent member.
@@ -221,7 +220,8 @@ impl Clients {
             .with_group_id(GroupId(self.context.group(group)))
             .with_member_id(StrBytes::from_string(id.to_owned()));
         let request = RequestKind::LeaveGroup(request);
-        self.call(group, ApiKey::LeaveGroup, 2, &request).map(drop)
+        self.call_coordinator(group, ApiKey::LeaveGroup, 2, &request)
+            .map(drop)
     }
 
     fn member_connection(&mut self, member_ref: MemberRef) -> Result<RawConnection, Failure> {
@@ -266,7 +266,7 @@ impl Clients {
             .with_generation_id(member.generation)
             .with_member_id(StrBytes::from_string(member.id));
         let request = RequestKind::Heartbeat(request);
-        let result = self.call(member_ref.group, ApiKey::Heartbeat, 2, &request)?;
+        let result = self.call_coordinator(member_ref.group, ApiKey::Heartbeat, 2, &request)?;
         Ok(matches!(result, ResponseKind::Heartbeat(result) if result.error_code != 0))
     }
 
@@ -278,7 +278,7 @@ impl Clients {
         let id = GroupId(self.context.group(group));
         let request = DescribeGroupsRequest::default().with_groups(vec![id]);
         let request = RequestKind::DescribeGroups(request);
-        let result = self.call(group, ApiKey::DescribeGroups, 4, &request)?;
+        let result = self.call_coordinator(group, ApiKey::DescribeGroups, 4, &request)?;
         let ResponseKind::DescribeGroups(result) = result else {
             return Err("no groups".to_owned());
         };
@@ -286,8 +286,7 @@ impl Clients {
         Ok(members.map(|member| member.member_id.to_string()).collect())
     }
 
-    // RENAME call call_coordinator
-    fn call(
+    fn call_coordinator(
         &mut self,
         group: u8,
         key: ApiKey,
@@ -295,9 +294,9 @@ impl Clients {
         request: &RequestKind,
     ) -> Result<ResponseKind, Failure> {
         let broker = self.coordinator(group)?;
-        let mut connection = self.take_connection(FIRST_CLIENT, broker)?;
+        let mut connection = self.take_connection(FIRST_MEMBER_CLIENT, broker)?;
         let result = connection.call(key, version, request);
-        self.release_connection(FIRST_CLIENT, broker, connection);
+        self.release_connection(FIRST_MEMBER_CLIENT, broker, connection);
         result
     }
 
@@ -307,10 +306,10 @@ impl Clients {
             return Ok(0);
         }
         let request = FindCoordinatorRequest::default().with_key(self.context.group(group));
-        let mut connection = self.take_connection(FIRST_CLIENT, 0)?;
+        let mut connection = self.take_connection(FIRST_MEMBER_CLIENT, 0)?;
         let request = RequestKind::FindCoordinator(request);
         let result = connection.call(ApiKey::FindCoordinator, 3, &request)?;
-        self.release_connection(FIRST_CLIENT, 0, connection);
+        self.release_connection(FIRST_MEMBER_CLIENT, 0, connection);
         let ResponseKind::FindCoordinator(result) = result else {
             return Err("no coordinator".to_owned());
         };
@@ -323,7 +322,7 @@ impl Clients {
 /// Returns the member's client number. Each member needs its own connection, because JoinGroup
 /// blocks until the others rejoin.
 fn client_number(member_ref: MemberRef) -> u8 {
-    FIRST_CLIENT + 1 + member_ref.group * 10 + member_ref.index
+    FIRST_MEMBER_CLIENT + 1 + member_ref.group * 10 + member_ref.index
 }
 
 fn member_from_response(response: &JoinGroupResponse) -> Member {

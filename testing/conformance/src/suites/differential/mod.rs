@@ -138,10 +138,8 @@ struct ClusterPair {
     kafka: ClusterUnderTest,
     highwater: ClusterUnderTest,
     intended: IntendedDifferences,
-    // RENAME runs run_count
-    runs: usize,
-    // RENAME now now_ms
-    now: i64,
+    run_count: usize,
+    now_ms: i64,
     /// Whether any broker config was altered since the clusters started.
     is_reconfigured: bool,
 }
@@ -161,12 +159,12 @@ pub fn run(
 ) -> Result<Summary, Failure> {
     let mut pair = ClusterPair::start(kafka, highwater, options.topology)?;
     let supported = pair.highwater.supported_apis()?;
-    check_covered(&supported)?;
+    check_api_coverage(&supported)?;
     let deadline = options.time.map(|time| Instant::now() + time);
     let mut summary = Summary::default();
     let mut seed = options.seed;
     loop {
-        let steps = generator::sequence(seed, options.topology);
+        let steps = generator::generate_sequence(seed, options.topology);
         let is_supported = |at: &usize| {
             let key = steps.get(*at).map(Step::key);
             key.is_some_and(|key| key.is_none_or(|key| supported.contains(&(key as i16))))
@@ -195,8 +193,7 @@ pub fn run(
 }
 
 /// Checks that the generator covers every API that Highwater supports.
-// RENAME check_covered check_api_coverage
-fn check_covered(supported: &[i16]) -> Result<(), Failure> {
+fn check_api_coverage(supported: &[i16]) -> Result<(), Failure> {
     let covered = generator::covered_api_keys();
     let is_missing = |key: &&i16| !covered.contains(key) && !UNENCODABLE_APIS.contains(key);
     let missing: Vec<&i16> = supported.iter().filter(is_missing).collect();
@@ -308,8 +305,8 @@ impl ClusterPair {
             kafka: ClusterUnderTest::new(Cluster::start(kafka, &with_features)?)?,
             highwater: ClusterUnderTest::new(Cluster::start(highwater, &layout)?)?,
             intended: IntendedDifferences::read()?,
-            runs: 0,
-            now: i64::try_from(now).unwrap_or(0),
+            run_count: 0,
+            now_ms: i64::try_from(now).unwrap_or(0),
             is_reconfigured: false,
         })
     }
@@ -317,11 +314,11 @@ impl ClusterPair {
     /// Runs the chosen steps on both clusters and compares the responses, up to and including the
     /// first step with an unintended difference.
     fn compare(&mut self, steps: &[Step], chosen: &[usize]) -> Result<Comparison, Failure> {
-        self.runs += 1;
+        self.run_count += 1;
         // Fixed-length names keep byte positions in requests the same across runs.
         let (prefix, now) = (
-            format!("{}{:06}.", normalization::RUN_PREFIX, self.runs),
-            self.now,
+            format!("{}{:06}.", normalization::RUN_PREFIX, self.run_count),
+            self.now_ms,
         );
         let steps: Vec<&Step> = chosen.iter().filter_map(|step| steps.get(*step)).collect();
         let mut specs = steps.iter().filter_map(|step| step.spec());

@@ -203,14 +203,13 @@ fn normalize_leaf(name: &str, text: String, context: &RunContext) -> String {
 /// Masks a broker-generated UUID, alone or as a suffix:
 /// `client-01234567-89ab-4def-8123-456789abcdef`.
 fn mask_uuid(text: &str) -> String {
-    // RENAME LENGTH UUID_LENGTH
-    const LENGTH: usize = 36;
+    const UUID_LENGTH: usize = 36;
     let (name, end) = text
         .strip_suffix('"')
         .map_or((text, ""), |name| (name, "\""));
     let parts = name
         .len()
-        .checked_sub(LENGTH)
+        .checked_sub(UUID_LENGTH)
         .and_then(|at| name.split_at_checked(at));
     match parts {
         Some((before, uuid)) if is_generated_uuid(uuid) => format!("{before}<uuid>{end}"),

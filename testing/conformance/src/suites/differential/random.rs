@@ -24,8 +24,7 @@ impl Random {
     }
 
     /// Returns `true` with a probability of `percent` percent.
-    // RENAME percent chance_percent
-    pub(crate) fn percent(&mut self, percent: usize) -> bool {
+    pub(crate) fn chance_percent(&mut self, percent: usize) -> bool {
         self.below(100) < percent
     }
 
@@ -36,7 +35,7 @@ impl Random {
 
     /// Returns an element of `usual`, or of `rare` in 8 % of calls.
     pub(crate) fn choose_mostly<T: Clone>(&mut self, usual: &[T], rare: &[T]) -> T {
-        match self.percent(8) {
+        match self.chance_percent(8) {
             true => self.choose(rare),
             false => self.choose(usual),
         }

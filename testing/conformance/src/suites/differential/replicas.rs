@@ -21,25 +21,21 @@ const RETRIABLE_ERRORS: [i16; 2] = [1, 78];
 /// Request versions that identify topics by name and allow fetching from followers.
 const LIST_OFFSETS_VERSION: i16 = 5;
 const FETCH_VERSION: i16 = 12;
-// RENAME CLIENT POLLING_CLIENT
-const CLIENT: u8 = 99;
+const POLLING_CLIENT: u8 = 99;
 
 /// A broker's ListOffsets result for one partition.
 struct LatestOffset {
     partition: PartitionRef,
     error: i16,
-    // RENAME end end_offset
-    end: i64,
+    end_offset: i64,
 }
 
 /// The log start offset and high watermark that a broker reports for one partition.
 struct LogRange {
     partition: PartitionRef,
     error: i16,
-    // RENAME start log_start_offset
-    start: i64,
-    // RENAME watermark high_watermark
-    watermark: i64,
+    log_start_offset: i64,
+    high_watermark: i64,
 }
 
 impl Clients {
@@ -59,7 +55,7 @@ impl Clients {
             for LatestOffset {
                 partition: partition_ref,
                 error,
-                end,
+                end_offset: end,
             } in self.latest_offsets(broker)?
             {
                 match error {
@@ -75,8 +71,8 @@ impl Clients {
             for LogRange {
                 partition: partition_ref,
                 error,
-                start,
-                watermark,
+                log_start_offset: start,
+                high_watermark: watermark,
             } in self.log_ranges(broker, &ends)?
             {
                 let is_same = error == 0
@@ -120,7 +116,7 @@ impl Clients {
                     results.push(LatestOffset {
                         partition: partition_ref,
                         error: partition.error_code,
-                        end: partition.offset,
+                        end_offset: partition.offset,
                     });
                 }
             }
@@ -161,8 +157,8 @@ impl Clients {
                     results.push(LogRange {
                         partition: partition_ref,
                         error: partition.error_code,
-                        start: partition.log_start_offset,
-                        watermark: partition.high_watermark,
+                        log_start_offset: partition.log_start_offset,
+                        high_watermark: partition.high_watermark,
                     });
                 }
             }
@@ -176,10 +172,10 @@ impl Clients {
         version: i16,
         spec: &RequestSpec,
     ) -> Result<ResponseKind, Failure> {
-        let request = request(spec, version, CLIENT, &self.context)?;
-        let mut connection = self.take_connection(CLIENT, broker)?;
+        let request = request(spec, version, POLLING_CLIENT, &self.context)?;
+        let mut connection = self.take_connection(POLLING_CLIENT, broker)?;
         let response = connection.call(spec.key(), version, &request);
-        self.release_connection(CLIENT, broker, connection);
+        self.release_connection(POLLING_CLIENT, broker, connection);
         response
     }
 

@@ -61,7 +61,7 @@ impl ClusterUnderTest {
         let brokers: Result<Vec<SocketAddr>, _> = brokers.collect();
         let brokers = brokers.map_err(|error| error.to_string())?;
         let admin = cluster.admin();
-        admin.create(&NewTopic::with_assignment(MARKER_TOPIC, &[&[0]]))?;
+        admin.create_topic(&NewTopic::with_assignment(MARKER_TOPIC, &[&[0]]))?;
         until(SETTLE_TIMEOUT, "groups have coordinators", || {
             admin.coordinator(MARKER_TOPIC).map(Some)
         })?;
@@ -69,8 +69,8 @@ impl ClusterUnderTest {
             transactions::coordinators_ready(&brokers)
         })?;
         if brokers.len() > 1 {
-            place_coordinators(&cluster, CONSUMER_OFFSETS)?;
-            place_coordinators(&cluster, TRANSACTION_STATE)?;
+            reassign_internal_topic(&cluster, CONSUMER_OFFSETS)?;
+            reassign_internal_topic(&cluster, TRANSACTION_STATE)?;
         }
         until(SETTLE_TIMEOUT, "the coordinators have loaded", || {
             let transactions = transactions::coordinators_ready(&brokers)?;
@@ -79,7 +79,7 @@ impl ClusterUnderTest {
         // Each broker must get a block of producer IDs from the controller before it can assign
         // one.
         for broker in &brokers {
-            Admin::of(vec![broker.to_string()]).allocate_producer_id()?;
+            Admin::from_addresses(vec![broker.to_string()]).allocate_producer_id()?;
         }
         Ok(Self {
             cluster,
@@ -229,8 +229,7 @@ impl ClusterUnderTest {
 }
 
 /// Reassigns an internal topic so that its partitions have the same leaders in both clusters.
-// RENAME place_coordinators reassign_internal_topic
-fn place_coordinators(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
+fn reassign_internal_topic(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
     const ASSIGNMENTS: [[i32; 3]; 4] = [[0, 1, 2], [1, 2, 0], [2, 0, 1], [0, 1, 2]];
     let admin = cluster.admin();
     let moves: Vec<(i32, &[i32])> = (0..)

@@ -39,8 +39,7 @@ pub(super) fn suite(kind: &BrokerKind) -> Vec<Outcome> {
     ]
 }
 
-// RENAME start start_broker
-fn start(kind: &BrokerKind, setting: &str) -> Result<Broker, Failure> {
+fn start_broker(kind: &BrokerKind, setting: &str) -> Result<Broker, Failure> {
     // Remove deleted logs almost immediately.
     let settings = [
         "log.segment.delete.delay.ms=100",
@@ -51,7 +50,7 @@ fn start(kind: &BrokerKind, setting: &str) -> Result<Broker, Failure> {
     ];
     let broker = Broker::start_on_small_disk(kind.clone(), &settings, DISK_BYTES)?;
     for topic in ["kept", "dropped"] {
-        admin(&broker).create(&NewTopic::auto_assigned(topic, 1, 1))?;
+        admin(&broker).create_topic(&NewTopic::auto_assigned(topic, 1, 1))?;
     }
     Ok(broker)
 }
@@ -95,7 +94,7 @@ fn check_record_count(broker: &Broker, topic: &str, accepted: i64) -> Result<(),
 }
 
 fn rejects_writes_then_recovers(kind: &BrokerKind) -> Result<(), Failure> {
-    let mut broker = start(kind, "")?;
+    let mut broker = start_broker(kind, "")?;
     let value = vec![b'v'; RECORD_BYTES];
     for _ in 0..4 {
         if produce(&broker, "kept", &value)? != 0 {
@@ -106,19 +105,19 @@ fn rejects_writes_then_recovers(kind: &BrokerKind) -> Result<(), Failure> {
     let kept = 4 + produce_until_full(&broker, "kept")?;
     // Metadata operations and reads still work.
     let admin = admin(&broker);
-    admin.create(&NewTopic::auto_assigned("made-while-full", 1, 1))?;
-    admin.delete("made-while-full")?;
+    admin.create_topic(&NewTopic::auto_assigned("made-while-full", 1, 1))?;
+    admin.delete_topic("made-while-full")?;
     admin.topic("kept")?;
     check_record_count(&broker, "dropped", dropped)?;
     check_record_count(&broker, "kept", kept)?;
-    admin.delete("dropped")?;
+    admin.delete_topic("dropped")?;
     wait_until_writable(&broker, "kept")?;
     check_record_count(&broker, "kept", kept + 1)?;
     broker.stop()
 }
 
 fn survives_without_reserve(kind: &BrokerKind) -> Result<(), Failure> {
-    let mut broker = start(kind, "highwater.disk.reserve.bytes=0")?;
+    let mut broker = start_broker(kind, "highwater.disk.reserve.bytes=0")?;
     let filler = private_log_dir(&broker)?.join("filler");
     let written = std::fs::write(&filler, vec![0; FILLER_BYTES]);
     written.map_err(|error| format!("{}: {error}", filler.display()))?;
@@ -140,7 +139,7 @@ fn survives_without_reserve(kind: &BrokerKind) -> Result<(), Failure> {
 /// Returns the path of the log directory in the broker's private mount namespace.
 fn private_log_dir(broker: &Broker) -> Result<PathBuf, Failure> {
     let id = broker.process_id().ok_or("the broker does not run")?;
-    let data = broker.data();
+    let data = broker.data_dir();
     let below_root = data.strip_prefix("/").map_err(|error| error.to_string())?;
     Ok(PathBuf::from(format!("/proc/{id}/root")).join(below_root))
 }

@@ -23,8 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 struct MissingFilesCase {
     name: &'static str,
     /// Selects the paths to remove, relative to the log directory.
-    // RENAME removes should_remove
-    removes: fn(&str) -> bool,
+    should_remove: fn(&str) -> bool,
     /// Fragments that the startup error must contain. Empty if the broker must start.
     expected_error: &'static [&'static str],
 }
@@ -34,17 +33,17 @@ const METADATA_DIR: &str = "__cluster_metadata-0";
 const CASES: [MissingFilesCase; 6] = [
     MissingFilesCase {
         name: "meta.properties",
-        removes: |path| path == "meta.properties",
+        should_remove: |path| path == "meta.properties",
         expected_error: &["meta.properties", "restore the file"],
     },
     MissingFilesCase {
         name: "the directory of the metadata log",
-        removes: |path| path == METADATA_DIR,
+        should_remove: |path| path == METADATA_DIR,
         expected_error: &[METADATA_DIR, "from a backup"],
     },
     MissingFilesCase {
         name: "all files of the metadata log, but not its vote",
-        removes: |path| {
+        should_remove: |path| {
             let mut parts = path.split('/');
             parts.next() == Some(METADATA_DIR)
                 && parts.next().is_some_and(|name| !name.contains("-state"))
@@ -53,12 +52,12 @@ const CASES: [MissingFilesCase; 6] = [
     },
     MissingFilesCase {
         name: "the vote of the controller",
-        removes: |path| path.ends_with("quorum-state") || path.ends_with("voter-state"),
+        should_remove: |path| path.ends_with("quorum-state") || path.ends_with("voter-state"),
         expected_error: &[],
     },
     MissingFilesCase {
         name: "all checkpoints and markers",
-        removes: |path| {
+        should_remove: |path| {
             !path.contains('/')
                 && (path.ends_with("-checkpoint")
                     || path.starts_with(".kafka")
@@ -68,7 +67,9 @@ const CASES: [MissingFilesCase; 6] = [
     },
     MissingFilesCase {
         name: "everything beside the segments of the partitions",
-        removes: |path| path.starts_with(TOPIC) && path.contains('/') && !path.ends_with(".log"),
+        should_remove: |path| {
+            path.starts_with(TOPIC) && path.contains('/') && !path.ends_with(".log")
+        },
         expected_error: &[],
     },
 ];
@@ -106,7 +107,7 @@ pub(super) fn suite(kind: &BrokerKind) -> Vec<Outcome> {
 
 fn start_with_records(kind: &BrokerKind, settings: &[&str]) -> Result<Broker, Failure> {
     let broker = Broker::start(kind.clone(), settings)?;
-    admin(&broker).create(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
+    admin(&broker).create_topic(&NewTopic::auto_assigned(TOPIC, 1, 1))?;
     for _ in 0..RECORDS {
         let code = produce(&broker, TOPIC, &[b'v'; 1000])?;
         if code != 0 {
@@ -121,10 +122,10 @@ fn check_loss(broker: &mut Broker, loss: &MissingFilesCase, killed: bool) -> Res
         true => broker.kill(),
         false => broker.stop()?,
     }
-    let data = broker.data();
+    let data = broker.data_dir();
     let before = read_segments(&data)?;
     let aside = data.with_extension("aside");
-    let removed = move_aside(&data, &aside, loss.removes)?;
+    let removed = move_aside(&data, &aside, loss.should_remove)?;
     if removed.is_empty() {
         return Err("no files matched".to_owned());
     }
@@ -158,7 +159,7 @@ fn check_loss(broker: &mut Broker, loss: &MissingFilesCase, killed: bool) -> Res
 /// snapshot. After a restart it would have no other voter to recover the log from.
 fn repairs_corruption(kind: &BrokerKind) -> Result<(), Failure> {
     let mut broker = start_with_records(kind, &["highwater.scrub.interval.ms=1000"])?;
-    let directory = broker.data().join(METADATA_DIR);
+    let directory = broker.data_dir().join(METADATA_DIR);
     let corrupt = || -> std::io::Result<()> {
         let path = directory.join("00000000000000000000.log");
         let file = fs::File::options().read(true).write(true).open(path)?;

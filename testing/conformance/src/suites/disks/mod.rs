@@ -31,7 +31,7 @@ pub fn suite(kind: &BrokerKind) -> Vec<Outcome> {
 }
 
 fn admin(broker: &Broker) -> Admin {
-    Admin::of(broker.addresses())
+    Admin::from_addresses(broker.addresses())
 }
 
 /// Produces one record and returns the error code.

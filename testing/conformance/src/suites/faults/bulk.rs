@@ -6,7 +6,7 @@
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
-use super::{Case, Context, Group, summary_or_failure};
+use super::{CaseGroup, Context, FaultCase, summary_or_failure};
 use crate::Failure;
 use crate::clients::stream::Digest;
 use crate::clients::{Worker, require};
@@ -14,7 +14,7 @@ use crate::harness::brokers::Broker;
 use crate::harness::cluster::Store;
 use crate::tools;
 
-const GROUP: Group = Group {
+const GROUP: CaseGroup = CaseGroup {
     name: "bulk",
     description: "An idempotent kcat producer sends 220 MB of text, and a broker is killed \
                   halfway. Kafka's console consumer and franz-go must read the same lines, and \
@@ -33,15 +33,15 @@ const PRODUCER_SETTINGS: [&str; 5] = [
     "queue.buffering.max.kbytes=65536",
 ];
 
-pub(super) fn cases() -> [Case; 2] {
+pub(super) fn cases() -> [FaultCase; 2] {
     [
-        Case::new(
+        FaultCase::new(
             GROUP,
             "one-broker",
             "the only broker is killed",
             |context| run(context, Broker::start(context.kind.clone(), &[])?),
         ),
-        Case::new(
+        FaultCase::new(
             GROUP,
             "three-brokers",
             "the cluster has three brokers",
@@ -68,7 +68,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
         .run(&bootstrap)
         .args(["-P", "-E", "-t", TOPIC, "-p", "0"])
         .args(PRODUCER_SETTINGS.iter().flat_map(|setting| ["-X", setting]));
-    let mut producer = Worker::start(produce, &broker.data().with_file_name("producer.log"))?;
+    let mut producer = Worker::start(produce, &broker.data_dir().with_file_name("producer.log"))?;
     let sent = send_lines(producer.take_input()?, &mut broker)?;
     producer.finish(Duration::from_secs(240))?;
 
@@ -93,7 +93,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
     let query = kcat
         .run(&bootstrap)
         .args(["-Q", "-t", &format!("{TOPIC}:0:-1")]);
-    let end_offset = query.output()?.success()?.text();
+    let end_offset = query.output()?.require_success()?.text();
     if !end_offset.trim().ends_with(&format!(" {count}")) {
         problems.push(format!("the log ends at {}", end_offset.trim()));
     }
@@ -102,7 +102,7 @@ fn run(context: &Context<'_>, mut broker: Broker) -> Result<String, Failure> {
 
 /// Writes numbered lines of the data set, and kills and restarts the broker halfway.
 fn send_lines(input: impl Write, broker: &mut Broker) -> Result<Digest, Failure> {
-    let paths = tools::data_set();
+    let paths = tools::text_corpus_files();
     let texts = require(&paths)?
         .iter()
         .filter_map(|path| std::fs::read(path).ok());

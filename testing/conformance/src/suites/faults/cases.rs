@@ -9,33 +9,32 @@ use super::plan::Setup::{FakeClocks, Flushed, HostNames, SmallDisks, SmallSegmen
 use super::plan::{Plan, at, now, plan};
 use super::write_gap::{self, Failover, Library, Tuning};
 use super::{
-    Case, Context, Group, Summary, bulk, chaos, endurance, overload, scenarios, transfers,
+    CaseGroup, Context, FaultCase, Summary, bulk, chaos, endurance, overload, scenarios, transfers,
 };
 use crate::Failure;
 use crate::harness::cluster::Store::{self, Quorum, Zookeeper};
 
 #[rustfmt::skip]
-// RENAME CHAOS CHAOS_PLANS
-const CHAOS: &[Plan] = &[
+const CHAOS_PLANS: &[Plan] = &[
     plan("kill-leader", Other, &[now(Leader, Kill)]),
     plan("kill-leader-controller", Leader, &[now(Leader, Kill)]),
     plan("kill-follower", Other, &[now(Follower, Kill)]),
     plan("kill-follower-controller", Follower, &[now(Follower, Kill)]),
-    plan("kill-two", Other, &[now(Leader, Kill), now(Follower, Kill)]).outage(),
-    plan("kill-followers", Leader, &[now(Follower, Kill), now(Other, Kill)]).outage(),
-    plan("kill-all", Other, &[now(Leader, Kill), now(Follower, Kill), now(Other, Kill)]).outage(),
+    plan("kill-two", Other, &[now(Leader, Kill), now(Follower, Kill)]).allow_outage(),
+    plan("kill-followers", Leader, &[now(Follower, Kill), now(Other, Kill)]).allow_outage(),
+    plan("kill-all", Other, &[now(Leader, Kill), now(Follower, Kill), now(Other, Kill)]).allow_outage(),
     plan("kill-all-flushed", Other, &[
         now(Leader, Kill), now(Follower, Kill), now(Other, Kill),
-    ]).on(Flushed).outage(),
-    plan("kill-leader-flushed", Leader, &[now(Leader, Kill)]).on(Flushed),
+    ]).with_setup(Flushed).allow_outage(),
+    plan("kill-leader-flushed", Leader, &[now(Leader, Kill)]).with_setup(Flushed),
     plan("restart-leader-thrice", Other, &[
         now(Leader, KillAndRestart), at(2500, Leader, KillAndRestart),
         at(5000, Leader, KillAndRestart),
-    ]).outage(),
+    ]).allow_outage(),
     plan("restart-all-in-a-row", Other, &[
         now(Leader, KillAndRestart), at(2500, Follower, KillAndRestart),
         at(5000, Other, KillAndRestart),
-    ]).outage(),
+    ]).allow_outage(),
     plan("stop-leader", Other, &[now(Leader, Stop)]),
     plan("stop-leader-controller", Leader, &[now(Leader, Stop)]),
     plan("stop-follower", Other, &[now(Follower, Stop)]),
@@ -43,17 +42,17 @@ const CHAOS: &[Plan] = &[
     plan("pause-leader-controller", Leader, &[now(Leader, Pause)]),
     plan("pause-follower", Other, &[now(Follower, Pause)]),
     plan("pause-follower-controller", Follower, &[now(Follower, Pause)]),
-    plan("pause-two", Other, &[now(Leader, Pause), now(Follower, Pause)]).outage(),
+    plan("pause-two", Other, &[now(Leader, Pause), now(Follower, Pause)]).allow_outage(),
     plan("pause-all", Other, &[
         now(Leader, Pause), now(Follower, Pause), now(Other, Pause),
-    ]).outage(),
+    ]).allow_outage(),
     plan("isolate-leader", Other, &[now(Leader, Isolate)]),
     plan("isolate-leader-controller", Leader, &[now(Leader, Isolate)]),
     plan("isolate-follower", Other, &[now(Follower, Isolate)]),
     plan("isolate-follower-controller", Follower, &[now(Follower, Isolate)]),
     plan("isolate-all", Other, &[
         now(Leader, Isolate), now(Follower, Isolate), now(Other, Isolate),
-    ]).outage(),
+    ]).allow_outage(),
     plan("bridge-controller", Other, &[now(Leader, PartitionFrom(Follower))]),
     plan("bridge-follower", Leader, &[now(Leader, PartitionFrom(Other))]),
     plan("bridge-leader", Leader, &[now(Follower, PartitionFrom(Other))]),
@@ -72,34 +71,34 @@ const CHAOS: &[Plan] = &[
     plan("leader-unheard-by-follower", Other, &[now(Leader, DropPacketsTo(Follower))]),
     plan("leader-unheard-by-controller", Other, &[now(Leader, DropPacketsTo(Other))]),
     plan("controller-unheard-by-leader", Other, &[now(Other, DropPacketsTo(Leader))]),
-    plan("full-disk-leader", Other, &[now(Leader, FillDisk)]).on(SmallDisks),
-    plan("full-disk-follower", Other, &[now(Follower, FillDisk)]).on(SmallDisks),
-    plan("flush-fails-leader", Other, &[now(Leader, FailFlushes)]).on(Flushed),
-    plan("flush-fails-follower", Other, &[now(Follower, FailFlushes)]).on(Flushed),
-    plan("flush-fails-leader-two-disks", Other, &[now(Leader, FailFlushes)]).on(TwoDisks),
-    plan("slow-flushes-leader", Other, &[now(Leader, SlowFlushes(100))]).on(Flushed).outage(),
-    plan("slow-flushes-follower", Other, &[now(Follower, SlowFlushes(100))]).on(Flushed).outage(),
+    plan("full-disk-leader", Other, &[now(Leader, FillDisk)]).with_setup(SmallDisks),
+    plan("full-disk-follower", Other, &[now(Follower, FillDisk)]).with_setup(SmallDisks),
+    plan("flush-fails-leader", Other, &[now(Leader, FailFlushes)]).with_setup(Flushed),
+    plan("flush-fails-follower", Other, &[now(Follower, FailFlushes)]).with_setup(Flushed),
+    plan("flush-fails-leader-two-disks", Other, &[now(Leader, FailFlushes)]).with_setup(TwoDisks),
+    plan("slow-flushes-leader", Other, &[now(Leader, SlowFlushes(100))]).with_setup(Flushed).allow_outage(),
+    plan("slow-flushes-follower", Other, &[now(Follower, SlowFlushes(100))]).with_setup(Flushed).allow_outage(),
     plan("slow-flushes-controller", Other, &[now(Other, SlowFlushes(1000))]),
-    plan("corrupt-follower", Other, &[now(Follower, CorruptLog)]).on(SmallSegments),
-    plan("corrupt-leader", Other, &[now(Leader, CorruptLog)]).on(SmallSegments),
-    plan("clock-ahead-leader", Other, &[now(Leader, ShiftClock("+2d"))]).on(FakeClocks),
-    plan("clock-back-leader", Other, &[now(Leader, ShiftClock("-2d"))]).on(FakeClocks),
+    plan("corrupt-follower", Other, &[now(Follower, CorruptLog)]).with_setup(SmallSegments),
+    plan("corrupt-leader", Other, &[now(Leader, CorruptLog)]).with_setup(SmallSegments),
+    plan("clock-ahead-leader", Other, &[now(Leader, ShiftClock("+2d"))]).with_setup(FakeClocks),
+    plan("clock-back-leader", Other, &[now(Leader, ShiftClock("-2d"))]).with_setup(FakeClocks),
     plan("clock-ahead-follower-controller", Follower, &[
         now(Follower, ShiftClock("+2d")),
-    ]).on(FakeClocks),
+    ]).with_setup(FakeClocks),
     plan("clocks-apart", Other, &[
         now(Leader, ShiftClock("+2d")), now(Follower, ShiftClock("-2d")),
-    ]).on(FakeClocks),
+    ]).with_setup(FakeClocks),
     plan("kill-leader-follower-paused", Other, &[
         now(Follower, Pause), at(2000, Leader, Kill),
-    ]).outage(),
+    ]).allow_outage(),
     plan("kill-leader-after-isolated", Other, &[now(Leader, Isolate), at(4000, Leader, Kill)]),
     plan("kill-leader-full-follower", Other, &[
         now(Follower, FillDisk), at(2000, Leader, Kill),
-    ]).on(SmallDisks).outage(),
+    ]).with_setup(SmallDisks).allow_outage(),
     plan("kill-follower-slow-leader", Other, &[
         now(Leader, SlowFlushes(50)), at(2000, Follower, Kill),
-    ]).on(Flushed).outage(),
+    ]).with_setup(Flushed).allow_outage(),
 ];
 
 #[rustfmt::skip]
@@ -108,14 +107,14 @@ const CHAOS_ON_ZOOKEEPER: &[Plan] = &[
     plan("zk-kill-leader-controller", Leader, &[now(Leader, Kill)]),
     plan("zk-kill-all", Other, &[
         now(Leader, Kill), now(Follower, Kill), now(Other, Kill),
-    ]).outage(),
+    ]).allow_outage(),
     plan("zk-pause-leader", Other, &[now(Leader, Pause)]),
     plan("zk-isolate-leader-controller", Leader, &[now(Leader, Isolate)]),
     plan("zk-kill-ensemble-leader", Other, &[now(Leader, KillZookeeperLeader)]),
     plan("zk-kill-ensemble", Other, &[now(Leader, KillAllZookeepers)]),
     plan("zk-kill-ensemble-and-leader", Other, &[
         now(Leader, KillAllZookeepers), at(2000, Leader, Kill),
-    ]).outage(),
+    ]).allow_outage(),
 ];
 
 /// The chaos cases that run by default. They take about ten minutes.
@@ -138,13 +137,11 @@ pub(super) const DEFAULT_CHAOS_CASES: [&str; 16] = [
     "detects-diverged-replica",
 ];
 
-// RENAME SMOKE SMOKE_CASES
-pub(super) const SMOKE: [&str; 2] = ["concurrent-clients", "zk-leader-killed"];
+pub(super) const SMOKE_CASES: [&str; 2] = ["concurrent-clients", "zk-leader-killed"];
 
 /// The chaos plans that leave a majority of the nodes healthy. They also run in the `partial`
 /// group.
-// RENAME HEALTHY_MAJORITY HEALTHY_MAJORITY_PLANS
-const HEALTHY_MAJORITY: [&str; 21] = [
+const HEALTHY_MAJORITY_PLANS: [&str; 21] = [
     "kill-leader",
     "kill-leader-controller",
     "kill-follower",
@@ -172,25 +169,25 @@ const HEALTHY_MAJORITY: [&str; 21] = [
 const PARTIAL_FAILURES: &[Plan] = &[
     plan("very-slow-flushes-leader", Other, &[now(Leader, SlowFlushes(1000))]),
     plan("hung-disk-leader", Other, &[now(Leader, HangFlushes)]),
-    plan("hung-disk-leader-flushed", Other, &[now(Leader, HangFlushes)]).on(Flushed),
-    plan("hung-disk-follower-flushed", Other, &[now(Follower, HangFlushes)]).on(Flushed),
-    plan("hung-disk-leader-controller", Leader, &[now(Leader, HangFlushes)]).on(Flushed),
+    plan("hung-disk-leader-flushed", Other, &[now(Leader, HangFlushes)]).with_setup(Flushed),
+    plan("hung-disk-follower-flushed", Other, &[now(Follower, HangFlushes)]).with_setup(Flushed),
+    plan("hung-disk-leader-controller", Leader, &[now(Leader, HangFlushes)]).with_setup(Flushed),
     plan("leader-without-followers", Other, &[
         now(Leader, BlockFetchesOf(Follower)), now(Leader, BlockFetchesOf(Other)),
     ]),
     plan("slow-link-follower", Other, &[now(Follower, SlowLink(8))]),
     plan("replace-leader", Other, &[
         now(Leader, ReplaceHost), at(8000, Leader, ElectPreferred),
-    ]).on(HostNames),
+    ]).with_setup(HostNames),
     plan("dead-name-server-and-controller", Leader, &[
         now(Leader, SilenceNameServer), at(1000, Leader, Kill),
-    ]).on(HostNames),
+    ]).with_setup(HostNames),
     plan("slow-flushes-and-dead-controller", Leader, &[
         now(Follower, SlowFlushes(300)), now(Other, SlowFlushes(300)), at(1000, Leader, Kill),
     ]),
     plan("full-and-isolated-leader", Other, &[
         now(Leader, FillDisk), at(500, Leader, Isolate),
-    ]).on(SmallDisks),
+    ]).with_setup(SmallDisks),
 ];
 
 /// The failover benchmarks. The two numbers in each row limit the median and the maximum write gap,
@@ -203,8 +200,7 @@ const PARTIAL_FAILURES: &[Plan] = &[
 /// Slow faults have fewer repetitions. Runs with Kafka or with untuned clients also have fewer, and
 /// the limits do not apply to them.
 #[rustfmt::skip]
-// RENAME FAILOVER FAILOVER_BENCHMARKS
-const FAILOVER: &[Failover] = &[
+const FAILOVER_BENCHMARKS: &[Failover] = &[
     Failover::new(plan("kill-leader", Other, &[now(Leader, Kill)]), 300, 1000)
         .with_repetitions([20, 5], [5, 1]),
     Failover::new(plan("kill-leader-controller", Leader, &[now(Leader, Kill)]), 300, 1000)
@@ -212,15 +208,15 @@ const FAILOVER: &[Failover] = &[
     Failover::new(plan("kill-follower", Other, &[now(Follower, Kill)]), 300, 1000)
         .with_repetitions([20, 5], [5, 1]),
     Failover::new(plan("pause-leader", Other, &[now(Leader, Pause)]), 3300, 3300)
-        .on_zookeeper(6800),
+        .with_zookeeper_limit(6800),
     Failover::new(plan("pause-follower", Other, &[now(Follower, Pause)]), 3300, 3300)
-        .on_zookeeper(6800),
+        .with_zookeeper_limit(6800),
     Failover::new(plan("pause-leader-controller", Leader, &[now(Leader, Pause)]), 4800, 4800)
-        .on_zookeeper(6800),
+        .with_zookeeper_limit(6800),
     Failover::new(plan("isolate-leader", Other, &[now(Leader, Isolate)]), 3300, 3300)
-        .on_zookeeper(6800),
+        .with_zookeeper_limit(6800),
     Failover::new(plan("isolate-leader-controller", Leader, &[now(Leader, Isolate)]), 4800, 4800)
-        .on_zookeeper(6800),
+        .with_zookeeper_limit(6800),
     Failover::new(plan("stop-leader", Other, &[now(Leader, Stop)]), 100, 100)
         .with_repetitions([20, 5], [3, 1]).without_errors(),
     Failover::new(plan("rolling-restart", Other, &[now(Leader, RollingRestart)]), 100, 100)
@@ -235,7 +231,7 @@ const MANY_PARTITIONS: Failover = Failover::new(
     1000,
     1000,
 )
-.on_zookeeper(3000)
+.with_zookeeper_limit(3000)
 .with_repetitions([3, 0], [0, 0]);
 
 /// The faults that every client library must survive.
@@ -248,9 +244,9 @@ const CLIENT_FAULTS: [Plan; 3] = [
     ]),
 ];
 
-impl Case {
+impl FaultCase {
     pub(super) fn new<S: Into<Summary>>(
-        group: Group,
+        group: CaseGroup,
         name: &str,
         description: impl ToString,
         check: impl Fn(&Context<'_>) -> Result<S, Failure> + 'static,
@@ -270,24 +266,23 @@ impl Case {
         self
     }
 
-    // RENAME sabotage with_sabotage
-    pub(super) fn sabotage(mut self, description: &'static str) -> Self {
+    pub(super) fn with_sabotage(mut self, description: &'static str) -> Self {
         self.sabotage = Some(description);
         self
     }
 }
 
 /// Returns every case, ordered by group.
-pub(super) fn all() -> Vec<Case> {
+pub(super) fn all() -> Vec<FaultCase> {
     let mut cases = scenarios::cases();
     cases.extend(chaos_cases());
     cases.extend(failover_cases());
-    let shared = CHAOS
+    let shared = CHAOS_PLANS
         .iter()
-        .filter(|plan| HEALTHY_MAJORITY.contains(&plan.name));
+        .filter(|plan| HEALTHY_MAJORITY_PLANS.contains(&plan.name));
     cases.extend(shared.chain(PARTIAL_FAILURES).map(|plan| {
         let check = |context: &Context<'_>| write_gap::partial_failure(context, plan);
-        Case::new(write_gap::PARTIAL_FAILURES, plan.name, plan, check)
+        FaultCase::new(write_gap::PARTIAL_FAILURES, plan.name, plan, check)
     }));
     cases.extend(client_cases());
 
@@ -296,20 +291,20 @@ pub(super) fn all() -> Vec<Case> {
     cases
 }
 
-fn chaos_cases() -> Vec<Case> {
+fn chaos_cases() -> Vec<FaultCase> {
     let mut cases = Vec::new();
-    for (store, plans) in [(Quorum, CHAOS), (Zookeeper, CHAOS_ON_ZOOKEEPER)] {
+    for (store, plans) in [(Quorum, CHAOS_PLANS), (Zookeeper, CHAOS_ON_ZOOKEEPER)] {
         cases.extend(plans.iter().map(|plan| {
             let check = |context: &Context<'_>| chaos::run(context, plan);
-            Case::new(chaos::GROUP, plan.name, plan, check).only_on(store)
+            FaultCase::new(chaos::GROUP, plan.name, plan, check).only_on(store)
         }));
     }
-    cases.extend(chaos::other_cases());
+    cases.extend(chaos::custom_cases());
     cases
 }
 
-fn failover_cases() -> Vec<Case> {
-    let mut cases = vec![Case::new(
+fn failover_cases() -> Vec<FaultCase> {
+    let mut cases = vec![FaultCase::new(
         write_gap::FAILOVER,
         MANY_PARTITIONS.plan.name,
         "the leader of 10,000 partitions is killed; time until every live broker reports new \
@@ -320,9 +315,9 @@ fn failover_cases() -> Vec<Case> {
         (write_gap::FAILOVER, Tuning::Tuned),
         (write_gap::FAILOVER_UNTUNED, Tuning::Untuned),
     ] {
-        cases.extend(FAILOVER.iter().map(|row| {
+        cases.extend(FAILOVER_BENCHMARKS.iter().map(|row| {
             let check = move |context: &Context<'_>| write_gap::failover(context, row, tuning);
-            let mut case = Case::new(group, row.plan.name, row.plan, check);
+            let mut case = FaultCase::new(group, row.plan.name, row.plan, check);
             case.store = row
                 .plan
                 .has_fault(|fault| fault == KillZookeeperLeader)
@@ -333,7 +328,7 @@ fn failover_cases() -> Vec<Case> {
     cases
 }
 
-fn client_cases() -> Vec<Case> {
+fn client_cases() -> Vec<FaultCase> {
     let mut cases = Vec::new();
     for (group, tuning) in [
         (write_gap::CLIENTS, Tuning::Tuned),
@@ -345,7 +340,7 @@ fn client_cases() -> Vec<Case> {
                 let check = move |context: &Context<'_>| {
                     write_gap::client_library(context, &plan, library, tuning)
                 };
-                Case::new(group, &name, plan, check).only_on(Quorum)
+                FaultCase::new(group, &name, plan, check).only_on(Quorum)
             }));
         }
     }
@@ -361,23 +356,23 @@ mod tests {
     #[test]
     fn case_lists_have_no_duplicate_or_unknown_ids() {
         let cases = all();
-        let ids: BTreeSet<String> = cases.iter().map(Case::id).collect();
+        let ids: BTreeSet<String> = cases.iter().map(FaultCase::id).collect();
         assert_eq!(ids.len(), cases.len());
-        assert!(CHAOS.len() >= 40);
+        assert!(CHAOS_PLANS.len() >= 40);
         for name in DEFAULT_CHAOS_CASES {
             assert!(ids.contains(&format!("chaos/{name}")), "{name}");
         }
-        for name in HEALTHY_MAJORITY {
+        for name in HEALTHY_MAJORITY_PLANS {
             assert!(ids.contains(&format!("partial/{name}")), "{name}");
         }
-        for name in SMOKE {
+        for name in SMOKE_CASES {
             assert_eq!(cases.iter().filter(|case| case.matches(name)).count(), 1);
         }
     }
 
     #[test]
     fn every_plan_has_the_setup_its_faults_require() {
-        for plan in CHAOS.iter().chain(PARTIAL_FAILURES) {
+        for plan in CHAOS_PLANS.iter().chain(PARTIAL_FAILURES) {
             let lacks_setup = |fault| match fault {
                 FillDisk => plan.setup != SmallDisks,
                 ShiftClock(_) => plan.setup != FakeClocks,

@@ -17,12 +17,12 @@ use super::plan::Fault::{CorruptLog, FailFlushes, Kill, PartitionFrom};
 use super::plan::Role::{Follower, Leader, Other};
 use super::plan::{Plan, Setup, now, plan};
 use super::throughput::{self, NANOS_PER_SECOND, Throughput, grace_period};
-use super::{Case, Context, Group, summary_or_failure};
+use super::{CaseGroup, Context, FaultCase, summary_or_failure};
 use crate::clients::load::{self, Load, Producer, TOPIC, Workload, monotonic_nanos};
 use crate::harness::cluster::{Cluster, Layout, Store, until};
 use crate::{Failure, target};
 
-pub(super) const GROUP: Group = Group {
+pub(super) const GROUP: CaseGroup = CaseGroup {
     name: "chaos",
     description: "franz-go, Java and librdkafka write 1,000-byte records with `acks=all` to three \
                   partitions and read them back, and a group of two commits offsets. Faults last \
@@ -48,8 +48,7 @@ enum Defect {
 }
 
 /// Returns the cases of this group that need custom code in addition to a fault plan.
-// RENAME other_cases custom_cases
-pub(super) fn other_cases() -> [Case; 3] {
+pub(super) fn custom_cases() -> [FaultCase; 3] {
     const PARTITIONED_LEADER: Plan = plan(
         "",
         Other,
@@ -60,7 +59,7 @@ pub(super) fn other_cases() -> [Case; 3] {
     );
     const KILLED_FOLLOWER: Plan = plan("", Other, &[now(Follower, Kill)]);
     [
-        Case::new(
+        FaultCase::new(
             GROUP,
             "detects-lost-writes",
             "franz-go secretly uses `acks=1` during `cut-leader-off`; the checks must fail",
@@ -70,7 +69,7 @@ pub(super) fn other_cases() -> [Case; 3] {
                 expect_detection(context, &PARTITIONED_LEADER, Defect::WeakAcks, &expected)
             },
         ),
-        Case::new(
+        FaultCase::new(
             GROUP,
             "detects-diverged-replica",
             "a replica's last byte is changed after `kill-follower`; the checks must fail",
@@ -83,7 +82,7 @@ pub(super) fn other_cases() -> [Case; 3] {
                 )
             },
         ),
-        Case::new(
+        FaultCase::new(
             GROUP,
             "concurrent-clients",
             "three franz-go clients use partitions on all brokers while one broker is killed; \
@@ -119,7 +118,7 @@ fn run_with_defect(
     defect: Option<Defect>,
 ) -> Result<String, Failure> {
     let rate = offered_rate(context, plan)?;
-    let mut fixture = start(context, plan)?;
+    let mut fixture = start_fixture(context, plan)?;
     let mut workload = Workload::mixed(rate);
     if defect == Some(Defect::WeakAcks) {
         workload.producers[0] = Producer::FranzGoWithWeakAcks;
@@ -151,8 +150,7 @@ fn run_with_defect(
     summary_or_failure(summary, &problems)
 }
 
-// RENAME start start_fixture
-fn start(context: &Context<'_>, plan: &Plan) -> Result<Fixture, Failure> {
+fn start_fixture(context: &Context<'_>, plan: &Plan) -> Result<Fixture, Failure> {
     let layout = with_short_timeouts(context.fault_tolerant_layout().networked());
     let mut layout = layout.with_setting("log.retention.check.interval.ms=1000");
     if context.store == Store::Zookeeper {
@@ -190,11 +188,11 @@ fn offered_rate(context: &Context<'_>, for_plan: &Plan) -> Result<u64, Failure> 
     } else {
         Setup::Plain
     };
-    let fixture = start(context, &plan("", Other, &[]).on(setup))?;
+    let fixture = start_fixture(context, &plan("", Other, &[]).with_setup(setup))?;
     let mut load = Load::start(&fixture.cluster, context.clients, &Workload::mixed(0))?;
     sleep(Duration::from_secs(WARM_UP_SECONDS + MEASURED_SECONDS));
     load.finish()?;
-    match throughput::rate(&load.history()?, WARM_UP_SECONDS) {
+    match throughput::acks_per_second(&load.history()?, WARM_UP_SECONDS) {
         0 => Err("no record was acknowledged".to_owned()),
         maximum => Ok(*cache.entry(key).or_insert(maximum) / 2),
     }
@@ -234,7 +232,7 @@ fn check_reaction_to_disk_fault(fixture: &mut Fixture, plan: &Plan) -> Result<()
     if !is_affected {
         return Ok(());
     }
-    let old_leader = fixture.id(Leader);
+    let old_leader = fixture.broker_id(Leader);
     let partition = fixture.cluster.admin().partition(TOPIC);
     if partition.is_ok_and(|view| view.leader == old_leader) {
         return Err("the broker with the disk fault is still the leader".to_owned());
@@ -322,7 +320,9 @@ fn concurrent_clients(context: &Context<'_>) -> Result<String, Failure> {
         })
     };
     let mut cluster = context.start_cluster(Layout::combined(3))?;
-    cluster.admin().create(&durable_topic(TOPIC, &ASSIGNMENT))?;
+    cluster
+        .admin()
+        .create_topic(&durable_topic(TOPIC, &ASSIGNMENT))?;
     let workload = Workload {
         producers: [Producer::FranzGo; 3],
         partitions: ASSIGNMENT.len(),
@@ -334,7 +334,7 @@ fn concurrent_clients(context: &Context<'_>) -> Result<String, Failure> {
     cluster.node(0)?.kill();
     wait_for_progress(&cluster)?;
     cluster.node(0)?.start()?;
-    cluster.admin().until_in_sync(TOPIC, TIMEOUT)?;
+    cluster.admin().wait_until_in_sync(TOPIC, TIMEOUT)?;
     wait_for_progress(&cluster)?;
     load.finish()?;
     load.read_to_end()?;

@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 use super::fixture::{Fixture, RECOVERY_TIMEOUT, compare_replicas, durable_topic, free_bytes};
 use super::plan::{Fault, Role, plan};
 use super::throughput::{Throughput, WARM_UP_SECONDS, grace_period};
-use super::{Case, Context, Group, summary_or_failure};
+use super::{CaseGroup, Context, FaultCase, summary_or_failure};
 use crate::clients::producer::now_us;
 use crate::clients::require;
 use crate::clients::stream::{Digest, StreamLog, TextProducer};
 use crate::harness::cluster::{Cluster, Store, until};
 use crate::{Failure, target};
 
-const GROUP: Group = Group {
+const GROUP: CaseGroup = CaseGroup {
     name: "endurance",
     description: "An idempotent franz-go producer streams numbered lines of text with `acks=all`. \
                   No error may reach the application, no kill may stall writes for more than 1 s, \
@@ -31,9 +31,9 @@ const FAULT_DURATION: Duration = Duration::from_secs(4);
 const PAUSE_BETWEEN_FAULTS: Duration = Duration::from_secs(12);
 const MICROS_PER_SECOND: u64 = 1_000_000;
 
-pub(super) fn case() -> Case {
+pub(super) fn case() -> FaultCase {
     let description = "brokers and ZooKeeper servers are killed, stopped and paused in turn";
-    Case::new(GROUP, "rotating-faults", description, run)
+    FaultCase::new(GROUP, "rotating-faults", description, run)
 }
 
 /// A fault that has been injected and repaired. Times are Unix microseconds.
@@ -56,7 +56,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
     fixture
         .cluster
         .admin()
-        .create(&durable_topic(TOPIC, &[&REPLICAS]))?;
+        .create_topic(&durable_topic(TOPIC, &[&REPLICAS]))?;
     let producer = TextProducer::start(&fixture.cluster, context.clients, rate, TOPIC)?;
     let start = Instant::now();
     let mut incidents = Vec::new();
@@ -118,7 +118,7 @@ fn check_disk_space(bytes_per_replica: u64, dir: &Path) -> Result<(), Failure> {
 fn max_bytes_per_second(context: &Context<'_>, cluster: &Cluster) -> Result<u64, Failure> {
     cluster
         .admin()
-        .create(&durable_topic("unthrottled", &[&REPLICAS]))?;
+        .create_topic(&durable_topic("unthrottled", &[&REPLICAS]))?;
     let producer = TextProducer::start(cluster, context.clients, 0, "unthrottled")?;
     sleep(Duration::from_secs(12));
     let log = producer.finish()?;
@@ -211,7 +211,7 @@ fn read_from_replica(
         Ok((admin.reassignment_count()? == 0).then_some(()))
     })?;
     admin.elect_preferred(TOPIC, &[0])?;
-    admin.until_partition(TOPIC, RECOVERY_TIMEOUT, "the replica leads", |view| {
+    admin.wait_for_partition(TOPIC, RECOVERY_TIMEOUT, "the replica leads", |view| {
         view.leader == id
     })?;
     let consume = cluster.client(require(&context.clients.go)?.run().args(["consume"]));

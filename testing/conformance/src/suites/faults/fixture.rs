@@ -13,7 +13,7 @@ use std::time::Duration;
 use super::Context;
 use super::plan::{Fault, Plan, Role, Setup};
 use crate::Failure;
-use crate::clients::{SKIPPED, require};
+use crate::clients::{SKIPPED_PREFIX, require};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, Store, until};
 use crate::harness::process::Run;
 use crate::tools;
@@ -23,8 +23,7 @@ pub(super) const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 /// Size of the ensemble in cases that kill ZooKeeper servers.
 pub(super) const ZOOKEEPER_SERVERS: usize = 3;
 /// The file that fills a disk.
-// RENAME BALLAST FILLER_FILE
-const BALLAST: &str = "ballast";
+const FILLER_FILE: &str = "ballast";
 const DISK_FAULT_FILE: &str = "disk-fault";
 const CLOCK_FILE: &str = "clock";
 
@@ -41,11 +40,11 @@ pub(super) struct Fixture {
 impl Context<'_> {
     /// Creates the directories of a cluster on this run's store, without starting it.
     pub(super) fn prepare_cluster(&self, layout: Layout) -> Result<Cluster, Failure> {
-        let layout = layout.stored_in(self.store).secured(self.security());
+        let layout = layout.with_store(self.store).secured(self.security());
         Cluster::prepare(self.kind, &layout).map_err(|error| {
             // Skip the case if creating a network namespace failed, since that needs privileges.
             if error.starts_with("no network namespace") {
-                format!("{SKIPPED}{error}")
+                format!("{SKIPPED_PREFIX}{error}")
             } else {
                 error
             }
@@ -82,7 +81,7 @@ pub(super) fn with_short_timeouts(mut layout: Layout) -> Layout {
 
 /// Returns a topic with the given replicas for each partition and `min.insync.replicas=2`.
 pub(super) fn durable_topic(name: &str, assignment: &[&[i32]]) -> NewTopic {
-    NewTopic::with_assignment(name, assignment).with("min.insync.replicas", "2")
+    NewTopic::with_assignment(name, assignment).with_config("min.insync.replicas", "2")
 }
 
 /// Returns the broker IDs indexed by [`Role`], such that the active controller has the role
@@ -126,33 +125,33 @@ impl Fixture {
         let dir = node.dir().display().to_string();
         let mut libraries = Vec::new();
         if plan.has_fault(is_flush_fault) {
-            libraries.push(require(&tools::disk_faults())?.display().to_string());
-            node.set_variable("HIGHWATER_DISK_FAULT", &format!("{dir}/{DISK_FAULT_FILE}"));
+            libraries.push(require(&tools::disk_fault_library())?.display().to_string());
+            node.set_env_var("HIGHWATER_DISK_FAULT", &format!("{dir}/{DISK_FAULT_FILE}"));
         }
         match plan.setup {
             Setup::Plain | Setup::Flushed | Setup::SmallSegments | Setup::HostNames => {}
             Setup::TwoDisks if !node.kind().is_highwater() => {
                 return Err(format!(
-                    "{SKIPPED}Kafka's directories are already formatted"
+                    "{SKIPPED_PREFIX}Kafka's directories are already formatted"
                 ));
             }
             Setup::TwoDisks => node.append_setting(&format!("metadata.log.dir={dir}/metadata"))?,
             Setup::SmallDisks => {
-                self.mounts.push(node.data());
-                mount_small_disk(&node.data())?;
+                self.mounts.push(node.data_dir());
+                mount_small_disk(&node.data_dir())?;
             }
             Setup::FakeClocks => {
                 libraries.push(require(&tools::faketime())?.display().to_string());
                 write_atomically(&node.dir().join(CLOCK_FILE), "+0\n")?;
-                node.set_variable("FAKETIME_TIMESTAMP_FILE", &format!("{dir}/{CLOCK_FILE}"));
-                node.set_variable("FAKETIME_CACHE_DURATION", "1");
-                node.set_variable("FAKETIME_DONT_FAKE_MONOTONIC", "1");
-                node.set_variable("DONT_FAKE_MONOTONIC", "1");
-                node.set_variable("NO_FAKE_STAT", "1");
+                node.set_env_var("FAKETIME_TIMESTAMP_FILE", &format!("{dir}/{CLOCK_FILE}"));
+                node.set_env_var("FAKETIME_CACHE_DURATION", "1");
+                node.set_env_var("FAKETIME_DONT_FAKE_MONOTONIC", "1");
+                node.set_env_var("DONT_FAKE_MONOTONIC", "1");
+                node.set_env_var("NO_FAKE_STAT", "1");
             }
         }
         if !libraries.is_empty() {
-            node.set_variable("LD_PRELOAD", &libraries.join(":"));
+            node.set_env_var("LD_PRELOAD", &libraries.join(":"));
         }
         Ok(())
     }
@@ -169,20 +168,19 @@ impl Fixture {
         let topic = durable_topic(name, &vec![self.replicas.as_slice(); partitions]);
         let topic = match plan.setup {
             Setup::Plain | Setup::SmallDisks | Setup::HostNames => topic,
-            Setup::Flushed | Setup::TwoDisks => topic.with("flush.messages", "1"),
-            Setup::SmallSegments => topic.with("segment.bytes", "1048576"),
+            Setup::Flushed | Setup::TwoDisks => topic.with_config("flush.messages", "1"),
+            Setup::SmallSegments => topic.with_config("segment.bytes", "1048576"),
             Setup::FakeClocks => topic
-                .with("segment.bytes", "1048576")
-                .with("retention.ms", "3600000")
+                .with_config("segment.bytes", "1048576")
+                .with_config("retention.ms", "3600000")
                 // By default, timestamps an hour ahead of the leader's clock are rejected
                 // (KIP-937).
-                .with("message.timestamp.after.max.ms", "9223372036854775807"),
+                .with_config("message.timestamp.after.max.ms", "9223372036854775807"),
         };
-        self.cluster.admin().create(&topic)
+        self.cluster.admin().create_topic(&topic)
     }
 
-    // RENAME id broker_id
-    pub(super) fn id(&self, role: Role) -> i32 {
+    pub(super) fn broker_id(&self, role: Role) -> i32 {
         self.replicas[role as usize]
     }
 
@@ -198,7 +196,7 @@ impl Fixture {
             std::thread::sleep(Duration::from_millis(step.at_ms - previous_ms));
             previous_ms = step.at_ms;
             mark();
-            self.inject(self.id(step.role), step.fault)?;
+            self.inject(self.broker_id(step.role), step.fault)?;
             mark();
         }
         Ok(())
@@ -226,9 +224,11 @@ impl Fixture {
             Fault::Isolate => self.cluster.isolate(id)?,
             Fault::DropOutgoing => self.cluster.block_outgoing(id, None)?,
             Fault::DropIncoming => self.cluster.block_incoming(id)?,
-            Fault::PartitionFrom(peer) => self.cluster.disconnect(id, self.id(peer))?,
-            Fault::DropPacketsTo(peer) => self.cluster.block_outgoing(id, Some(self.id(peer)))?,
-            Fault::BlockFetchesOf(peer) => self.cluster.block_fetches(self.id(peer), id)?,
+            Fault::PartitionFrom(peer) => self.cluster.disconnect(id, self.broker_id(peer))?,
+            Fault::DropPacketsTo(peer) => self
+                .cluster
+                .block_outgoing(id, Some(self.broker_id(peer)))?,
+            Fault::BlockFetchesOf(peer) => self.cluster.block_fetches(self.broker_id(peer), id)?,
             Fault::SlowLink(rate) => self.cluster.limit_bandwidth(id, rate)?,
             Fault::SilenceNameServer => self.cluster.silence_name_server()?,
             Fault::ReplaceHost => self.cluster.replace_host(id)?,
@@ -240,7 +240,7 @@ impl Fixture {
                         .map(Some)
                 })?
             }
-            Fault::FillDisk => fill_disk(&self.cluster.node(id)?.data())?,
+            Fault::FillDisk => fill_disk(&self.cluster.node(id)?.data_dir())?,
             Fault::FailFlushes => {
                 self.write_control_file(id, DISK_FAULT_FILE, &format!("fail /{}-", self.topic))?
             }
@@ -272,13 +272,15 @@ impl Fixture {
             self.cluster.heal()?;
         }
         let mut steps = plan.steps.iter();
-        steps.try_for_each(|step| self.repair(self.id(step.role), step.fault))
+        steps.try_for_each(|step| self.repair(self.broker_id(step.role), step.fault))
     }
 
     /// Ends a fault other than a network fault, and restarts the node if it has exited.
     pub(super) fn repair(&mut self, id: i32, fault: Fault) -> Result<(), Failure> {
         match fault {
-            Fault::FillDisk => drop(fs::remove_file(self.cluster.node(id)?.data().join(BALLAST))),
+            Fault::FillDisk => drop(fs::remove_file(
+                self.cluster.node(id)?.data_dir().join(FILLER_FILE),
+            )),
             Fault::SilenceNameServer => self.cluster.restore_name_server()?,
             Fault::ShiftClock(_) => self.write_control_file(id, CLOCK_FILE, "+0\n")?,
             Fault::KillZookeeperLeader
@@ -311,7 +313,7 @@ impl Fixture {
         self.cluster.wait_until_formed()?;
         self.cluster
             .admin()
-            .until_in_sync(&self.topic, RECOVERY_TIMEOUT)
+            .wait_until_in_sync(&self.topic, RECOVERY_TIMEOUT)
     }
 
     /// Waits until every node serves requests and every voter has caught up with the metadata log.
@@ -332,7 +334,7 @@ impl Fixture {
 
     /// Flips a bit in the last byte of a follower's log.
     pub(super) fn corrupt_follower_tail(&mut self) -> Result<(), Failure> {
-        let follower = self.id(Role::Follower);
+        let follower = self.broker_id(Role::Follower);
         let segments = self.cluster.node(follower)?.segments(&self.topic, 0)?;
         let last = segments.last().ok_or("the log has no segment")?;
         flip_bit(last, |len| len.saturating_sub(1))
@@ -385,7 +387,7 @@ pub(super) fn wait_for_identical_replicas(
     topic: &str,
     timeout: Duration,
 ) -> Result<u64, Failure> {
-    cluster.admin().until_in_sync(topic, timeout)?;
+    cluster.admin().wait_until_in_sync(topic, timeout)?;
     until(timeout, "all replicas are identical", || {
         compare_replicas(cluster, topic).map(Some)
     })
@@ -465,19 +467,19 @@ fn mount_small_disk(data: &Path) -> Result<(), Failure> {
     let mounted = mount
         .args([data])
         .output()
-        .and_then(|output| output.success());
-    mounted.map_err(|error| format!("{SKIPPED}cannot mount a file system: {error}"))?;
+        .and_then(|output| output.require_success());
+    mounted.map_err(|error| format!("{SKIPPED_PREFIX}cannot mount a file system: {error}"))?;
     let copy = Run::new("cp").args(["-a"]).args([&backup.join("."), data]);
-    copy.output()?.success().map(drop)
+    copy.output()?.require_success().map(drop)
 }
 
 /// Fills the file system. The broker is still writing, so the free space is not known exactly: the
 /// last 128 MiB are appended until a write fails.
 fn fill_disk(data: &Path) -> Result<(), Failure> {
-    let ballast = data.join(BALLAST);
+    let ballast = data.join(FILLER_FILE);
     let allocated = free_bytes(data)?.saturating_sub(128 << 20).max(1);
     let allocate = Run::new("fallocate").args(["-l", &allocated.to_string()]);
-    allocate.args([&ballast]).output()?.success()?;
+    allocate.args([&ballast]).output()?.require_success()?;
     let append = || -> io::Result<()> {
         let mut file = File::options().append(true).open(&ballast)?;
         loop {

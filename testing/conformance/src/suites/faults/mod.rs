@@ -25,7 +25,7 @@ mod write_gap;
 use std::time::{Duration, Instant};
 
 use crate::Failure;
-use crate::clients::{Clients, SKIPPED, require};
+use crate::clients::{Clients, SKIPPED_PREFIX, require};
 use crate::harness::brokers::{BrokerKind, highwater, highwater_release};
 use crate::harness::cluster::{Security, Store};
 use crate::harness::goal::Verdict;
@@ -80,8 +80,7 @@ pub struct Options {
 
 /// A family of cases that share a workload and its assertions.
 #[derive(Clone, Copy, Debug)]
-// RENAME Group CaseGroup
-struct Group {
+struct CaseGroup {
     name: &'static str,
     /// The workload and the assertions, for the report.
     description: &'static str,
@@ -90,13 +89,11 @@ struct Group {
     supports_security: bool,
 }
 
-// RENAME Check CheckFn
-type Check = Box<dyn Fn(&Context<'_>) -> Result<Summary, Failure>>;
+type CheckFn = Box<dyn Fn(&Context<'_>) -> Result<Summary, Failure>>;
 
 /// A row of the table in [`cases`].
-// RENAME Case FaultCase
-struct Case {
-    group: Group,
+struct FaultCase {
+    group: CaseGroup,
     name: String,
     description: String,
     /// The only store that the case supports, or `None` if it supports both.
@@ -104,10 +101,10 @@ struct Case {
     /// Description of the deliberate defect that the case introduces if [`Context::sabotaged`] is
     /// set.
     sabotage: Option<&'static str>,
-    check: Check,
+    check: CheckFn,
 }
 
-impl Case {
+impl FaultCase {
     fn id(&self) -> String {
         format!("{}/{}", self.group.name, self.name)
     }
@@ -197,8 +194,7 @@ fn summary_or_failure(summary: String, problems: &[String]) -> Result<String, Fa
     }
 }
 
-// RENAME select select_cases
-fn select(options: &Options) -> Result<Vec<Case>, Failure> {
+fn select_cases(options: &Options) -> Result<Vec<FaultCase>, Failure> {
     let mut names = options.names.clone();
     if names.is_empty() {
         names.extend(cases::DEFAULT_CHAOS_CASES.map(|name| format!("chaos/{name}")));
@@ -226,7 +222,7 @@ fn select(options: &Options) -> Result<Vec<Case>, Failure> {
 
 /// Runs the selected cases and updates the report. Fails unless all of them pass.
 pub fn run(options: &Options) -> Result<(), Failure> {
-    let cases = select(options)?;
+    let cases = select_cases(options)?;
     if options.list {
         for case in &cases {
             println!("{}: {}", case.id(), case.description);
@@ -266,7 +262,7 @@ pub fn run(options: &Options) -> Result<(), Failure> {
 
 /// Runs one case on Highwater, Kafka or both. Fails only if a broker is not available.
 fn run_case(
-    case: &Case,
+    case: &FaultCase,
     store: Store,
     clients: &Clients,
     options: &Options,
@@ -310,7 +306,7 @@ pub(super) fn smoke(kind: &BrokerKind) -> Vec<Outcome> {
         go: tools::go_client(),
         python: Err(unused()),
     };
-    let run = |case: &Case| {
+    let run = |case: &FaultCase| {
         let name = format!("smoke: {}", case.id());
         let store = case.store.unwrap_or(Store::Quorum);
         if store == Store::Zookeeper
@@ -326,11 +322,12 @@ pub(super) fn smoke(kind: &BrokerKind) -> Vec<Outcome> {
             sabotaged: false,
         };
         match (case.check)(&context) {
-            Err(error) if error.starts_with(SKIPPED) => Outcome::skipped(name, error),
+            Err(error) if error.starts_with(SKIPPED_PREFIX) => Outcome::skipped(name, error),
             result => Outcome::of(name, result),
         }
     };
-    let is_smoke_test = |case: &&Case| cases::SMOKE.iter().any(|name| case.matches(name));
+    let is_smoke_test =
+        |case: &&FaultCase| cases::SMOKE_CASES.iter().any(|name| case.matches(name));
     cases::all().iter().filter(is_smoke_test).map(run).collect()
 }
 
@@ -371,7 +368,7 @@ mod tests {
                 names: vec![name.to_owned()],
                 ..Options::default()
             };
-            select(&options).map(|cases| cases.iter().map(Case::id).collect::<Vec<_>>())
+            select_cases(&options).map(|cases| cases.iter().map(FaultCase::id).collect::<Vec<_>>())
         };
         assert_eq!(ids("chaos/kill-leader").unwrap(), ["chaos/kill-leader"]);
         assert_eq!(ids("clients/java").unwrap().len(), 3);

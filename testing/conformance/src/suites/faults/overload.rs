@@ -8,14 +8,14 @@ use std::path::Path;
 use std::thread;
 use std::time::Instant;
 
-use super::{Case, Context, Group};
+use super::{CaseGroup, Context, FaultCase};
 use crate::Failure;
 use crate::clients::stream::TextProducer;
 use crate::harness::brokers::free_address;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::suites::programs::http;
 
-const GROUP: Group = Group {
+const GROUP: CaseGroup = CaseGroup {
     name: "overload",
     description: "Three unthrottled producers, two busy threads per CPU and a disk writer run \
                   beside a healthy cluster with default timeouts. There must be no election and \
@@ -30,17 +30,13 @@ const TOPICS: [(&str, [i32; 3], bool); 3] = [
     ("load-1", [1, 2, 0], false),
     ("load-flushed", [2, 0, 1], true),
 ];
-// RENAME SPINNERS_PER_CPU BUSY_THREADS_PER_CPU
-const SPINNERS_PER_CPU: usize = 2;
+const BUSY_THREADS_PER_CPU: usize = 2;
 /// The disk writer flushes after this many 1 MiB blocks, and then starts a new file.
 const BLOCKS_PER_FLUSH: usize = 1024;
 
-// RENAME CONTROLLER_EPOCH CONTROLLER_EPOCH_METRIC
-const CONTROLLER_EPOCH: &str = "kafka_server_raft_metrics_current_epoch";
-// RENAME LEADER_ELECTIONS ELECTIONS_METRIC
-const LEADER_ELECTIONS: &str = "highwater_controller_leaderelections_total";
-// RENAME ISR_SHRINKS ISR_SHRINKS_METRIC
-const ISR_SHRINKS: &str = "kafka_server_replicamanager_isrshrinks_total";
+const CONTROLLER_EPOCH_METRIC: &str = "kafka_server_raft_metrics_current_epoch";
+const ELECTIONS_METRIC: &str = "highwater_controller_leaderelections_total";
+const ISR_SHRINKS_METRIC: &str = "kafka_server_replicamanager_isrshrinks_total";
 
 /// Counts of the events that only a failure should cause.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
@@ -61,9 +57,11 @@ impl FailureCounts {
             per_node.ok_or_else(|| format!("a node does not report {name}"))
         };
         Ok(Self {
-            controller_elections: values(CONTROLLER_EPOCH)?.into_iter().fold(0, u64::max),
-            leader_elections: values(LEADER_ELECTIONS)?.into_iter().fold(0, u64::max),
-            isr_shrinks: values(ISR_SHRINKS)?.into_iter().sum(),
+            controller_elections: values(CONTROLLER_EPOCH_METRIC)?
+                .into_iter()
+                .fold(0, u64::max),
+            leader_elections: values(ELECTIONS_METRIC)?.into_iter().fold(0, u64::max),
+            isr_shrinks: values(ISR_SHRINKS_METRIC)?.into_iter().sum(),
         })
     }
 
@@ -83,8 +81,8 @@ impl FailureCounts {
     }
 }
 
-pub(super) fn case() -> Case {
-    Case::new(
+pub(super) fn case() -> FaultCase {
+    FaultCase::new(
         GROUP,
         "cpu-and-disk",
         "full CPU and disk load without a fault",
@@ -149,9 +147,9 @@ fn start_cluster(context: &Context<'_>) -> Result<(Cluster, Vec<SocketAddr>), Fa
     for (name, replicas, is_flushed) in TOPICS {
         let mut topic = NewTopic::with_assignment(name, &[&replicas]);
         if is_flushed {
-            topic = topic.with("flush.messages", "1");
+            topic = topic.with_config("flush.messages", "1");
         }
-        cluster.admin().create(&topic)?;
+        cluster.admin().create_topic(&topic)?;
     }
     Ok((cluster, listeners))
 }
@@ -160,7 +158,7 @@ fn start_cluster(context: &Context<'_>) -> Result<(Cluster, Vec<SocketAddr>), Fa
 fn saturate(file: &Path, end: Instant) -> Result<usize, Failure> {
     let cpus = thread::available_parallelism().map_or(1, usize::from);
     thread::scope(|scope| {
-        for _ in 0..cpus * SPINNERS_PER_CPU {
+        for _ in 0..cpus * BUSY_THREADS_PER_CPU {
             scope.spawn(|| while Instant::now() < end {});
         }
         write_until(file, end).map_err(|error| format!("{}: {error}", file.display()))
@@ -187,7 +185,8 @@ mod tests {
 
     #[test]
     fn elections_are_counted_once_across_nodes() {
-        let page = format!("{CONTROLLER_EPOCH} 2\n{LEADER_ELECTIONS} 3\n{ISR_SHRINKS} 4\n");
+        let page =
+            format!("{CONTROLLER_EPOCH_METRIC} 2\n{ELECTIONS_METRIC} 3\n{ISR_SHRINKS_METRIC} 4\n");
         let expected = FailureCounts {
             controller_elections: 2,
             leader_elections: 3,

@@ -120,13 +120,11 @@ pub(super) const fn plan(name: &'static str, controller: Role, steps: &'static [
 }
 
 impl Plan {
-    // RENAME on with_setup
-    pub(super) const fn on(self, setup: Setup) -> Self {
+    pub(super) const fn with_setup(self, setup: Setup) -> Self {
         Self { setup, ..self }
     }
 
-    // RENAME outage allow_outage
-    pub(super) const fn outage(self) -> Self {
+    pub(super) const fn allow_outage(self) -> Self {
         Self {
             allows_outage: true,
             ..self

@@ -5,8 +5,8 @@ use std::fmt::{self, Write as _};
 use std::path::PathBuf;
 use std::time::Duration;
 
-use super::{Case, Group, Options, Summary, cases};
-use crate::clients::{Clients, SKIPPED};
+use super::{CaseGroup, FaultCase, Options, Summary, cases};
+use crate::clients::{Clients, SKIPPED_PREFIX};
 use crate::harness::cluster::Store;
 use crate::harness::goal::Verdict;
 use crate::{Failure, target, today, write_report};
@@ -23,15 +23,15 @@ pub(super) struct Row {
 
 impl Row {
     /// Derives the verdict from Highwater's result, or from Kafka's if only Kafka ran.
-    pub(super) fn new(group: Group, highwater: ProductResult, kafka: ProductResult) -> Self {
+    pub(super) fn new(group: CaseGroup, highwater: ProductResult, kafka: ProductResult) -> Self {
         // Gaps are compared as they are printed, in tenths of a second.
         let tenths = |gap: Duration| (gap.as_millis() + 50) / 100;
         let verdict = match (highwater.as_ref().or(kafka.as_ref()), &kafka) {
-            (Some(Err(error)), _) if error.starts_with(SKIPPED) => Verdict::Missing,
+            (Some(Err(error)), _) if error.starts_with(SKIPPED_PREFIX) => Verdict::Missing,
             (Some(Err(_)), _) => Verdict::Missed,
             (_, Some(Err(_))) if group.is_benchmark => Verdict::Missing,
             (Some(Ok(ours)), Some(Ok(kafka))) => {
-                Verdict::of(ours.gap.map(tenths) <= kafka.gap.map(tenths))
+                Verdict::from_bool(ours.gap.map(tenths) <= kafka.gap.map(tenths))
             }
             _ => Verdict::Met,
         };
@@ -49,7 +49,7 @@ impl fmt::Display for Row {
             let text = match cell {
                 None => "–".to_owned(),
                 Some(Ok(summary)) => summary.text.clone(),
-                Some(Err(error)) if error.starts_with(SKIPPED) => error.clone(),
+                Some(Err(error)) if error.starts_with(SKIPPED_PREFIX) => error.clone(),
                 Some(Err(error)) => format!("**failed**: {error}"),
             };
             text.replace('|', "/").replace(['\n', '\t'], " ")
@@ -74,7 +74,7 @@ impl Report {
     }
 
     /// Identifies a case and the variant that it ran in, as in `failover/kill-leader quorum`.
-    pub(super) fn key(case: &Case, store: Store, options: &Options) -> String {
+    pub(super) fn key(case: &FaultCase, store: Store, options: &Options) -> String {
         let store = match store {
             Store::Quorum => "quorum",
             Store::Zookeeper => "ZooKeeper",

@@ -156,8 +156,7 @@ pub(super) fn longest_gap_ms(entries: &[Entry]) -> u64 {
 
 /// Returns the acknowledgements per second. The measurement starts `warm_up_seconds` after the last
 /// client received its first acknowledgement.
-// RENAME rate acks_per_second
-pub(super) fn rate(entries: &[Entry], warm_up_seconds: u64) -> u64 {
+pub(super) fn acks_per_second(entries: &[Entry], warm_up_seconds: u64) -> u64 {
     let mut first: BTreeMap<&str, u64> = BTreeMap::new();
     for entry in acknowledgements(entries) {
         first.entry(&entry.client).or_insert(entry.at);
@@ -234,6 +233,6 @@ mod tests {
 
     #[test]
     fn rate_counts_only_acknowledged_records() {
-        assert_eq!(rate(&history(|_| 50), 2) / 10, 5);
+        assert_eq!(acks_per_second(&history(|_| 50), 2) / 10, 5);
     }
 }

@@ -6,12 +6,12 @@ use std::thread::sleep;
 use std::time::{Duration, Instant};
 
 use super::fixture::durable_topic;
-use super::{Case, Context, Group};
+use super::{CaseGroup, Context, FaultCase};
 use crate::Failure;
 use crate::clients::{Worker, require};
 use crate::harness::cluster::{Cluster, Layout};
 
-const GROUP: Group = Group {
+const GROUP: CaseGroup = CaseGroup {
     name: "transfers",
     description: "Java, franz-go and librdkafka consume transfer orders and write both account \
                   entries in a transaction. After each round, every order must have taken effect \
@@ -20,17 +20,15 @@ const GROUP: Group = Group {
     supports_security: false,
 };
 
-// RENAME ORDERS ORDERS_TOPIC
-const ORDERS: &str = "orders";
-// RENAME ACCOUNTS ACCOUNTS_TOPIC
-const ACCOUNTS: &str = "accounts";
+const ORDERS_TOPIC: &str = "orders";
+const ACCOUNTS_TOPIC: &str = "accounts";
 const ASSIGNMENT: [&[i32]; 3] = [&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]];
 const ORDERS_PER_ROUND: usize = 20_000;
 /// Maximum time for a round to complete, and for a client to exit.
 const TIMEOUT: Duration = Duration::from_secs(150);
 
-pub(super) fn case() -> Case {
-    Case::new(
+pub(super) fn case() -> FaultCase {
+    FaultCase::new(
         GROUP,
         "kill-each-broker",
         "one broker is killed in each round",
@@ -44,8 +42,10 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         .with_setting("broker.heartbeat.interval.ms=500")
         .with_setting("group.initial.rebalance.delay.ms=0");
     let mut cluster = context.start_cluster(layout)?;
-    for topic in [ORDERS, ACCOUNTS] {
-        cluster.admin().create(&durable_topic(topic, &ASSIGNMENT))?;
+    for topic in [ORDERS_TOPIC, ACCOUNTS_TOPIC] {
+        cluster
+            .admin()
+            .create_topic(&durable_topic(topic, &ASSIGNMENT))?;
     }
     let mut processors = start_processors(context, &cluster)?;
     let (bootstrap, start) = (cluster.bootstrap(), Instant::now());
@@ -59,7 +59,7 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
             [
                 "bank-orders",
                 &bootstrap,
-                ORDERS,
+                ORDERS_TOPIC,
                 &ORDERS_PER_ROUND.to_string(),
             ],
         )?;
@@ -68,7 +68,9 @@ fn run(context: &Context<'_>) -> Result<String, Failure> {
         cluster.node(id)?.kill();
         sleep(Duration::from_secs(6));
         cluster.node(id)?.start()?;
-        cluster.admin().until_in_sync(ACCOUNTS, TIMEOUT)?;
+        cluster
+            .admin()
+            .wait_until_in_sync(ACCOUNTS_TOPIC, TIMEOUT)?;
         wait_until_balanced(context, &bootstrap, rounds)?;
     }
     processors.values_mut().for_each(Worker::close_input);
@@ -90,11 +92,17 @@ fn start_processors(
     let clients = context.clients;
     let mut processors = BTreeMap::new();
     for (name, run) in [
-        ("java", require(&clients.java)?.bank()),
+        ("java", require(&clients.java)?.bank_program()),
         ("franz-go", require(&clients.go)?.run().args(["bank"])),
         ("librdkafka", require(&clients.python)?.run("bank.py")),
     ] {
-        let run = run.args([&cluster.bootstrap(), ORDERS, ACCOUNTS, "processors", name]);
+        let run = run.args([
+            &cluster.bootstrap(),
+            ORDERS_TOPIC,
+            ACCOUNTS_TOPIC,
+            "processors",
+            name,
+        ]);
         let log = cluster.dir().join(format!("{name}.log"));
         processors.insert(name, Worker::start(run, &log)?);
     }
@@ -103,7 +111,7 @@ fn start_processors(
 
 fn run_go(context: &Context<'_>, args: [&str; 4]) -> Result<String, Failure> {
     let run = require(&context.clients.go)?.run().args(args);
-    Ok(run.timeout_seconds(120).output()?.success()?.text())
+    Ok(run.timeout_seconds(120).output()?.require_success()?.text())
 }
 
 /// Waits until all orders of `rounds` rounds have been processed.
@@ -115,7 +123,10 @@ fn wait_until_balanced(
     let expected = (2 * rounds * ORDERS_PER_ROUND).to_string();
     let deadline = Instant::now() + TIMEOUT;
     loop {
-        let entries = run_go(context, ["bank-balance", bootstrap, ACCOUNTS, &expected])?;
+        let entries = run_go(
+            context,
+            ["bank-balance", bootstrap, ACCOUNTS_TOPIC, &expected],
+        )?;
         match check_entries(&entries, rounds) {
             Err(Imbalance::Incomplete(_)) if Instant::now() < deadline => {}
             Err(Imbalance::Incomplete(error) | Imbalance::Permanent(error)) => return Err(error),

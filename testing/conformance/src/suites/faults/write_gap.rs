@@ -8,15 +8,15 @@ use std::time::{Duration, Instant};
 
 use super::fixture::{Fixture, assign_roles, durable_topic};
 use super::plan::{Fault, Plan, Role};
-use super::{Context, Group, Summary, summary_or_failure};
+use super::{CaseGroup, Context, Summary, summary_or_failure};
 use crate::Failure;
 use crate::clients::producer::{PacedProducer, ProducerLog, now_us};
-use crate::clients::{Clients, SKIPPED, require};
+use crate::clients::{Clients, SKIPPED_PREFIX, require};
 use crate::harness::cluster::{Admin, Layout, Store, until};
 use crate::harness::process::Run;
 use crate::tools;
 
-pub(super) const FAILOVER: Group = Group {
+pub(super) const FAILOVER: CaseGroup = CaseGroup {
     name: "failover",
     description: "Median and worst write gap of a franz-go producer with short timeouts (`eager` \
                   in `testing/conformance/go/ride.go`) that writes a record every 2 ms.",
@@ -24,13 +24,13 @@ pub(super) const FAILOVER: Group = Group {
     supports_security: true,
 };
 
-pub(super) const FAILOVER_UNTUNED: Group = Group {
+pub(super) const FAILOVER_UNTUNED: CaseGroup = CaseGroup {
     name: "failover-untuned",
     description: "Like `failover`, with franz-go's default settings and without limits.",
     ..FAILOVER
 };
 
-pub(super) const PARTIAL_FAILURES: Group = Group {
+pub(super) const PARTIAL_FAILURES: CaseGroup = CaseGroup {
     name: "partial",
     description: "Longest write gap of a franz-go producer with the manual's fast-failover \
                   settings that writes a record every 10 ms. Writes must resume during the fault, \
@@ -40,7 +40,7 @@ pub(super) const PARTIAL_FAILURES: Group = Group {
     supports_security: false,
 };
 
-pub(super) const CLIENTS: Group = Group {
+pub(super) const CLIENTS: CaseGroup = CaseGroup {
     name: "clients",
     description: "Each client library is configured to retry, writes a record every 5 ms and \
                   reads it back in a group. No error may reach the application, the client must \
@@ -49,7 +49,7 @@ pub(super) const CLIENTS: Group = Group {
     supports_security: false,
 };
 
-pub(super) const CLIENTS_UNTUNED: Group = Group {
+pub(super) const CLIENTS_UNTUNED: CaseGroup = CaseGroup {
     name: "clients-untuned",
     description: "Like `clients`, with each library's default settings. Errors are only reported.",
     ..CLIENTS
@@ -81,10 +81,8 @@ pub(super) struct Failover {
     /// Replaces both limits on ZooKeeper.
     zookeeper_limit_ms: Option<u128>,
     /// Repetitions, indexed by [`Tuning`].
-    // RENAME highwater_times highwater_repetitions
-    highwater_times: [usize; 2],
-    // RENAME kafka_times kafka_repetitions
-    kafka_times: [usize; 2],
+    highwater_repetitions: [usize; 2],
+    kafka_repetitions: [usize; 2],
     allows_client_errors: bool,
 }
 
@@ -95,14 +93,13 @@ impl Failover {
             median_limit_ms,
             worst_limit_ms,
             zookeeper_limit_ms: None,
-            highwater_times: [3, 1],
-            kafka_times: [1, 0],
+            highwater_repetitions: [3, 1],
+            kafka_repetitions: [1, 0],
             allows_client_errors: true,
         }
     }
 
-    // RENAME on_zookeeper with_zookeeper_limit
-    pub(super) const fn on_zookeeper(mut self, limit_ms: u128) -> Self {
+    pub(super) const fn with_zookeeper_limit(mut self, limit_ms: u128) -> Self {
         self.zookeeper_limit_ms = Some(limit_ms);
         self
     }
@@ -112,7 +109,7 @@ impl Failover {
         highwater: [usize; 2],
         kafka: [usize; 2],
     ) -> Self {
-        (self.highwater_times, self.kafka_times) = (highwater, kafka);
+        (self.highwater_repetitions, self.kafka_repetitions) = (highwater, kafka);
         self
     }
 
@@ -123,9 +120,9 @@ impl Failover {
 
     fn repetitions(&self, context: &Context<'_>, tuning: Tuning) -> usize {
         let (requested, default) = if context.kind.is_highwater() {
-            (context.options.times, self.highwater_times)
+            (context.options.times, self.highwater_repetitions)
         } else {
-            (context.options.kafka_times, self.kafka_times)
+            (context.options.kafka_times, self.kafka_repetitions)
         };
         requested.unwrap_or(default[tuning as usize])
     }
@@ -134,7 +131,7 @@ impl Failover {
         &self,
         context: &Context<'_>,
         tuning: Tuning,
-        gaps: &Gaps,
+        gaps: &GapMeasurements,
     ) -> Result<String, Failure> {
         let Some((median, worst)) = gaps.median_and_worst_ms() else {
             return Ok("not measured".to_owned());
@@ -152,12 +149,12 @@ impl Failover {
         };
         summary += &format!(" (limits: {median_limit} ms, worst {worst_limit} ms)");
         let has_errors = !self.allows_client_errors && !gaps.errors.is_empty();
-        let required = self.highwater_times[Tuning::Tuned as usize];
+        let required = self.highwater_repetitions[Tuning::Tuned as usize];
         if median >= median_limit || worst >= worst_limit || has_errors {
             Err(summary)
         } else if gaps.durations.len() < required {
             Err(format!(
-                "{SKIPPED}the goal requires {required} repetitions: {summary}"
+                "{SKIPPED_PREFIX}the goal requires {required} repetitions: {summary}"
             ))
         } else {
             Ok(summary)
@@ -167,14 +164,13 @@ impl Failover {
 
 /// The measurements of all repetitions of a failover benchmark.
 #[derive(Default)]
-// RENAME Gaps GapMeasurements
-struct Gaps {
+struct GapMeasurements {
     durations: Vec<Duration>,
     /// Errors that reached the application.
     errors: Vec<String>,
 }
 
-impl Gaps {
+impl GapMeasurements {
     fn median_and_worst_ms(&self) -> Option<(u128, u128)> {
         let mut sorted: Vec<u128> = self.durations.iter().map(Duration::as_millis).collect();
         sorted.sort_unstable();
@@ -212,7 +208,7 @@ pub(super) fn failover(
     /// the fault.
     const SETTLE_US: u64 = 1_500_000;
     let (plan, repetitions) = (&row.plan, row.repetitions(context, tuning));
-    let mut gaps = Gaps::default();
+    let mut gaps = GapMeasurements::default();
     if repetitions == 0 {
         return row.check_limits(context, tuning, &gaps);
     }
@@ -244,19 +240,19 @@ pub(super) fn many_partitions(context: &Context<'_>, row: &Failover) -> Result<S
     const WRITES_PER_TOPIC: usize = 20;
     const TIMEOUT: Duration = Duration::from_secs(120);
     let go = require(&context.clients.go)?;
-    let mut gaps = Gaps::default();
+    let mut gaps = GapMeasurements::default();
     for _ in 0..row.repetitions(context, Tuning::Tuned) {
         let mut fixture = Fixture::start(context, context.fault_tolerant_layout(), &row.plan)?;
         let topics = || (0..TOPICS).map(|index| format!("many-{index}"));
         fixture.replicas = assign_roles(&fixture.cluster, row.plan.controller)?;
         let assignment = vec![fixture.replicas.as_slice(); PARTITIONS_PER_TOPIC];
         let admin = fixture.cluster.admin();
-        topics().try_for_each(|topic| admin.create(&durable_topic(&topic, &assignment)))?;
-        topics().try_for_each(|topic| admin.until_in_sync(&topic, TIMEOUT))?;
-        let (killed, start) = (fixture.id(Role::Leader), Instant::now());
+        topics().try_for_each(|topic| admin.create_topic(&durable_topic(&topic, &assignment)))?;
+        topics().try_for_each(|topic| admin.wait_until_in_sync(&topic, TIMEOUT))?;
+        let (killed, start) = (fixture.broker_id(Role::Leader), Instant::now());
         fixture.inject_plan(&row.plan, || {})?;
         for id in fixture.cluster.running_brokers() {
-            let admin = Admin::of(vec![fixture.cluster.node(id)?.bootstrap()]);
+            let admin = Admin::from_addresses(vec![fixture.cluster.node(id)?.bootstrap()]);
             until(TIMEOUT, "every partition has a live leader", || {
                 let leaders = admin.leaders()?;
                 Ok((!leaders.contains(&killed) && !leaders.contains(&-1)).then_some(()))
@@ -272,7 +268,7 @@ pub(super) fn many_partitions(context: &Context<'_>, row: &Failover) -> Result<S
         write
             .timeout_seconds(TIMEOUT.as_secs())
             .output()?
-            .success()?;
+            .require_success()?;
         gaps.durations.push(start.elapsed());
     }
     row.check_limits(context, Tuning::Tuned, &gaps)
@@ -314,7 +310,11 @@ pub(super) fn partial_failure(context: &Context<'_>, plan: &Plan) -> Result<Summ
     let consume = fixture
         .cluster
         .client(require(&context.clients.go)?.run().args(["consume"]));
-    let consumed = consume.args(["t", &count]).output()?.success()?.text();
+    let consumed = consume
+        .args(["t", &count])
+        .output()?
+        .require_success()?
+        .text();
     let consumed: Vec<u64> = consumed
         .lines()
         .filter_map(|line| line.parse().ok())
@@ -363,7 +363,7 @@ impl Library {
     fn command(self, clients: &Clients, args: [&str; 4]) -> Result<Run, Failure> {
         Ok(match self {
             Self::Librdkafka => require(&clients.python)?.run("ride.py").args(args),
-            Self::Java => require(&clients.java)?.ride().args(args),
+            Self::Java => require(&clients.java)?.paced_producer().args(args),
             Self::FranzGo => require(&clients.go)?
                 .run()
                 .args(["ride"])
@@ -444,12 +444,12 @@ mod tests {
 
     #[test]
     fn gaps_report_median_and_worst() {
-        let gaps = Gaps {
+        let gaps = GapMeasurements {
             durations: [30, 10, 20].map(Duration::from_millis).to_vec(),
             errors: Vec::new(),
         };
         assert_eq!(gaps.median_and_worst_ms(), Some((20, 30)));
-        assert_eq!(Gaps::default().median_and_worst_ms(), None);
+        assert_eq!(GapMeasurements::default().median_and_worst_ms(), None);
     }
 
     #[test]

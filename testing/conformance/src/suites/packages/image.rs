@@ -12,8 +12,7 @@ use super::{COUNT_COMMAND, PRODUCE_COMMAND, Packages, START_TIMEOUT, expect_outp
 const CLUSTER_ID: &str = "4L6g3nShT-eMCtK--X86sw";
 
 /// Typical environment variables for Kafka's image, including some that apply only to Java.
-// RENAME VARIABLES KAFKA_ENV_VARS
-const VARIABLES: [(&str, &str); 11] = [
+const KAFKA_ENV_VARS: [(&str, &str); 11] = [
     ("CLUSTER_ID", CLUSTER_ID),
     ("KAFKA_NODE_ID", "5"),
     ("KAFKA_PROCESS_ROLES", "broker,controller"),
@@ -50,7 +49,7 @@ pub(super) fn default_settings(packages: &Packages) -> Result<(), Failure> {
 pub(super) fn kafka_image_settings(packages: &Packages) -> Result<(), Failure> {
     let image = Image::build(&packages.dir, "broker")?;
     image.system.shell("echo 127.0.0.1 broker >> /etc/hosts")?;
-    image.start(&VARIABLES)?;
+    image.start(&KAFKA_ENV_VARS)?;
     let described = image.system.shell("highwater -o json cluster describe")?;
     for expected in [CLUSTER_ID, "localhost:9092"] {
         if !described.contains(expected) {
@@ -80,13 +79,12 @@ impl Image {
             command: Vec::new(),
         };
         for step in text.replace("\\\n", " ").lines() {
-            image.step(step, context)?;
+            image.apply_instruction(step, context)?;
         }
         Ok(image)
     }
 
-    // RENAME step apply_instruction
-    fn step(&mut self, step: &str, context: &Path) -> Result<(), Failure> {
+    fn apply_instruction(&mut self, step: &str, context: &Path) -> Result<(), Failure> {
         let (instruction, rest) = step.split_once(' ').unwrap_or((step, ""));
         match instruction {
             "" | "#" | "EXPOSE" | "VOLUME" => {}
@@ -119,7 +117,7 @@ impl Image {
             .collect();
         run.extend(variables.iter().map(String::as_str));
         run.extend(self.command.iter().map(String::as_str));
-        self.system.run(&run).output()?.success()?;
+        self.system.run(&run).output()?.require_success()?;
         let served = until(START_TIMEOUT, "the image serves clients", || {
             self.system.shell("highwater topic list").map(Some)
         });

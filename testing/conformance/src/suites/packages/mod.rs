@@ -32,9 +32,9 @@ pub struct Packages {
 pub type Check = fn(&Packages) -> Result<(), Failure>;
 
 pub const CHECKS: [(&str, Check); 5] = [
-    ("install, start, use and stop one node", one_node),
+    ("install, start, use and stop one node", check_single_node),
     ("upgrade a node in use, and remove it", upgrade),
-    ("three nodes", three_nodes),
+    ("three nodes", check_three_nodes),
     ("container without settings", image::default_settings),
     (
         "container with settings of Kafka's image",
@@ -59,8 +59,7 @@ fn expect_output(system: &System, command: &str, expected: &str) -> Result<(), F
     }
 }
 
-// RENAME one_node check_single_node
-fn one_node(packages: &Packages) -> Result<(), Failure> {
+fn check_single_node(packages: &Packages) -> Result<(), Failure> {
     let system = System::boot("host1", None)?;
     install(&system, &packages.debian)?;
     expect_output(&system, "dpkg --verify highwater", "")?;
@@ -132,7 +131,7 @@ fn upgrade(packages: &Packages) -> Result<(), Failure> {
 fn build_previous_version(package: &Path) -> Result<PathBuf, Failure> {
     let tree = package.with_extension("previous");
     let previous = package.with_extension("previous.deb");
-    let run = |run: Run| run.output().and_then(Output::success).map(drop);
+    let run = |run: Run| run.output().and_then(Output::require_success).map(drop);
     drop(std::fs::remove_dir_all(&tree));
     run(Run::new("dpkg-deb")
         .args(["--raw-extract"])
@@ -156,8 +155,7 @@ fn build_previous_version(package: &Path) -> Result<PathBuf, Failure> {
 }
 
 /// Sets up three machines by following the comments in the packaged `server.properties`.
-// RENAME three_nodes check_three_nodes
-fn three_nodes(packages: &Packages) -> Result<(), Failure> {
+fn check_three_nodes(packages: &Packages) -> Result<(), Failure> {
     let network = Network::create(3)?;
     let names = ["host1", "host2", "host3"];
     let mut systems = Vec::new();

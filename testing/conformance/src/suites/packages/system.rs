@@ -119,7 +119,7 @@ impl System {
 
     /// Runs a shell command in the guest and returns its trimmed output.
     pub(super) fn shell(&self, command: &str) -> Result<String, Failure> {
-        let output = self.run(&["sh", "-c", command]).output()?.success();
+        let output = self.run(&["sh", "-c", command]).output()?.require_success();
         match output {
             Ok(output) => Ok(output.text().trim().to_owned()),
             Err(reason) => Err(format!("{}: {command}: {reason}", self.name)),
@@ -138,7 +138,7 @@ impl System {
         self.run(&install)
             .stdin(content)
             .output()
-            .and_then(Output::success)?;
+            .and_then(Output::require_success)?;
         Ok(path)
     }
 

@@ -20,7 +20,7 @@ type ProduceCommandBuilder<'a> = Box<dyn Fn(&str) -> Run + 'a>;
 /// Returns one result line per library and topic. A library that is not installed is skipped,
 /// except in CI, where that is an error.
 pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Failure> {
-    prepare(broker, java)?;
+    create_topics_and_acls(broker, java)?;
     let mut results = Vec::new();
     for (library, program) in programs(&broker.bootstrap()) {
         let program = match program {
@@ -49,8 +49,7 @@ pub(super) fn run_cases(broker: &Broker, java: &Java) -> Result<Vec<String>, Fai
     Ok(results)
 }
 
-// RENAME prepare create_topics_and_acls
-fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
+fn create_topics_and_acls(broker: &Broker, java: &Java) -> Result<(), Failure> {
     let admin = write_client_config(broker, "admin")?;
     let tool = |class: &str| {
         let run = java.run(class).args(["--command-config", &admin]);
@@ -59,12 +58,12 @@ fn prepare(broker: &Broker, java: &Java) -> Result<(), Failure> {
     for (topic, _) in TOPICS {
         let run = tool("org.apache.kafka.tools.TopicCommand");
         let run = run.args(["--create", "--topic", topic]);
-        run.output().and_then(Output::success)?;
+        run.output().and_then(Output::require_success)?;
     }
     let run = tool("org.apache.kafka.tools.AclCommand").args(["--add", "--allow-principal"]);
     let principal = format!("User:{USER}");
     let run = run.args([&principal, "--operation", "Write", "--topic", TOPICS[0].0]);
-    run.output().and_then(Output::success).map(drop)
+    run.output().and_then(Output::require_success).map(drop)
 }
 
 /// Returns the programs by library name. The Java client is covered by its own cases.

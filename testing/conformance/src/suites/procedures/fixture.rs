@@ -13,14 +13,11 @@ use crate::harness::process::{Output, Run};
 
 const NODES: [i32; 3] = [1, 2, 3];
 /// Logged when a node starts serving clients.
-// RENAME UNFENCED UNFENCED_MESSAGE
-const UNFENCED: &str = "the controller unfenced this broker";
+const UNFENCED_MESSAGE: &str = "the controller unfenced this broker";
 /// Logged when a node has reloaded the keys or certificates of its client listener.
-// RENAME RELOADED RELOADED_MESSAGE
-const RELOADED: &str = "listener BROKER uses its new certificates";
+const RELOADED_MESSAGE: &str = "listener BROKER uses its new certificates";
 /// A fake `scp` that maps `HOST:/etc/highwater/NAME` to that node's directory.
-// RENAME SCP FAKE_SCP_SCRIPT
-const SCP: &str = "#!/bin/sh\nexec cp \"$1\" \"machines/${2%%:*}/${2##*/}\"\n";
+const FAKE_SCP_SCRIPT: &str = "#!/bin/sh\nexec cp \"$1\" \"machines/${2%%:*}/${2##*/}\"\n";
 
 /// A cluster and its administrator's machine.
 pub(super) struct Fixture {
@@ -51,7 +48,7 @@ impl Fixture {
             symlink(node.dir(), dir.join(format!("machines/host{id}")))
                 .map_err(|error| error.to_string())?;
             addresses.insert((id, 9092), node.bootstrap());
-            addresses.insert((id, 9093), node.controller());
+            addresses.insert((id, 9093), node.controller_address());
             for port in [9094, 9095] {
                 addresses.insert((id, port), free_address()?.to_string());
             }
@@ -81,7 +78,7 @@ impl Fixture {
             .current_dir(&self.dir)
             .timeout_seconds(TIMEOUT.as_secs())
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map(|output| output.text())
     }
 
@@ -104,16 +101,16 @@ impl Fixture {
         }
         NODES
             .into_iter()
-            .try_for_each(|id| self.await_log(id, UNFENCED, 1))
+            .try_for_each(|id| self.await_log(id, UNFENCED_MESSAGE, 1))
     }
 
     /// Restarts each node after the cluster has recovered from the previous restart.
     pub(super) fn rolling_restart(&mut self) -> Result<(), Failure> {
         for id in NODES {
             self.cluster.node(id)?.stop()?;
-            let before = self.count_in_log(id, UNFENCED)?;
+            let before = self.count_in_log(id, UNFENCED_MESSAGE)?;
             self.cluster.node(id)?.spawn()?;
-            self.await_log(id, UNFENCED, before + 1)?;
+            self.await_log(id, UNFENCED_MESSAGE, before + 1)?;
             self.await_health(id)?;
         }
         Ok(())
@@ -141,7 +138,7 @@ impl Fixture {
     pub(super) fn reload_counts(&mut self) -> Result<Vec<usize>, Failure> {
         NODES
             .into_iter()
-            .map(|id| self.count_in_log(id, RELOADED))
+            .map(|id| self.count_in_log(id, RELOADED_MESSAGE))
             .collect()
     }
 
@@ -150,7 +147,7 @@ impl Fixture {
         NODES
             .into_iter()
             .zip(before)
-            .try_for_each(|(id, count)| self.await_log(id, RELOADED, count + 1))
+            .try_for_each(|(id, count)| self.await_log(id, RELOADED_MESSAGE, count + 1))
     }
 
     fn count_in_log(&mut self, id: i32, text: &str) -> Result<usize, Failure> {
@@ -170,6 +167,6 @@ fn install_programs(dir: &Path, highwater: &Path) -> std::io::Result<()> {
     fs::create_dir_all(&bin)?;
     fs::create_dir(dir.join("machines"))?;
     symlink(highwater, bin.join("highwater"))?;
-    fs::write(bin.join("scp"), SCP)?;
+    fs::write(bin.join("scp"), FAKE_SCP_SCRIPT)?;
     fs::set_permissions(bin.join("scp"), fs::Permissions::from_mode(0o755))
 }

@@ -23,8 +23,7 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 /// The procedures that run under load, in order. The procedure that replaces the CA also renews the
 /// certificates. The restarts in the last procedure make all nodes and clients use the renewed
 /// certificates.
-// RENAME UNDER_LOAD PROCEDURES_UNDER_LOAD
-const UNDER_LOAD: [&str; 4] = [
+const PROCEDURES_UNDER_LOAD: [&str; 4] = [
     "Secure a running cluster",
     "Replace the CA",
     "Rotate the password of a client",
@@ -56,10 +55,10 @@ type Scenario = fn(&mut Runner<'_>) -> Result<(), Failure>;
 #[must_use]
 pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let scenarios: [(&str, Scenario); 2] = [
-        ("secure a new cluster", new_cluster),
+        ("secure a new cluster", secure_new_cluster),
         (
             "secure a running cluster and rotate its credentials",
-            running_cluster,
+            secure_running_cluster,
         ),
     ];
     let java = tools::java();
@@ -85,31 +84,29 @@ fn run(kind: &BrokerKind, java: &Java, store: Store, scenario: Scenario) -> Resu
         java,
         fixture: Fixture::prepare(kind, store)?,
         producer: None,
-        written: Vec::new(),
+        produced_records: Vec::new(),
     };
     scenario(&mut runner)
         .map_err(|failure| format!("{failure}\nlogs are in {}", runner.fixture.cluster.keep()))
 }
 
-// RENAME new_cluster secure_new_cluster
-fn new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
+fn secure_new_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
     runner.run_procedure("Secure a new cluster")?;
-    runner.written.push("hello".to_owned());
+    runner.produced_records.push("hello".to_owned());
     runner.verify()
 }
 
-// RENAME running_cluster secure_running_cluster
-fn running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
+fn secure_running_cluster(runner: &mut Runner<'_>) -> Result<(), Failure> {
     runner.fixture.start()?;
     runner
         .fixture
         .shell("highwater -b host1:9092 topic create orders")?;
     runner.restart_producer()?;
-    for heading in UNDER_LOAD {
+    for heading in PROCEDURES_UNDER_LOAD {
         runner.run_procedure(heading)?;
     }
     if let Some(producer) = runner.producer.take() {
-        runner.written.extend(producer.finish()?);
+        runner.produced_records.extend(producer.finish()?);
     }
     runner.verify()?;
     for credentials in REVOKED_CREDENTIALS {
@@ -131,8 +128,7 @@ struct Runner<'a> {
     fixture: Fixture,
     producer: Option<Producer>,
     /// The records of all producers that have finished.
-    // RENAME written produced_records
-    written: Vec<String>,
+    produced_records: Vec<String>,
 }
 
 impl Runner<'_> {
@@ -157,9 +153,9 @@ impl Runner<'_> {
 
     fn restart_producer(&mut self) -> Result<(), Failure> {
         if let Some(producer) = self.producer.take() {
-            self.written.extend(producer.finish()?);
+            self.produced_records.extend(producer.finish()?);
         }
-        let name = format!("after{}", self.written.len());
+        let name = format!("after{}", self.produced_records.len());
         self.producer = Some(Producer::start(self.java, &self.fixture, name)?);
         Ok(())
     }
@@ -172,15 +168,15 @@ impl Runner<'_> {
         )?;
         let mut read: Vec<&str> = output.lines().collect();
         read.sort_unstable();
-        self.written.sort_unstable();
-        if read != self.written {
+        self.produced_records.sort_unstable();
+        if read != self.produced_records {
             let missing = self
-                .written
+                .produced_records
                 .iter()
                 .find(|record| read.binary_search(&record.as_str()).is_err());
             return Err(format!(
                 "{} records were written, but {} were read; first missing: {missing:?}",
-                self.written.len(),
+                self.produced_records.len(),
                 read.len()
             ));
         }

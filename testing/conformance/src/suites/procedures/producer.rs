@@ -27,10 +27,8 @@ pub(super) struct Producer {
     name: String,
     process: BackgroundProcess,
     /// Dropping this closes the process's standard input.
-    // RENAME stop stop_signal
-    stop: Sender<()>,
-    // RENAME feeder writer_thread
-    feeder: JoinHandle<usize>,
+    stop_signal: Sender<()>,
+    writer_thread: JoinHandle<usize>,
 }
 
 impl Producer {
@@ -54,7 +52,7 @@ impl Producer {
             .start_with_stdin(&fixture.dir.join(format!("{name}.log")))?;
         let (stop, stopped) = mpsc::channel();
         let prefix = name.clone();
-        let feeder = std::thread::spawn(move || feed(input, &prefix, &stopped));
+        let feeder = std::thread::spawn(move || write_records(input, &prefix, &stopped));
         let reader = if is_secure {
             "--command-config admin.properties"
         } else {
@@ -73,16 +71,16 @@ impl Producer {
         Ok(Self {
             name,
             process,
-            stop,
-            feeder,
+            stop_signal: stop,
+            writer_thread: feeder,
         })
     }
 
     /// Stops the producer, and returns all records that it was given.
     pub(super) fn finish(mut self) -> Result<Vec<String>, Failure> {
-        drop(self.stop);
+        drop(self.stop_signal);
         let count = self
-            .feeder
+            .writer_thread
             .join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
         match self.process.wait(TIMEOUT) {
@@ -99,8 +97,7 @@ impl Producer {
 }
 
 /// Writes lines until it is stopped or the process exits, and returns their number.
-// RENAME feed write_records
-fn feed(mut input: ChildStdin, name: &str, stopped: &mpsc::Receiver<()>) -> usize {
+fn write_records(mut input: ChildStdin, name: &str, stopped: &mpsc::Receiver<()>) -> usize {
     let mut count = 0;
     while stopped.recv_timeout(RECORD_INTERVAL) == Err(RecvTimeoutError::Timeout)
         && input

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Fixture, INPUT, InstalledProgram, OUTPUT, Pipeline, http};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram, OUTPUT_TOPIC, Pipeline, http};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::free_address;
@@ -16,8 +16,8 @@ use crate::harness::process::Run;
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 
 /// Maven coordinates of the Kafka Connect runtime.
-// RENAME RUNTIME RUNTIME_ARTIFACT
-pub(super) const RUNTIME: [&str; 3] = ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
+pub(super) const RUNTIME_ARTIFACT: [&str; 3] =
+    ["org.apache.kafka", "connect-runtime", KAFKA_VERSION];
 /// Timeout for a worker to accept a connector or start a task.
 const ASSIGNMENT_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -74,8 +74,7 @@ impl Workers {
     }
 
     /// Creates a connector, retrying until the first worker accepts it.
-    // RENAME create create_connector
-    pub(super) fn create(&self, name: &str, settings: &Value) -> Result<(), Failure> {
+    pub(super) fn create_connector(&self, name: &str, settings: &Value) -> Result<(), Failure> {
         let path = format!("/connectors/{name}/config");
         let first = self.rest_addresses.borrow().first().copied();
         let first = first.ok_or("there is no worker")?;
@@ -107,7 +106,7 @@ impl Workers {
 }
 
 pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
-    let program = java_program("connect", &[RUNTIME])?;
+    let program = java_program("connect", &[RUNTIME_ARTIFACT])?;
     let version = format!("Kafka Connect {}", program.version);
     Ok(InstalledProgram::pipeline(
         version,
@@ -118,23 +117,23 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
 struct FileCopyPipeline(Workers);
 
 impl Pipeline for FileCopyPipeline {
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
 
     fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let dir = fixture.path("files");
         std::fs::create_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
-        let files = [0, 1, 2, 3].map(|partition| format!("{INPUT}-{partition}"));
-        self.0.create(
+        let files = [0, 1, 2, 3].map(|partition| format!("{INPUT_TOPIC}-{partition}"));
+        self.0.create_connector(
             "sink",
-            &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT,
+            &json!({"connector.class": "LinesSink", "tasks.max": "2", "topics": INPUT_TOPIC,
                 "folder": dir}),
         )?;
-        self.0.create(
+        self.0.create_connector(
             "source",
             &json!({
-                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT,
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT_TOPIC,
                 "folder": dir, "files": files.join(","),
             }),
         )
@@ -142,7 +141,7 @@ impl Pipeline for FileCopyPipeline {
 }
 
 pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing> {
-    let program = java_program("connect", &[RUNTIME])?;
+    let program = java_program("connect", &[RUNTIME_ARTIFACT])?;
     let version = format!("Kafka Connect {}", program.version);
     let workers = Workers {
         exactly_once: "enabled",
@@ -158,11 +157,11 @@ pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing
 struct ExactlyOncePipeline(Workers);
 
 impl Pipeline for ExactlyOncePipeline {
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.0.worker(fixture, number)
     }
 
-    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
+    fn producer_command(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let run = self.0.program.run("LinesWriter");
         Ok(run.args([fixture.path("files")]).args([fixture.pace_us()]))
     }
@@ -173,10 +172,10 @@ impl Pipeline for ExactlyOncePipeline {
     }
 
     fn after_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-        self.0.create(
+        self.0.create_connector(
             "source",
             &json!({
-                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT,
+                "connector.class": "LinesSource", "tasks.max": "2", "topic": OUTPUT_TOPIC,
                 "folder": fixture.path("files"),
                 "files": "lines-0,lines-1", "exactly.once.support": "required",
                 "transaction.boundary": "poll",

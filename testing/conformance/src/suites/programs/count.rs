@@ -22,8 +22,11 @@ impl DeliveryStats {
     /// Compares the acknowledged records with the delivered ones, given in arrival order. Fails if
     /// a record is missing or, with `ordered`, first arrived after a later record with the same
     /// key.
-    // RENAME of verify_delivery
-    pub fn of(acknowledged: &[u64], arrived: &[u64], ordered: bool) -> Result<Self, Failure> {
+    pub fn verify_delivery(
+        acknowledged: &[u64],
+        arrived: &[u64],
+        ordered: bool,
+    ) -> Result<Self, Failure> {
         let missing = missing_records(acknowledged, arrived);
         if let Some(first) = missing.first() {
             return Err(format!(
@@ -88,12 +91,15 @@ mod tests {
     #[test]
     fn losses_duplicates_and_reordering_are_detected() {
         let all = [0, 1, 16, 17];
-        let count = DeliveryStats::of(&all, &[1, 17, 0, 1, 16, 17], true).expect("all are there");
+        let count = DeliveryStats::verify_delivery(&all, &[1, 17, 0, 1, 16, 17], true)
+            .expect("all are there");
         assert_eq!((count.acknowledged, count.duplicates), (4, 2));
-        let lost = DeliveryStats::of(&all, &[0, 1, 17], true).expect_err("one is missing");
+        let lost =
+            DeliveryStats::verify_delivery(&all, &[0, 1, 17], true).expect_err("one is missing");
         assert!(lost.starts_with("1 of 4") && lost.ends_with("is 16"));
-        let late = DeliveryStats::of(&all, &[16, 0, 1, 17], true).expect_err("0 is late");
+        let late =
+            DeliveryStats::verify_delivery(&all, &[16, 0, 1, 17], true).expect_err("0 is late");
         assert!(late.ends_with("record 0 arrived after 16"));
-        assert!(DeliveryStats::of(&all, &[16, 0, 1, 17], false).is_ok());
+        assert!(DeliveryStats::verify_delivery(&all, &[16, 0, 1, 17], false).is_ok());
     }
 }

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::connect::{RUNTIME, Workers};
-use super::{Fixture, InstalledProgram, OUTPUT, Pipeline};
+use super::connect::{RUNTIME_ARTIFACT, Workers};
+use super::{Fixture, InstalledProgram, OUTPUT_TOPIC, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::brokers::free_address;
@@ -14,8 +14,7 @@ use crate::harness::cluster::until;
 use crate::harness::process::{Output, Run};
 use crate::tools::{JavaProgram, Missing, Postgres, java_program, postgres};
 
-// RENAME CONNECTOR CONNECTOR_ARTIFACT
-const CONNECTOR: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
+const CONNECTOR_ARTIFACT: [&str; 3] = ["io.debezium", "debezium-connector-postgres", "3.7.1.Final"];
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -28,7 +27,7 @@ struct Debezium {
 
 pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let postgres = postgres()?;
-    let program = java_program("debezium", &[CONNECTOR, RUNTIME])?;
+    let program = java_program("debezium", &[CONNECTOR_ARTIFACT, RUNTIME_ARTIFACT])?;
     let version = format!("Debezium {}, {}", program.version, postgres.version);
     let debezium = Debezium {
         workers: Workers::new(program.clone()),
@@ -57,12 +56,12 @@ impl Pipeline for Debezium {
         fixture.start_helper("database", server)?;
         until(START_TIMEOUT, "the database has a table", || {
             let create = self.program.run("Rows").args([self.url()]);
-            create.output().and_then(Output::success).map(Some)
+            create.output().and_then(Output::require_success).map(Some)
         })?;
         Ok(())
     }
 
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         self.workers.worker(fixture, number)
     }
 
@@ -88,16 +87,16 @@ impl Pipeline for Debezium {
             "transforms.number.field": "number",
             "transforms.topic.type": "org.apache.kafka.connect.transforms.RegexRouter",
             "transforms.topic.regex": ".*",
-            "transforms.topic.replacement": OUTPUT,
+            "transforms.topic.replacement": OUTPUT_TOPIC,
         });
-        self.workers.create("debezium", &settings)
+        self.workers.create_connector("debezium", &settings)
     }
 
     fn busy_worker(&self, _fixture: &Fixture<'_>) -> Result<usize, Failure> {
         self.workers.task_owner("debezium")
     }
 
-    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
+    fn producer_command(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let run = self.program.run("Rows").args([self.url()]);
         Ok(run.args([fixture.pace_us()]))
     }

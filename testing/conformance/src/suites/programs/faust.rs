@@ -1,7 +1,7 @@
 //! Faust: two workers run `testing/conformance/python/faust_copy.py`, which copies one topic to
 //! another.
 
-use super::{Fixture, INPUT, InstalledProgram, OUTPUT, Pipeline};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram, OUTPUT_TOPIC, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -18,9 +18,11 @@ pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 impl Pipeline for Faust {
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         let dir = fixture.path(&format!("faust-{number}"));
         let run = self.0.run("faust_copy.py");
-        Ok(run.args([&fixture.bootstrap(), INPUT, OUTPUT]).args([dir]))
+        Ok(run
+            .args([&fixture.bootstrap(), INPUT_TOPIC, OUTPUT_TOPIC])
+            .args([dir]))
     }
 }

@@ -10,13 +10,10 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic};
 use crate::harness::process::{BackgroundProcess, Output, Run};
 
 /// The source topic, with 4 partitions.
-// RENAME INPUT INPUT_TOPIC
-pub const INPUT: &str = "input";
+pub const INPUT_TOPIC: &str = "input";
 /// The sink topic, with 4 partitions.
-// RENAME OUTPUT OUTPUT_TOPIC
-pub const OUTPUT: &str = "output";
-// RENAME PACE_US RECORD_INTERVAL_US
-const PACE_US: &str = "10000";
+pub const OUTPUT_TOPIC: &str = "output";
+const RECORD_INTERVAL_US: &str = "10000";
 
 /// The cluster and helper processes of one program.
 #[derive(Debug)]
@@ -29,18 +26,18 @@ pub struct Fixture<'a> {
 impl<'a> Fixture<'a> {
     /// Starts three brokers and creates the topics.
     pub fn new(kind: &BrokerKind, clients: &'a Clients) -> Result<Self, Failure> {
-        Self::of(Cluster::start(kind, &Layout::combined(3))?, clients)
+        Self::from_cluster(Cluster::start(kind, &Layout::combined(3))?, clients)
     }
 
     /// Creates the topics on a running cluster.
-    // RENAME of from_cluster
-    pub fn of(mut cluster: Cluster, clients: &'a Clients) -> Result<Self, Failure> {
+    pub fn from_cluster(mut cluster: Cluster, clients: &'a Clients) -> Result<Self, Failure> {
         if std::env::var_os("KEEP_BROKERS").is_some() {
             cluster.keep();
         }
-        for topic in [INPUT, OUTPUT] {
-            let topic = NewTopic::auto_assigned(topic, 4, 3).with("min.insync.replicas", "2");
-            cluster.admin().create(&topic)?;
+        for topic in [INPUT_TOPIC, OUTPUT_TOPIC] {
+            let topic =
+                NewTopic::auto_assigned(topic, 4, 3).with_config("min.insync.replicas", "2");
+            cluster.admin().create_topic(&topic)?;
         }
         Ok(Self {
             cluster,
@@ -51,9 +48,9 @@ impl<'a> Fixture<'a> {
 
     /// Returns the leader of partition 0 of the topic `input`.
     pub fn leader(&self) -> Result<i32, Failure> {
-        let view = self.cluster.admin().topic(INPUT)?;
+        let view = self.cluster.admin().topic(INPUT_TOPIC)?;
         let first = view.partitions.first().map(|view| view.leader);
-        first.ok_or_else(|| format!("the topic {INPUT} has no partition"))
+        first.ok_or_else(|| format!("the topic {INPUT_TOPIC} has no partition"))
     }
 
     /// Returns the comma-separated addresses of all brokers.
@@ -78,23 +75,25 @@ impl<'a> Fixture<'a> {
 
     /// Returns a command that writes numbered, keyed records to the topic `input`. It retries on
     /// errors and runs until its standard input is closed.
-    // RENAME writer producer_command
-    pub fn writer(&self) -> Result<Run, Failure> {
+    pub fn producer_command(&self) -> Result<Run, Failure> {
         let go = self.clients.go.as_ref().map_err(ToString::to_string)?;
-        Ok(go.run().args(["write", &self.bootstrap(), INPUT, PACE_US]))
+        Ok(go
+            .run()
+            .args(["write", &self.bootstrap(), INPUT_TOPIC, RECORD_INTERVAL_US]))
     }
 
     /// Returns a command that consumes the topic `input` in a group until it is killed.
-    // RENAME reader consumer_command
-    pub fn reader(&self) -> Result<Run, Failure> {
+    pub fn consumer_command(&self) -> Result<Run, Failure> {
         let go = self.clients.go.as_ref().map_err(ToString::to_string)?;
-        Ok(go.run().args(["read-sarama", &self.bootstrap(), INPUT]))
+        Ok(go
+            .run()
+            .args(["read-sarama", &self.bootstrap(), INPUT_TOPIC]))
     }
 
     /// Returns the interval between records in microseconds, for programs with their own producer.
     #[must_use]
     pub fn pace_us(&self) -> &'static str {
-        PACE_US
+        RECORD_INTERVAL_US
     }
 
     /// Returns the numbers in a topic, in order within each partition. Values may be quoted.
@@ -105,7 +104,7 @@ impl<'a> Fixture<'a> {
         // records.
         let run = run.args(["-X", "fetch.wait.max.ms=1"]);
         let run = run.args(["-C", "-t", topic, "-o", "beginning", "-e", "-q"]);
-        let text = run.output().and_then(Output::success)?.text();
+        let text = run.output().and_then(Output::require_success)?.text();
         let number = |line: &str| line.trim_matches('"').parse().ok();
         Ok(text.lines().filter_map(number).collect())
     }

@@ -11,8 +11,7 @@ use crate::tools::{JavaProgram, Missing, java_program};
 use crate::{Failure, root};
 
 const FLINK_VERSION: &str = "2.2.1";
-// RENAME CONNECTOR CONNECTOR_ARTIFACT
-const CONNECTOR: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
+const CONNECTOR_ARTIFACT: [&str; 3] = ["org.apache.flink", "flink-connector-kafka", "5.0.0-2.2"];
 /// The `--add-opens` flags from Flink's own scripts, and a longer Pekko startup timeout for busy
 /// machines. Flink's own startup timeout setting does not change Pekko's.
 const JVM_OPTIONS: &str = "-Dpekko.remote.classic.startup-timeout=60s \
@@ -28,36 +27,34 @@ struct Flink {
     program: JavaProgram,
     /// Flink's name for the delivery guarantee.
     guarantee: &'static str,
-    // RENAME manager job_manager_port
-    manager: Cell<u16>,
+    job_manager_port: Cell<u16>,
 }
 
 pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
-    find_with("AT_LEAST_ONCE")
+    find_with_guarantee("AT_LEAST_ONCE")
 }
 
 /// Uses exactly-once delivery, with one transaction per checkpoint.
 pub(super) fn find_exactly_once(_: &Clients) -> Result<InstalledProgram, Missing> {
-    find_with("EXACTLY_ONCE")
+    find_with_guarantee("EXACTLY_ONCE")
 }
 
-// RENAME find_with find_with_guarantee
-fn find_with(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
+fn find_with_guarantee(guarantee: &'static str) -> Result<InstalledProgram, Missing> {
     let artifact = |name| ["org.apache.flink", name, FLINK_VERSION];
     let artifacts = [
         artifact("flink-clients"),
         artifact("flink-streaming-java"),
         artifact("flink-connector-base"),
         artifact("flink-container"),
-        CONNECTOR,
+        CONNECTOR_ARTIFACT,
     ];
     let program = java_program("flink", &artifacts)?;
-    let version = format!("Flink {FLINK_VERSION}, connector {}", CONNECTOR[2]);
+    let version = format!("Flink {FLINK_VERSION}, connector {}", CONNECTOR_ARTIFACT[2]);
     let manager = Cell::default();
     let flink = Flink {
         program,
         guarantee,
-        manager,
+        job_manager_port: manager,
     };
     Ok(InstalledProgram::pipeline(version, flink))
 }
@@ -69,7 +66,7 @@ impl Flink {
         let dir = fixture.path("flink").display().to_string();
         let run = self.program.run(class).env("JDK_JAVA_OPTIONS", JVM_OPTIONS);
         run.args(["--configDir".into(), settings]).args([
-            format!("-Djobmanager.rpc.port={}", self.manager.get()),
+            format!("-Djobmanager.rpc.port={}", self.job_manager_port.get()),
             format!("-Dexecution.checkpointing.dir=file://{dir}/checkpoints"),
             format!("-Dio.tmp.dirs={dir}"),
         ])
@@ -80,7 +77,7 @@ impl Pipeline for Flink {
     fn before_workers(&self, fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         let dir = fixture.path("flink");
         std::fs::create_dir(&dir).map_err(|error| format!("{}: {error}", dir.display()))?;
-        self.manager.set(free_address()?.port());
+        self.job_manager_port.set(free_address()?.port());
         let class = "org.apache.flink.container.entrypoint.StandaloneApplicationClusterEntryPoint";
         let run = self.run(fixture, class);
         let run = run.args([
@@ -92,7 +89,7 @@ impl Pipeline for Flink {
         fixture.start_helper("job-manager", run)
     }
 
-    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
         let class = "org.apache.flink.runtime.taskexecutor.TaskManagerRunner";
         Ok(self.run(fixture, class))
     }

@@ -1,7 +1,7 @@
 //! kafkajs: `testing/conformance/node/program.js` writes records, and two consumers of a group read
 //! them.
 
-use super::{Fixture, INPUT, InstalledProgram, Pipeline};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -18,13 +18,18 @@ pub(super) fn find(_clients: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 impl Pipeline for Kafkajs {
-    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
-        let words = ["write", &fixture.bootstrap(), INPUT, fixture.pace_us()];
+    fn producer_command(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
+        let words = [
+            "write",
+            &fixture.bootstrap(),
+            INPUT_TOPIC,
+            fixture.pace_us(),
+        ];
         Ok(self.0.run("program.js").args(words))
     }
 
-    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
-        let words = ["read", &fixture.bootstrap(), INPUT];
+    fn worker_command(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
+        let words = ["read", &fixture.bootstrap(), INPUT_TOPIC];
         Ok(self.0.run("program.js").args(words))
     }
 

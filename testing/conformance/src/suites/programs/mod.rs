@@ -29,7 +29,7 @@ use crate::report::Outcome;
 use crate::tools::Missing;
 
 pub use count::DeliveryStats;
-pub use fixture::{Fixture, INPUT, OUTPUT};
+pub use fixture::{Fixture, INPUT_TOPIC, OUTPUT_TOPIC};
 pub use pipeline::Pipeline;
 pub use table::render_report;
 
@@ -111,12 +111,11 @@ pub const PROGRAMS: &[Program] = &[
 pub struct InstalledProgram {
     /// Names and versions of the program and its runtime.
     pub version: String,
-    run: Box<RunAgainst>,
+    run: Box<RunProgramFn>,
 }
 
 /// Runs the program against a cluster of the given kind and returns a summary of the result.
-// RENAME RunAgainst RunProgramFn
-type RunAgainst = dyn Fn(&BrokerKind, &Clients) -> Result<String, Failure>;
+type RunProgramFn = dyn Fn(&BrokerKind, &Clients) -> Result<String, Failure>;
 
 impl InstalledProgram {
     pub fn pipeline(version: impl Into<String>, program: impl Pipeline + 'static) -> Self {

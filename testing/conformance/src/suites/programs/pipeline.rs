@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use super::count::{DeliveryStats, missing_records};
-use super::fixture::{Fixture, OUTPUT};
+use super::fixture::{Fixture, OUTPUT_TOPIC};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
@@ -11,8 +11,7 @@ use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::until;
 use crate::harness::process::{BackgroundProcess, Run};
 
-// RENAME WORKERS WORKER_COUNT
-const WORKERS: usize = 2;
+const WORKER_COUNT: usize = 2;
 /// Number of records to write before and after each kill.
 const RECORDS_PER_PHASE: usize = 400;
 /// Timeout for acknowledged records to arrive. Some programs wait for a dead member's session to
@@ -25,8 +24,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 pub trait Pipeline {
     /// Returns the command for a new worker with the unique `number`. All workers share one log
     /// file.
-    // RENAME worker worker_command
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure>;
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure>;
 
     /// Starts services that the workers depend on, such as a database.
     fn before_workers(&self, _fixture: &mut Fixture<'_>) -> Result<(), Failure> {
@@ -46,14 +44,13 @@ pub trait Pipeline {
     /// Returns the producer command. It must number its records from 0, print `A NUMBER` for each
     /// acknowledgement, and print `DONE COUNT` when its input is closed. The default is a Go client
     /// that writes to the topic `input`.
-    // RENAME writer producer_command
-    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
-        fixture.writer()
+    fn producer_command(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
+        fixture.producer_command()
     }
 
     /// Returns the delivered records in arrival order. The default reads the topic `output`.
     fn delivered_records(&self, fixture: &Fixture<'_>) -> Result<Vec<u64>, Failure> {
-        fixture.read(OUTPUT)
+        fixture.read(OUTPUT_TOPIC)
     }
 
     fn keeps_order(&self) -> bool {
@@ -75,15 +72,18 @@ pub(super) fn run(
     let mut fixture = Fixture::new(kind, clients)?;
     program.before_workers(&mut fixture)?;
     let mut workers = Vec::new();
-    for number in 0..WORKERS {
-        workers.push(start(program, &fixture, number)?);
+    for number in 0..WORKER_COUNT {
+        workers.push(start_worker(program, &fixture, number)?);
     }
     program.after_workers(&mut fixture)?;
-    let mut writer = PacedProducer::start(program.writer(&fixture)?, &fixture.path("writer.log"))?;
+    let mut writer = PacedProducer::start(
+        program.producer_command(&fixture)?,
+        &fixture.path("writer.log"),
+    )?;
     let mut write_and_await_delivery =
         |fixture: &Fixture<'_>, workers: &mut [BackgroundProcess], after: &str| {
             writer.wait_for_acks(RECORDS_PER_PHASE)?;
-            wait_for_delivery(program, fixture, workers, &acknowledged(&writer))
+            wait_for_delivery(program, fixture, workers, &acked_sequences(&writer))
                 .map_err(|reason| format!("after {after}: {reason}"))
         };
     write_and_await_delivery(&fixture, &mut workers, "the start")?;
@@ -91,7 +91,7 @@ pub(super) fn run(
     let busy = program.busy_worker(&fixture)?;
     if let Some(worker) = workers.get_mut(busy) {
         worker.kill();
-        *worker = start(program, &fixture, WORKERS)?;
+        *worker = start_worker(program, &fixture, WORKER_COUNT)?;
     }
     write_and_await_delivery(&fixture, &mut workers, "a worker was killed")?;
 
@@ -109,7 +109,7 @@ pub(super) fn run(
         .map(|ack| ack.sequence)
         .collect();
     wait_for_delivery(program, &fixture, &mut workers, &written)?;
-    let count = DeliveryStats::of(
+    let count = DeliveryStats::verify_delivery(
         &written,
         &program.delivered_records(&fixture)?,
         program.keeps_order(),
@@ -122,19 +122,17 @@ pub(super) fn run(
     }
 }
 
-// RENAME start start_worker
-fn start(
+fn start_worker(
     program: &dyn Pipeline,
     fixture: &Fixture<'_>,
     number: usize,
 ) -> Result<BackgroundProcess, Failure> {
     program
-        .worker(fixture, number)?
+        .worker_command(fixture, number)?
         .start(&fixture.workers_log())
 }
 
-// RENAME acknowledged acked_sequences
-fn acknowledged(writer: &PacedProducer) -> Vec<u64> {
+fn acked_sequences(writer: &PacedProducer) -> Vec<u64> {
     let acks = writer.log().acks;
     acks.iter().map(|ack| ack.sequence).collect()
 }

@@ -7,7 +7,7 @@ use std::fmt::Write as _;
 use std::path::Path;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use super::{Fixture, INPUT, InstalledProgram};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::{BrokerKind, free_address};
@@ -106,8 +106,7 @@ impl Server<'_> {
         Ok(value.and_then(|value| value.parse().ok()))
     }
 
-    // RENAME until_number wait_for_value
-    fn until_number(&self, query: &str, expected: u64) -> Result<(), Failure> {
+    fn wait_for_value(&self, query: &str, expected: u64) -> Result<(), Failure> {
         until(
             OBSERVATION_TIMEOUT,
             &format!("{query} is {expected}"),
@@ -125,8 +124,7 @@ impl Server<'_> {
     }
 
     /// Waits until every dashboard query has data, except those whose metric Highwater lacks.
-    // RENAME until_queries_have_data wait_for_query_data
-    fn until_queries_have_data(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
+    fn wait_for_query_data(&self, when: &str) -> Result<BTreeSet<usize>, Failure> {
         until(OBSERVATION_TIMEOUT, "every panel has data", || {
             let with_results = self.queries_with_data()?;
             let expected = panel_queries()
@@ -259,7 +257,7 @@ fn start_cluster(kind: &BrokerKind) -> Result<(Cluster, Vec<String>), Failure> {
         } else {
             let jar = tools::java_exporter().map_err(|missing| missing.to_string())?;
             let agent = format!("-javaagent:{}={address}:{}", jar.display(), rules.display());
-            node.set_variable("JAVA_TOOL_OPTIONS", &agent);
+            node.set_env_var("JAVA_TOOL_OPTIONS", &agent);
         }
         addresses.push(address.to_string());
     }
@@ -269,7 +267,7 @@ fn start_cluster(kind: &BrokerKind) -> Result<(Cluster, Vec<String>), Failure> {
 
 fn run(kind: &BrokerKind, clients: &Clients, tool: &Prometheus) -> Result<String, Failure> {
     let (cluster, addresses) = start_cluster(kind)?;
-    let mut fixture = Fixture::of(cluster, clients)?;
+    let mut fixture = Fixture::from_cluster(cluster, clients)?;
     let dir = fixture.path("");
     let write = |name: &str, text: String| {
         std::fs::write(dir.join(name), text).map_err(|error| error.to_string())
@@ -284,43 +282,47 @@ fn run(kind: &BrokerKind, clients: &Clients, tool: &Prometheus) -> Result<String
     };
     let mut running = server.start()?;
 
-    let mut writer = PacedProducer::start(fixture.writer()?, &fixture.path("first-writer.log"))?;
+    let mut writer = PacedProducer::start(
+        fixture.producer_command()?,
+        &fixture.path("first-writer.log"),
+    )?;
     writer.wait_for_acks(INITIAL_RECORDS)?;
     let written = writer.finish()?.acks.len() as u64;
-    let counted = format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT}\"}}");
+    let counted =
+        format!("kafka_server_brokertopicmetrics_messagesin_total{{topic=\"{INPUT_TOPIC}\"}}");
     let count = format!("sum({counted})");
-    server.until_number(&count, written)?;
+    server.wait_for_value(&count, written)?;
     let counted_at = SystemTime::now().duration_since(UNIX_EPOCH);
     let counted_at = counted_at.map_err(|error| error.to_string())?.as_secs_f64();
     // Wait for fresh samples: a sample has its scrape's start time, but may arrive much later.
     let unread = format!("count({counted}) - count(timestamp({counted}) > {counted_at})");
-    server.until_number(&unread, 0)?;
+    server.wait_for_value(&unread, 0)?;
 
-    fixture.start_helper("reader", fixture.reader()?)?;
-    let _load = PacedProducer::start(fixture.writer()?, &fixture.path("writer.log"))?;
-    server.until_queries_have_data("under load")?;
+    fixture.start_helper("reader", fixture.consumer_command()?)?;
+    let _load = PacedProducer::start(fixture.producer_command()?, &fixture.path("writer.log"))?;
+    server.wait_for_query_data("under load")?;
 
     running.kill();
     running = server.start()?;
-    server.until_queries_have_data("after Prometheus was killed")?;
+    server.wait_for_query_data("after Prometheus was killed")?;
     if server.query_number(&count, Some(counted_at))? != Some(written) {
         return Err("after Prometheus was killed, the earlier count has changed".to_owned());
     }
     let leader = fixture.leader()?;
     fixture.cluster.node(leader)?.kill();
-    server.until_number(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 2)?;
-    server.until_queries_have_data("after a broker was killed")?;
+    server.wait_for_value(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 2)?;
+    server.wait_for_query_data("after a broker was killed")?;
     fixture.cluster.node(leader)?.start()?;
-    server.until_number(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 3)?;
-    let with_results = server.until_queries_have_data("after the broker was started again")?;
+    server.wait_for_value(&format!("count(up{{job=\"{STRIMZI}\"}} == 1)"), 3)?;
+    let with_results = server.wait_for_query_data("after the broker was started again")?;
     drop(running);
     if kind.is_highwater() {
         check_unsupported_list(&with_results)?;
     }
     Ok(format!(
         "{written} records counted; data for {} of Strimzi's dashboard and {} of Confluent's",
-        coverage(STRIMZI, &with_results),
-        coverage(CONFLUENT, &with_results)
+        format_coverage(STRIMZI, &with_results),
+        format_coverage(CONFLUENT, &with_results)
     ))
 }
 
@@ -339,8 +341,7 @@ fn check_unsupported_list(with_results: &BTreeSet<usize>) -> Result<(), Failure>
 }
 
 /// Formats how many of a dashboard's queries have data.
-// RENAME coverage format_coverage
-fn coverage(dashboard: &str, with_results: &BTreeSet<usize>) -> String {
+fn format_coverage(dashboard: &str, with_results: &BTreeSet<usize>) -> String {
     let queries = panel_queries()
         .enumerate()
         .filter(|(_, it)| it.dashboard == dashboard);

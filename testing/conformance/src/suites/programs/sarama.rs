@@ -1,7 +1,7 @@
 //! sarama: `testing/conformance/go/sarama.go` writes records, and two consumers of a group read
 //! them.
 
-use super::{Fixture, INPUT, InstalledProgram, Pipeline};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram, Pipeline};
 use crate::Failure;
 use crate::clients::Clients;
 use crate::harness::process::Run;
@@ -18,18 +18,18 @@ pub(super) fn find(clients: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 impl Pipeline for Sarama {
-    fn writer(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
+    fn producer_command(&self, fixture: &Fixture<'_>) -> Result<Run, Failure> {
         let words = [
             "write-sarama",
             &fixture.bootstrap(),
-            INPUT,
+            INPUT_TOPIC,
             fixture.pace_us(),
         ];
         Ok(self.0.run().args(words))
     }
 
-    fn worker(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
-        let words = ["read-sarama", &fixture.bootstrap(), INPUT];
+    fn worker_command(&self, fixture: &Fixture<'_>, _number: usize) -> Result<Run, Failure> {
+        let words = ["read-sarama", &fixture.bootstrap(), INPUT_TOPIC];
         Ok(self.0.run().args(words))
     }
 

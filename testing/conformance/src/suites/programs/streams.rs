@@ -19,7 +19,7 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
 }
 
 impl Pipeline for Streams {
-    fn worker(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
+    fn worker_command(&self, fixture: &Fixture<'_>, number: usize) -> Result<Run, Failure> {
         let state = fixture.path(&format!("state-{number}"));
         let run = self.0.run("Streams").args([fixture.bootstrap()]);
         Ok(run.args([state]))

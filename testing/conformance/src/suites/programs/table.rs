@@ -22,15 +22,14 @@ pub fn render_report(generated_on: &str, rows: &[Row]) -> String {
             row.program.name,
             row.version,
             row.program.workload,
-            cell(row.ours.as_ref()),
-            cell(row.kafka.as_ref())
+            format_cell(row.ours.as_ref()),
+            format_cell(row.kafka.as_ref())
         );
     }
     text
 }
 
-// RENAME cell format_cell
-fn cell(result: Option<&ProgramResult>) -> String {
+fn format_cell(result: Option<&ProgramResult>) -> String {
     let text = match result {
         None => return "–".to_owned(),
         Some(result) => match &result.outcome.status {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
-use super::{Fixture, InstalledProgram, OUTPUT};
+use super::{Fixture, InstalledProgram, OUTPUT_TOPIC};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::BrokerKind;
@@ -18,11 +18,9 @@ use crate::{Failure, root};
 const LINES_PER_PHASE: usize = 300;
 /// Timeout for all words to be counted. A dead instance's transaction must time out first.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(600);
-// RENAME TEXT INPUT_FILE
-const TEXT: &str = "LICENSE";
+const INPUT_FILE: &str = "LICENSE";
 
-// RENAME Counts WordCounts
-type Counts = BTreeMap<String, u64>;
+type WordCounts = BTreeMap<String, u64>;
 
 pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
     let streams = ["org.apache.kafka", "kafka-streams", KAFKA_VERSION];
@@ -35,10 +33,10 @@ pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
 
 fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
     let mut fixture = Fixture::new(kind, clients)?;
-    let text = root().join(TEXT);
+    let text = root().join(INPUT_FILE);
     let mut instances = Vec::new();
     for number in 0..2 {
-        instances.push(start(program, &fixture, number)?);
+        instances.push(start_instance(program, &fixture, number)?);
     }
     let writer = program.run("Lines").args([fixture.bootstrap()]);
     let writer = writer.args([text.clone()]).args([fixture.pace_us()]);
@@ -46,7 +44,7 @@ fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<St
     writer.wait_for_acks(LINES_PER_PHASE)?;
     if let Some(instance) = instances.first_mut() {
         instance.kill();
-        *instance = start(program, &fixture, 2)?;
+        *instance = start_instance(program, &fixture, 2)?;
     }
     writer.wait_for_acks(LINES_PER_PHASE)?;
     let leader = fixture.leader()?;
@@ -86,8 +84,7 @@ fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<St
     }
 }
 
-// RENAME start start_instance
-fn start(
+fn start_instance(
     program: &JavaProgram,
     fixture: &Fixture<'_>,
     number: usize,
@@ -101,7 +98,7 @@ fn start(
 }
 
 /// Returns each word's latest count in the topic `output`.
-fn read_counts(fixture: &Fixture<'_>, clients: &Clients) -> Result<Counts, Failure> {
+fn read_counts(fixture: &Fixture<'_>, clients: &Clients) -> Result<WordCounts, Failure> {
     let kcat = clients.kcat.as_ref().map_err(ToString::to_string)?;
     let run = kcat
         .run(&fixture.bootstrap())
@@ -110,7 +107,7 @@ fn read_counts(fixture: &Fixture<'_>, clients: &Clients) -> Result<Counts, Failu
     let run = run.args([
         "-C",
         "-t",
-        OUTPUT,
+        OUTPUT_TOPIC,
         "-o",
         "beginning",
         "-e",
@@ -118,19 +115,19 @@ fn read_counts(fixture: &Fixture<'_>, clients: &Clients) -> Result<Counts, Failu
         "-f",
         "%k %s\n",
     ]);
-    let text = run.output().and_then(Output::success)?.text();
+    let text = run.output().and_then(Output::require_success)?.text();
     let pairs = text.lines().filter_map(|line| line.split_once(' '));
     let counts = pairs.filter_map(|(word, count)| Some((word.to_owned(), count.parse().ok()?)));
     Ok(counts.collect())
 }
 
 /// Counts the words in the first `lines` lines of the endlessly repeated text.
-fn expected_counts(text: &Path, lines: usize) -> Result<Counts, Failure> {
+fn expected_counts(text: &Path, lines: usize) -> Result<WordCounts, Failure> {
     let text = std::fs::read_to_string(text);
     let text = text
-        .map_err(|error| format!("{TEXT}: {error}"))?
+        .map_err(|error| format!("{INPUT_FILE}: {error}"))?
         .to_lowercase();
-    let mut counts = Counts::new();
+    let mut counts = WordCounts::new();
     for line in text.lines().cycle().take(lines) {
         let words = line.split(|letter: char| !letter.is_ascii_lowercase());
         for word in words.filter(|word| !word.is_empty()) {

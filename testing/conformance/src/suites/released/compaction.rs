@@ -20,10 +20,8 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The transactional ID of each transaction that eventually commits, and the key that it
 /// overwrites. No later round updates these keys.
-// RENAME COMMITTED COMMITTED_TXN
-const COMMITTED: (&str, &str) = ("compacted-committed", "key 0");
-// RENAME OPEN OPEN_TXN
-const OPEN: (&str, &str) = ("compacted-open", "key 1");
+const COMMITTED_TXN: (&str, &str) = ("compacted-committed", "key 0");
+const OPEN_TXN: (&str, &str) = ("compacted-open", "key 1");
 
 /// Writes the topic and waits until it is compacted as far as possible, so that reopening cannot
 /// change it. An open transaction prevents the cleaner from removing the aborted transaction that
@@ -38,20 +36,20 @@ pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
     ];
     create_topic(cluster, TOPIC, &settings)?;
     write_round(cluster, 0, &[])?;
-    begin_with_key(cluster, COMMITTED.0, TOPIC, COMMITTED.1)?;
-    end(cluster, COMMITTED.0, TransactionResult::Commit)?;
+    begin_with_key(cluster, COMMITTED_TXN.0, TOPIC, COMMITTED_TXN.1)?;
+    end(cluster, COMMITTED_TXN.0, TransactionResult::Commit)?;
     write_aborted(cluster, "compacted-aborted", "key 2")?;
     for round in 1..ROUNDS {
-        write_round(cluster, round, &[COMMITTED])?;
+        write_round(cluster, round, &[COMMITTED_TXN])?;
     }
-    begin_with_key(cluster, OPEN.0, TOPIC, OPEN.1)?;
+    begin_with_key(cluster, OPEN_TXN.0, TOPIC, OPEN_TXN.1)?;
     write_aborted(cluster, "compacted-aborted-last", "key 3")
 }
 
 /// Commits the open transaction, and checks that new updates are compacted with the old segments.
 pub(super) fn resume(cluster: &Cluster) -> Result<(), Failure> {
-    end(cluster, OPEN.0, TransactionResult::Commit)?;
-    write_round(cluster, ROUNDS, &[COMMITTED, OPEN])
+    end(cluster, OPEN_TXN.0, TransactionResult::Commit)?;
+    write_round(cluster, ROUNDS, &[COMMITTED_TXN, OPEN_TXN])
 }
 
 fn write_aborted(cluster: &Cluster, id: &str, key: &str) -> Result<(), Failure> {

@@ -24,8 +24,7 @@ pub struct RecordedVariant {
     killed: bool,
 }
 
-// RENAME STATES VARIANTS
-pub const STATES: [RecordedVariant; 4] = [
+pub const VARIANTS: [RecordedVariant; 4] = [
     RecordedVariant {
         name: "quorum-stopped",
         in_zookeeper: false,
@@ -52,15 +51,13 @@ const CODECS: [&str; 5] = ["none", "gzip", "snappy", "lz4", "zstd"];
 /// Number of records in each codec's topic.
 const RECORDS: usize = 500;
 /// Number of records per topic that the group has consumed.
-// RENAME COMMITTED CONSUMED_RECORDS
-const COMMITTED: usize = 200;
+const CONSUMED_RECORDS: usize = 200;
 const GROUP: &str = "readers";
 /// A topic with several segments and custom configs.
 const LONG_TOPIC: &str = "long";
 const LONG_RECORDS: usize = 12_000;
 /// Keeps the recorded offsets from expiring.
-// RENAME KEEP_OFFSETS OFFSET_RETENTION_SETTING
-const KEEP_OFFSETS: &str = "offsets.retention.minutes=2147483647";
+const OFFSET_RETENTION_SETTING: &str = "offsets.retention.minutes=2147483647";
 
 /// Commands whose JSON output must keep every field, and every value except those of
 /// [`VOLATILE_FIELDS`].
@@ -95,11 +92,10 @@ fn layout(state: &RecordedVariant) -> Layout {
         true => Layout::in_zookeeper(1, 1),
         false => Layout::combined(1),
     };
-    layout.with_setting(KEEP_OFFSETS)
+    layout.with_setting(OFFSET_RETENTION_SETTING)
 }
 
-// RENAME program binary_path
-pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
+pub(super) fn binary_path(cluster: &Cluster) -> Result<&Path, Failure> {
     match cluster.kind() {
         BrokerKind::Highwater(program) => Ok(program),
         BrokerKind::Kafka(_) => Err("only Highwater's own releases are recorded".to_owned()),
@@ -108,10 +104,10 @@ pub(super) fn program(cluster: &Cluster) -> Result<&Path, Failure> {
 
 /// Runs a CLI command against the cluster, using the cluster's own binary.
 pub(super) fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Result<Output, Failure> {
-    let program = program(cluster)?;
+    let program = binary_path(cluster)?;
     let bootstrap = cluster.bootstrap();
     let run = Run::new(program).args(["-b", &bootstrap]).args(arguments);
-    run.stdin(stdin).output()?.success()
+    run.stdin(stdin).output()?.require_success()
 }
 
 /// Creates a topic with one partition and the given `key=value` settings.
@@ -164,7 +160,7 @@ pub(super) fn record(
     .args([&archive])
     .args(kept)
     .output()?
-    .success()
+    .require_success()
     .map(drop)
 }
 
@@ -222,7 +218,7 @@ fn fill_codec(cluster: &Cluster, codec: &str) -> Result<(), Failure> {
         &[&["produce", codec, "-z", codec], &keyed[..]].concat(),
         lines,
     )?;
-    let read = COMMITTED.to_string();
+    let read = CONSUMED_RECORDS.to_string();
     let consume = [
         "consume",
         codec,
@@ -353,7 +349,7 @@ fn reopen_and_compare(
     }
     let archive = release.join(format!("{}.tar.gz", state.name));
     let run = Run::new("tar").current_dir(cluster.dir()).args(["-xzf"]);
-    run.args([archive]).output()?.success()?;
+    run.args([archive]).output()?.require_success()?;
     if state.in_zookeeper {
         cluster.zookeeper()?.start(0)?;
     }

@@ -19,7 +19,7 @@ use crate::harness::brokers::BrokerKind;
 use crate::report::Outcome;
 use crate::{Failure, root};
 
-pub use data::STATES;
+pub use data::VARIANTS;
 pub(crate) use transactions::CommittedView;
 
 /// The commits of all releases, oldest first. Each has a [`release_dir`].
@@ -45,7 +45,7 @@ pub fn record(kind: &BrokerKind, commit: &str) -> Result<(), Failure> {
     }
     std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
     offered::record(kind, &dir)?;
-    for state in &STATES {
+    for state in &VARIANTS {
         data::record(kind, state, &dir)?;
     }
     Ok(())
@@ -60,7 +60,7 @@ pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
         let check_name =
             format!("released {name}: commands, flags, settings, metrics and requests");
         outcomes.push(Outcome::of(&check_name, offered::check(kind, &release)));
-        for state in &STATES {
+        for state in &VARIANTS {
             let check_name = format!("released {name}: data, {}", state.name);
             outcomes.push(data::check(kind, state, &release, &check_name));
         }

@@ -12,21 +12,23 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::{Broker, BrokerKind};
 use crate::harness::process::Run;
 
-// RENAME Source ListEntriesFn
-type Source = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
+type ListEntriesFn = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
 
 /// For each interface list: its file name, the function that records it, and the function that
 /// returns the current entries. The current entries may be a superset of the recorded ones.
-// RENAME LISTS INTERFACE_LISTS
-const LISTS: [(&str, Source, Source); 4] = [
+const INTERFACE_LISTS: [(&str, ListEntriesFn, ListEntriesFn); 4] = [
     ("commands.txt", commands, commands),
     ("settings.txt", settings, mentioned_settings),
     ("metrics.txt", metrics, mentioned_metrics),
-    ("requests.txt", requests, requests),
+    (
+        "requests.txt",
+        supported_api_versions,
+        supported_api_versions,
+    ),
 ];
 
 pub(super) fn record(kind: &BrokerKind, dir: &Path) -> Result<(), Failure> {
-    for (file, source, _) in LISTS {
+    for (file, source, _) in INTERFACE_LISTS {
         let mut text = String::new();
         for line in source(kind)? {
             let _ = writeln!(text, "{line}");
@@ -39,7 +41,7 @@ pub(super) fn record(kind: &BrokerKind, dir: &Path) -> Result<(), Failure> {
 /// Checks that every interface of the release still exists.
 pub(super) fn check(kind: &BrokerKind, release: &Path) -> Result<(), Failure> {
     let mut missing = Vec::new();
-    for (file, _, source) in LISTS {
+    for (file, _, source) in INTERFACE_LISTS {
         let now = source(kind)?;
         let before = read(&release.join(file))?;
         missing.extend(
@@ -62,7 +64,7 @@ fn cli_output(kind: &BrokerKind, arguments: &[&str]) -> Result<String, Failure> 
     Ok(Run::new(program)
         .args(arguments)
         .output()?
-        .success()?
+        .require_success()?
         .text())
 }
 
@@ -101,7 +103,11 @@ fn settings(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let page = cli_output(kind, &["docs", "config"])?;
     let items = page.lines().filter(|line| line.starts_with("- "));
     let mut keys = first_column(&page);
-    keys.extend(items.flat_map(quoted).filter(|name| name.contains('.')));
+    keys.extend(
+        items
+            .flat_map(backquoted_strings)
+            .filter(|name| name.contains('.')),
+    );
     Ok(keys)
 }
 
@@ -116,13 +122,13 @@ fn first_column(tables: &str) -> BTreeSet<String> {
 }
 
 fn mentioned_settings(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
-    Ok(quoted(&cli_output(kind, &["docs", "config"])?))
+    Ok(backquoted_strings(&cli_output(kind, &["docs", "config"])?))
 }
 
 /// Returns metric names both with and without their labels, because a metric may gain labelled
 /// series in addition to the unlabelled one.
 fn mentioned_metrics(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
-    let mut names = quoted(&cli_output(kind, &["docs", "metrics"])?);
+    let mut names = backquoted_strings(&cli_output(kind, &["docs", "metrics"])?);
     let bare: Vec<String> = names
         .iter()
         .filter_map(|name| name.split_once(' '))
@@ -132,16 +138,14 @@ fn mentioned_metrics(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     Ok(names)
 }
 
-// RENAME quoted backquoted_strings
-fn quoted(page: &str) -> BTreeSet<String> {
+fn backquoted_strings(page: &str) -> BTreeSet<String> {
     let lines = page
         .lines()
         .flat_map(|line| line.split('`').skip(1).step_by(2));
     lines.map(str::to_owned).collect()
 }
 
-// RENAME requests supported_api_versions
-fn requests(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
+fn supported_api_versions(kind: &BrokerKind) -> Result<BTreeSet<String>, Failure> {
     let broker = Broker::start(kind.clone(), &[])?;
     let mut connection = Connection::open(&broker.bootstrap())?;
     let response = connection.call(2, &ApiVersionsRequest::default())?;

@@ -8,7 +8,7 @@ use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use serde_json::{Value, json};
 
-use super::data::{cli, program};
+use super::data::{binary_path, cli};
 use super::{CENTURY_MS, check_error, write};
 use crate::Failure;
 use crate::clients::wire::Connection;
@@ -132,7 +132,7 @@ impl SaslListener {
         let hmac = encode
             .stdin(token.hmac.to_vec())
             .output()?
-            .success()?
+            .require_success()?
             .text();
         let id = &*token.token_id;
         let options = format!("username=\"{id}\" password=\"{hmac}\" tokenauth=\"true\"");
@@ -161,11 +161,11 @@ impl SaslListener {
              sasl.jaas.config={SECURITY_PACKAGE}.scram.ScramLoginModule required {options};\n"
         );
         write(&file, &properties)?;
-        let run = Run::new(program(cluster)?)
+        let run = Run::new(binary_path(cluster)?)
             .args(["-b", &self.address, "-o", "json", "--command-config"])
             .args([&file])
             .args(["topic", "list"]);
-        let text = run.output()?.success()?.text();
+        let text = run.output()?.require_success()?.text();
         serde_json::from_str(&text).map_err(|error| format!("topic list: {error}"))
     }
 

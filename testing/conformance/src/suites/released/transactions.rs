@@ -28,12 +28,9 @@ pub(super) const SETTINGS: [&str; 3] = [
     "transaction.state.log.min.isr=1",
 ];
 
-// RENAME COMMITTED COMMITTED_TXN_ID
-const COMMITTED: &str = "committed";
-// RENAME ABORTED ABORTED_TXN_ID
-const ABORTED: &str = "aborted";
-// RENAME OPEN OPEN_TXN_ID
-const OPEN: &str = "open";
+const COMMITTED_TXN_ID: &str = "committed";
+const ABORTED_TXN_ID: &str = "aborted";
+const OPEN_TXN_ID: &str = "open";
 /// A short timeout, so that the open transaction is already past it when the data is recorded.
 /// Every later check then sees the transaction in the same state.
 const TRANSACTION_TIMEOUT_MS: i32 = 1_000;
@@ -46,8 +43,7 @@ pub(crate) struct CommittedView {
     pub(crate) high_watermark: i64,
     pub(crate) last_stable_offset: i64,
     /// The first offset of each aborted transaction.
-    // RENAME aborted aborted_offsets
-    pub(crate) aborted: Vec<i64>,
+    pub(crate) aborted_offsets: Vec<i64>,
 }
 
 impl CommittedView {
@@ -73,7 +69,7 @@ impl CommittedView {
         Ok(Self {
             high_watermark: partition.high_watermark,
             last_stable_offset: partition.last_stable_offset,
-            aborted: aborted.map(|it| it.first_offset).collect(),
+            aborted_offsets: aborted.map(|it| it.first_offset).collect(),
         })
     }
 }
@@ -86,11 +82,11 @@ pub(super) fn fill(cluster: &Cluster) -> Result<(), Failure> {
         producer.write(TOPIC, &format!("{id} 1"))?;
         producer.write(TOPIC, &format!("{id} 2"))
     };
-    begin(COMMITTED)?;
-    end(cluster, COMMITTED, TransactionResult::Commit)?;
-    begin(ABORTED)?;
-    end(cluster, ABORTED, TransactionResult::Abort)?;
-    begin(OPEN)
+    begin(COMMITTED_TXN_ID)?;
+    end(cluster, COMMITTED_TXN_ID, TransactionResult::Commit)?;
+    begin(ABORTED_TXN_ID)?;
+    end(cluster, ABORTED_TXN_ID, TransactionResult::Abort)?;
+    begin(OPEN_TXN_ID)
 }
 
 /// Opens a transaction with one record in partition 0 of a topic. The record's value is `id`.
@@ -167,7 +163,7 @@ pub(super) fn end(cluster: &Cluster, id: &str, result: TransactionResult) -> Res
 /// Returns the state of the transactions in the coordinator and in the partition.
 pub(super) fn snapshot(cluster: &Cluster) -> Result<Value, Failure> {
     let mut transactions = Vec::new();
-    for id in [COMMITTED, ABORTED, OPEN] {
+    for id in [COMMITTED_TXN_ID, ABORTED_TXN_ID, OPEN_TXN_ID] {
         let state = until(TIMEOUT, "the coordinator is loaded", || {
             describe(cluster, id).map(Some)
         })?;
@@ -187,7 +183,7 @@ pub(super) fn snapshot(cluster: &Cluster) -> Result<Value, Failure> {
         "transactions": transactions,
         "high_watermark": view.high_watermark,
         "last_stable_offset": view.last_stable_offset,
-        "aborted": view.aborted,
+        "aborted": view.aborted_offsets,
     }))
 }
 
@@ -195,9 +191,11 @@ pub(super) fn snapshot(cluster: &Cluster) -> Result<Value, Failure> {
 pub(super) fn resume(cluster: &Cluster) -> Result<(), Failure> {
     let address = cluster.bootstrap();
     let before = CommittedView::fetch(&address, TOPIC)?;
-    end(cluster, OPEN, TransactionResult::Commit)?;
+    end(cluster, OPEN_TXN_ID, TransactionResult::Commit)?;
     let after = CommittedView::fetch(&address, TOPIC)?;
-    match after.last_stable_offset == before.high_watermark + 1 && after.aborted == before.aborted {
+    match after.last_stable_offset == before.high_watermark + 1
+        && after.aborted_offsets == before.aborted_offsets
+    {
         true => Ok(()),
         false => Err(format!("the commit changed {before:?} to {after:?}")),
     }

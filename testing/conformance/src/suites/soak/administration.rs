@@ -8,9 +8,9 @@ use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
 use super::client::{Client, Error, Route};
-use super::producer::{PRODUCE_BY_ID, produce};
+use super::producer::{PRODUCE_BY_ID_VERSION, produce};
 use super::reader::Log;
-use super::security::{CONSUMER, PRODUCER};
+use super::security::{CONSUMER_USER, PRODUCER_USER};
 use super::topics::{CHURN, Partition};
 use super::{Context, NODES, Random, now_ms};
 use crate::harness::cluster::Admin;
@@ -24,12 +24,12 @@ const CHURN_RECORD_INTERVAL: Duration = Duration::from_millis(30);
 
 /// Moves random partitions to two or three replicas in random order until the run ends.
 pub(super) fn reassign(context: &Context, mut random: Random) {
-    let admin = Admin::of(context.deployment.admin.clone());
+    let admin = Admin::from_addresses(context.deployment.admin_addresses.clone());
     while context.sleep_unless_stopping(REASSIGNMENT_INTERVAL) {
         let partition = random.choose(&context.deployment.partitions);
         let mut replicas = NODES.to_vec();
         replicas.rotate_left(random.below(NODES.len()));
-        if random.percent(30) {
+        if random.chance_percent(30) {
             replicas.pop();
         }
         if admin
@@ -45,15 +45,14 @@ pub(super) fn reassign(context: &Context, mut random: Random) {
 ///
 /// Any step can fail during a fault, and a request that timed out can take effect later. Records
 /// are therefore written and read by topic id, and a failed round is skipped.
-// RENAME churn run_topic_churn
-pub(super) fn churn(context: &Context, mut random: Random) {
-    let admin = Admin::of(context.deployment.admin.clone());
-    let mut clients = [PRODUCER, CONSUMER].map(|user| Client::new(context, Some(user)));
+pub(super) fn run_topic_churn(context: &Context, mut random: Random) {
+    let admin = Admin::from_addresses(context.deployment.admin_addresses.clone());
+    let mut clients = [PRODUCER_USER, CONSUMER_USER].map(|user| Client::new(context, Some(user)));
     for client in &mut clients {
         client.retry_timeout = Duration::from_secs(3);
     }
     while context.sleep_unless_stopping(CHURN_INTERVAL) {
-        drop(admin.create(&CHURN.definition()));
+        drop(admin.create_topic(&CHURN.definition()));
         let Ok(view) = admin.topic(CHURN.name) else {
             continue;
         };
@@ -65,7 +64,7 @@ pub(super) fn churn(context: &Context, mut random: Random) {
                 &mut random,
             ));
         }
-        if admin.delete(CHURN.name).is_ok() {
+        if admin.delete_topic(CHURN.name).is_ok() {
             context.increment_counter("topic deletions");
         }
     }
@@ -83,7 +82,13 @@ fn write_and_verify(
         let key = Bytes::from(format!("{:x}", random.next()));
         let mut batch = BatchBuilder::new(Offset(0));
         batch.append(Timestamp(now_ms()), Some(&key), Some(&value), &[]);
-        last_offset = produce(producer, PRODUCE_BY_ID, None, partition, batch.build())?;
+        last_offset = produce(
+            producer,
+            PRODUCE_BY_ID_VERSION,
+            None,
+            partition,
+            batch.build(),
+        )?;
         keys.push(key);
     }
     let mut log = Log::new(partition, String::new());

@@ -7,13 +7,11 @@ use crate::Failure;
 use crate::harness::cluster::Cluster;
 
 /// File name of the audit log in each node's directory.
-// RENAME FILE AUDIT_FILE
-pub(super) const FILE: &str = "audit.log";
+pub(super) const AUDIT_FILE: &str = "audit.log";
 
 /// Events and actions that every run must log. Only their presence is checked, because a kill can
 /// lose individual lines.
-// RENAME EXPECTED EXPECTED_EVENTS
-const EXPECTED: [(&str, &str); 4] = [
+const EXPECTED_EVENTS: [(&str, &str); 4] = [
     ("event", "login"),
     ("action", "create_topic"),
     ("action", "delete_topic"),
@@ -24,7 +22,7 @@ const EXPECTED: [(&str, &str); 4] = [
 pub(super) fn violations(cluster: &mut Cluster) -> Result<Vec<Failure>, Failure> {
     let mut lines = Vec::new();
     for id in NODES {
-        let path = cluster.node(id)?.dir().join(FILE);
+        let path = cluster.node(id)?.dir().join(AUDIT_FILE);
         let text = std::fs::read_to_string(&path)
             .map_err(|error| format!("{}: {error}", path.display()))?;
         for line in text
@@ -49,7 +47,7 @@ pub(super) fn violations(cluster: &mut Cluster) -> Result<Vec<Failure>, Failure>
         .filter(is_unexpected)
         .take(3)
         .map(|line| format!("unexpected audit line {line}"));
-    let missing = EXPECTED
+    let missing = EXPECTED_EVENTS
         .into_iter()
         .filter(|(field, value)| lines.iter().all(|line| line[field] != *value))
         .map(|(field, value)| format!("no audit line has the {field} {value}"));

@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::history::{History, Outcome, Write};
 use super::reader::{Log, Record};
-use super::topics::{INTERNAL, RETENTION_MS};
+use super::topics::{INTERNAL_TOPICS, RETENTION_MS};
 
 /// A committed offset, as returned by one node while it was the group's coordinator.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(super) fn violations(
     let tracked = || {
         replicas
             .iter()
-            .filter(|log| !INTERNAL.contains(&log.partition.topic))
+            .filter(|log| !INTERNAL_TOPICS.contains(&log.partition.topic))
     };
     let mut violations = Vec::new();
     for log in live.iter().chain(tracked()) {
@@ -62,7 +62,7 @@ fn summarize(log: &Log, problems: Vec<String>) -> Option<String> {
     Some(format!(
         "{} from {}: {first} ({} in total)",
         log.partition,
-        log.source,
+        log.reader_name,
         problems.len()
     ))
 }
@@ -72,7 +72,7 @@ fn summarize(log: &Log, problems: Vec<String>) -> Option<String> {
 fn check_visible_record(history: &mut History, log: &Log, record: &Record) -> Result<(), String> {
     let offset = record.offset;
     let write = record
-        .write
+        .write_index
         .and_then(|number| history.writes.get_mut(number));
     let write = write.filter(|write| {
         (write.partition, &write.key, &write.value) == (log.partition, &record.key, &record.value)
@@ -133,7 +133,7 @@ fn find_lost_records(history: &History, log: &Log) -> Vec<String> {
             .offset
             .filter(|offset| *offset < log.position && !present.contains(offset))?;
         let is_expired = topic.has_retention
-            && offset < log.start
+            && offset < log.log_start_offset
             && write.timestamp_ms + RETENTION_MS <= log.read_at_ms;
         if is_expired || (topic.is_compacted && is_compacted_away(write, offset)) {
             return None;
@@ -145,7 +145,7 @@ fn find_lost_records(history: &History, log: &Log) -> Vec<String> {
         };
         Some(format!(
             "the committed {kind} at offset {offset} with key {:?} is lost; the log starts at {}",
-            write.key, log.start
+            write.key, log.log_start_offset
         ))
     });
     lost.collect()
@@ -157,7 +157,7 @@ fn find_lost_records(history: &History, log: &Log) -> Vec<String> {
 pub(super) fn find_disagreement(one: &Log, other: &Log) -> Option<String> {
     let topic = one.partition.topic;
     let start = if topic.has_retention {
-        one.start.max(other.start)
+        one.log_start_offset.max(other.log_start_offset)
     } else {
         0
     };
@@ -200,7 +200,7 @@ pub(super) fn find_disagreement(one: &Log, other: &Log) -> Option<String> {
     });
     Some(format!(
         "{} differs at offset {offset}: {} has {left}, {} has {right}",
-        one.partition, one.source, other.source
+        one.partition, one.reader_name, other.reader_name
     ))
 }
 

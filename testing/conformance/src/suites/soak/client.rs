@@ -67,8 +67,7 @@ pub(super) fn check_error_code(code: i16) -> Result<(), Error> {
 }
 
 /// Returns the only element that a response is expected to contain.
-// RENAME single only_element
-pub(super) fn single<T>(elements: impl IntoIterator<Item = T>) -> Result<T, Error> {
+pub(super) fn only_element<T>(elements: impl IntoIterator<Item = T>) -> Result<T, Error> {
     let first = elements.into_iter().next();
     first.ok_or_else(|| Error::NoResponse("the response is empty".to_owned()))
 }
@@ -97,8 +96,7 @@ pub(super) struct Client<'a> {
     connections: BTreeMap<i32, Connection>,
     routes: BTreeMap<Route, i32>,
     leader_epochs: LeaderEpochs,
-    // RENAME lookups lookup_count
-    lookups: usize,
+    lookup_count: usize,
     /// Maximum time to keep retrying a request.
     pub(super) retry_timeout: Duration,
     /// Number of requests without a response. A broker may still process them at any later time.
@@ -113,7 +111,7 @@ impl<'a> Client<'a> {
             connections: BTreeMap::new(),
             routes: BTreeMap::new(),
             leader_epochs: LeaderEpochs::default(),
-            lookups: 0,
+            lookup_count: 0,
             retry_timeout: TIMEOUT,
             lost_responses: 0,
         }
@@ -176,8 +174,8 @@ impl<'a> Client<'a> {
         if let Some(node) = self.routes.get(route) {
             return Ok(*node);
         }
-        self.lookups += 1;
-        let bootstrap = NODES[self.lookups % NODES.len()];
+        self.lookup_count += 1;
+        let bootstrap = NODES[self.lookup_count % NODES.len()];
         let node = match route {
             Route::Node(node) => *node,
             Route::Leader(partition) => self.find_leader(bootstrap, *partition)?,
@@ -197,7 +195,7 @@ impl<'a> Client<'a> {
             allow_auto_topic_creation: false,
             ..MetadataRequest::default()
         };
-        let topic = single(self.send(bootstrap, 12, &request)?.topics)?;
+        let topic = only_element(self.send(bootstrap, 12, &request)?.topics)?;
         check_error_code(topic.error_code)?;
         let mut partitions = topic.partitions.iter();
         let metadata = partitions.find(|metadata| {
@@ -215,15 +213,15 @@ impl<'a> Client<'a> {
             coordinator_keys: vec![Text::from(key)],
             ..FindCoordinatorRequest::default()
         };
-        let coordinator = single(self.send(bootstrap, 4, &request)?.coordinators)?;
+        let coordinator = only_element(self.send(bootstrap, 4, &request)?.coordinators)?;
         check_error_code(coordinator.error_code).map(|()| coordinator.node_id)
     }
 }
 
 fn connect(context: &Context, node: i32, user: Option<&str>) -> Result<Connection, Error> {
     let addresses = match user {
-        Some(_) => &context.deployment.sasl,
-        None => &context.deployment.admin,
+        Some(_) => &context.deployment.sasl_addresses,
+        None => &context.deployment.admin_addresses,
     };
     let address = usize::try_from(node)
         .ok()

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::{Context, NODES, Random};
 use crate::Failure;
-use crate::harness::cluster::{Cluster, throughout};
+use crate::harness::cluster::{Cluster, check_repeatedly};
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
@@ -83,7 +83,7 @@ fn monitor_nodes(
     context: &Context,
     duration: Duration,
 ) -> Result<(), Failure> {
-    throughout(duration, || match context.has_failed() {
+    check_repeatedly(duration, || match context.has_failed() {
         true => Err("the run stopped early".to_owned()),
         false => check_alive(cluster),
     })

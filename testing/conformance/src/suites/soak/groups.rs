@@ -12,9 +12,9 @@ use protocol::messages::offset_commit::{
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use protocol::messages::sync_group::SyncGroupRequest;
 
-use super::client::{Client, Error, Route, check_error_code, single};
+use super::client::{Client, Error, Route, check_error_code, only_element};
 use super::history::Outcome;
-use super::security::CONSUMER;
+use super::security::CONSUMER_USER;
 use super::topics::LEDGER;
 use super::{Context, Random};
 
@@ -32,14 +32,14 @@ struct Member<'a> {
 /// topic, and sometimes starts a rebalance.
 pub(super) fn run_member(context: &Context, partition: i32, mut random: Random) {
     let mut member = Member {
-        client: Client::new(context, Some(CONSUMER)),
+        client: Client::new(context, Some(CONSUMER_USER)),
         route: Route::Group(GROUP.to_owned()),
         id: Text::default(),
         generation: -1,
     };
     let mut is_joined = false;
     while context.sleep_unless_stopping(COMMIT_INTERVAL) {
-        let result = match is_joined && !random.percent(3) {
+        let result = match is_joined && !random.chance_percent(3) {
             true => member
                 .heartbeat()
                 .and_then(|()| member.commit(context, partition)),
@@ -116,7 +116,7 @@ impl Member<'_> {
         };
         let lost_before = self.client.lost_responses;
         self.client.call(&self.route, 8, &request, |response| {
-            check_error_code(single(single(response.topics)?.partitions)?.error_code)
+            check_error_code(only_element(only_element(response.topics)?.partitions)?.error_code)
         })?;
         // A timed-out attempt may still arrive and overwrite a later commit, so in that case the
         // outcome stays unknown.
@@ -146,7 +146,7 @@ pub(super) fn committed_offset(
     };
     client.call(route, 7, &request, |response| {
         check_error_code(response.error_code)?;
-        let result = single(single(response.topics)?.partitions)?;
+        let result = only_element(only_element(response.topics)?.partitions)?;
         check_error_code(result.error_code).map(|()| result.committed_offset)
     })
 }

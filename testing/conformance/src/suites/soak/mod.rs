@@ -204,7 +204,7 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         spawn(|context, random| groups::run_member(context, 0, random));
         spawn(|context, random| groups::run_member(context, 1, random));
         spawn(administration::reassign);
-        spawn(administration::churn);
+        spawn(administration::run_topic_churn);
         if context.deployment.has_transactions_v2 {
             spawn(|context, random| {
                 writers::short_transactions(context, Mode::TransactionsV2, random)
@@ -212,7 +212,7 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         } else {
             println!("  the cluster does not support transaction.version 2");
         }
-        let consumer = scope.spawn(|| reader::follow(context));
+        let consumer = scope.spawn(|| reader::tail_partitions(context));
         if let Err(failure) = faults::inject(cluster, context, options.duration, fault_random) {
             context.fail(failure);
         }

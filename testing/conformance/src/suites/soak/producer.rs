@@ -17,9 +17,9 @@ use protocol::messages::txn_offset_commit::{
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::client::{Client, Error, Route, check_error_code, single};
+use super::client::{Client, Error, Route, check_error_code, only_element};
 use super::history::Write;
-use super::security::PRODUCER;
+use super::security::PRODUCER_USER;
 use super::topics::{LEDGER, Partition, RETENTION_MS};
 use super::{Context, now_ms};
 use crate::clients::transactor::TransactionResult;
@@ -28,11 +28,9 @@ use crate::clients::transactor::TransactionResult;
 /// than the final wait for open transactions.
 const TRANSACTION_TIMEOUT_MS: i32 = 120_000;
 /// The first version of `Produce` that identifies topics by ID.
-// RENAME PRODUCE_BY_ID PRODUCE_BY_ID_VERSION
-pub(super) const PRODUCE_BY_ID: i16 = 13;
+pub(super) const PRODUCE_BY_ID_VERSION: i16 = 13;
 /// The last version of `Produce` that does not add its partition to the transaction.
-// RENAME PRODUCE_V1 TXN_V1_PRODUCE_VERSION
-const PRODUCE_V1: i16 = 11;
+const TXN_V1_PRODUCE_VERSION: i16 = 11;
 
 /// The protocol that a producer uses.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -60,7 +58,7 @@ impl<'a> Producer<'a> {
     pub(super) fn new(context: &'a Context, name: &str, mode: Mode) -> Self {
         Self {
             context,
-            client: Client::new(context, Some(PRODUCER)),
+            client: Client::new(context, Some(PRODUCER_USER)),
             mode,
             name: format!("soak-{name}"),
             id: -1,
@@ -138,9 +136,9 @@ impl<'a> Producer<'a> {
             &[(b"write", Some(header.as_bytes()))],
         );
         let version = if self.mode == Mode::TransactionsV1 {
-            PRODUCE_V1
+            TXN_V1_PRODUCE_VERSION
         } else {
-            PRODUCE_BY_ID
+            PRODUCE_BY_ID_VERSION
         };
         let transactional_id = self.transactional_id();
         let offset = produce(
@@ -171,8 +169,8 @@ impl<'a> Producer<'a> {
         };
         self.client
             .call(&self.coordinator(), 3, &request, |response| {
-                let topic = single(response.results_by_topic_v3_and_below)?;
-                check_error_code(single(topic.results_by_partition)?.partition_error_code)
+                let topic = only_element(response.results_by_topic_v3_and_below)?;
+                check_error_code(only_element(topic.results_by_partition)?.partition_error_code)
             })
     }
 
@@ -216,7 +214,11 @@ impl<'a> Producer<'a> {
             &route,
             self.transaction_api_version(),
             &request,
-            |response| check_error_code(single(single(response.topics)?.partitions)?.error_code),
+            |response| {
+                check_error_code(
+                    only_element(only_element(response.topics)?.partitions)?.error_code,
+                )
+            },
         )
     }
 
@@ -275,7 +277,7 @@ pub(super) fn produce(
         }],
     };
     client.call(&Route::Leader(partition), version, &request, |response| {
-        let result = single(single(response.responses)?.partition_responses)?;
+        let result = only_element(only_element(response.responses)?.partition_responses)?;
         check_error_code(result.error_code).map(|()| result.base_offset)
     })
 }

@@ -12,9 +12,9 @@ use protocol::messages::list_offsets::{
 };
 use records::{Batch, ControlRecordType};
 
-use super::client::{Client, Error, Route, check_error_code, single};
-use super::security::CONSUMER;
-use super::topics::{Partition, TRACKED, partitions_of};
+use super::client::{Client, Error, Route, check_error_code, only_element};
+use super::security::CONSUMER_USER;
+use super::topics::{Partition, TRACKED_TOPICS, partitions_of};
 use super::{Context, now_ms};
 
 const FETCH_BYTES_MAX: i32 = 1 << 20;
@@ -28,8 +28,7 @@ pub(super) struct Record {
     pub(super) key: Bytes,
     pub(super) value: Option<Bytes>,
     /// The record's index in the history's list of writes, taken from the record header.
-    // RENAME write write_index
-    pub(super) write: Option<usize>,
+    pub(super) write_index: Option<usize>,
 }
 
 /// The committed records of a partition, as one reader received them.
@@ -37,11 +36,9 @@ pub(super) struct Record {
 pub(super) struct Log {
     pub(super) partition: Partition,
     /// Name of the reader in failure messages.
-    // RENAME source reader_name
-    pub(super) source: String,
+    pub(super) reader_name: String,
     /// The highest log start offset that a broker reported.
-    // RENAME start log_start_offset
-    pub(super) start: i64,
+    pub(super) log_start_offset: i64,
     pub(super) position: i64,
     /// The high watermark in the last response.
     pub(super) high_watermark: i64,
@@ -54,8 +51,8 @@ impl Log {
     pub(super) fn new(partition: Partition, source: String) -> Self {
         Self {
             partition,
-            source,
-            start: 0,
+            reader_name: source,
+            log_start_offset: 0,
             position: 0,
             high_watermark: 0,
             read_at_ms: 0,
@@ -71,10 +68,12 @@ impl Log {
                 Ok(last_stable_offset) if self.position >= last_stable_offset => return Ok(()),
                 Ok(_) => {}
                 Err(Error::Rejected(ErrorCode::OffsetOutOfRange)) => {
-                    self.start =
-                        self.start
-                            .max(fetch_earliest_offset(client, route, self.partition)?);
-                    self.position = self.position.max(self.start);
+                    self.log_start_offset = self.log_start_offset.max(fetch_earliest_offset(
+                        client,
+                        route,
+                        self.partition,
+                    )?);
+                    self.position = self.position.max(self.log_start_offset);
                     self.read_at_ms = now_ms();
                 }
                 Err(error) => return Err(error),
@@ -106,18 +105,18 @@ impl Log {
         };
         let (stable, next) = client.call(route, 13, &request, |response| {
             check_error_code(response.error_code)?;
-            let data = single(single(response.responses)?.partitions)?;
+            let data = only_element(only_element(response.responses)?.partitions)?;
             check_error_code(data.error_code)?;
             let mut next = Self::new(self.partition, String::new());
             let stable = data.last_stable_offset;
-            (next.position, next.start, next.high_watermark) =
+            (next.position, next.log_start_offset, next.high_watermark) =
                 (self.position, data.log_start_offset, data.high_watermark);
             next.decode(data)
                 .ok_or(Error::Rejected(ErrorCode::CorruptMessage))?;
             Ok((stable, next))
         })?;
         self.records.extend(next.records);
-        self.start = self.start.max(next.start);
+        self.log_start_offset = self.log_start_offset.max(next.log_start_offset);
         (self.position, self.high_watermark, self.read_at_ms) =
             (next.position, next.high_watermark, now_ms());
         Ok(stable)
@@ -153,7 +152,7 @@ impl Log {
                         offset: record.offset.0,
                         key,
                         value: record.value,
-                        write,
+                        write_index: write,
                     });
                 }
             }
@@ -181,17 +180,16 @@ fn fetch_earliest_offset(
         ..ListOffsetsRequest::default()
     };
     client.call(route, 7, &request, |response| {
-        let result = single(single(response.topics)?.partitions)?;
+        let result = only_element(only_element(response.topics)?.partitions)?;
         check_error_code(result.error_code).map(|()| result.offset)
     })
 }
 
 /// Follows all tracked partitions until the run ends, and returns the records that it received.
-// RENAME follow tail_partitions
-pub(super) fn follow(context: &Context) -> Vec<Log> {
-    let mut client = Client::new(context, Some(CONSUMER));
+pub(super) fn tail_partitions(context: &Context) -> Vec<Log> {
+    let mut client = Client::new(context, Some(CONSUMER_USER));
     client.retry_timeout = Duration::ZERO;
-    let partitions = partitions_of(&context.deployment.partitions, &TRACKED).into_iter();
+    let partitions = partitions_of(&context.deployment.partitions, &TRACKED_TOPICS).into_iter();
     let mut logs: Vec<_> = partitions
         .map(|partition| Log::new(partition, "the live consumer".to_owned()))
         .collect();

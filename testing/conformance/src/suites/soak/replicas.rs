@@ -7,7 +7,7 @@ use super::client::{Client, Route};
 use super::faults::check_alive;
 use super::groups::committed_offset;
 use super::reader::Log;
-use super::topics::{INTERNAL, Partition, TRACKED, partitions_of};
+use super::topics::{INTERNAL_TOPICS, Partition, TRACKED_TOPICS, partitions_of};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, until};
@@ -26,7 +26,7 @@ pub(super) fn read_all(cluster: &mut Cluster, context: &Context) -> Result<Final
     client.retry_timeout = Duration::ZERO;
     let groups: Vec<_> = context.history().commits.keys().cloned().collect();
     for node in NODES {
-        let admin = Admin::of(vec![cluster.node(node)?.bootstrap()]);
+        let admin = Admin::from_addresses(vec![cluster.node(node)?.bootstrap()]);
         let lead = || move_leaders(&admin, context, node);
         retry(
             cluster,
@@ -87,7 +87,7 @@ fn move_leaders(admin: &Admin, context: &Context, node: i32) -> Result<(), Failu
     let mut replicas = NODES;
     replicas.sort_by_key(|id| *id != node);
     let mut result = Ok(());
-    for topic in TRACKED.into_iter().chain(INTERNAL) {
+    for topic in TRACKED_TOPICS.into_iter().chain(INTERNAL_TOPICS) {
         let views = admin.topic(topic.name)?.partitions;
         for (partition, view) in partitions_of(&context.deployment.partitions, &[topic])
             .iter()

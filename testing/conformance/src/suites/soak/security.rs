@@ -9,11 +9,9 @@ use crate::Failure;
 use crate::harness::cluster::security::{create_certificate, jaas_settings, mechanism_settings};
 
 /// The user that may write. Its password, like the consumer's, is the name followed by `-secret`.
-// RENAME PRODUCER PRODUCER_USER
-pub(super) const PRODUCER: &str = "producer";
+pub(super) const PRODUCER_USER: &str = "producer";
 /// The user that may read.
-// RENAME CONSUMER CONSUMER_USER
-pub(super) const CONSUMER: &str = "consumer";
+pub(super) const CONSUMER_USER: &str = "consumer";
 
 /// Writes a certificate to `dir`. Returns the node settings and the clients' TLS configuration.
 pub(super) fn prepare(dir: &Path) -> Result<(String, Arc<ClientConfig>), Failure> {
@@ -25,7 +23,7 @@ pub(super) fn prepare(dir: &Path) -> Result<(String, Arc<ClientConfig>), Failure
          {tls}{}{}{}",
         mechanism_settings("SCRAM-SHA-512"),
         jaas_settings("CONTROLLER", "controller", &[]),
-        jaas_settings("SASL", "node", &[PRODUCER, CONSUMER]),
+        jaas_settings("SASL", "node", &[PRODUCER_USER, CONSUMER_USER]),
     );
     let client = client_config(&certificate).map_err(|error| error.to_string())?;
     Ok((settings, Arc::new(client)))

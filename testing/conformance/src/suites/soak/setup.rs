@@ -8,8 +8,8 @@ use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use rustls::ClientConfig;
 
-use super::security::{self, CONSUMER, PRODUCER};
-use super::topics::{INTERNAL, LEDGER, OFFSETS, Partition, TRACKED, TRANSACTIONS};
+use super::security::{self, CONSUMER_USER, PRODUCER_USER};
+use super::topics::{INTERNAL_TOPICS, LEDGER, OFFSETS, Partition, TRACKED_TOPICS, TRANSACTIONS};
 use super::{NODES, Store, TIMEOUT, audit};
 use crate::Failure;
 use crate::clients::transactor;
@@ -18,8 +18,7 @@ use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, until};
 
 /// Background intervals and delays that are set to 1, the smallest value that keeps them periodic.
-// RENAME INTERVALS INTERVAL_SETTINGS
-const INTERVALS: [&str; 13] = [
+const INTERVAL_SETTINGS: [&str; 13] = [
     "log.cleaner.backoff.ms",
     "log.initial.task.delay.ms",
     "log.retention.check.interval.ms",
@@ -63,26 +62,24 @@ const ALLOW: i8 = 3;
 /// All ACLs. Brokers are not super users, and have only the permissions that they need.
 const ACLS: [(&str, i8, i8, i8, &str); 7] = [
     ("node", CLUSTER_ACTION, CLUSTER, LITERAL, "kafka-cluster"),
-    (PRODUCER, WRITE, TOPIC, PREFIXED, "soak-"),
-    (PRODUCER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
+    (PRODUCER_USER, WRITE, TOPIC, PREFIXED, "soak-"),
+    (PRODUCER_USER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
     // The next two ACLs are required to commit offsets in a transaction.
-    (PRODUCER, READ, GROUP, PREFIXED, "soak-"),
-    (PRODUCER, READ, TOPIC, LITERAL, LEDGER.name),
-    (CONSUMER, READ, TOPIC, PREFIXED, "soak-"),
-    (CONSUMER, READ, GROUP, PREFIXED, "soak-"),
+    (PRODUCER_USER, READ, GROUP, PREFIXED, "soak-"),
+    (PRODUCER_USER, READ, TOPIC, LITERAL, LEDGER.name),
+    (CONSUMER_USER, READ, TOPIC, PREFIXED, "soak-"),
+    (CONSUMER_USER, READ, GROUP, PREFIXED, "soak-"),
 ];
 
 /// The addresses and partitions of a started cluster. Addresses are indexed by node id.
 #[derive(Debug)]
 pub(super) struct Deployment {
     /// The SASL_SSL listeners, for applications and replication.
-    // RENAME sasl sasl_addresses
-    pub(super) sasl: Vec<String>,
+    pub(super) sasl_addresses: Vec<String>,
     /// Client TLS configuration that trusts the certificate of the SASL_SSL listeners.
     pub(super) tls: Arc<ClientConfig>,
     /// The plaintext listeners, whose anonymous user is a super user.
-    // RENAME admin admin_addresses
-    pub(super) admin: Vec<String>,
+    pub(super) admin_addresses: Vec<String>,
     /// The partitions of the tracked and the internal topics.
     pub(super) partitions: Vec<Partition>,
     /// Whether the cluster has finalized `transaction.version` 2.
@@ -103,7 +100,7 @@ pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Cluster, Failur
     };
     layout
         .settings
-        .extend(INTERVALS.map(|name| format!("{name}=1")));
+        .extend(INTERVAL_SETTINGS.map(|name| format!("{name}=1")));
     layout.settings.extend(SETTINGS.map(str::to_owned));
     layout.settings.extend([
         format!("offsets.topic.num.partitions={}", OFFSETS.partitions),
@@ -124,9 +121,9 @@ pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Cluster, Failur
 pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
     let (settings, tls) = security::prepare(cluster.dir())?;
     let mut deployment = Deployment {
-        sasl: Vec::new(),
+        sasl_addresses: Vec::new(),
         tls,
-        admin: Vec::new(),
+        admin_addresses: Vec::new(),
         partitions: Vec::new(),
         has_transactions_v2: false,
     };
@@ -134,15 +131,15 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
         node.append_setting(&settings)?;
-        let audit_log = node.dir().join(audit::FILE);
+        let audit_log = node.dir().join(audit::AUDIT_FILE);
         node.append_setting(&format!("highwater.audit.log={}", audit_log.display()))?;
-        deployment.sasl.push(address);
-        deployment.admin.push(node.bootstrap());
+        deployment.sasl_addresses.push(address);
+        deployment.admin_addresses.push(node.bootstrap());
     }
     cluster.launch()?;
-    deployment.partitions = create_topics(cluster, &deployment.admin[0])?;
+    deployment.partitions = create_topics(cluster, &deployment.admin_addresses[0])?;
     until(TIMEOUT, "the ACLs are created", || {
-        create_acls(&deployment.admin[0]).map(Some)
+        create_acls(&deployment.admin_addresses[0]).map(Some)
     })?;
     for id in NODES {
         cluster.node(id)?.kill();
@@ -157,7 +154,7 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
             client_software_version: Text::from("1"),
             ..ApiVersionsRequest::default()
         };
-        Connection::open(&deployment.admin[0])?
+        Connection::open(&deployment.admin_addresses[0])?
             .call(3, &request)
             .map(Some)
     })?;
@@ -175,10 +172,10 @@ fn create_topics(cluster: &Cluster, address: &str) -> Result<Vec<Partition>, Fai
         Ok(transactor::find_coordinator(address, "soak")?.ok())
     })?;
     let mut partitions = Vec::new();
-    for topic in TRACKED.into_iter().chain(INTERNAL) {
+    for topic in TRACKED_TOPICS.into_iter().chain(INTERNAL_TOPICS) {
         let view = until(TIMEOUT, "a topic is created", || {
-            if TRACKED.contains(&topic) && admin.topic(topic.name).is_err() {
-                admin.create(&topic.definition())?;
+            if TRACKED_TOPICS.contains(&topic) && admin.topic(topic.name).is_err() {
+                admin.create_topic(&topic.definition())?;
             }
             admin.topic(topic.name).map(Some)
         })?;

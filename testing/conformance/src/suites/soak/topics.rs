@@ -25,8 +25,7 @@ pub(super) struct Topic {
 /// transaction was committed.
 pub(super) const LEDGER: Topic = Topic::new("soak-ledger", 3);
 /// Holds the long transactions, which would otherwise block the last stable offset of other topics.
-// RENAME LONG LONG_TRANSACTIONS
-pub(super) const LONG: Topic = Topic::new("soak-long", 3);
+pub(super) const LONG_TRANSACTIONS: Topic = Topic::new("soak-long", 3);
 pub(super) const TABLE: Topic = Topic::new("soak-table", 6).compacted();
 pub(super) const EVENTS: Topic = Topic::new("soak-events", 2).with_retention();
 pub(super) const WINDOW: Topic = Topic::new("soak-window", 2).compacted().with_retention();
@@ -36,11 +35,9 @@ pub(super) const OFFSETS: Topic = Topic::new("__consumer_offsets", 2).compacted(
 pub(super) const TRANSACTIONS: Topic = Topic::new("__transaction_state", 2).compacted();
 
 /// The topics whose records the history tracks.
-// RENAME TRACKED TRACKED_TOPICS
-pub(super) const TRACKED: [Topic; 5] = [LEDGER, LONG, TABLE, EVENTS, WINDOW];
+pub(super) const TRACKED_TOPICS: [Topic; 5] = [LEDGER, LONG_TRANSACTIONS, TABLE, EVENTS, WINDOW];
 /// The topics that the coordinators write.
-// RENAME INTERNAL INTERNAL_TOPICS
-pub(super) const INTERNAL: [Topic; 2] = [OFFSETS, TRANSACTIONS];
+pub(super) const INTERNAL_TOPICS: [Topic; 2] = [OFFSETS, TRANSACTIONS];
 
 impl Topic {
     const fn new(name: &'static str, partitions: i32) -> Self {
@@ -77,10 +74,10 @@ impl Topic {
         };
         let retention_ms = if self.has_retention { RETENTION_MS } else { -1 };
         NewTopic::auto_assigned(self.name, self.partitions, 3)
-            .with("cleanup.policy", policy)
-            .with("segment.ms", segment_ms)
-            .with("retention.ms", &retention_ms.to_string())
-            .with("delete.retention.ms", &TOMBSTONE_RETENTION_MS.to_string())
+            .with_config("cleanup.policy", policy)
+            .with_config("segment.ms", segment_ms)
+            .with_config("retention.ms", &retention_ms.to_string())
+            .with_config("delete.retention.ms", &TOMBSTONE_RETENTION_MS.to_string())
     }
 
     pub(super) fn partitions(self, topic_id: Uuid) -> impl Iterator<Item = Partition> {

@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use super::client::Error;
 use super::history::Outcome;
 use super::producer::{Mode, Producer};
-use super::topics::{EVENTS, LEDGER, LONG, Partition, TABLE, WINDOW, partitions_of};
+use super::topics::{EVENTS, LEDGER, LONG_TRANSACTIONS, Partition, TABLE, WINDOW, partitions_of};
 use super::{Context, Random};
 use crate::clients::transactor::TransactionResult;
 
@@ -16,8 +16,7 @@ use crate::clients::transactor::TransactionResult;
 const BATCH_INTERVAL: Duration = Duration::from_millis(120);
 const TRANSACTION_INTERVAL: Duration = Duration::from_millis(200);
 /// Long enough for the partition leader to ask the coordinator whether the transaction is hanging.
-// RENAME LONG_TRANSACTION LONG_TRANSACTION_TIME
-const LONG_TRANSACTION: Duration = Duration::from_secs(55);
+const LONG_TRANSACTION_TIME: Duration = Duration::from_secs(55);
 /// The number of keys per partition that all producers overwrite and delete.
 const SHARED_KEYS: usize = 12;
 
@@ -28,11 +27,11 @@ fn send_random(
     partition: Partition,
     random: &mut Random,
 ) -> Result<(), Error> {
-    let (key, is_tombstone) = match random.percent(20) {
+    let (key, is_tombstone) = match random.chance_percent(20) {
         true => (format!("unique-{:x}", random.next()), false),
         false => (
             format!("shared-{}", random.below(SHARED_KEYS)),
-            partition.topic.is_compacted && random.percent(20),
+            partition.topic.is_compacted && random.chance_percent(20),
         ),
     };
     let value = (!is_tombstone)
@@ -79,39 +78,38 @@ pub(super) fn short_transactions(context: &Context, mode: Mode, mut random: Rand
         for _ in 0..=random.below(3) {
             send_random(producer, operation, random.choose(&others), &mut random)?;
         }
-        if random.percent(50) {
+        if random.chance_percent(50) {
             producer.send_offset(operation, random.choose(&ledger).index)?;
         }
         Ok(match random.below(20) {
-            0 => Ending::Abandon,
-            1..=5 => Ending::Abort,
-            _ => Ending::Commit,
+            0 => TransactionEnd::Abandon,
+            1..=5 => TransactionEnd::Abort,
+            _ => TransactionEnd::Commit,
         })
     });
 }
 
 /// Runs transactions that write to every partition of a topic before and after a long pause.
 pub(super) fn long_transactions(context: &Context, mut random: Random) {
-    let partitions = partitions_of(&context.deployment.partitions, &[LONG]);
+    let partitions = partitions_of(&context.deployment.partitions, &[LONG_TRANSACTIONS]);
     run_transactions(
         context,
         "long",
         Mode::TransactionsV1,
         |producer, operation| {
-            for pause in [LONG_TRANSACTION, Duration::ZERO] {
+            for pause in [LONG_TRANSACTION_TIME, Duration::ZERO] {
                 for partition in &partitions {
                     send_random(producer, operation, *partition, &mut random)?;
                 }
                 context.sleep_unless_stopping(pause);
             }
-            Ok(Ending::Commit)
+            Ok(TransactionEnd::Commit)
         },
     );
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-// RENAME Ending TransactionEnd
-enum Ending {
+enum TransactionEnd {
     Commit,
     Abort,
     /// The producer restarts, so that the coordinator aborts the transaction.
@@ -122,7 +120,7 @@ fn run_transactions(
     context: &Context,
     name: &str,
     mode: Mode,
-    mut body: impl FnMut(&mut Producer<'_>, usize) -> Result<Ending, Error>,
+    mut body: impl FnMut(&mut Producer<'_>, usize) -> Result<TransactionEnd, Error>,
 ) {
     let mut producer = Producer::new(context, name, mode);
     let mut is_initialized = false;
@@ -134,7 +132,7 @@ fn run_transactions(
         let lost_before = producer.client.lost_responses;
         let operation = context.history().begin(Outcome::Aborted);
         is_initialized = match body(&mut producer, operation) {
-            Ok(Ending::Commit) => {
+            Ok(TransactionEnd::Commit) => {
                 let is_committed = producer.end(TransactionResult::Commit).is_ok();
                 let (outcome, label) = match is_committed {
                     true => (Outcome::Committed, "committed"),
@@ -146,7 +144,8 @@ fn run_transactions(
             }
             ending => {
                 context.increment_counter(&format!("{name} transactions aborted"));
-                ending == Ok(Ending::Abort) && producer.end(TransactionResult::Abort).is_ok()
+                ending == Ok(TransactionEnd::Abort)
+                    && producer.end(TransactionResult::Abort).is_ok()
             }
         };
         // With transaction version 1, a delayed EndTxn could end the next transaction

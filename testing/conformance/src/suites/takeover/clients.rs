@@ -13,8 +13,7 @@ use crate::report::Outcome;
 use crate::tools::Java;
 
 const BROKER: i32 = 0;
-// RENAME MODULE LOGIN_MODULE
-const MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
+const LOGIN_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 const ACL_TOOL: &str = "kafka.admin.AclCommand";
 const CONFIG_TOOL: &str = "kafka.admin.ConfigCommand";
 /// Broker settings. The test harness and inter-broker traffic use the unauthenticated listener.
@@ -70,7 +69,7 @@ pub(super) fn run(ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, Failu
         "listeners=PLAINTEXT://{plain},CLIENTS://{clients}"
     ))?;
     node.append_setting(&format!(
-        "listener.name.clients.scram-sha-256.sasl.jaas.config={MODULE};"
+        "listener.name.clients.scram-sha-256.sasl.jaas.config={LOGIN_MODULE};"
     ))?;
     for line in SETTINGS {
         node.append_setting(line)?;
@@ -109,12 +108,12 @@ impl Fixture<'_> {
     fn fill(&mut self) -> Result<(), Failure> {
         let admin = self.cluster.admin();
         for topic in ["orders", "payments"] {
-            admin.create(&NewTopic::auto_assigned(topic, 1, 1))?;
+            admin.create_topic(&NewTopic::auto_assigned(topic, 1, 1))?;
         }
         self.create_user("alice")?;
         self.create_user("bob")?;
-        self.allow("alice", "orders", "literal")?;
-        self.allow("bob", "pay", "prefixed")?;
+        self.add_allow_acl("alice", "orders", "literal")?;
+        self.add_allow_acl("bob", "pay", "prefixed")?;
         self.set_quota("alice", "producer_byte_rate=1048576")?;
         self.kafka_description = self.describe_acls_and_quotas()?;
         Ok(())
@@ -125,7 +124,7 @@ impl Fixture<'_> {
         let words = ["--alter", "--entity-type", "users", "--entity-name", user];
         let run = self.tool(CONFIG_TOOL).args(words);
         let run = run.args(["--add-config", &credentials]);
-        run.output()?.success().map(drop)
+        run.output()?.require_success().map(drop)
     }
 
     fn set_quota(&self, user: &str, quota: &str) -> Result<(), Failure> {
@@ -134,23 +133,29 @@ impl Fixture<'_> {
             .tool(CONFIG_TOOL)
             .args(words)
             .args(["--add-config", quota]);
-        run.output()?.success().map(drop)
+        run.output()?.require_success().map(drop)
     }
 
-    // RENAME allow add_allow_acl
-    fn allow(&self, user: &str, topic: &str, pattern: &str) -> Result<(), Failure> {
+    fn add_allow_acl(&self, user: &str, topic: &str, pattern: &str) -> Result<(), Failure> {
         let run = self
             .tool(ACL_TOOL)
             .args(acl_arguments("--add", user, topic, pattern));
-        run.output()?.success().map(drop)
+        run.output()?.require_success().map(drop)
     }
 
     /// Returns all ACLs and alice's quotas, as Kafka's tools print them.
     fn describe_acls_and_quotas(&self) -> Result<[String; 2], Failure> {
-        let acls = self.tool(ACL_TOOL).args(["--list"]).output()?.success()?;
+        let acls = self
+            .tool(ACL_TOOL)
+            .args(["--list"])
+            .output()?
+            .require_success()?;
         let words = ["--describe", "--entity-type", "users"];
         let run = self.tool(CONFIG_TOOL).args(words);
-        let quotas = run.args(["--entity-name", "alice"]).output()?.success()?;
+        let quotas = run
+            .args(["--entity-name", "alice"])
+            .output()?
+            .require_success()?;
         let sorted = |output: Output| {
             let text = output.text();
             let mut lines: Vec<_> = text.lines().map(str::trim).collect();
@@ -161,31 +166,29 @@ impl Fixture<'_> {
     }
 
     /// Lists the topics that a user can see. Fails if authentication fails.
-    // RENAME topics_of visible_topics
-    fn topics_of(&mut self, user: &str, password: &str) -> Result<String, Failure> {
+    fn visible_topics(&mut self, user: &str, password: &str) -> Result<String, Failure> {
         let text = format!(
             "security.protocol=SASL_PLAINTEXT\n\
              sasl.mechanism=SCRAM-SHA-256\n\
-             sasl.jaas.config={MODULE} username=\"{user}\" password=\"{password}\";\n"
+             sasl.jaas.config={LOGIN_MODULE} username=\"{user}\" password=\"{password}\";\n"
         );
         let path: PathBuf = self.cluster.dir().join("client.properties");
         std::fs::write(&path, text).map_err(|error| error.to_string())?;
         let run = self.kafka.run("org.apache.kafka.tools.TopicCommand");
         let run = run.args(["--bootstrap-server", &self.sasl_address, "--list"]);
         let run = run.args(["--command-config", &path.display().to_string()]);
-        let output = run.timeout_seconds(90).output()?.success()?;
+        let output = run.timeout_seconds(90).output()?.require_success()?;
         let text = output.text();
         Ok(text.split_whitespace().collect::<Vec<_>>().join(" "))
     }
 
     /// Waits until `user` sees exactly `topics`.
-    // RENAME until_visible wait_for_topics
-    fn until_visible(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
+    fn wait_for_topics(&mut self, user: &str, topics: &str) -> Result<(), Failure> {
         let password = format!("{user}-secret");
         let mut last = String::new();
         let visible = until(TIMEOUT, "the topics of a user", || {
             last = self
-                .topics_of(user, &password)
+                .visible_topics(user, &password)
                 .unwrap_or_else(|reason| reason);
             Ok((last == topics).then_some(()))
         });
@@ -218,7 +221,7 @@ fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let file = fixture.cluster.node(BROKER)?.dir();
     let file = file.join("server.properties");
     let run = Run::new(program).args(["cluster", "import-zookeeper"]);
-    let reported = run.args([file]).output()?.success()?.text();
+    let reported = run.args([file]).output()?.require_success()?.text();
     for part in ["2 ACLs", "2 SCRAM users", "1 quota"] {
         if !reported.contains(part) {
             return Err(format!("the import does not name {part}: {reported}"));
@@ -226,9 +229,9 @@ fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     }
     fixture.cluster.set_kind(fixture.ours);
     fixture.cluster.launch()?;
-    fixture.until_visible("alice", "orders")?;
-    fixture.until_visible("bob", "payments")?;
-    let rejected = fixture.topics_of("alice", "wrong");
+    fixture.wait_for_topics("alice", "orders")?;
+    fixture.wait_for_topics("bob", "payments")?;
+    let rejected = fixture.visible_topics("alice", "wrong");
     if !matches!(&rejected, Err(reason) if reason.contains("uthentication failed")) {
         return Err(format!(
             "unexpected result for a wrong password: {rejected:?}"
@@ -245,7 +248,7 @@ fn import_preserves_security(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 }
 
 fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    let connect = fixture.cluster.zookeeper()?.connect();
+    let connect = fixture.cluster.zookeeper()?.plaintext_connect_string();
     for (change, visible) in [("--add", "orders payments"), ("--remove", "orders")] {
         let run = fixture
             .kafka
@@ -253,8 +256,8 @@ fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failu
             .args(["--authorizer-properties"]);
         let run = run.args([format!("zookeeper.connect={connect}")]);
         let run = run.args(acl_arguments(change, "alice", "payments", "literal"));
-        run.timeout_seconds(90).output()?.success()?;
-        fixture.until_visible("alice", visible)?;
+        run.timeout_seconds(90).output()?.require_success()?;
+        fixture.wait_for_topics("alice", visible)?;
     }
     let run = fixture
         .kafka
@@ -263,11 +266,14 @@ fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failu
     let run = run.args(["--alter", "--entity-type", "users", "--entity-name", "bob"]);
     let credentials = "SCRAM-SHA-256=[iterations=4096,password=another]";
     let run = run.args(["--add-config", credentials]).timeout_seconds(90);
-    run.output()?.success()?;
+    run.output()?.require_success()?;
     let visible = until(TIMEOUT, "the new password is accepted", || {
-        Ok(fixture.topics_of("bob", "another").ok())
+        Ok(fixture.visible_topics("bob", "another").ok())
     })?;
-    match (visible.as_str(), fixture.topics_of("bob", "bob-secret")) {
+    match (
+        visible.as_str(),
+        fixture.visible_topics("bob", "bob-secret"),
+    ) {
         ("payments", Err(_)) => Ok(()),
         other => Err(format!("with another password bob sees {other:?}")),
     }
@@ -275,12 +281,16 @@ fn direct_zookeeper_changes_apply(fixture: &mut Fixture<'_>) -> Result<(), Failu
 
 fn changes_through_highwater_apply(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.create_user("carol")?;
-    fixture.allow("carol", "ord", "prefixed")?;
-    fixture.until_visible("carol", "orders")?;
+    fixture.add_allow_acl("carol", "ord", "prefixed")?;
+    fixture.wait_for_topics("carol", "orders")?;
     let removal = acl_arguments("--remove", "alice", "orders", "literal");
-    fixture.tool(ACL_TOOL).args(removal).output()?.success()?;
-    fixture.until_visible("alice", "")?;
-    fixture.allow("alice", "payments", "literal")?;
+    fixture
+        .tool(ACL_TOOL)
+        .args(removal)
+        .output()?
+        .require_success()?;
+    fixture.wait_for_topics("alice", "")?;
+    fixture.add_allow_acl("alice", "payments", "literal")?;
     fixture.set_quota("carol", "consumer_byte_rate=2097152")?;
     let words = ["--add", "--allow-principal", "User:carol", "--operation"];
     let run = fixture.tool(ACL_TOOL).args(words);
@@ -304,8 +314,8 @@ fn kafka_honours_changes(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
         .cluster
         .set_kind(&BrokerKind::Kafka(fixture.kafka.clone()));
     fixture.cluster.launch()?;
-    fixture.until_visible("alice", "payments")?;
-    fixture.until_visible("carol", "orders")?;
+    fixture.wait_for_topics("alice", "payments")?;
+    fixture.wait_for_topics("carol", "orders")?;
     let again = fixture.describe_acls_and_quotas()?;
     match again == reported {
         true => Ok(()),

@@ -46,7 +46,7 @@ fn unpack(commit: &str, source: &Path) -> Result<(), Failure> {
         ),
     ] {
         let run = Run::new(program).args(arguments);
-        run.output().and_then(Output::success)?;
+        run.output().and_then(Output::require_success)?;
     }
     std::fs::remove_file(archive).map_err(|error| error.to_string())
 }

@@ -23,20 +23,16 @@ const IN_SYNC_TIMEOUT: Duration = Duration::from_secs(90);
 /// How long the clients run before the first restart and after the last one.
 const SETTLE_TIME: Duration = Duration::from_secs(5);
 /// Total records per second across all clients.
-// RENAME RATE RECORDS_PER_SECOND
-const RATE: u64 = 600;
+const RECORDS_PER_SECOND: u64 = 600;
 /// Slack added to the allowed acknowledgement gap, for noisy machines.
-// RENAME NOISE_MS GAP_TOLERANCE_MS
-const NOISE_MS: u64 = 500;
+const GAP_TOLERANCE_MS: u64 = 500;
 
 /// One rolling restart of all nodes.
 struct Round {
     description: &'static str,
     /// Start and end of the round in nanoseconds, on the monotonic clock that client histories use.
-    // RENAME from start_nanos
-    from: u64,
-    // RENAME to end_nanos
-    to: u64,
+    start_nanos: u64,
+    end_nanos: u64,
 }
 
 /// Upgrades a cluster from the binary `from` to `to`, downgrades it, and upgrades it again.
@@ -49,9 +45,9 @@ pub fn run(
     let mut cluster = Cluster::start(from, layout)?;
     let brokers = cluster.brokers();
     let replicas = vec![brokers.as_slice(); PARTITIONS];
-    let topic = NewTopic::with_assignment(TOPIC, &replicas).with("min.insync.replicas", "2");
-    cluster.admin().create(&topic)?;
-    let mut load = Load::start(&cluster, clients, &Workload::mixed(RATE))?;
+    let topic = NewTopic::with_assignment(TOPIC, &replicas).with_config("min.insync.replicas", "2");
+    cluster.admin().create_topic(&topic)?;
+    let mut load = Load::start(&cluster, clients, &Workload::mixed(RECORDS_PER_SECOND))?;
     std::thread::sleep(SETTLE_TIME);
     let mut outcomes = Vec::new();
     let mut rounds = Vec::new();
@@ -70,8 +66,8 @@ pub fn run(
         }
         rounds.push(Round {
             description,
-            from: start,
-            to: monotonic_nanos(),
+            start_nanos: start,
+            end_nanos: monotonic_nanos(),
         });
     }
     std::thread::sleep(SETTLE_TIME);
@@ -119,7 +115,7 @@ fn restart_all(cluster: &mut Cluster, kind: &BrokerKind, topic: &str) -> Result<
 }
 
 fn wait_until_in_sync(cluster: &Cluster, topic: &str) -> Result<(), Failure> {
-    cluster.admin().until_in_sync(topic, IN_SYNC_TIMEOUT)
+    cluster.admin().wait_until_in_sync(topic, IN_SYNC_TIMEOUT)
 }
 
 fn check_history(entries: &[Entry]) -> Result<(), Failure> {
@@ -145,7 +141,7 @@ fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
         let times = entries.iter().filter(|entry| is_acknowledged(entry));
         let mut times: Vec<u64> = times
             .map(|entry| entry.at)
-            .filter(|at| (round.from..=round.to).contains(at))
+            .filter(|at| (round.start_nanos..=round.end_nanos).contains(at))
             .collect();
         times.sort_unstable();
         let gaps = times.windows(2).map(|pair| match pair {
@@ -164,7 +160,7 @@ fn check_gaps(entries: &[Entry], rounds: &[Round]) -> Result<(), Failure> {
     let Some((_, allowed)) = gaps.first() else {
         return Err("no round completed".to_owned());
     };
-    let allowed = allowed * 2 + NOISE_MS;
+    let allowed = allowed * 2 + GAP_TOLERANCE_MS;
     match gaps.iter().find(|(_, gap)| *gap > allowed) {
         None => Ok(()),
         Some((description, gap)) => Err(format!(

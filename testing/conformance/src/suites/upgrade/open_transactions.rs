@@ -22,7 +22,7 @@ pub(super) fn run(earlier: &BrokerKind, current: &BrokerKind) -> Result<Vec<Outc
     let mut cluster = Cluster::start(earlier, &Layout::combined(3))?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned(TOPIC, 1, 3))?;
+        .create_topic(&NewTopic::auto_assigned(TOPIC, 1, 3))?;
     let mut outcomes = Vec::new();
     for (round, (change, kind)) in (0..).zip([("an upgrade", current), ("a downgrade", earlier)]) {
         let result = run_round(&mut cluster, kind, round);
@@ -64,7 +64,7 @@ fn wait_until_stable(cluster: &mut Cluster, end: i64) -> Result<(), Failure> {
     until(TIMEOUT, &format!("the last stable offset is {end}"), || {
         let leader = cluster.admin().partition(TOPIC)?.leader;
         let view = CommittedView::fetch(&cluster.node(leader)?.bootstrap(), TOPIC)?;
-        match view.last_stable_offset == end && view.aborted == aborted {
+        match view.last_stable_offset == end && view.aborted_offsets == aborted {
             true => Ok(Some(())),
             false => Err(format!("{view:?}")),
         }

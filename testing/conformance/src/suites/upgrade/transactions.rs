@@ -11,8 +11,7 @@ use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
 use crate::harness::process::Run;
 use crate::report::Outcome;
 
-// RENAME LEDGER LEDGER_TOPIC
-const LEDGER: &str = "ledger";
+const LEDGER_TOPIC: &str = "ledger";
 /// Replica assignment. The preferred leader is upgraded first and downgraded last.
 const REPLICAS: [i32; 3] = [1, 2, 0];
 /// The broker that is upgraded last and downgraded first.
@@ -28,8 +27,7 @@ struct Fixture<'a> {
     cluster: Cluster,
     earlier: &'a BrokerKind,
     current: &'a BrokerKind,
-    // RENAME open open_transaction
-    open: Option<Transactor>,
+    open_transaction: Option<Transactor>,
 }
 
 /// A named step. A failure skips the remaining steps.
@@ -72,12 +70,12 @@ pub fn run(earlier: &BrokerKind, current: &BrokerKind) -> Result<Vec<Outcome>, F
     let cluster = Cluster::start(earlier, &Layout::combined(3))?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(LEDGER, &[&REPLICAS]))?;
+        .create_topic(&NewTopic::with_assignment(LEDGER_TOPIC, &[&REPLICAS]))?;
     let mut fixture = Fixture {
         cluster,
         earlier,
         current,
-        open: None,
+        open_transaction: None,
     };
     let mut outcomes = Vec::new();
     for (name, step) in STEPS {
@@ -127,7 +125,7 @@ impl Fixture<'_> {
     fn commit_one_record(&mut self, id: &str) -> Result<(), Failure> {
         let address = self.cluster.node(REPLICAS[0])?.bootstrap();
         let mut transactor = Transactor::begin(&address, id, TRANSACTION_TIMEOUT_MS)?;
-        transactor.write(LEDGER, id)?;
+        transactor.write(LEDGER_TOPIC, id)?;
         transactor.end(TransactionResult::Commit)
     }
 }
@@ -146,11 +144,14 @@ fn available_after_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 }
 
 fn early_downgrade_is_logged(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    fixture.cluster.admin().elect_preferred(LEDGER, &[0])?;
+    fixture
+        .cluster
+        .admin()
+        .elect_preferred(LEDGER_TOPIC, &[0])?;
     let address = fixture.cluster.node(REPLICAS[0])?.bootstrap();
     let mut open = Transactor::begin(&address, "open", TRANSACTION_TIMEOUT_MS)?;
-    open.write(LEDGER, "open")?;
-    fixture.open = Some(open);
+    open.write(LEDGER_TOPIC, "open")?;
+    fixture.open_transaction = Some(open);
     fixture.restart_as(LAST_UPGRADED, fixture.earlier)?;
     fixture.wait_until_rejected()?;
     let node = fixture.cluster.node(REPLICAS[0])?;
@@ -166,15 +167,18 @@ fn early_downgrade_is_logged(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 fn open_transaction_commits(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.restart_as(LAST_UPGRADED, fixture.current)?;
-    let open = fixture.open.take().ok_or("no transaction is open")?;
+    let open = fixture
+        .open_transaction
+        .take()
+        .ok_or("no transaction is open")?;
     open.end(TransactionResult::Commit)
 }
 
 fn downgrade_succeeds(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    restart_all(&mut fixture.cluster, fixture.earlier, LEDGER)
+    restart_all(&mut fixture.cluster, fixture.earlier, LEDGER_TOPIC)
 }
 
 fn available_after_second_upgrade(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
-    restart_all(&mut fixture.cluster, fixture.current, LEDGER)?;
+    restart_all(&mut fixture.cluster, fixture.current, LEDGER_TOPIC)?;
     fixture.commit_one_record("last")
 }

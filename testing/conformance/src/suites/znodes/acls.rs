@@ -15,8 +15,7 @@ use crate::{Failure, target};
 const BROKER: i32 = 0;
 /// The SASL authentication provider. Without it the servers accept every client, and no client is
 /// recognized as a znode's creator.
-// RENAME PROVIDER AUTH_PROVIDER
-const PROVIDER: &str =
+const AUTH_PROVIDER: &str =
     "authProvider.sasl=org.apache.zookeeper.server.auth.SASLAuthenticationProvider";
 const USER: &str = "kafka";
 const PASSWORD: &str = "of=a, b";
@@ -70,11 +69,14 @@ struct Fixture<'a> {
 }
 
 impl<'a> Fixture<'a> {
-    // RENAME begin start_cluster
-    fn begin(kind: &BrokerKind, shell: &'a Java, jaas: &'a JaasFiles) -> Result<Self, Failure> {
+    fn start_cluster(
+        kind: &BrokerKind,
+        shell: &'a Java,
+        jaas: &'a JaasFiles,
+    ) -> Result<Self, Failure> {
         let mut layout = Layout::in_zookeeper(1, 1).with_setting("zookeeper.set.acl=true");
         layout.zookeeper_options = ServerOptions {
-            settings: vec![PROVIDER.to_owned()],
+            settings: vec![AUTH_PROVIDER.to_owned()],
             jvm_options: vec![jaas.jvm_option("server")],
             tls: false,
         };
@@ -88,11 +90,13 @@ impl<'a> Fixture<'a> {
             let jvm_options = jaas.jvm_option("client");
             cluster
                 .node(BROKER)?
-                .set_variable("JAVA_TOOL_OPTIONS", &jvm_options);
+                .set_env_var("JAVA_TOOL_OPTIONS", &jvm_options);
         }
         cluster.launch()?;
         let admin = cluster.admin();
-        admin.create(&NewTopic::auto_assigned("orders", 1, 1).with("retention.ms", "-1"))?;
+        admin.create_topic(
+            &NewTopic::auto_assigned("orders", 1, 1).with_config("retention.ms", "-1"),
+        )?;
         admin.set_broker_config(BROKER, "log.cleaner.threads", "2")?;
         Ok(Self {
             shell,
@@ -102,7 +106,7 @@ impl<'a> Fixture<'a> {
     }
 
     fn run_shell(&mut self, commands: &str, jvm_options: &str) -> Result<String, Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         // The shell exits with the status of its last command, so end with one that succeeds.
         let commands = format!("{commands}ls /\n");
         let output = self
@@ -149,9 +153,9 @@ impl<'a> Fixture<'a> {
 /// Compares the ACLs of both products, then tests reconnection and failed authentication.
 pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failure> {
     let jaas = JaasFiles::create()?;
-    let theirs = Fixture::begin(&BrokerKind::Kafka(shell.clone()), shell, &jaas)?.acls()?;
-    let mut fixture = Fixture::begin(ours, shell, &jaas)?;
-    let compared = fixture.compare(&theirs);
+    let theirs = Fixture::start_cluster(&BrokerKind::Kafka(shell.clone()), shell, &jaas)?.acls()?;
+    let mut fixture = Fixture::start_cluster(ours, shell, &jaas)?;
+    let compared = fixture.compare_acls(&theirs);
     let name = format!(
         "zookeeper.set.acl with SASL: {} znodes have the same ACLs as in Kafka, Highwater's own \
          are protected too, and other clients cannot change them",
@@ -172,8 +176,7 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
 }
 
 impl Fixture<'_> {
-    // RENAME compare compare_acls
-    fn compare(&mut self, theirs: &BTreeMap<String, String>) -> Result<(), Failure> {
+    fn compare_acls(&mut self, theirs: &BTreeMap<String, String>) -> Result<(), Failure> {
         let ours = self.acls()?;
         let mut problems = String::new();
         for (path, theirs) in theirs {

@@ -174,8 +174,7 @@ mod tests {
             .collect()
     }
 
-    // RENAME reported difference_lines
-    fn reported(kafka: &Tree, ours: &Tree) -> Vec<String> {
+    fn difference_lines(kafka: &Tree, ours: &Tree) -> Vec<String> {
         let all = differences(kafka, ours);
         all.iter().map(ToString::to_string).collect()
     }
@@ -195,7 +194,7 @@ mod tests {
             ("/consumers", ""),
             ("/highwater/commit", "7"),
         ]);
-        assert_eq!(reported(&kafka, &same), [""; 0]);
+        assert_eq!(difference_lines(&kafka, &same), [""; 0]);
         let changes = [
             ("/controller", r#"{"brokerid":1,"timestamp":"1"}"#),
             ("/controller", r#"{"brokerid":0,"timestamp":1}"#),
@@ -208,9 +207,9 @@ mod tests {
         for (path, data) in changes {
             let mut other = kafka.clone();
             other.extend(tree(&[(path, data)]));
-            let seen = reported(&kafka, &other);
+            let seen = difference_lines(&kafka, &other);
             assert!(seen.len() == 1 && seen[0].starts_with(path), "{seen:?}");
-            assert_eq!(reported(&other, &kafka).len(), 1);
+            assert_eq!(difference_lines(&other, &kafka).len(), 1);
         }
     }
 

@@ -12,16 +12,12 @@ use crate::tools::{Java, Tree};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const BROKER: i32 = 0;
-// RENAME TOPIC TOPIC_ZNODE
-const TOPIC: &str = "/brokers/topics/orders";
-// RENAME STATE STATE_ZNODE
-const STATE: &str = "/brokers/topics/orders/partitions/0/state";
-// RENAME EPOCH EPOCH_ZNODE
-const EPOCH: &str = "/controller_epoch";
-// RENAME CLUSTER_ID CLUSTER_ID_ZNODE
-const CLUSTER_ID: &str = "/cluster/id";
+const TOPIC_ZNODE: &str = "/brokers/topics/orders";
+const STATE_ZNODE: &str = "/brokers/topics/orders/partitions/0/state";
+const EPOCH_ZNODE: &str = "/controller_epoch";
+const CLUSTER_ID_ZNODE: &str = "/cluster/id";
 /// Znodes that every election changes.
-const ELECTION_ZNODES: [&str; 3] = ["/controller", EPOCH, "/highwater/commit"];
+const ELECTION_ZNODES: [&str; 3] = ["/controller", EPOCH_ZNODE, "/highwater/commit"];
 
 /// The corrupt data for a znode (`None` deletes it), and the expected log message.
 struct Corruption {
@@ -47,21 +43,25 @@ const fn removed(path: &'static str) -> Corruption {
 }
 
 const MALFORMED_CONTENT: [Corruption; 16] = [
-    corrupt(TOPIC, r#"{"version":3"#, "it does not contain valid JSON"),
-    corrupt(TOPIC, "[1,2]", "it contains a list"),
-    corrupt(STATE, "true", "it contains a boolean"),
     corrupt(
-        STATE,
+        TOPIC_ZNODE,
+        r#"{"version":3"#,
+        "it does not contain valid JSON",
+    ),
+    corrupt(TOPIC_ZNODE, "[1,2]", "it contains a list"),
+    corrupt(STATE_ZNODE, "true", "it contains a boolean"),
+    corrupt(
+        STATE_ZNODE,
         r#"{"version":1,"leader":"first","leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         r#""leader" is "first""#,
     ),
     corrupt(
-        STATE,
+        STATE_ZNODE,
         r#"{"version":1,"leader":0,"leader_epoch":0,"controller_epoch":1,"isr":[0,7]}"#,
         "is [0, 7] and names broker 7, which is not a replica",
     ),
     corrupt(
-        STATE,
+        STATE_ZNODE,
         r#"{"version":1,"leader":7,"leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         "is broker 7, which is not a replica",
     ),
@@ -94,25 +94,28 @@ const MALFORMED_CONTENT: [Corruption; 16] = [
     ),
     corrupt("/highwater/topics/orders", "7", "it contains a number"),
     corrupt("/highwater/topics/orders/0", "[]", "it contains a list"),
-    corrupt(EPOCH, "many", r#""many" is not an epoch"#),
+    corrupt(EPOCH_ZNODE, "many", r#""many" is not an epoch"#),
 ];
 
-// RENAME REMOVED DELETED_ZNODES
-const REMOVED: [Corruption; 3] = [removed(STATE), removed("/highwater/commit"), removed(EPOCH)];
+const DELETED_ZNODES: [Corruption; 3] = [
+    removed(STATE_ZNODE),
+    removed("/highwater/commit"),
+    removed(EPOCH_ZNODE),
+];
 
 const UNKNOWN_VERSIONS: [Corruption; 5] = [
     corrupt(
-        TOPIC,
+        TOPIC_ZNODE,
         r#"{"version":9,"partitions":{}}"#,
         r#"its "version" is 9"#,
     ),
     corrupt(
-        STATE,
+        STATE_ZNODE,
         r#"{"version":2,"leader":0,"leader_epoch":0,"controller_epoch":1,"isr":[0]}"#,
         r#"its "version" is 2"#,
     ),
     corrupt(
-        STATE,
+        STATE_ZNODE,
         r#"{"version":1,"leader":0,"leader_epoch":0,"controller_epoch":2000000000,"isr":[0]}"#,
         "a controller of epoch 2000000000 wrote it",
     ),
@@ -140,7 +143,7 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
     let cluster = Cluster::start(ours, &Layout::in_zookeeper(1, 1))?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned("orders", 1, 1).with("retention.ms", "-1"))?;
+        .create_topic(&NewTopic::auto_assigned("orders", 1, 1).with_config("retention.ms", "-1"))?;
     cluster.admin().allocate_producer_id()?;
     let mut fixture = Fixture {
         shell,
@@ -149,7 +152,7 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
     };
     let kinds: [(&str, &[Corruption]); 3] = [
         ("malformed and foreign content", &MALFORMED_CONTENT),
-        ("removed znodes", &REMOVED),
+        ("removed znodes", &DELETED_ZNODES),
         ("unknown versions and future epochs", &UNKNOWN_VERSIONS),
     ];
     let mut outcomes = Vec::new();
@@ -174,15 +177,14 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
 
 impl Fixture<'_> {
     fn run_shell(&mut self, commands: &str) -> Result<(), Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         // The shell exits with the status of its last command, and deleting `/controller` may fail.
         let commands = format!("{commands}ls /\n");
         self.shell.run_shell(&connect, &commands).map(drop)
     }
 
-    // RENAME tree read_tree
-    fn tree(&mut self) -> Result<Tree, Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+    fn read_tree(&mut self) -> Result<Tree, Failure> {
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         until(TIMEOUT, "the tree can be shown", || {
             self.shell.read_znode_tree(&connect).map(Some)
         })
@@ -193,8 +195,7 @@ impl Fixture<'_> {
     }
 
     /// Waits for a log line after byte offset `after` that contains every string in `parts`.
-    // RENAME until_logged wait_for_log_line
-    fn until_logged(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
+    fn wait_for_log_line(&mut self, after: usize, parts: &[&str]) -> Result<(), Failure> {
         let condition = format!("the log says {parts:?}");
         until(TIMEOUT, &condition, || {
             let log = self.log()?;
@@ -214,7 +215,7 @@ impl Fixture<'_> {
             .get(corrupt.path)
             .and_then(|znode| znode.data.clone());
         let mut data = original.unwrap_or_else(|| "\"\"".to_owned());
-        if corrupt.path == EPOCH {
+        if corrupt.path == EPOCH_ZNODE {
             data = self.next_epoch.to_string();
             self.next_epoch += 1_000;
         }
@@ -226,7 +227,7 @@ impl Fixture<'_> {
     }
 
     fn check_corruptions(&mut self, all: &[Corruption]) -> Result<(), Failure> {
-        let before = self.tree()?;
+        let before = self.read_tree()?;
         let mut repair = String::new();
         for corrupt in all {
             let after = self.log()?.len();
@@ -237,7 +238,7 @@ impl Fixture<'_> {
             };
             commands.push_str("delete /controller\n");
             self.run_shell(&commands)?;
-            self.until_logged(
+            self.wait_for_log_line(
                 after,
                 &[
                     corrupt.path,
@@ -249,8 +250,8 @@ impl Fixture<'_> {
         }
         let after = self.log()?.len();
         self.run_shell(&repair)?;
-        self.until_logged(after, &["became the active controller"])?;
-        let now = self.tree()?;
+        self.wait_for_log_line(after, &["became the active controller"])?;
+        let now = self.read_tree()?;
         match contents(&now) == contents(&before) {
             true => Ok(()),
             false => Err(format!("the tree was {before:?} and is {now:?}")),
@@ -274,36 +275,39 @@ impl Fixture<'_> {
 
     fn check_wrong_cluster_id(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
-        let original = self.tree()?;
+        let original = self.read_tree()?;
         let cluster_id = original
-            .get(CLUSTER_ID)
+            .get(CLUSTER_ID_ZNODE)
             .and_then(|znode| znode.data.clone());
         let cluster_id = cluster_id.ok_or("the cluster has no id")?;
         let another = r#"{"version":"1","id":"AAAAAAAAAAAAAAAAAAAAAA"}"#;
         let cases = [
             (
-                format!("set {CLUSTER_ID} {another}\n"),
+                format!("set {CLUSTER_ID_ZNODE} {another}\n"),
                 "points at cluster AAAAAAAAAAAAAAAAAAAAAA",
             ),
-            (format!("set {CLUSTER_ID} 7\n"), "it contains a number"),
-            (format!("delete {CLUSTER_ID}\n"), "it does not exist"),
+            (
+                format!("set {CLUSTER_ID_ZNODE} 7\n"),
+                "it contains a number",
+            ),
+            (format!("delete {CLUSTER_ID_ZNODE}\n"), "it does not exist"),
         ];
         for (commands, message) in cases {
             self.run_shell(&commands)?;
-            let before = self.tree()?;
+            let before = self.read_tree()?;
             let after = self.log()?.len();
             let node = self.cluster.node(BROKER)?;
             node.spawn()?;
             until(TIMEOUT, "the broker has stopped by itself", || {
                 Ok((!node.is_alive()).then_some(()))
             })?;
-            self.until_logged(after, &[message, "Nothing was changed"])?;
-            let now = self.tree()?;
+            self.wait_for_log_line(after, &[message, "Nothing was changed"])?;
+            let now = self.read_tree()?;
             if now != before {
                 return Err(format!("{message}: the tree was {before:?} and is {now:?}"));
             }
         }
-        self.run_shell(&format!("create {CLUSTER_ID} {cluster_id}\n"))?;
+        self.run_shell(&format!("create {CLUSTER_ID_ZNODE} {cluster_id}\n"))?;
         self.cluster.launch()
     }
 }

@@ -89,8 +89,7 @@ const STEPS: [Step; 6] = [
 ];
 
 impl<'a> Fixture<'a> {
-    // RENAME begin start_cluster
-    fn begin(kind: &BrokerKind, shell: &'a Java) -> Result<Self, Failure> {
+    fn start_cluster(kind: &BrokerKind, shell: &'a Java) -> Result<Self, Failure> {
         let mut cluster = Cluster::prepare(kind, &Layout::in_zookeeper(3, 1))?;
         for id in cluster.brokers() {
             cluster.node(id)?.start()?;
@@ -103,18 +102,16 @@ impl<'a> Fixture<'a> {
         Ok(Self { shell, cluster })
     }
 
-    // RENAME tree read_tree
-    fn tree(&mut self) -> Result<Tree, Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+    fn read_tree(&mut self) -> Result<Tree, Failure> {
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         until(TIMEOUT, "the tree can be shown", || {
             self.shell.read_znode_tree(&connect).map(Some)
         })
     }
 
     /// Waits until a znode's data contains every string in `expected`.
-    // RENAME until_znode_contains wait_for_znode_data
-    fn until_znode_contains(&mut self, path: &str, expected: &[&str]) -> Result<(), Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+    fn wait_for_znode_data(&mut self, path: &str, expected: &[&str]) -> Result<(), Failure> {
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         let mut last = String::new();
         let result = until(TIMEOUT, path, || {
             last = self.shell.run_shell(&connect, &format!("get {path}\n"))?;
@@ -128,26 +125,25 @@ impl<'a> Fixture<'a> {
 fn change_topics(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let admin = fixture.cluster.admin();
     let orders = NewTopic::with_assignment("orders", &[&[0, 1, 2], &[1, 2, 0], &[2, 0, 1]])
-        .with("min.insync.replicas", "2")
-        .with("retention.ms", "-1");
-    admin.create(&orders)?;
-    admin.create(&NewTopic::with_assignment(
+        .with_config("min.insync.replicas", "2")
+        .with_config("retention.ms", "-1");
+    admin.create_topic(&orders)?;
+    admin.create_topic(&NewTopic::with_assignment(
         "with.dots_1",
         &[&[1, 2], &[2, 1]],
     ))?;
-    admin.create(&NewTopic::with_assignment("gone", &[&[0], &[1]]))?;
+    admin.create_topic(&NewTopic::with_assignment("gone", &[&[0], &[1]]))?;
     admin.set_topic_config("orders", "cleanup.policy", "compact")?;
     admin.set_cluster_config("message.max.bytes", "2000000")?;
     admin.set_broker_config(1, "log.cleaner.threads", "2")?;
-    admin.delete("gone")?;
-    fixture.until_gone("/brokers/topics", "gone")
+    admin.delete_topic("gone")?;
+    fixture.wait_until_deleted("/brokers/topics", "gone")
 }
 
 impl Fixture<'_> {
     /// Waits until `child` is no longer listed under `path`.
-    // RENAME until_gone wait_until_deleted
-    fn until_gone(&mut self, path: &str, child: &str) -> Result<(), Failure> {
-        let connect = self.cluster.zookeeper()?.connect();
+    fn wait_until_deleted(&mut self, path: &str, child: &str) -> Result<(), Failure> {
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         until(TIMEOUT, "a znode is gone", || {
             let listed = self.shell.run_shell(&connect, &format!("ls {path}\n"))?;
             Ok((!listed.contains(child)).then_some(()))
@@ -157,19 +153,21 @@ impl Fixture<'_> {
 
 fn allocate_producer_id(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     let address = fixture.cluster.node(1)?.bootstrap();
-    Admin::of(vec![address]).allocate_producer_id().map(drop)
+    Admin::from_addresses(vec![address])
+        .allocate_producer_id()
+        .map(drop)
 }
 
 fn kill_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
     fixture.cluster.node(KILLED_BROKER)?.kill();
     let state = "/brokers/topics/orders/partitions/2/state";
-    fixture.until_znode_contains(state, &["\"leader\":0"])?;
-    fixture.until_znode_contains(
+    fixture.wait_for_znode_data(state, &["\"leader\":0"])?;
+    fixture.wait_for_znode_data(
         "/brokers/topics/with.dots_1/partitions/1/state",
         &["\"isr\":[1]"],
     )?;
     // Highwater fences the broker immediately, but its ZooKeeper session expires later.
-    fixture.until_gone("/brokers/ids", &format!(", {KILLED_BROKER}]"))
+    fixture.wait_until_deleted("/brokers/ids", &format!(", {KILLED_BROKER}]"))
 }
 
 fn restart_broker(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
@@ -205,11 +203,11 @@ fn stop_all_brokers(fixture: &mut Fixture<'_>) -> Result<(), Failure> {
 
 /// Runs all steps on a cluster of `kind` and returns the znode tree after each.
 fn record_trees(kind: &BrokerKind, shell: &Java) -> Result<Vec<(&'static str, Tree)>, Failure> {
-    let mut fixture = Fixture::begin(kind, shell)?;
+    let mut fixture = Fixture::start_cluster(kind, shell)?;
     let mut trees = Vec::new();
     for (name, step) in STEPS {
         step(&mut fixture).map_err(|reason| format!("{}: {name}: {reason}", kind.name()))?;
-        trees.push((name, fixture.tree()?));
+        trees.push((name, fixture.read_tree()?));
     }
     Ok(trees)
 }
@@ -242,7 +240,7 @@ pub fn run(part: Part, ours: &BrokerKind, kafka: &Java) -> Result<Vec<Outcome>, 
 fn create_topic(cluster: &Cluster, name: &str) -> Result<(), Failure> {
     let admin = cluster.admin();
     until(TIMEOUT, "a topic is created", || {
-        let result = admin.create(&NewTopic::auto_assigned(name, 1, 1));
+        let result = admin.create_topic(&NewTopic::auto_assigned(name, 1, 1));
         result
             .or_else(|reason| admin.topic(name).map(drop).map_err(|_| reason))
             .map(Some)

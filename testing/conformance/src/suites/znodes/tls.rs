@@ -49,7 +49,7 @@ impl Certificates {
         let run = Run::new("openssl").args(arguments.split_whitespace());
         run.current_dir(&self.dir)
             .output()
-            .and_then(Output::success)
+            .and_then(Output::require_success)
             .map(drop)
     }
 
@@ -151,7 +151,7 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
 impl Fixture<'_> {
     fn check_certificate_acl(&mut self) -> Result<(), Failure> {
         create_topic(&self.cluster, "orders")?;
-        let connect = self.cluster.zookeeper()?.connect();
+        let connect = self.cluster.zookeeper()?.plaintext_connect_string();
         let commands = "getAcl /brokers/topics/orders\nls /\n";
         let output = self.shell.run_shell(&connect, commands)?;
         match output.contains("'x509,'CN=kafka\n: cdrwa\n'world,'anyone\n: r\n") {
@@ -171,23 +171,22 @@ impl Fixture<'_> {
         ensemble.start_killed()
     }
 
-    // RENAME trust set_truststore
-    fn trust(&mut self, name: &str) -> Result<(), Failure> {
+    fn set_truststore(&mut self, name: &str) -> Result<(), Failure> {
         let setting = path_setting(TRUSTSTORE_SETTING, &self.certificates.path(name));
         self.cluster.node(BROKER)?.append_setting(&setting)
     }
 
     fn check_untrusted_servers(&mut self) -> Result<(), Failure> {
         self.cluster.node(BROKER)?.stop()?;
-        self.trust("another.pem")?;
+        self.set_truststore("another.pem")?;
         let unknown_issuer = ["UnknownIssuer", "Check zookeeper.ssl.truststore.location"];
         expect_startup_failure(&mut self.cluster, &unknown_issuer)?;
-        self.trust("missing.pem")?;
+        self.set_truststore("missing.pem")?;
         expect_startup_failure(
             &mut self.cluster,
             &["missing.pem", TRUSTSTORE_SETTING, "Name a PEM file"],
         )?;
-        self.trust("authority.pem")?;
+        self.set_truststore("authority.pem")?;
         let (from, to) = ("elsewhere.pem", "in-use.pem");
         std::fs::copy(self.certificates.path(from), self.certificates.path(to))
             .map_err(|error| error.to_string())?;

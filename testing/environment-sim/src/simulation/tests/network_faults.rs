@@ -20,7 +20,7 @@ impl Node for Sender {
             self.completed
                 .lock()
                 .expect("not poisoned")
-                .push(now.instant.since(START));
+                .push(now.instant.since(START_TIME));
         }
     }
 
@@ -43,8 +43,7 @@ impl Node for Sender {
 }
 
 /// Returns the times at which the requests completed successfully.
-// RENAME completions completion_times
-fn completions(
+fn completion_times(
     request_bytes_in_flight_max: u64,
     sizes: &[usize],
     inject: impl FnOnce(&mut Simulation, ProcessId, ProcessId),
@@ -74,7 +73,7 @@ fn completions(
 
 #[test]
 fn connection_resumes_reading_when_request_memory_is_freed() {
-    let times = completions(20_000, &[100_000; 4], |_, _, _| {});
+    let times = completion_times(20_000, &[100_000; 4], |_, _, _| {});
     assert!(times.len() == 4 && times[3] < SECOND / 10, "{times:?}");
 }
 
@@ -82,7 +81,7 @@ fn connection_resumes_reading_when_request_memory_is_freed() {
 fn connections_share_a_limited_bandwidth() {
     let seconds = |sizes: &[usize]| -> Vec<u64> {
         let limit = NonZeroU32::new(10_000).expect("not zero");
-        let times = completions(u64::MAX, sizes, |simulation, register, client| {
+        let times = completion_times(u64::MAX, sizes, |simulation, register, client| {
             simulation.limit_bandwidth(client, register, limit);
         });
         times.iter().map(Duration::as_secs).collect()
@@ -95,7 +94,7 @@ fn connections_share_a_limited_bandwidth() {
 #[test]
 fn first_connection_requires_successful_name_lookup() {
     let with_name_server = |fails| {
-        completions(u64::MAX, &[100], |simulation, _, client| {
+        completion_times(u64::MAX, &[100], |simulation, _, client| {
             let delay = 2 * SECOND;
             simulation.set_name_server(client, NameServer { delay, fails });
         })
@@ -106,10 +105,10 @@ fn first_connection_requires_successful_name_lookup() {
 
 #[test]
 fn blocking_outgoing_connections_does_not_affect_incoming_ones() {
-    let outgoing = completions(u64::MAX, &[100], |simulation, register, client| {
+    let outgoing = completion_times(u64::MAX, &[100], |simulation, register, client| {
         simulation.block_connections(client, register);
     });
-    let incoming = completions(u64::MAX, &[100], |simulation, register, client| {
+    let incoming = completion_times(u64::MAX, &[100], |simulation, register, client| {
         simulation.block_connections(register, client);
     });
     assert_eq!((outgoing.len(), incoming.len()), (0, 1));

@@ -85,8 +85,7 @@ fn start(name: &'static str, latency: DiskLatency) -> (Simulation, ProcessId, Ar
     (simulation, process, node)
 }
 
-// RENAME completed completion_second
-fn completed(node: &Flusher, job: JobId) -> Option<u64> {
+fn completion_second(node: &Flusher, job: JobId) -> Option<u64> {
     node.completed
         .lock()
         .expect("not poisoned")
@@ -102,10 +101,10 @@ const LATENCY: DiskLatency = DiskLatency {
 #[test]
 fn disk_latency_delays_only_calling_thread_and_its_outputs() {
     let (_, _, node) = start("broker", LATENCY);
-    assert_eq!(completed(&node, DEFERRED), Some(0));
-    assert_eq!(completed(&node, FLUSH), Some(3));
-    assert_eq!(completed(&node, AFTER_TICK), Some(5));
-    let mut jobs = [JOB, SECOND_JOB].map(|job| completed(&node, job));
+    assert_eq!(completion_second(&node, DEFERRED), Some(0));
+    assert_eq!(completion_second(&node, FLUSH), Some(3));
+    assert_eq!(completion_second(&node, AFTER_TICK), Some(5));
+    let mut jobs = [JOB, SECOND_JOB].map(|job| completion_second(&node, job));
     jobs.sort_unstable();
     assert_eq!(jobs, [Some(1), Some(2)]);
 }
@@ -114,7 +113,7 @@ fn disk_latency_delays_only_calling_thread_and_its_outputs() {
 fn controller_handles_no_events_while_blocked_on_disk() {
     let (_, _, node) = start(CONTROLLER, LATENCY);
     for job in [DEFERRED, FLUSH, JOB, SECOND_JOB, AFTER_TICK] {
-        assert_eq!(completed(&node, job), Some(5), "{job:?}");
+        assert_eq!(completion_second(&node, job), Some(5), "{job:?}");
     }
 }
 
@@ -125,7 +124,7 @@ fn hung_flushes_complete_when_the_disk_recovers() {
     simulation.set_disk_latency(process, DiskLatency::default());
     simulation.run_for(Duration::from_secs(1));
     for job in [FLUSH, JOB, SECOND_JOB, AFTER_TICK] {
-        assert_eq!(completed(&node, job), Some(20), "{job:?}");
+        assert_eq!(completion_second(&node, job), Some(20), "{job:?}");
     }
 }
 

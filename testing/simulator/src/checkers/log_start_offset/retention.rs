@@ -16,8 +16,7 @@ pub(super) struct RetentionChecker {
     /// The observed batches that have not been deleted, by base offset.
     batches: BTreeMap<i64, ObservedBatch>,
     /// Deletions below this offset have been checked.
-    // RENAME start checked_below
-    start: i64,
+    checked_below: i64,
     newest_position: Option<Position>,
     partition: Option<(TopicId, TopicPartition)>,
 }
@@ -96,7 +95,7 @@ impl RetentionChecker {
     }
 
     fn record_batches(&mut self, view: &ClusterView<'_>, topic: TopicId, name: &TopicPartition) {
-        let start = self.start;
+        let start = self.checked_below;
         for node in view.nodes.iter().filter(|node| node.is_running) {
             let Some(replica) = node.replica(topic, name) else {
                 continue;
@@ -134,10 +133,10 @@ impl RetentionChecker {
             .iter()
             .filter_map(|node| node.replica(topic, name));
         let start = replicas.map(|it| it.log_start.0).max().unwrap_or(0);
-        if start <= self.start {
+        if start <= self.checked_below {
             return;
         }
-        let deleted = self.batches.range(self.start..start);
+        let deleted = self.batches.range(self.checked_below..start);
         let latest = deleted
             .filter_map(|(_, observed)| observed.max_timestamp)
             .max();
@@ -151,10 +150,10 @@ impl RetentionChecker {
                 "retention respects its limits: {name} now starts at {start} instead of {}. The \
                  latest of the deleted records is {age} ms old, {remaining_bytes} bytes are left, \
                  and the limits are {retention:?}",
-                self.start
+                self.checked_below
             ));
         }
-        self.start = start;
+        self.checked_below = start;
         self.batches = self.batches.split_off(&start);
     }
 }

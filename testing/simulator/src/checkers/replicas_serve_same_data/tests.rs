@@ -12,8 +12,7 @@ const TOMBSTONE: bool = true;
 
 /// Builds a history in which transaction `n` writes key 0 at offset `2 * n`, followed by its
 /// marker.
-// RENAME history table_history
-fn history(transactions: &[(bool, TransactionStatus)]) -> TableHistory {
+fn table_history(transactions: &[(bool, TransactionStatus)]) -> TableHistory {
     let mut history = TableHistory::default();
     for (offset, &(is_tombstone, status)) in (0_i64..).step_by(2).zip(transactions) {
         let transaction = Value(1, offset.unsigned_abs());
@@ -36,8 +35,7 @@ fn entry(offset: i64, content: Content) -> LogEntry {
 }
 
 /// Builds a scan from `(offset, is_delivered)` pairs.
-// RENAME scan build_scan
-fn scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Scan {
+fn build_scan(history: &TableHistory, records: &[(i64, bool)], last_stable: i64) -> Scan {
     let entries = records.iter().map(|&(offset, is_delivered)| {
         let (record, transaction) = history.writes[&(0, offset)];
         let content = Content::Record {
@@ -77,8 +75,8 @@ fn scan_must_show_newest_committed_value() {
         ((TOMBSTONE, CommitRequested), &[], 4, ""),
         ((VALUE, CommitRequested), &[], 4, "lacks key 0"),
     ] {
-        let history = history(&[(VALUE, Committed), second]);
-        let scan = scan(&history, records, last_stable);
+        let history = table_history(&[(VALUE, Committed), second]);
+        let scan = build_scan(&history, records, last_stable);
         let result = ReplicasServeSameData::default().check_scan(&scan, &history);
         let message = result.err().unwrap_or_default();
         assert!(
@@ -90,13 +88,13 @@ fn scan_must_show_newest_committed_value() {
 
 #[test]
 fn superseded_record_may_be_missing_below_last_stable_offset() {
-    let history = history(&[
+    let history = table_history(&[
         (VALUE, Committed),
         (TOMBSTONE, Committed),
         (VALUE, Committed),
     ]);
     for (last_stable, is_valid) in [(4, true), (6, false)] {
-        let scan = scan(&history, &[(0, true)], last_stable);
+        let scan = build_scan(&history, &[(0, true)], last_stable);
         let result = ReplicasServeSameData::default().check_scan(&scan, &history);
         assert_eq!(result.is_ok(), is_valid, "{result:?}");
     }
@@ -104,10 +102,10 @@ fn superseded_record_may_be_missing_below_last_stable_offset() {
 
 #[test]
 fn replicas_must_agree_on_transaction_with_unknown_outcome() {
-    let history = history(&[(VALUE, CommitRequested)]);
+    let history = table_history(&[(VALUE, CommitRequested)]);
     for is_delivered in [false, true] {
         let mut checker = ReplicasServeSameData::default();
-        let mut check = |it| checker.check_scan(&scan(&history, &[(0, it)], 2), &history);
+        let mut check = |it| checker.check_scan(&build_scan(&history, &[(0, it)], 2), &history);
         assert_eq!(check(is_delivered), Ok(()));
         assert!(check(!is_delivered).is_err());
     }
@@ -115,9 +113,9 @@ fn replicas_must_agree_on_transaction_with_unknown_outcome() {
 
 #[test]
 fn aborted_ranges_must_match_markers() {
-    let history = history(&[(VALUE, CommitRequested)]);
+    let history = table_history(&[(VALUE, CommitRequested)]);
     for (is_delivered, committed) in [(true, true), (true, false), (false, true), (false, false)] {
-        let mut scan = scan(&history, &[(0, is_delivered)], 2);
+        let mut scan = build_scan(&history, &[(0, is_delivered)], 2);
         scan.entries.push(entry(1, Content::Marker { committed }));
         assert_eq!(check_markers(&scan).is_ok(), is_delivered == committed);
     }
@@ -125,12 +123,12 @@ fn aborted_ranges_must_match_markers() {
 
 #[test]
 fn replicas_may_differ_only_in_compaction_progress() {
-    let history = history(&[(VALUE, Committed), (VALUE, Committed)]);
-    let full = scan(&history, &[(0, true), (2, true)], 4);
+    let history = table_history(&[(VALUE, Committed), (VALUE, Committed)]);
+    let full = build_scan(&history, &[(0, true), (2, true)], 4);
     for (other, is_same) in [
-        (Some(scan(&history, &[(2, true)], 4)), true),
-        (Some(scan(&history, &[(0, true)], 4)), false),
-        (Some(scan(&history, &[(2, true)], 3)), false),
+        (Some(build_scan(&history, &[(2, true)], 4)), true),
+        (Some(build_scan(&history, &[(0, true)], 4)), false),
+        (Some(build_scan(&history, &[(2, true)], 3)), false),
         (None, false),
     ] {
         let scans = [(BrokerId(1), Some(&full)), (BrokerId(2), other.as_ref())];

@@ -97,18 +97,14 @@ type Caller = Option<usize>;
 #[derive(Debug)]
 struct State {
     random: Random,
-    // RENAME observed summary
-    observed: GroupSummary,
+    summary: GroupSummary,
     consumers: Vec<Consumer>,
     in_flight: BTreeMap<CallId, (Caller, RequestKind)>,
-    // RENAME due due_callers
-    due: BTreeMap<(Instant, u64), Caller>,
-    // RENAME next last_id
-    next: u64,
+    due_callers: BTreeMap<(Instant, u64), Caller>,
+    last_id: u64,
     next_offset: i64,
     newest_generation: i32,
-    // RENAME created is_topic_created
-    created: bool,
+    is_topic_created: bool,
     coordinator: Option<(BrokerId, Endpoint)>,
     reads: CommittedReads,
     is_committing: bool,
@@ -140,14 +136,14 @@ impl GroupWorkload {
         };
         let state = State {
             random,
-            observed: GroupSummary::default(),
+            summary: GroupSummary::default(),
             consumers: (0..settings.members).map(|_| consumer()).collect(),
             in_flight: BTreeMap::new(),
-            due: BTreeMap::new(),
-            next: 0,
+            due_callers: BTreeMap::new(),
+            last_id: 0,
             next_offset: 0,
             newest_generation: -1,
-            created: false,
+            is_topic_created: false,
             coordinator: None,
             reads: CommittedReads::default(),
             is_committing: true,
@@ -164,19 +160,18 @@ impl GroupWorkload {
     }
 
     #[must_use]
-    // RENAME observed summary
-    pub fn observed(&self) -> GroupSummary {
+    pub fn summary(&self) -> GroupSummary {
         let state = self.state();
-        let mut observed = state.observed.clone();
+        let mut observed = state.summary.clone();
         observed
             .contradictions
-            .extend(state.reads.unresolved().cloned());
+            .extend(state.reads.unresolved_suspicions().cloned());
         observed
     }
 
     #[must_use]
     pub fn commits(&self) -> u64 {
-        self.state().observed.commits
+        self.state().summary.commits
     }
 
     /// Returns the number of successful offset fetches.
@@ -200,8 +195,8 @@ impl State {
         out: &mut Vec<Output>,
     ) {
         let at = now + self.random.between(Duration::from_micros(10), max_delay);
-        self.next += 1;
-        self.due.insert((at, self.next), caller);
+        self.last_id += 1;
+        self.due_callers.insert((at, self.last_id), caller);
         out.push(Output::WakeAt(at));
     }
 
@@ -209,14 +204,14 @@ impl State {
         let kind = format!("{kind:?}");
         let name = kind.split([' ', '{']).next().unwrap_or_default();
         *self
-            .observed
+            .summary
             .errors
             .entry(format!("{name}: {error}"))
             .or_default() += 1;
     }
 
     fn report_violation(&mut self, violation: String) {
-        self.observed.contradictions.push(violation);
+        self.summary.contradictions.push(violation);
     }
 
     /// Resets a consumer, so that it rejoins as a new member.
@@ -242,7 +237,7 @@ impl State {
         for partition in partitions {
             self.newest_generation = self.newest_generation.max(generation);
             let owner = self
-                .observed
+                .summary
                 .owners
                 .entry((generation, partition))
                 .or_insert(member.clone());
@@ -306,8 +301,8 @@ impl GroupWorkload {
         let Some((kind, frame, target)) = self.next_request(state, caller) else {
             return state.schedule_within(now.instant, self.settings.pause_max, caller, out);
         };
-        state.next += 1;
-        let id = CallId(state.next);
+        state.last_id += 1;
+        let id = CallId(state.last_id);
         state.in_flight.insert(id, (caller, kind));
         let lane = caller.map_or(0, |number| u8::try_from(number % 200 + 1).unwrap_or(0));
         let (peer, endpoint) = target;
@@ -332,7 +327,7 @@ impl GroupWorkload {
         match kind {
             RequestKind::Create => {
                 requests::decode_create_topic(response)?;
-                state.created = true;
+                state.is_topic_created = true;
             }
             RequestKind::Find => {
                 let coordinator = requests::decode_find_coordinator(response)?;
@@ -363,11 +358,11 @@ impl GroupWorkload {
                 to,
             } => {
                 requests::decode_commit(response)?;
-                state.observed.commits += 1;
+                state.summary.commits += 1;
                 let confirmed = state.reads.on_commit(*to);
-                state.observed.contradictions.extend(confirmed);
+                state.summary.contradictions.extend(confirmed);
                 let acknowledged = state
-                    .observed
+                    .summary
                     .acknowledged
                     .entry(*partition)
                     .or_insert(*offset);
@@ -448,18 +443,18 @@ impl Node for GroupWorkload {
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
         let mut state = self.state();
-        if state.next == 0 {
+        if state.last_id == 0 {
             state.schedule_within(now.instant, RETRY_BACKOFF_MAX, None, out);
             for number in 0..self.settings.members {
                 state.schedule_within(now.instant, RETRY_BACKOFF_MAX, Some(number), out);
             }
         }
-        while let Some((&key, &caller)) = state.due.first_key_value() {
+        while let Some((&key, &caller)) = state.due_callers.first_key_value() {
             if key.0 > now.instant {
                 out.push(Output::WakeAt(key.0));
                 return;
             }
-            state.due.remove(&key);
+            state.due_callers.remove(&key);
             self.send_next_request(&mut state, now, caller, out);
         }
     }

@@ -21,7 +21,7 @@ impl GroupWorkload {
     ) -> Option<(RequestKind, Frame, (BrokerId, Endpoint))> {
         let topic = &self.settings.topic;
         let Some(number) = caller else {
-            if !state.created {
+            if !state.is_topic_created {
                 let any = self.random_broker(state)?;
                 return Some((
                     RequestKind::Create,
@@ -36,7 +36,7 @@ impl GroupWorkload {
                     self.random_broker(state)?,
                 ));
             };
-            let acknowledged = state.observed.acknowledged.clone();
+            let acknowledged = state.summary.acknowledged.clone();
             let stable = state.random.below(2) == 0;
             let frame = requests::fetch_offsets(topic, self.settings.partitions, stable);
             let from = target.0;

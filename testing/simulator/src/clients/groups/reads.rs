@@ -13,8 +13,7 @@ use types::BrokerId;
 /// same broker accepts a commit, or if it is never cleared.
 #[derive(Debug, Default)]
 pub(super) struct CommittedReads {
-    // RENAME latest latest_offsets
-    latest: BTreeMap<i32, i64>,
+    latest_offsets: BTreeMap<i32, i64>,
     suspicions: BTreeMap<BrokerId, Vec<String>>,
     /// Number of successful offset fetches.
     pub(super) count: u64,
@@ -32,7 +31,7 @@ impl CommittedReads {
         self.count += 1;
         let mut stale = Vec::new();
         for (partition, offset) in offsets {
-            let latest = self.latest.entry(*partition).or_insert(-1);
+            let latest = self.latest_offsets.entry(*partition).or_insert(-1);
             let committed = acknowledged.get(partition).copied().unwrap_or(-1);
             if *offset < *latest {
                 stale.push(format!(
@@ -62,8 +61,7 @@ impl CommittedReads {
     }
 
     /// Returns the suspected violations that have not been cleared.
-    // RENAME unresolved unresolved_suspicions
-    pub(super) fn unresolved(&self) -> impl Iterator<Item = &String> {
+    pub(super) fn unresolved_suspicions(&self) -> impl Iterator<Item = &String> {
         self.suspicions.values().flatten()
     }
 }
@@ -85,9 +83,9 @@ mod tests {
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(41));
         assert!(reads.on_commit(ONE).is_empty());
-        assert_eq!(reads.unresolved().count(), 2);
+        assert_eq!(reads.unresolved_suspicions().count(), 2);
         reads.on_read(ONE, &at(41), &at(41));
-        assert_eq!(reads.unresolved().count(), 0);
+        assert_eq!(reads.unresolved_suspicions().count(), 0);
     }
 
     #[test]
@@ -103,6 +101,6 @@ mod tests {
         reads.on_read(ONE, &at(41), &at(41));
         reads.on_read(OTHER, &at(29), &at(40));
         reads.on_read(OTHER, &at(29), &at(41));
-        assert_eq!(reads.unresolved().count(), 4);
+        assert_eq!(reads.unresolved_suspicions().count(), 4);
     }
 }

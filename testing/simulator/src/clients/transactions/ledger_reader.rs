@@ -25,8 +25,7 @@ pub(crate) struct LedgerReader {
     end: Option<i64>,
     last_target: Option<Leader>,
     /// The leader that sent the latest response, and its last stable offset.
-    // RENAME stable last_stable_offset
-    stable: Option<(Leader, i64)>,
+    last_stable_offset: Option<(Leader, i64)>,
 }
 
 impl LedgerReader {
@@ -44,7 +43,7 @@ impl LedgerReader {
             is_final: false,
             end: None,
             last_target: None,
-            stable: None,
+            last_stable_offset: None,
         }
     }
 
@@ -58,7 +57,8 @@ impl LedgerReader {
                 fetched.last_stable, fetched.high_watermark
             ));
         }
-        if let (Some(target), Some((responder, stable))) = (self.last_target, self.stable)
+        if let (Some(target), Some((responder, stable))) =
+            (self.last_target, self.last_stable_offset)
             && target == responder
             && fetched.last_stable < stable
         {
@@ -68,7 +68,7 @@ impl LedgerReader {
                 fetched.last_stable
             ));
         }
-        self.stable = self.last_target.map(|target| (target, fetched.last_stable));
+        self.last_stable_offset = self.last_target.map(|target| (target, fetched.last_stable));
         for entry in fetched.entries {
             let Content::Record {
                 value,
@@ -99,7 +99,7 @@ impl LedgerReader {
 impl Task for LedgerReader {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.end.is_some_and(|end| self.position >= end) {
-            context.shared.unfinished -= 1;
+            context.shared.unfinished_count -= 1;
             return TaskAction::Done;
         }
         let Some(leader) = context.shared.leader(&self.partition) else {

@@ -13,8 +13,7 @@ use crate::clients::{ClientRequest, Context, Failure, Task, TaskAction};
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 pub(crate) struct OffsetReader {
-    // RENAME number producer_number
-    number: u32,
+    producer_number: u32,
     group: Arc<str>,
     coordinator: Option<BrokerId>,
     is_done: bool,
@@ -23,7 +22,7 @@ pub(crate) struct OffsetReader {
 impl OffsetReader {
     pub(in crate::clients) fn new(number: u32) -> Self {
         Self {
-            number,
+            producer_number: number,
             group: producer_group_id(number),
             coordinator: None,
             is_done: false,
@@ -40,7 +39,11 @@ impl OffsetReader {
             return Ok(());
         }
         let offset = wire::decode_fetch_offset(response)?;
-        context.shared.ledger.offsets.insert(self.number, offset);
+        context
+            .shared
+            .ledger
+            .offsets
+            .insert(self.producer_number, offset);
         self.is_done = true;
         Ok(())
     }
@@ -49,7 +52,7 @@ impl OffsetReader {
 impl Task for OffsetReader {
     fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
         if self.is_done {
-            context.shared.unfinished -= 1;
+            context.shared.unfinished_count -= 1;
             return TaskAction::Done;
         }
         let (to, frame) = match self.coordinator {

@@ -42,13 +42,11 @@ struct OpenTransaction {
     summary: FinishedTransaction,
     batches: VecDeque<Batch>,
     /// Partitions added with `AddPartitionsToTxn`, in transaction version 1.
-    // RENAME added added_partitions
-    added: BTreeSet<i32>,
+    added_partitions: BTreeSet<i32>,
     has_added_offsets: bool,
     /// Whether the offset still has to be committed.
     needs_offset_commit: bool,
-    // RENAME commits should_commit
-    commits: bool,
+    should_commit: bool,
     /// Whether any request of this transaction has been sent.
     has_begun: bool,
     /// Whether a commit was requested and its result is unknown.
@@ -86,14 +84,11 @@ pub(crate) struct TransactionalProducer {
     group: Arc<str>,
     coordinator: Option<BrokerId>,
     group_coordinator: Option<BrokerId>,
-    // RENAME identity id_and_epoch
-    identity: Option<ProducerIdAndEpoch>,
+    id_and_epoch: Option<ProducerIdAndEpoch>,
     /// The next sequence number of each partition.
     sequences: BTreeMap<i32, i32>,
-    // RENAME next next_transaction_number
-    next: u64,
-    // RENAME open open_transaction
-    open: Option<OpenTransaction>,
+    next_transaction_number: u64,
+    open_transaction: Option<OpenTransaction>,
     /// Whether a batch has an unknown result. In transaction version 1, the producer then needs a
     /// new epoch to reset its sequence numbers.
     needs_new_epoch: bool,
@@ -112,10 +107,10 @@ impl TransactionalProducer {
             settings,
             coordinator: None,
             group_coordinator: None,
-            identity: None,
+            id_and_epoch: None,
             sequences: BTreeMap::new(),
-            next: 1,
-            open: None,
+            next_transaction_number: 1,
+            open_transaction: None,
             needs_new_epoch: false,
             request_kind: RequestKind::FindCoordinator,
         }
@@ -129,11 +124,13 @@ impl TransactionalProducer {
         }
     }
 
-    // RENAME begin begin_transaction
-    fn begin(&mut self, context: &mut Context<'_>) {
-        let value = Value(self.settings.number, self.next);
-        self.next += 1;
-        let planned = self.settings.script.transaction(value.1, context.random);
+    fn begin_transaction(&mut self, context: &mut Context<'_>) {
+        let value = Value(self.settings.number, self.next_transaction_number);
+        self.next_transaction_number += 1;
+        let planned = self
+            .settings
+            .script
+            .plan_transaction(value.1, context.random);
         let mut batches = VecDeque::new();
         let mut counts = BTreeMap::new();
         for PlannedBatch { partition, records } in planned.batches {
@@ -145,9 +142,9 @@ impl TransactionalProducer {
             });
         }
         let has_offset = planned.has_offset;
-        self.needs_new_epoch |= planned.restarts;
-        context.shared.unfinished += 1;
-        self.open = Some(OpenTransaction {
+        self.needs_new_epoch |= planned.should_restart;
+        context.shared.unfinished_count += 1;
+        self.open_transaction = Some(OpenTransaction {
             summary: FinishedTransaction {
                 value,
                 counts,
@@ -155,22 +152,21 @@ impl TransactionalProducer {
                 outcome: TransactionOutcome::Unknown,
             },
             batches,
-            added: BTreeSet::new(),
+            added_partitions: BTreeSet::new(),
             has_added_offsets: false,
             needs_offset_commit: has_offset,
-            commits: planned.commits,
+            should_commit: planned.should_commit,
             has_begun: false,
             may_be_committed: false,
             since: context.now.instant.max(planned.open_until),
         });
     }
 
-    // RENAME finish finish_transaction
-    fn finish(&mut self, context: &mut Context<'_>, result: TransactionOutcome) {
-        let Some(open) = self.open.take() else {
+    fn finish_transaction(&mut self, context: &mut Context<'_>, result: TransactionOutcome) {
+        let Some(open) = self.open_transaction.take() else {
             return;
         };
-        context.shared.unfinished -= 1;
+        context.shared.unfinished_count -= 1;
         if self.settings.script == Script::Ledger {
             context
                 .shared
@@ -193,41 +189,49 @@ impl TransactionalProducer {
 
     /// Abandons the transaction without learning whether its last request took effect.
     fn give_up(&mut self, context: &mut Context<'_>) {
-        let may_be_committed = self.open.as_ref().is_some_and(|it| it.may_be_committed);
+        let may_be_committed = self
+            .open_transaction
+            .as_ref()
+            .is_some_and(|it| it.may_be_committed);
         let result = match may_be_committed {
             true => TransactionOutcome::Unknown,
             false => TransactionOutcome::Aborted,
         };
-        self.finish(context, result);
-        self.identity = None;
+        self.finish_transaction(context, result);
+        self.id_and_epoch = None;
     }
 
     /// Returns the next request type, or `None` if the producer has finished.
     fn choose_request(&mut self, context: &mut Context<'_>) -> Option<RequestKind> {
-        let has_more = self.settings.script.has_transaction(self.next);
-        if self.open.is_none() && (context.shared.is_stopping || !has_more) {
+        let has_more = self
+            .settings
+            .script
+            .has_transaction(self.next_transaction_number);
+        if self.open_transaction.is_none() && (context.shared.is_stopping || !has_more) {
             return None;
         }
         if self.coordinator.is_none() {
             return Some(RequestKind::FindCoordinator);
         }
-        if self.identity.is_none() {
+        if self.id_and_epoch.is_none() {
             return Some(RequestKind::InitProducerId);
         }
-        if self.open.is_none() {
-            self.begin(context);
+        if self.open_transaction.is_none() {
+            self.begin_transaction(context);
         }
-        let open = self.open.as_mut()?;
+        let open = self.open_transaction.as_mut()?;
         if context.now.instant.since(open.since) > RETRY_TIMEOUT && !open.may_be_committed {
-            open.commits = false;
+            open.should_commit = false;
         }
         let may_end = context.now.instant >= open.since;
-        if may_end && !open.commits && !open.may_be_committed && context.random.below(3) == 0 {
+        if may_end && !open.should_commit && !open.may_be_committed && context.random.below(3) == 0
+        {
             self.needs_new_epoch |= open.discard_writes();
         }
         Some(match open.batches.front() {
             Some(batch)
-                if self.settings.uses_transaction_v1 && !open.added.contains(&batch.partition) =>
+                if self.settings.uses_transaction_v1
+                    && !open.added_partitions.contains(&batch.partition) =>
             {
                 RequestKind::AddPartition(batch.partition)
             }
@@ -241,11 +245,10 @@ impl TransactionalProducer {
         })
     }
 
-    // RENAME request build_request
-    fn request(&mut self, context: &mut Context<'_>) -> Option<ClientRequest> {
+    fn build_request(&mut self, context: &mut Context<'_>) -> Option<ClientRequest> {
         let id = &*self.settings.transactional_id;
         let version = self.version();
-        let (identity, topic) = (self.identity, self.settings.script.topic());
+        let (identity, topic) = (self.id_and_epoch, self.settings.script.topic());
         let (to, frame) = match self.request_kind {
             RequestKind::FindCoordinator => {
                 let to = context.shared.random_broker(context.random);
@@ -270,7 +273,7 @@ impl TransactionalProducer {
                 wire::add_partition(id, identity?, (topic, partition)),
             ),
             RequestKind::Produce => {
-                let open = self.open.as_mut()?;
+                let open = self.open_transaction.as_mut()?;
                 let batch = open.batches.front_mut()?;
                 let key = (Arc::from(topic), batch.partition);
                 let leader = context.shared.leader(&key)?;
@@ -288,19 +291,19 @@ impl TransactionalProducer {
                 wire::add_offsets(id, identity?, &self.group),
             ),
             RequestKind::CommitOffset => {
-                let offset = self.open.as_ref()?.summary.offset?;
+                let offset = self.open_transaction.as_ref()?.summary.offset?;
                 let frame = wire::commit_offset(version, id, identity?, &self.group, offset);
                 (self.group_coordinator?, frame)
             }
             RequestKind::EndTxn => {
-                let open = self.open.as_ref()?;
-                if open.commits && self.settings.script != Script::Ledger {
+                let open = self.open_transaction.as_ref()?;
+                if open.should_commit && self.settings.script != Script::Ledger {
                     let statuses = &mut context.shared.table.statuses;
                     statuses.insert(open.summary.value, TransactionStatus::CommitRequested);
                 }
                 (
                     self.coordinator?,
-                    wire::end_txn(version, id, identity?, open.commits),
+                    wire::end_txn(version, id, identity?, open.should_commit),
                 )
             }
         };
@@ -325,41 +328,44 @@ impl TransactionalProducer {
                 self.group_coordinator = Some(wire::decode_find_coordinator(response)?)
             }
             RequestKind::InitProducerId => {
-                self.identity = Some(wire::decode_init_producer_id(response)?);
+                self.id_and_epoch = Some(wire::decode_init_producer_id(response)?);
                 self.sequences.clear();
             }
             RequestKind::AddPartition(partition) => {
                 wire::decode_add_partition(response)?;
-                if let Some(open) = &mut self.open {
-                    open.added.insert(partition);
+                if let Some(open) = &mut self.open_transaction {
+                    open.added_partitions.insert(partition);
                 }
             }
             RequestKind::Produce => self.on_sent(context, wire::decode_produce(version, response)?),
             RequestKind::AddOffsets => {
                 wire::decode_add_offsets(response)?;
-                if let Some(open) = &mut self.open {
+                if let Some(open) = &mut self.open_transaction {
                     open.has_added_offsets = true;
                 }
             }
             RequestKind::CommitOffset => {
                 wire::decode_commit_offset(version, response)?;
-                if let Some(open) = &mut self.open {
+                if let Some(open) = &mut self.open_transaction {
                     open.needs_offset_commit = false;
                 }
             }
             RequestKind::EndTxn => {
                 if let Some(next) = wire::decode_end_txn(version, response)? {
-                    self.identity = Some(next);
+                    self.id_and_epoch = Some(next);
                     self.sequences.clear();
                 }
-                let commits = self.open.as_ref().is_some_and(|open| open.commits);
+                let commits = self
+                    .open_transaction
+                    .as_ref()
+                    .is_some_and(|open| open.should_commit);
                 let result = match commits {
                     true => TransactionOutcome::Committed,
                     false => TransactionOutcome::Aborted,
                 };
-                self.finish(context, result);
+                self.finish_transaction(context, result);
                 if std::mem::take(&mut self.needs_new_epoch) && version == TransactionVersion::V1 {
-                    self.identity = None;
+                    self.id_and_epoch = None;
                 }
             }
         }
@@ -367,7 +373,7 @@ impl TransactionalProducer {
     }
 
     fn on_sent(&mut self, context: &mut Context<'_>, base_offset: i64) {
-        let Some(open) = &mut self.open else {
+        let Some(open) = &mut self.open_transaction else {
             return;
         };
         let Some(batch) = open.batches.pop_front() else {
@@ -396,11 +402,11 @@ impl TransactionalProducer {
                 _ => self.coordinator = None,
             }
             let now = context.now.instant;
-            let Some(open) = &mut self.open else {
+            let Some(open) = &mut self.open_transaction else {
                 return RETRY_BACKOFF;
             };
             if was_end_txn {
-                open.may_be_committed |= open.commits;
+                open.may_be_committed |= open.should_commit;
             }
             if now.since(open.since) > 2 * RETRY_TIMEOUT {
                 self.give_up(context);
@@ -424,8 +430,8 @@ impl TransactionalProducer {
                 RETRY_BACKOFF
             }
             _ => {
-                if let Some(open) = &mut self.open {
-                    open.commits = false;
+                if let Some(open) = &mut self.open_transaction {
+                    open.should_commit = false;
                     self.needs_new_epoch |= open.discard_writes();
                 }
                 RETRY_BACKOFF
@@ -440,28 +446,31 @@ impl Task for TransactionalProducer {
             return TaskAction::Done;
         };
         self.request_kind = kind;
-        let has_begun = self.open.as_ref().is_some_and(|open| open.has_begun);
+        let has_begun = self
+            .open_transaction
+            .as_ref()
+            .is_some_and(|open| open.has_begun);
         if kind == RequestKind::EndTxn && !has_begun {
             // No request has been sent for this transaction, so no broker knows about it.
-            self.finish(context, TransactionOutcome::Aborted);
+            self.finish_transaction(context, TransactionOutcome::Aborted);
             return TaskAction::Wait(RETRY_BACKOFF);
         }
         let now = context.now.instant;
-        if let Some(open) = &self.open
+        if let Some(open) = &self.open_transaction
             && kind == RequestKind::EndTxn
             && open.since > now
         {
             return TaskAction::Wait(open.since.since(now));
         }
-        let Some(request) = self.request(context) else {
+        let Some(request) = self.build_request(context) else {
             context.shared.needs_metadata = true;
-            let since = self.open.as_ref().map(|open| open.since);
+            let since = self.open_transaction.as_ref().map(|open| open.since);
             if since.is_some_and(|since| context.now.instant.since(since) > 2 * RETRY_TIMEOUT) {
                 self.give_up(context);
             }
             return TaskAction::Wait(RETRY_BACKOFF);
         };
-        if let Some(open) = &mut self.open {
+        if let Some(open) = &mut self.open_transaction {
             open.has_begun |= !matches!(kind, RequestKind::FindGroupCoordinator);
         }
         TaskAction::Send(request)
@@ -475,7 +484,9 @@ impl Task for TransactionalProducer {
         let outcome = outcome.map_err(Failure::Call);
         let result = outcome.and_then(|response| self.handle_response(context, response));
         match result {
-            Ok(()) if self.open.is_none() && self.request_kind == RequestKind::EndTxn => {
+            Ok(())
+                if self.open_transaction.is_none() && self.request_kind == RequestKind::EndTxn =>
+            {
                 let min = Duration::from_micros(100);
                 context.random.between(min, self.settings.pause_max)
             }

@@ -33,13 +33,11 @@ pub(super) struct PlannedBatch {
 pub(super) struct PlannedTransaction {
     pub(super) batches: Vec<PlannedBatch>,
     pub(super) has_offset: bool,
-    // RENAME commits should_commit
-    pub(super) commits: bool,
+    pub(super) should_commit: bool,
     /// The transaction stays open at least until this time.
     pub(super) open_until: Instant,
     /// Whether the producer requests a new epoch afterwards.
-    // RENAME restarts should_restart
-    pub(super) restarts: bool,
+    pub(super) should_restart: bool,
 }
 
 impl Script {
@@ -59,17 +57,16 @@ impl Script {
         }
     }
 
-    // RENAME transaction plan_transaction
-    pub(super) fn transaction(self, number: u64, random: &mut Random) -> PlannedTransaction {
+    pub(super) fn plan_transaction(self, number: u64, random: &mut Random) -> PlannedTransaction {
         let single = |partition, commits, open_until| {
             let (key, is_tombstone) = (0, false);
             let records = vec![Some(KeyedRecord { key, is_tombstone })];
             PlannedTransaction {
                 batches: vec![PlannedBatch { partition, records }],
                 has_offset: false,
-                commits,
+                should_commit: commits,
                 open_until,
-                restarts: !commits,
+                should_restart: !commits,
             }
         };
         match self {
@@ -78,16 +75,16 @@ impl Script {
                     .map(|_| ledger_batch(random))
                     .collect(),
                 has_offset: random.below(2) == 0,
-                commits: random.below(4) > 0,
+                should_commit: random.below(4) > 0,
                 open_until: Instant(0),
-                restarts: false,
+                should_restart: false,
             },
             Self::Table => PlannedTransaction {
                 batches: (0..=random.below(2)).map(|_| table_batch(random)).collect(),
                 has_offset: false,
-                commits: random.below(3) > 0,
+                should_commit: random.below(3) > 0,
                 open_until: Instant(0),
-                restarts: false,
+                should_restart: false,
             },
             Self::CommitAt(at) => single(IDLE_PARTITION, true, at),
             Self::AbortAtAndRestart(at) if number == 1 => single(IDLE_PARTITION, false, at),

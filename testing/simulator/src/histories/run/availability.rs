@@ -29,8 +29,7 @@ const FIRST_PRODUCER: u32 = 4000;
 struct Period {
     start: Instant,
     /// The partitions that have a healthy majority.
-    // RENAME available available_partitions
-    available: Vec<PartitionKey>,
+    available_partitions: Vec<PartitionKey>,
 }
 
 impl Run {
@@ -72,7 +71,7 @@ impl Run {
         let mut impairments = Impairments::default();
         let mut period = Period {
             start: self.now(),
-            available: impairments.available_partitions(&topology),
+            available_partitions: impairments.available_partitions(&topology),
         };
         let mut injected = 0;
         for &(pause, fault) in &episode.faults {
@@ -88,7 +87,13 @@ impl Run {
             } else if self.inject_lasting_fault(&fault, end) {
                 self.check_writes(&period, checker);
                 let start = self.now();
-                (period, impairments) = (Period { start, available }, combined);
+                (period, impairments) = (
+                    Period {
+                        start,
+                        available_partitions: available,
+                    },
+                    combined,
+                );
                 injected += 1;
             }
         }
@@ -96,7 +101,7 @@ impl Run {
         self.check_writes(&period, checker);
         if injected > 0 {
             period
-                .available
+                .available_partitions
                 .iter()
                 .for_each(|_| self.increment_counter(LIVENESS_CHECKED));
         }
@@ -126,7 +131,11 @@ impl Run {
 
     fn check_writes(&mut self, period: &Period, checker: &mut WritesResume) {
         let span = (period.start, self.now());
-        let violations = checker.check(span, &period.available, &self.clients.write_waits());
+        let violations = checker.check(
+            span,
+            &period.available_partitions,
+            &self.clients.write_waits(),
+        );
         self.outcome.violations.extend(violations);
     }
 

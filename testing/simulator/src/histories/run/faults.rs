@@ -62,7 +62,7 @@ impl Run {
                     }
                 }
             }
-            Action::Recreate => self.recreate_topic(),
+            Action::RecreateTopic => self.recreate_topic(),
             Action::CopyDisks => {
                 for member in 0..self.plan.nodes {
                     let process = self.cluster.process(member);
@@ -361,7 +361,7 @@ impl Run {
         if crash == Crash::Machine && !self.try_record_page_cache_loss(member) {
             return false;
         }
-        self.stopping.remove(&member);
+        self.shutdowns.remove(&member);
         self.cluster.crash(member, crash);
         self.schedule(down, Action::Start(member));
         true
@@ -379,7 +379,7 @@ impl Run {
 
     fn begin_shutdown(&mut self, member: usize, down: Duration, is_rolling: bool) -> bool {
         let process = self.cluster.process(member);
-        if !self.cluster.simulation.is_running(process) || self.stopping.contains_key(&member) {
+        if !self.cluster.simulation.is_running(process) || self.shutdowns.contains_key(&member) {
             if is_rolling {
                 self.schedule(
                     Duration::from_secs(1),
@@ -396,12 +396,12 @@ impl Run {
             downtime: down,
             is_rolling,
         };
-        self.stopping.insert(member, stopping);
+        self.shutdowns.insert(member, stopping);
         true
     }
 
     pub(super) fn advance_shutdowns(&mut self) {
-        for (member, stopping) in self.stopping.clone() {
+        for (member, stopping) in self.shutdowns.clone() {
             let process = self.cluster.process(member);
             let is_late = self.now().since(stopping.since) > SHUTDOWN_TIMEOUT;
             if self
@@ -413,7 +413,7 @@ impl Run {
                 if stopping.component > 0 && !is_late {
                     let component = stopping.component - 1;
                     self.cluster.simulation.stop(process, component);
-                    self.stopping.insert(
+                    self.shutdowns.insert(
                         member,
                         Shutdown {
                             component,
@@ -425,7 +425,7 @@ impl Run {
                 if is_late {
                     self.increment_counter("a stop that takes too long");
                 }
-                self.stopping.remove(&member);
+                self.shutdowns.remove(&member);
                 self.cluster.crash(member, Crash::Process);
                 self.schedule(stopping.downtime, Action::Start(member));
                 if stopping.is_rolling {
@@ -471,7 +471,7 @@ impl Run {
                     return false;
                 }
                 self.record_data_loss(member);
-                self.stopping.remove(&member);
+                self.shutdowns.remove(&member);
                 self.cluster.crash(member, Crash::Machine);
                 match (disk_fault, self.disk_copies.get(&member)) {
                     (TransientDiskFault::Stale(_), Some(copy)) => {

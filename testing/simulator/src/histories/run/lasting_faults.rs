@@ -175,7 +175,7 @@ impl Run {
             LastingDiskFault::SlowFlushes(flush) => {
                 self.cluster
                     .simulation
-                    .set_disk_latency(process, DiskLatency::of_flushes(flush));
+                    .set_disk_latency(process, DiskLatency::with_flush_time(flush));
             }
             LastingDiskFault::HungFlushes => {
                 self.cluster

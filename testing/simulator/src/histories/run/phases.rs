@@ -259,7 +259,7 @@ impl Run {
                 until: self.now() + recreation.write_duration,
             });
         }
-        self.schedule(recreation.recreated_after, Action::Recreate);
+        self.schedule(recreation.recreated_after, Action::RecreateTopic);
     }
 
     /// Recreates the topic, or reschedules the recreation if a delayed request for the topic may
@@ -267,7 +267,7 @@ impl Run {
     pub(super) fn recreate_topic(&mut self) {
         let idle_since = self.clients.idle_since(RECREATED_TOPIC);
         if idle_since.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
-            self.schedule(Duration::from_secs(1), Action::Recreate);
+            self.schedule(Duration::from_secs(1), Action::RecreateTopic);
             return;
         }
         self.increment_counter("topic made again under its name");
@@ -295,9 +295,9 @@ impl Run {
             self.cluster.simulation.disk(process).clear_faults();
             self.cancel_untriggered_data_loss(member);
         }
-        let stopping: Vec<usize> = self.stopping.keys().copied().collect();
+        let stopping: Vec<usize> = self.shutdowns.keys().copied().collect();
         for member in stopping {
-            self.stopping.remove(&member);
+            self.shutdowns.remove(&member);
             self.cluster.crash(member, Crash::Process);
         }
         for member in 0..self.plan.nodes {
@@ -346,7 +346,7 @@ impl Run {
         self.count_authorization_results();
         self.check_audit_log();
         if let Some(group) = &self.group {
-            let contradictions = group.observed().contradictions;
+            let contradictions = group.summary().contradictions;
             self.outcome.violations.extend(contradictions);
         }
     }

@@ -42,7 +42,7 @@ impl Run {
         if !self.try_record_page_cache_loss(member) {
             return false;
         }
-        self.stopping.remove(&member);
+        self.shutdowns.remove(&member);
         self.cluster.crash(member, Crash::Process);
         let process = self.cluster.process(member);
         self.cluster.simulation.remount(process);

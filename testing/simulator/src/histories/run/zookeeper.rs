@@ -47,7 +47,8 @@ impl Run {
             }
             ZookeeperFault::LosesReplies(time) => {
                 let simulation = &mut self.cluster.simulation;
-                simulation.with_zookeeper(|zookeeper, _| zookeeper.set_breaks(LOST_ONE_IN));
+                simulation
+                    .with_zookeeper(|zookeeper, _| zookeeper.set_break_frequency(LOST_ONE_IN));
                 self.schedule(time, Action::RestoreZookeeper);
                 true
             }
@@ -83,6 +84,7 @@ impl Run {
         };
         self.set_majority(true);
         let simulation = &mut self.cluster.simulation;
-        simulation.with_zookeeper(|zookeeper, _| zookeeper.set_breaks(model.breaks_one_in));
+        simulation
+            .with_zookeeper(|zookeeper, _| zookeeper.set_break_frequency(model.breaks_one_in));
     }
 }

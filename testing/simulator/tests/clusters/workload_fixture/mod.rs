@@ -115,7 +115,7 @@ impl WorkloadFixture {
         let exited: Vec<_> = (0..NODES)
             .map(|member| self.cluster.simulation.exited(self.cluster.process(member)))
             .collect();
-        let errors = workload.observed().errors;
+        let errors = workload.summary().errors;
         if !has_progressed && let Some(path) = std::env::var_os("TRACE") {
             let lines = self.cluster.simulation.trace().lines().join("\n");
             std::fs::write(path, lines).expect("written");
@@ -156,7 +156,7 @@ impl WorkloadFixture {
             .cluster
             .simulation
             .run_until(limit, |_| workload.has_read_all());
-        let observed = workload.observed();
+        let observed = workload.summary();
         assert!(
             read,
             "seed {}: the consumer did not reach the log end, {:?}",
@@ -176,7 +176,7 @@ impl WorkloadFixture {
         RunResult {
             violations,
             observed,
-            lines: trace.lines().to_vec(),
+            trace_lines: trace.lines().to_vec(),
             digest: trace.digest(),
         }
     }
@@ -194,8 +194,7 @@ impl WorkloadFixture {
 pub(crate) struct RunResult {
     pub(crate) violations: Vec<String>,
     pub(crate) observed: WorkloadSummary,
-    // RENAME lines trace_lines
-    pub(crate) lines: Vec<String>,
+    pub(crate) trace_lines: Vec<String>,
     pub(crate) digest: u64,
 }
 

@@ -17,8 +17,7 @@ use crate::fixture::{BROKER_RESOURCE, Fixture, Layout, TOPIC};
 /// The user whose quotas the tests change.
 pub(super) const QUOTA_USER: &str = "dave";
 /// A topic on which the client is denied every operation except `Describe`.
-// RENAME PROTECTED PROTECTED_TOPIC
-const PROTECTED: &str = "payroll";
+const PROTECTED_TOPIC: &str = "payroll";
 
 /// Sends a request and asserts the summaries of its audit lines.
 #[track_caller]
@@ -61,8 +60,7 @@ fn check_auto_creation(fixture: &mut Fixture) {
     );
 }
 
-// RENAME create_topics check_create_topics
-fn create_topics(fixture: &mut Fixture) {
+fn check_create_topics(fixture: &mut Fixture) {
     let topic = |name: &str| create_topics::CreatableTopic {
         name: name.into(),
         num_partitions: 2,
@@ -91,8 +89,7 @@ fn create_topics(fixture: &mut Fixture) {
     );
 }
 
-// RENAME delete_topics check_delete_topics
-fn delete_topics(fixture: &mut Fixture) {
+fn check_delete_topics(fixture: &mut Fixture) {
     fixture.create_topic("obsolete", 1, &[]);
     let image = fixture.cluster.broker(0).expect("a broker").image();
     let by_id = |name| delete_topics::DeleteTopicState {
@@ -100,7 +97,9 @@ fn delete_topics(fixture: &mut Fixture) {
         topic_id: image.topic(name).expect("a topic").id,
     };
     let mut request = crate::test_client::delete_topic_request("missing");
-    request.topics.extend(["obsolete", PROTECTED].map(by_id));
+    request
+        .topics
+        .extend(["obsolete", PROTECTED_TOPIC].map(by_id));
     assert_audit_lines(
         fixture,
         6,
@@ -109,8 +108,7 @@ fn delete_topics(fixture: &mut Fixture) {
     );
 }
 
-// RENAME create_partitions check_create_partitions
-fn create_partitions(fixture: &mut Fixture) {
+fn check_create_partitions(fixture: &mut Fixture) {
     fixture.create_topic("growing", 1, &[]);
     let topic = |name: &str| create_partitions::CreatePartitionsTopic {
         name: name.into(),
@@ -133,8 +131,7 @@ fn create_partitions(fixture: &mut Fixture) {
     );
 }
 
-// RENAME delete_records check_delete_records
-fn delete_records(fixture: &mut Fixture) {
+fn check_delete_records(fixture: &mut Fixture) {
     assert!(fixture.write(0, 10) && fixture.write(0, 10));
     let topic = |name: &str| delete_records::DeleteRecordsTopic {
         name: name.into(),
@@ -146,7 +143,7 @@ fn delete_records(fixture: &mut Fixture) {
             .to_vec(),
     };
     let request = delete_records::DeleteRecordsRequest {
-        topics: [PROTECTED, TOPIC].map(topic).to_vec(),
+        topics: [PROTECTED_TOPIC, TOPIC].map(topic).to_vec(),
         timeout_ms: 2000,
     };
     let denied = "denied DELETE TOPIC payroll";
@@ -170,8 +167,7 @@ fn commit_at_first_broker(fixture: &mut Fixture, group: &str) {
     fixture.run_for_ms(3000);
 }
 
-// RENAME delete_groups check_delete_groups
-fn delete_groups(fixture: &mut Fixture) {
+fn check_delete_groups(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "billing");
     let request = delete_groups::DeleteGroupsRequest {
         groups_names: vec!["missing".into(), "billing".into()],
@@ -179,8 +175,7 @@ fn delete_groups(fixture: &mut Fixture) {
     assert_audit_lines(fixture, 2, &request, &["delete_group GROUP billing"]);
 }
 
-// RENAME delete_offsets check_delete_offsets
-fn delete_offsets(fixture: &mut Fixture) {
+fn check_delete_offsets(fixture: &mut Fixture) {
     commit_at_first_broker(fixture, "shipping");
     let topic = |name: &str| offset_delete::OffsetDeleteRequestTopic {
         name: name.into(),
@@ -228,8 +223,7 @@ fn check_acl_changes(fixture: &mut Fixture) {
     );
 }
 
-// RENAME alter_configs check_alter_configs
-fn alter_configs(fixture: &mut Fixture) {
+fn check_alter_configs(fixture: &mut Fixture) {
     fixture.create_topic("configured", 1, &[("segment.ms", SECRET)]);
     let mut request = alter_configs::AlterConfigsRequest {
         resources: vec![alter_configs::AlterConfigsResource {
@@ -249,8 +243,7 @@ fn alter_configs(fixture: &mut Fixture) {
     );
 }
 
-// RENAME incremental_alter_configs check_incremental_alter_configs
-fn incremental_alter_configs(fixture: &mut Fixture) {
+fn check_incremental_alter_configs(fixture: &mut Fixture) {
     use incremental_alter_configs::*;
     let resource = |(resource_type, name, key): (i8, &str, &str)| AlterConfigsResource {
         resource_type,
@@ -262,7 +255,7 @@ fn incremental_alter_configs(fixture: &mut Fixture) {
         }],
     };
     let resources = [
-        (2, PROTECTED, "retention.ms"),
+        (2, PROTECTED_TOPIC, "retention.ms"),
         (2, TOPIC, "retention.ms"),
         (BROKER_RESOURCE, "", "log.retention.ms"),
     ];
@@ -278,8 +271,7 @@ fn incremental_alter_configs(fixture: &mut Fixture) {
     assert_audit_lines(fixture, 1, &request, &expected);
 }
 
-// RENAME reassign check_reassignment
-fn reassign(fixture: &mut Fixture) {
+fn check_reassignment(fixture: &mut Fixture) {
     fixture.create_topic("moving", 1, &[]);
     assert_audit_lines(
         fixture,
@@ -290,8 +282,7 @@ fn reassign(fixture: &mut Fixture) {
     fixture.run_for_ms(3000);
 }
 
-// RENAME elect_leaders check_elect_leaders
-fn elect_leaders(fixture: &mut Fixture) {
+fn check_elect_leaders(fixture: &mut Fixture) {
     fixture.create_topic("elected", 2, &[]);
     fixture.send(0, &reassignment("elected", &[2, 1]));
     let topics = [TOPIC, "elected"].map(|name| elect_leaders::TopicPartitions {
@@ -310,8 +301,7 @@ fn elect_leaders(fixture: &mut Fixture) {
     );
 }
 
-// RENAME set_log_dir check_log_dir_change
-fn set_log_dir(fixture: &mut Fixture) {
+fn check_log_dir_change(fixture: &mut Fixture) {
     use alter_replica_log_dirs::*;
     fixture.create_topic("elsewhere", 1, &[]);
     fixture.send(0, &reassignment("elsewhere", &[2]));
@@ -416,8 +406,7 @@ fn audit_lines_of_delegation_tokens_include_owner() {
     send_forwarded(fixture, 2, &expire, "delete_token USER erin");
 }
 
-// RENAME update_features check_update_features
-fn update_features(fixture: &mut Fixture) {
+fn check_update_features(fixture: &mut Fixture) {
     let feature_updates = vec![update_features::FeatureUpdateKey {
         feature: Text::from("transaction.version"),
         max_version_level: 1,
@@ -438,7 +427,7 @@ fn update_features(fixture: &mut Fixture) {
 
 #[test]
 fn audit_line_of_unregistration_includes_node_id() {
-    let fixture = &mut Fixture::running(Layout::Combined(3), "");
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
     let member = (1..3)
         .find(|member| fixture.active_controller() != Some(*member))
         .unwrap();
@@ -476,21 +465,21 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
                 &["auto_create_topic TOPIC __consumer_offsets"],
             );
         }
-        CreateTopics => create_topics(fixture),
-        DeleteTopics => delete_topics(fixture),
-        CreatePartitions => create_partitions(fixture),
-        DeleteRecords => delete_records(fixture),
-        DeleteGroups => delete_groups(fixture),
-        OffsetDelete => delete_offsets(fixture),
+        CreateTopics => check_create_topics(fixture),
+        DeleteTopics => check_delete_topics(fixture),
+        CreatePartitions => check_create_partitions(fixture),
+        DeleteRecords => check_delete_records(fixture),
+        DeleteGroups => check_delete_groups(fixture),
+        OffsetDelete => check_delete_offsets(fixture),
         CreateAcls | DeleteAcls => check_acl_changes(fixture),
-        AlterConfigs => alter_configs(fixture),
-        IncrementalAlterConfigs => incremental_alter_configs(fixture),
-        AlterPartitionReassignments => reassign(fixture),
-        ElectLeaders => elect_leaders(fixture),
-        AlterReplicaLogDirs => set_log_dir(fixture),
+        AlterConfigs => check_alter_configs(fixture),
+        IncrementalAlterConfigs => check_incremental_alter_configs(fixture),
+        AlterPartitionReassignments => check_reassignment(fixture),
+        ElectLeaders => check_elect_leaders(fixture),
+        AlterReplicaLogDirs => check_log_dir_change(fixture),
         AlterClientQuotas => check_quota_changes(fixture),
         AlterUserScramCredentials => check_credential_changes(fixture),
-        UpdateFeatures if store == Store::Kraft => update_features(fixture),
+        UpdateFeatures if store == Store::Kraft => check_update_features(fixture),
         // These APIs have their own tests, or need KRaft.
         CreateDelegationToken
         | RenewDelegationToken
@@ -554,8 +543,8 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
 fn every_api_logs_exactly_the_changes_it_makes() {
     for store in [Store::Kraft, Store::Zookeeper] {
         let fixture = &mut start_permissive_cluster(store, 2);
-        fixture.create_topic(PROTECTED, 1, &[]);
-        let creations = vec![acl((2, PROTECTED), "User:*", 8, 3)];
+        fixture.create_topic(PROTECTED_TOPIC, 1, &[]);
+        let creations = vec![acl((2, PROTECTED_TOPIC), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         for api in served_apis(fixture, BROKER_PORT) {
             check_changes(fixture, store, api);

@@ -42,8 +42,7 @@ impl<S: Subscriber> Layer<S> for CaptureLayer {
 }
 
 /// Returns the lines since the last call. The first call starts the capture.
-// RENAME take take_captured
-pub(super) fn take() -> CapturedLines {
+pub(super) fn take_captured() -> CapturedLines {
     // Use a global subscriber: a scoped one misses call sites first reached on another thread.
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {

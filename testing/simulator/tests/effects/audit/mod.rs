@@ -146,10 +146,10 @@ fn capture_audit(
     send: impl FnOnce(&mut Fixture),
 ) -> Vec<String> {
     let before = metadata_snapshot(fixture);
-    lines::take();
+    lines::take_captured();
     send(fixture);
     fixture.run_for_ms(200);
-    let lines = lines::take();
+    let lines = lines::take_captured();
     let after = metadata_snapshot(fixture);
     assert_eq!(lines.log.len(), lines.audit.len(), "{api}: {lines:?}");
     assert!(
@@ -386,11 +386,11 @@ fn denied_fetch_records_one_line_per_resource() {
 
 #[test]
 fn large_request_logs_every_change_even_without_authorizer() {
-    let mut fixture = Fixture::running(Layout::Combined(1), "");
+    let mut fixture = Fixture::start_new(Layout::Combined(1), "");
     let users: Vec<_> = (0..1_200).map(|number| format!("user-{number}")).collect();
-    lines::take();
+    lines::take_captured();
     fixture.send(1, &requests::quota_request(&users, false));
-    let lines = lines::take();
+    let lines = lines::take_captured();
     let logged: BTreeSet<_> = lines
         .audit
         .iter()
@@ -417,7 +417,7 @@ fn audit_log_matches_stored_changes_after_partial_commits() {
         1,
         faults,
     ));
-    lines::take();
+    lines::take_captured();
     for request in 0..40 {
         let topics = ["a", "b", "c"].map(|name| format!("{name}{request}"));
         let creations = topics
@@ -426,7 +426,7 @@ fn audit_log_matches_stored_changes_after_partial_commits() {
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
     }
     fixture.run_for_ms(1000);
-    let lines = lines::take().audit;
+    let lines = lines::take_captured().audit;
     let resources_with = |event: &str| -> BTreeSet<_> {
         let lines = lines.iter().filter(|it| it["event"] == event);
         lines.map(|it| field(it, "resources")).collect()
@@ -456,13 +456,13 @@ fn internal_topic_is_created_by_node_principal_without_acl() {
         let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         deny_test_client(&mut fixture);
-        lines::take();
+        lines::take_captured();
         let request = find_coordinator::FindCoordinatorRequest {
             coordinator_keys: vec!["billing".into()],
             ..Default::default()
         };
         let response = fixture.send(4, &request);
-        let lines = lines::take().audit;
+        let lines = lines::take_captured().audit;
         assert_eq!(response.coordinators[0].error_code, 0, "{lines:?}");
         let principal_of = |action: &str| {
             lines
@@ -480,7 +480,7 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
     let properties = "offsets.topic.num.partitions=1\n\
                       offsets.topic.replication.factor=2\n\
                       offsets.commit.timeout.ms=100\n";
-    let mut fixture = Fixture::running(Layout::Separate(2), properties);
+    let mut fixture = Fixture::start_new(Layout::Separate(2), properties);
     fixture.create_topic(TOPIC, 1, &[]);
     requests::commit_offset(&mut fixture, "billing");
     let image = fixture.cluster.broker(1).unwrap().image();
@@ -497,10 +497,10 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
     let request = delete_groups::DeleteGroupsRequest {
         groups_names: vec!["billing".into()],
     };
-    lines::take();
+    lines::take_captured();
     crate::test_client::send_request(&mut fixture.cluster, follower, 2, &request);
     assert!(
-        lines::take().audit.is_empty(),
+        lines::take_captured().audit.is_empty(),
         "this broker is not the coordinator"
     );
 
@@ -510,7 +510,7 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
         .simulation
         .pause(process, Duration::from_secs(1));
     crate::test_client::send_request(&mut fixture.cluster, leader, 2, &request);
-    let lines = lines::take().audit;
+    let lines = lines::take_captured().audit;
     let events: Vec<_> = lines
         .iter()
         .map(|it| (field(it, "event"), summarize(it)))

@@ -35,13 +35,13 @@ fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
 fn zookeeper_standby_returns_not_controller_instead_of_authorization_error() {
     let mut fixture = start_permissive_cluster(Store::Zookeeper, 2);
     let standby = 1 - fixture.active_controller().expect("an active controller");
-    lines::take();
+    lines::take_captured();
     let not_controller = ErrorCode::NotController.code();
     assert_eq!(
         send_broker_requests(&mut fixture, standby),
         [not_controller; 4]
     );
-    let audit = lines::take().audit;
+    let audit = lines::take_captured().audit;
     assert!(audit.is_empty(), "{audit:?}");
 }
 
@@ -49,8 +49,8 @@ fn zookeeper_standby_returns_not_controller_instead_of_authorization_error() {
 fn active_zookeeper_controller_denies_clients_without_cluster_action() {
     let mut fixture = start_permissive_cluster(Store::Zookeeper, 1);
     deny_test_client(&mut fixture);
-    lines::take();
+    lines::take_captured();
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
     assert_eq!(send_broker_requests(&mut fixture, 0), [denied; 4]);
-    assert_eq!(lines::take().audit.len(), 4);
+    assert_eq!(lines::take_captured().audit.len(), 4);
 }

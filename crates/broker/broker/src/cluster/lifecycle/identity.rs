@@ -18,8 +18,7 @@ use super::join_failure::JoinFailure;
 use super::{Lifecycle, LifecycleListener};
 
 /// The endpoint type of controllers (KIP-919).
-// RENAME CONTROLLERS ENDPOINT_TYPE_CONTROLLER
-const CONTROLLERS: i8 = 2;
+const ENDPOINT_TYPE_CONTROLLER: i8 = 2;
 /// Retry backoff when a controller does not know the cluster ID yet because the quorum is still
 /// forming.
 const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
@@ -27,7 +26,7 @@ const CLUSTER_ID_RETRY_BACKOFF: Duration = Duration::from_millis(10);
 impl Lifecycle {
     pub(crate) fn request_cluster_id(&self, cx: &mut Context<'_>) {
         let request = DescribeClusterRequest {
-            endpoint_type: CONTROLLERS,
+            endpoint_type: ENDPOINT_TYPE_CONTROLLER,
             ..DescribeClusterRequest::default()
         };
         let to = self.shared.controllers.short_request_target();
@@ -73,7 +72,7 @@ impl Lifecycle {
         let at = cx.now.instant + retry_after;
         self.schedule_registration(at);
         if retry_after.is_zero() {
-            return self.advance(listener, cx);
+            return self.send_due_requests(listener, cx);
         }
         self.shared
             .deadlines

@@ -33,19 +33,16 @@ pub(crate) enum JoinFailure {
 /// The most recent failure and its backoff state.
 #[derive(Debug, Default)]
 pub(super) struct JoinFailures {
-    // RENAME last last_failure
-    last: JoinFailure,
+    last_failure: JoinFailure,
     /// Number of consecutive occurrences of `last_failure`.
     attempts: u32,
-    // RENAME log_at next_warning_at
-    log_at: Instant,
+    next_warning_at: Instant,
 }
 
 /// Whether to log a failure, and how long to wait before retrying.
 struct Backoff {
     should_log: bool,
-    // RENAME pause retry_delay
-    pause: Duration,
+    retry_delay: Duration,
 }
 
 impl JoinFailures {
@@ -54,9 +51,8 @@ impl JoinFailures {
         *self = Self::default();
     }
 
-    // RENAME last last_failure
-    pub(super) fn last(&self) -> JoinFailure {
-        self.last
+    pub(super) fn last_failure(&self) -> JoinFailure {
+        self.last_failure
     }
 
     /// Records a failure and returns the backoff. If its cause is not known yet (`has_reason` is
@@ -68,10 +64,10 @@ impl JoinFailures {
         now: Instant,
         max_backoff: Duration,
     ) -> Backoff {
-        if self.attempts == 0 || self.last != failure {
+        if self.attempts == 0 || self.last_failure != failure {
             self.attempts = 0;
-            self.last = failure;
-            self.log_at = match failure {
+            self.last_failure = failure;
+            self.next_warning_at = match failure {
                 JoinFailure::NoController => now + ELECTION_GRACE_PERIOD,
                 JoinFailure::Rejected { .. } => now,
             };
@@ -79,14 +75,14 @@ impl JoinFailures {
         // Retry quickly at first: this broker's session from before a restart may expire soon.
         let pause = RETRY_BACKOFF * 2_u32.saturating_pow(self.attempts.min(16));
         self.attempts = self.attempts.saturating_add(1);
-        let is_due =
-            self.log_at <= now && (has_reason || self.log_at + ELECTION_GRACE_PERIOD <= now);
+        let is_due = self.next_warning_at <= now
+            && (has_reason || self.next_warning_at + ELECTION_GRACE_PERIOD <= now);
         if is_due {
-            self.log_at = now + WARNING_INTERVAL;
+            self.next_warning_at = now + WARNING_INTERVAL;
         }
         Backoff {
             should_log: is_due,
-            pause: pause.min(max_backoff.max(RETRY_BACKOFF)),
+            retry_delay: pause.min(max_backoff.max(RETRY_BACKOFF)),
         }
     }
 }
@@ -106,7 +102,10 @@ impl Lifecycle {
         // The cluster's feature levels come with the first metadata, which arrives after the first
         // registration attempt.
         let has_reason = !is_about_features || !self.shared.image.load().features().is_empty();
-        let Backoff { should_log, pause } = {
+        let Backoff {
+            should_log,
+            retry_delay: pause,
+        } = {
             let mut state = locked(&self.state);
             state
                 .join_failures
@@ -215,7 +214,10 @@ mod tests {
         let mut now = Instant(0);
         let (mut logged, mut pauses) = (0, Vec::new());
         while now < Instant(0) + Duration::from_secs(60) {
-            let Backoff { should_log, pause } = failures.record(rejected, true, now, MAX_BACKOFF);
+            let Backoff {
+                should_log,
+                retry_delay: pause,
+            } = failures.record(rejected, true, now, MAX_BACKOFF);
             logged += u32::from(should_log);
             pauses.push(pause.as_millis());
             now = now + pause;

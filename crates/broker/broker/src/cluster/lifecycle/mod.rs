@@ -71,10 +71,8 @@ struct State {
     initialized: bool,
     /// Whether the pending registration has been saved in the log directories.
     registration_saved: bool,
-    // RENAME registering is_registering
-    registering: bool,
-    // RENAME register_at next_registration_at
-    register_at: Instant,
+    is_registering: bool,
+    next_registration_at: Instant,
     /// Deadline for the first registration; the process exits if it is missed. `NEVER` once the
     /// broker has registered.
     registration_deadline: Instant,
@@ -84,8 +82,7 @@ struct State {
     directories_in_heartbeat: usize,
     directories_reported: usize,
     heartbeat_in_flight: bool,
-    // RENAME heartbeat_at next_heartbeat_at
-    heartbeat_at: Instant,
+    next_heartbeat_at: Instant,
     needs_another_heartbeat: bool,
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
     last_response_at: Instant,
@@ -109,14 +106,14 @@ impl Lifecycle {
         let state = State {
             initialized: false,
             registration_saved: false,
-            registering: false,
-            register_at: Instant(0),
+            is_registering: false,
+            next_registration_at: Instant(0),
             registration_deadline: Instant::NEVER,
             join_failures: JoinFailures::default(),
             directories_in_heartbeat: 0,
             directories_reported: 0,
             heartbeat_in_flight: false,
-            heartbeat_at: Instant(0),
+            next_heartbeat_at: Instant(0),
             needs_another_heartbeat: false,
             last_response_at: Instant(0),
             applied_own_registration: false,
@@ -142,8 +139,8 @@ impl Lifecycle {
 
     pub(crate) fn schedule_registration(&self, at: Instant) {
         let mut state = locked(&self.state);
-        state.registering = false;
-        state.register_at = at;
+        state.is_registering = false;
+        state.next_registration_at = at;
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
@@ -176,12 +173,11 @@ impl Lifecycle {
             .deadlines
             .schedule(deadline, TimerEvent::Task(Task::Lifecycle), cx.out);
         self.replicas.schedule_periodic_tasks(cx);
-        self.advance(listener, cx);
+        self.send_due_requests(listener, cx);
     }
 
     /// Sends any registration, heartbeat or metadata fetch that is due.
-    // RENAME advance send_due_requests
-    pub(crate) fn advance(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
+    pub(crate) fn send_due_requests(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         if locked(&self.state).stopped {
             return;
         }
@@ -202,11 +198,12 @@ impl Lifecycle {
         let (register, heartbeat) = {
             let mut state = locked(&self.state);
             let is_registered = self.shared.controllers.broker_epoch().is_some();
-            let register =
-                !is_registered && !state.registering && cx.now.instant >= state.register_at;
-            let is_due = cx.now.instant >= state.heartbeat_at;
+            let register = !is_registered
+                && !state.is_registering
+                && cx.now.instant >= state.next_registration_at;
+            let is_due = cx.now.instant >= state.next_heartbeat_at;
             let heartbeat = is_registered && !state.heartbeat_in_flight && is_due;
-            state.registering |= register;
+            state.is_registering |= register;
             state.heartbeat_in_flight |= heartbeat;
             (register, heartbeat)
         };
@@ -221,7 +218,7 @@ impl Lifecycle {
     }
 
     fn send_heartbeat(&self, cx: &mut Context<'_>) {
-        let offline_log_dirs = self.replicas.offline.ids();
+        let offline_log_dirs = self.replicas.offline_directories.ids();
         let image = self.shared.image.load();
         // Only an active broker can be elected leader, so only active brokers report log end
         // offsets. Inactive brokers also send heartbeats too often for such large reports.
@@ -324,9 +321,9 @@ impl Lifecycle {
             }
         }
         let at = cx.now.instant + delay;
-        locked(&self.state).heartbeat_at = at;
+        locked(&self.state).next_heartbeat_at = at;
         if delay.is_zero() {
-            return self.advance(listener, cx);
+            return self.send_due_requests(listener, cx);
         }
         self.shared
             .deadlines
@@ -356,7 +353,7 @@ impl Lifecycle {
                 log_unfenced();
             }
             if first {
-                state.heartbeat_at = cx.now.instant;
+                state.next_heartbeat_at = cx.now.instant;
                 state.needs_another_heartbeat = state.heartbeat_in_flight;
             }
             let is_unfenced = is_own_registration && !fenced;
@@ -369,7 +366,7 @@ impl Lifecycle {
             if let Some(registered) = registered {
                 self.replicas.write_broker_epoch(registered);
             }
-            self.advance(listener, cx);
+            self.send_due_requests(listener, cx);
         }
         if newly_unfenced {
             listener.on_started(cx);
@@ -377,7 +374,7 @@ impl Lifecycle {
     }
 
     fn online_directories(&self) -> Vec<DirectoryId> {
-        let offline = self.replicas.offline.ids();
+        let offline = self.replicas.offline_directories.ids();
         let all = self.registration.directories.iter().copied();
         all.filter(|id| !offline.contains(id)).collect()
     }
@@ -386,10 +383,10 @@ impl Lifecycle {
     pub(crate) fn heartbeat_now(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
         {
             let mut state = locked(&self.state);
-            state.heartbeat_at = cx.now.instant;
+            state.next_heartbeat_at = cx.now.instant;
             state.needs_another_heartbeat = state.heartbeat_in_flight;
         }
-        self.advance(listener, cx);
+        self.send_due_requests(listener, cx);
     }
 
     /// Starts a controlled shutdown, in which the controller moves leaderships away before the
@@ -400,7 +397,7 @@ impl Lifecycle {
             let mut state = locked(&self.state);
             state.stopping = true;
             state.last_response_at = cx.now.instant;
-            state.heartbeat_at = cx.now.instant;
+            state.next_heartbeat_at = cx.now.instant;
             state.needs_another_heartbeat = state.heartbeat_in_flight;
             self.shared.controllers.broker_epoch().is_some()
         };
@@ -411,7 +408,7 @@ impl Lifecycle {
                 TimerEvent::Task(Task::Lifecycle),
                 cx.out,
             );
-            return self.advance(listener, cx);
+            return self.send_due_requests(listener, cx);
         }
         self.finish_shutdown(listener, cx);
     }
@@ -446,7 +443,7 @@ impl Lifecycle {
         self.metadata_log
             .switch_controller(self.shared.controllers.active().0);
         if locked(&self.state).initialized {
-            self.advance(listener, cx);
+            self.send_due_requests(listener, cx);
         }
     }
 }

@@ -167,10 +167,10 @@ impl Lifecycle {
                 let epoch = BrokerEpoch(response.broker_epoch);
                 {
                     let mut state = locked(&self.state);
-                    state.registering = false;
+                    state.is_registering = false;
                     self.shared.controllers.set_broker_epoch(Some(epoch));
                     state.registration_deadline = Instant::NEVER;
-                    state.heartbeat_at = cx.now.instant;
+                    state.next_heartbeat_at = cx.now.instant;
                     state.join_failures.reset();
                 }
                 self.replicas.fetcher.restart_sessions();
@@ -179,7 +179,7 @@ impl Lifecycle {
                     "registered with controller {controller}"
                 );
                 listener.on_registered(cx, epoch);
-                self.advance(listener, cx);
+                self.send_due_requests(listener, cx);
                 // Send the ISR changes that were queued while the broker had no epoch.
                 self.replicas.send_proposals(cx);
             }
@@ -209,9 +209,9 @@ impl Lifecycle {
         let at = cx.now.instant + delay;
         {
             let mut state = locked(&self.state);
-            state.registering = false;
+            state.is_registering = false;
             self.shared.controllers.set_broker_epoch(None);
-            state.register_at = at;
+            state.next_registration_at = at;
         }
         self.shared
             .deadlines

@@ -14,7 +14,7 @@ impl Lifecycle {
         let registration_failure = {
             let state = locked(&self.state);
             (now.instant >= state.registration_deadline && !state.stopping)
-                .then(|| state.join_failures.last())
+                .then(|| state.join_failures.last_failure())
         };
         if let Some(failure) = registration_failure {
             return Some(format!(
@@ -28,7 +28,7 @@ impl Lifecycle {
         let state = locked(&self.state);
         let failed_at = self
             .replicas
-            .offline
+            .offline_directories
             .failed_at(state.directories_reported)?;
         (now.instant >= failed_at + self.directory_failure_timeout).then(|| {
             format!(

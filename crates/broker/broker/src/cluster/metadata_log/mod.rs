@@ -32,8 +32,7 @@ use super::controller_address_setting;
 pub(crate) use self::wire::metadata_end;
 
 /// Maximum time that the controller may hold a fetch while there are no new records.
-// RENAME LONG_POLL FETCH_WAIT_MAX
-const LONG_POLL: Duration = Duration::from_millis(500);
+const FETCH_WAIT_MAX: Duration = Duration::from_millis(500);
 /// Maximum time that a snapshot request may go without progress.
 const SNAPSHOT_TIMEOUT: Duration = Duration::from_secs(4);
 
@@ -66,9 +65,8 @@ struct State {
     /// Number of requests sent so far. Used to number each request, so that stale responses can be
     /// detected.
     requests_sent: u64,
-    // RENAME not_before backoff_until
-    not_before: Instant,
-    snapshot: Option<Snapshot>,
+    backoff_until: Instant,
+    snapshot: Option<SnapshotDownload>,
     /// Whether a request has failed since the last successful response. A response counts as
     /// successful if it made progress or had no new records.
     is_stalled: bool,
@@ -90,8 +88,7 @@ struct InFlightRequest {
 }
 
 /// Progress of the metadata image towards this process's registration.
-// RENAME CatchUp CatchUpStatus
-pub(crate) enum CatchUp {
+pub(crate) enum CatchUpStatus {
     InProgress,
     /// This image is the first to contain the registration. Holds the topics deleted before it.
     JustCompleted(Vec<Arc<metadata::Topic>>),
@@ -99,8 +96,7 @@ pub(crate) enum CatchUp {
 }
 
 #[derive(Debug)]
-// RENAME Snapshot SnapshotDownload
-struct Snapshot {
+struct SnapshotDownload {
     end_offset: Offset,
     epoch: ControllerEpoch,
     received: BytesMut,
@@ -117,13 +113,13 @@ impl MetadataFetcher {
     ) -> Self {
         let state = State {
             position: FetchPosition {
-                next: Offset::ZERO,
+                next_offset: Offset::ZERO,
                 last_epoch: ControllerEpoch(0),
                 leader_epoch: epoch,
             },
             in_flight: None,
             requests_sent: 0,
-            not_before: Instant(0),
+            backoff_until: Instant(0),
             snapshot: None,
             is_stalled: false,
             is_caught_up: false,
@@ -157,7 +153,7 @@ impl MetadataFetcher {
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
         let request = state.in_flight.as_ref()?;
-        (Offset::ZERO..=state.position.next)
+        (Offset::ZERO..=state.position.next_offset)
             .contains(&high_watermark)
             .then_some(request.sent_at)
     }
@@ -177,7 +173,7 @@ impl MetadataFetcher {
             state.in_flight = None;
             state.snapshot = None;
         }
-        state.not_before = Instant(0);
+        state.backoff_until = Instant(0);
     }
 
     /// Returns whether `number` identifies the in-flight request and, if so, marks its response as
@@ -197,7 +193,7 @@ impl MetadataFetcher {
         let (controller, endpoint) = self.shared.controllers.active();
         let (number, position, snapshot) = {
             let mut state = locked(&self.state);
-            if state.in_flight.is_some() || cx.now.instant < state.not_before {
+            if state.in_flight.is_some() || cx.now.instant < state.backoff_until {
                 return;
             }
             state.requests_sent += 1;
@@ -233,8 +229,8 @@ impl MetadataFetcher {
                 });
         }
         let max_bytes = self.shared.config.quorum.fetch_bytes_max;
-        let request = metadata_fetch_request(&self.shared, position, LONG_POLL, max_bytes);
-        let to = to(LONG_POLL + self.shared.controllers.short_timeout());
+        let request = metadata_fetch_request(&self.shared, position, FETCH_WAIT_MAX, max_bytes);
+        let to = to(FETCH_WAIT_MAX + self.shared.controllers.short_timeout());
         self.calls
             .send(cx, to, request, move |listener, cx, result| {
                 listener
@@ -291,7 +287,7 @@ impl MetadataFetcher {
         let needs_snapshot = partition.snapshot_id.end_offset >= 0;
         locked(&self.state).is_stalled &= needs_snapshot;
         if needs_snapshot {
-            let snapshot = Snapshot {
+            let snapshot = SnapshotDownload {
                 end_offset: Offset(partition.snapshot_id.end_offset),
                 epoch: ControllerEpoch(partition.snapshot_id.epoch),
                 received: BytesMut::new(),
@@ -325,7 +321,7 @@ impl MetadataFetcher {
         let at = cx.now.instant + self.shared.controllers.retry_delay();
         {
             let mut state = locked(&self.state);
-            state.not_before = at;
+            state.backoff_until = at;
             state.is_stalled = true;
             state.in_flight = None;
         }
@@ -407,9 +403,9 @@ impl MetadataFetcher {
         &self,
         listener: &dyn MetadataListener,
         cx: &mut Context<'_>,
-        snapshot: Snapshot,
+        snapshot: SnapshotDownload,
     ) -> Result<(), String> {
-        let Snapshot {
+        let SnapshotDownload {
             end_offset,
             epoch,
             received,
@@ -435,7 +431,7 @@ impl MetadataFetcher {
         let delta = Delta::between(&self.shared.image.load(), &image);
         {
             let mut state = locked(&self.state);
-            (state.position.next, state.position.last_epoch) = (end_offset, epoch);
+            (state.position.next_offset, state.position.last_epoch) = (end_offset, epoch);
         }
         listener.on_metadata(cx, image, &delta);
         self.shared.apply_connection_limits(&delta, cx.out);
@@ -470,7 +466,7 @@ impl MetadataFetcher {
                     .store(Arc::new(self.shared.image.load().advanced_to(position)));
             }
             let mut state = locked(&self.state);
-            (state.position.next, state.position.last_epoch) = (header.next_offset(), epoch);
+            (state.position.next_offset, state.position.last_epoch) = (header.next_offset(), epoch);
         }
         Ok(())
     }
@@ -482,10 +478,10 @@ impl MetadataFetcher {
         incarnation: IncarnationId,
         image: &Image,
         delta: &Delta,
-    ) -> CatchUp {
+    ) -> CatchUpStatus {
         let mut state = locked(&self.state);
         if state.is_caught_up {
-            return CatchUp::Completed;
+            return CatchUpStatus::Completed;
         }
         for (id, removed) in &delta.removed_topics {
             if removed.cause == RemovalCause::ByRecord {
@@ -498,10 +494,10 @@ impl MetadataFetcher {
             .broker(self.shared.id)
             .map(|broker| broker.incarnation_id);
         if registered != Some(incarnation) {
-            return CatchUp::InProgress;
+            return CatchUpStatus::InProgress;
         }
         state.is_caught_up = true;
-        CatchUp::JustCompleted(
+        CatchUpStatus::JustCompleted(
             std::mem::take(&mut state.topics_deleted_during_catch_up)
                 .into_values()
                 .collect(),

@@ -17,14 +17,12 @@ use types::{BrokerId, ControllerEpoch, Offset};
 
 /// Maximum decompressed size of a metadata batch. Highwater's controllers write small, uncompressed
 /// batches.
-// RENAME INFLATED_BYTES_MAX DECOMPRESSED_BYTES_MAX
-const INFLATED_BYTES_MAX: u64 = 64 << 20;
+const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
 
 /// Where the next fetch starts.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FetchPosition {
-    // RENAME next next_offset
-    pub(super) next: Offset,
+    pub(super) next_offset: Offset,
     /// The epoch of the last applied record.
     pub(super) last_epoch: ControllerEpoch,
     /// The highest known epoch of the active controller.
@@ -53,7 +51,7 @@ pub(super) fn metadata_fetch_request(
     let partition = FetchPartition {
         partition: 0,
         current_leader_epoch: position.leader_epoch.0,
-        fetch_offset: position.next.0,
+        fetch_offset: position.next_offset.0,
         last_fetched_epoch: position.last_epoch.0.max(0),
         log_start_offset: 0,
         partition_max_bytes: max_bytes,
@@ -121,7 +119,7 @@ pub(super) fn decode_records(batch: &Batch) -> Result<Vec<Record>, String> {
     }
     batch.verify_crc().map_err(|error| error.to_string())?;
     let records = batch
-        .records(INFLATED_BYTES_MAX)
+        .records(DECOMPRESSED_BYTES_MAX)
         .map_err(|error| error.to_string())?;
     records
         .map(|record| {

@@ -140,8 +140,7 @@ fn requested_topic<'a>(image: &'a Image, requested: &MetadataRequestTopic) -> Op
 struct ParkedQuery {
     request: WaitingRequest,
     /// Earliest time at which to respond.
-    // RENAME until respond_at
-    until: Instant,
+    respond_at: Instant,
 }
 
 /// Requests whose responses are being delayed. The mutex is a leaf lock.
@@ -165,7 +164,7 @@ pub(crate) fn respond_or_park(
     request: WaitingRequest,
 ) -> Reply {
     let involves_followed = request.involves_followed_partition(&discovery.shared);
-    let unreachable = &discovery.replicas.unreachable;
+    let unreachable = &discovery.replicas.unreachable_leaders;
     if !involves_followed && !unreachable.has_recent() {
         return request.reply(discovery, cx.now);
     }
@@ -186,7 +185,10 @@ pub(crate) fn respond_or_park(
     let is_same_connection = |parked: &ParkedQuery| parked.request.is_from(connection);
     let earlier = parked.iter().position(is_same_connection);
     let earlier = earlier.map(|index| parked.swap_remove(index));
-    parked.push(ParkedQuery { request, until });
+    parked.push(ParkedQuery {
+        request,
+        respond_at: until,
+    });
     drop(parked);
     if involves_followed {
         let event = TimerEvent::Task(Task::LeaderQueries);
@@ -204,7 +206,7 @@ pub(crate) fn respond_or_park(
 pub(crate) fn recheck(discovery: &Discovery, cx: &mut Context<'_>) {
     discovery
         .replicas
-        .unreachable
+        .unreachable_leaders
         .refresh_recent(cx.now.instant);
     respond_to_ready(discovery, cx);
 }
@@ -219,11 +221,15 @@ pub(crate) fn respond_to_ready(discovery: &Discovery, cx: &mut Context<'_>) {
     let ready = {
         let image = discovery.shared.image.load();
         let mut parked = locked(waiting);
-        let recent = discovery.replicas.unreachable.recent(cx.now.instant);
+        let recent = discovery
+            .replicas
+            .unreachable_leaders
+            .recent(cx.now.instant);
         let is_unreachable = |id| recent.contains(&id);
         let (rest, ready): (Vec<_>, Vec<_>) =
             std::mem::take(&mut *parked).into_iter().partition(|it| {
-                cx.now.instant < it.until || it.request.involves_leader(&is_unreachable, &image)
+                cx.now.instant < it.respond_at
+                    || it.request.involves_leader(&is_unreachable, &image)
             });
         *parked = rest;
         ready
@@ -262,7 +268,10 @@ mod tests {
                 query: LeaderQuery::Metadata(MetadataRequest::default()),
             };
             let until = Instant(1);
-            locked(&queries.parked).push(ParkedQuery { request, until });
+            locked(&queries.parked).push(ParkedQuery {
+                request,
+                respond_at: until,
+            });
         }
         queries.remove_connection(ConnectionId(1));
         let left = locked(&queries.parked);

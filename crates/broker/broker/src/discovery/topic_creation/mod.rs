@@ -35,8 +35,7 @@ const CACHED_ERRORS_MAX: usize = 100;
 struct ParkedRequest {
     request: WaitingRequest,
     origin: Origin,
-    // RENAME waits_for awaited_topics
-    waits_for: Vec<TopicName>,
+    awaited_topics: Vec<TopicName>,
 }
 
 /// Topics that are being created and the requests waiting for them. Its mutex is a leaf lock.
@@ -51,8 +50,7 @@ struct State {
     parked: BTreeMap<u64, ParkedRequest>,
     /// Topics whose creation is in flight, with the request that caused it.
     in_flight: BTreeMap<TopicName, Origin>,
-    // RENAME failed errors
-    failed: BTreeMap<TopicName, ErrorCode>,
+    errors: BTreeMap<TopicName, ErrorCode>,
 }
 
 impl TopicCreation {
@@ -76,19 +74,19 @@ pub(crate) fn create_and_park(
     let parked = ParkedRequest {
         request: WaitingRequest::new(request, query),
         origin: request.origin(),
-        waits_for,
+        awaited_topics: waits_for,
     };
     let (number, to_create) = {
         let mut state = locked(&discovery.topic_creation.state);
         let to_create: Vec<TopicName> = parked
-            .waits_for
+            .awaited_topics
             .iter()
             .filter(|name| !state.in_flight.contains_key(*name))
             .cloned()
             .collect();
         for name in &to_create {
             state.in_flight.insert(name.clone(), parked.origin.clone());
-            state.failed.remove(name);
+            state.errors.remove(name);
         }
         state.last_request_number += 1;
         let number = state.last_request_number;
@@ -186,8 +184,12 @@ fn on_topics_created(
             }
         }
     }
-    let State { parked, failed, .. } = &mut *state;
-    let awaited = parked.values().flat_map(|parked| &parked.waits_for);
+    let State {
+        parked,
+        errors: failed,
+        ..
+    } = &mut *state;
+    let awaited = parked.values().flat_map(|parked| &parked.awaited_topics);
     cache_errors(failed, errors, awaited);
     drop(state);
     respond_to_ready(discovery, cx);
@@ -209,8 +211,7 @@ fn cache_errors<'a>(
 
 /// Retries topic creation for parked requests, skipping topics that exist or are already being
 /// created.
-// RENAME resume retry_creation
-pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
+pub(crate) fn retry_creation(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let to_create: Vec<TopicName> = {
         let mut state = locked(&discovery.topic_creation.state);
@@ -221,7 +222,7 @@ pub(crate) fn resume(discovery: &Discovery, cx: &mut Context<'_>) {
         } = &mut *state;
         let mut to_create = Vec::new();
         for parked in parked.values() {
-            for name in &parked.waits_for {
+            for name in &parked.awaited_topics {
                 if image.topic(name.as_str()).is_none() && !pending_topics.contains_key(name) {
                     pending_topics.insert(name.clone(), parked.origin.clone());
                     to_create.push(name.clone());
@@ -245,7 +246,7 @@ pub(crate) fn creation_error(discovery: &Discovery, name: &str) -> Option<ErrorC
     if state.in_flight.contains_key(&name) {
         return Some(ErrorCode::LeaderNotAvailable);
     }
-    state.failed.get(&name).copied()
+    state.errors.get(&name).copied()
 }
 
 /// Completes the requests whose topics have appeared in new metadata.
@@ -261,11 +262,15 @@ fn respond_to_ready(discovery: &Discovery, cx: &mut Context<'_>) {
     let image = discovery.shared.image.load();
     let ready: Vec<ParkedRequest> = {
         let mut state = locked(&discovery.topic_creation.state);
-        let State { parked, failed, .. } = &mut *state;
+        let State {
+            parked,
+            errors: failed,
+            ..
+        } = &mut *state;
         let done = |name: &TopicName| failed.contains_key(name) || has_leaders(&image, name);
         let ready: Vec<u64> = parked
             .iter()
-            .filter(|(_, parked)| parked.waits_for.iter().all(&done))
+            .filter(|(_, parked)| parked.awaited_topics.iter().all(&done))
             .map(|(number, _)| *number)
             .collect();
         ready

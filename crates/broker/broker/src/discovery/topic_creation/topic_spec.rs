@@ -9,8 +9,7 @@ use settings::{BrokerConfig, StateTopicConfig};
 struct InternalTopicSpec {
     partitions: i32,
     replication_factor: i16,
-    // RENAME factor_key replication_factor_key
-    factor_key: &'static str,
+    replication_factor_key: &'static str,
     configs: Vec<(&'static str, String)>,
 }
 
@@ -48,7 +47,7 @@ pub(super) fn creatable_topic(
             "creating topic {name} with a replication factor of {replication_factor} instead of \
              {}={}, because no more brokers are registered: add replicas with `highwater topic \
              reassign` when more have joined",
-            internal.factor_key,
+            internal.replication_factor_key,
             internal.replication_factor
         );
     }
@@ -77,7 +76,7 @@ fn internal_topic_spec(
             Some(InternalTopicSpec {
                 partitions: offsets.topic_partitions,
                 replication_factor: offsets.topic_replication_factor,
-                factor_key: "offsets.topic.replication.factor",
+                replication_factor_key: "offsets.topic.replication.factor",
                 configs: vec![
                     ("cleanup.policy", "compact".to_owned()),
                     ("compression.type", "producer".to_owned()),
@@ -124,7 +123,7 @@ fn state_topic_spec(
     InternalTopicSpec {
         partitions: topic.partitions,
         replication_factor: topic.replication_factor,
-        factor_key,
+        replication_factor_key: factor_key,
         configs: configs.chain(configured).collect(),
     }
 }

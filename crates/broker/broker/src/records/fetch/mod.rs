@@ -48,11 +48,9 @@ const RACK_VERSION: i16 = 11;
 /// First version whose response includes the current leader (KIP-951).
 const CURRENT_LEADER_VERSION: i16 = 12;
 
-// RENAME Parked ParkResult
-struct Parked {
+struct ParkResult {
     /// Identifies this wait, so that the deadline of an earlier one is ignored.
-    // RENAME serial wait_number
-    serial: u64,
+    wait_number: u64,
     /// Whether the follower has not been sent the latest high watermark or log start offset.
     has_update: bool,
 }
@@ -123,16 +121,19 @@ impl FetchHandler {
             uses_topic_ids: request.version() >= wire::TOPIC_ID_VERSION,
             follower: replica.map(|_| request.from.id),
         };
-        let context = match self.sessions.begin(cx.now.instant, session_request) {
+        let context = match self
+            .sessions
+            .resolve_session(cx.now.instant, session_request)
+        {
             Ok(context) => context,
             Err(error) => return request.reply(&session_error_response(error)),
         };
         self.respond_to_displaced(cx, &context.displaced);
         let session = &context.session;
         update_session(session, request.version(), &body);
-        if session.is_empty() && !context.full {
+        if session.is_empty() && !context.is_full_fetch {
             // As in Kafka, an empty session is closed and the response has session ID 0.
-            self.sessions.end(session);
+            self.sessions.close_session(session);
             return request.reply(&FetchResponse::default());
         }
         let wait = Duration::from_millis(u64::try_from(body.max_wait_ms).unwrap_or(0));
@@ -146,7 +147,10 @@ impl FetchHandler {
         self.sessions.retain_sessionless(session);
         match self.respond_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
-            Err(Parked { serial, has_update }) => {
+            Err(ParkResult {
+                wait_number: serial,
+                has_update,
+            }) => {
                 if has_update {
                     schedule_watermark_update(&self.shared, cx, session);
                 }
@@ -190,8 +194,8 @@ impl FetchHandler {
             min_bytes: u64::try_from(body.min_bytes).unwrap_or(0).min(max_bytes),
             rack: consumer_rack(&self.shared, request, body),
             max_bytes,
-            full: context.full,
-            wait: 0,
+            is_full_fetch: context.is_full_fetch,
+            wait_number: 0,
             sequence: context.sequence,
         }
     }
@@ -213,10 +217,11 @@ impl FetchHandler {
         cx: &mut Context<'_>,
         session: &Arc<FetchSession>,
         mut fetch: ParkedFetch,
-    ) -> Result<(ParkedFetch, FetchResponse), Parked> {
+    ) -> Result<(ParkedFetch, FetchResponse), ParkResult> {
         loop {
             let read = self.read_session(cx, session, &fetch);
-            if read.urgent || read.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0 {
+            if read.must_respond_now || read.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0
+            {
                 let response = self.build_response(session, &fetch, read);
                 return Ok((fetch, response));
             }
@@ -228,7 +233,10 @@ impl FetchHandler {
             match session.park(fetch) {
                 Ok(serial) => {
                     let has_update = read.has_update;
-                    return Err(Parked { serial, has_update });
+                    return Err(ParkResult {
+                        wait_number: serial,
+                        has_update,
+                    });
                 }
                 Err(ParkError::Changed(returned)) => fetch = *returned,
                 Err(ParkError::Superseded(fetch)) => {
@@ -246,7 +254,7 @@ impl FetchHandler {
         };
         match self.respond_or_park(cx, session, fetch) {
             Ok((fetch, response)) => fetch.to.send(&response, cx.out),
-            Err(Parked {
+            Err(ParkResult {
                 has_update: true, ..
             }) => schedule_watermark_update(&self.shared, cx, session),
             Err(_) => {}
@@ -258,13 +266,13 @@ impl FetchHandler {
         let Some(session) = session.upgrade() else {
             return;
         };
-        session.end_update();
+        session.clear_update_scheduled();
         let Some(mut fetch) = session.take_parked() else {
             return;
         };
         loop {
             let read = self.read_session(cx, &session, &fetch);
-            if read.urgent || read.has_update || read.bytes > 0 {
+            if read.must_respond_now || read.has_update || read.bytes > 0 {
                 let response = self.build_response(&session, &fetch, read);
                 return fetch.to.send(&response, cx.out);
             }
@@ -338,12 +346,12 @@ impl FetchHandler {
             if partition.has_records() || failed {
                 session.keep_dirty(&partition.key);
             }
-            if !fetch.full && !has_changes {
+            if !fetch.is_full_fetch && !has_changes {
                 continue;
             }
             session.note_sent(
                 &partition.key,
-                partition.last_sent,
+                partition.sent_offsets,
                 partition.returns_records(),
             );
             update_fetch_metrics(&self.shared, fetch.replica.is_some(), &partition);
@@ -390,7 +398,7 @@ impl FetchHandler {
     fn forget_session(&self, session: &Arc<FetchSession>) {
         self.sessions.release_sessionless(session);
         let image = self.shared.image.load();
-        for key in session.watched() {
+        for key in session.watched_partitions() {
             let id = match &key.topic {
                 TopicRef::Id(id) => Some(*id),
                 TopicRef::Name(name) => {
@@ -408,7 +416,7 @@ impl FetchHandler {
 /// Schedules a high watermark update for a parked follower. If records arrive first, the update is
 /// sent with them and needs no extra round trip.
 fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
-    if session.begin_update() {
+    if session.mark_update_scheduled() {
         let event = TimerEvent::WatermarkUpdate(Arc::downgrade(session));
         shared
             .deadlines

@@ -14,10 +14,8 @@ const COPIED_BYTES_MAX: u64 = 1 << 20;
 
 /// The open files and copied bytes that a response may still use.
 pub(super) struct FileBudget {
-    // RENAME files files_left
-    files: u32,
-    // RENAME copied_bytes copy_bytes_left
-    copied_bytes: u64,
+    files_left: u32,
+    copy_bytes_left: u64,
 }
 
 impl FileBudget {
@@ -25,15 +23,15 @@ impl FileBudget {
         let share = (shared.config.log.open_files_max / OPEN_FILES_DIVISOR).max(1);
         let evicted = u32::try_from(replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
         Self {
-            files: share.saturating_sub(evicted),
-            copied_bytes: COPIED_BYTES_MAX,
+            files_left: share.saturating_sub(evicted),
+            copy_bytes_left: COPIED_BYTES_MAX,
         }
     }
 
     /// Returns the maximum number of bytes to read from the next partition.
     pub(super) fn bytes_max(&self) -> u64 {
-        match self.files {
-            0 => self.copied_bytes,
+        match self.files_left {
+            0 => self.copy_bytes_left,
             _ => u64::MAX,
         }
     }
@@ -41,18 +39,18 @@ impl FileBudget {
     /// Charges one partition's records against the file budget. If the budget is used up, copies
     /// the records into memory instead.
     pub(super) fn charge(&mut self, records: &mut Records) {
-        if self.files > 0 {
+        if self.files_left > 0 {
             let files = u32::try_from(records.pieces.len()).unwrap_or(u32::MAX);
-            self.files = self.files.saturating_sub(files);
+            self.files_left = self.files_left.saturating_sub(files);
             return;
         }
-        self.copied_bytes = self.copied_bytes.saturating_sub(records.len());
+        self.copy_bytes_left = self.copy_bytes_left.saturating_sub(records.len());
         for piece in &mut records.pieces {
             let Piece::File(range) = piece else { continue };
             match range.read() {
                 Ok(bytes) => *piece = Piece::Bytes(bytes),
                 // Keep the file range. The error recurs when the response is sent.
-                Err(_) => self.copied_bytes = 0,
+                Err(_) => self.copy_bytes_left = 0,
             }
         }
     }

@@ -16,8 +16,7 @@ pub(super) struct PartitionRead {
     pub(super) key: SessionKey,
     pub(super) data: PartitionData,
     /// High watermark and log start offset that this response reports.
-    // RENAME last_sent sent_offsets
-    pub(super) last_sent: Option<(Offset, Offset)>,
+    pub(super) sent_offsets: Option<(Offset, Offset)>,
     /// Whether the response reports an error or changed offsets.
     pub(super) has_update: bool,
     /// Whether the size limits left records unread.
@@ -30,8 +29,7 @@ pub(super) struct PartitionRead {
 
 /// Returns whether `error` means that the partition does not exist. As in Kafka, the list of
 /// aborted transactions is empty for these errors, and null for all other errors.
-// RENAME is_missing is_unknown_partition
-fn is_missing(error: ErrorCode) -> bool {
+fn is_unknown_partition(error: ErrorCode) -> bool {
     matches!(
         error,
         ErrorCode::UnknownTopicOrPartition | ErrorCode::UnknownTopicId
@@ -46,14 +44,14 @@ impl PartitionRead {
             high_watermark: -1,
             last_stable_offset: -1,
             log_start_offset: -1,
-            aborted_transactions: is_missing(error).then(Vec::new),
+            aborted_transactions: is_unknown_partition(error).then(Vec::new),
             records: Some(Records::default()),
             ..PartitionData::default()
         };
         Self {
             key,
             data,
-            last_sent: None,
+            sent_offsets: None,
             has_update: true,
             has_more: false,
             is_throttled: false,
@@ -90,7 +88,7 @@ impl PartitionRead {
         let mut data = PartitionData {
             partition_index: key.partition.0,
             high_watermark: outcome.high_watermark.0,
-            last_stable_offset: outcome.last_stable.0,
+            last_stable_offset: outcome.last_stable_offset.0,
             log_start_offset: outcome.log_start.0,
             preferred_read_replica: outcome.preferred_read_replica.unwrap_or(BrokerId::NONE).0,
             // Null unless the isolation level is `read_committed`.
@@ -114,9 +112,9 @@ impl PartitionRead {
         Self {
             key,
             data,
-            last_sent,
+            sent_offsets: last_sent,
             // If more records remain, a later response carries the new high watermark.
-            has_update: requested.last_sent != last_sent && !outcome.reached_limit,
+            has_update: requested.sent_offsets != last_sent && !outcome.reached_limit,
             has_more: outcome.reached_limit,
             is_throttled: false,
             counters: None,

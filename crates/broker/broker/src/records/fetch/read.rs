@@ -26,8 +26,7 @@ pub(super) struct SessionRead {
     pub(super) partitions: Vec<PartitionRead>,
     pub(super) bytes: u64,
     /// Whether the response must be sent immediately, regardless of `min_bytes`.
-    // RENAME urgent must_respond_now
-    pub(super) urgent: bool,
+    pub(super) must_respond_now: bool,
     /// Whether a follower has not been sent the latest high watermark or log start offset.
     pub(super) has_update: bool,
 }
@@ -72,23 +71,23 @@ impl FetchHandler {
         };
         let mut session_read = SessionRead::default();
         let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
-        for (key, requested) in session.take_dirty(fetch.full) {
+        for (key, requested) in session.take_dirty(fetch.is_full_fetch) {
             let remaining = fetch.max_bytes.saturating_sub(session_read.bytes);
             let limit = ReadLimit {
                 max_bytes: remaining.min(files.bytes_max()),
-                at_least_one: session_read.bytes == 0,
+                min_one_batch: session_read.bytes == 0,
             };
             let mut partition_read = self.read_partition(cx, &pass, key, &requested, limit);
             if let Some(records) = &mut partition_read.data.records {
                 files.charge(records);
                 session_read.bytes += records.len();
             }
-            session_read.urgent |= partition_read.requires_action();
+            session_read.must_respond_now |= partition_read.requires_action();
             // The size limit was reached, so waiting cannot add records from this partition.
-            session_read.urgent |= partition_read.has_more;
+            session_read.must_respond_now |= partition_read.has_more;
             session_read.has_update |= fetch.replica.is_some()
                 && partition_read.has_update
-                && requested.last_sent.is_some();
+                && requested.sent_offsets.is_some();
             session_read.partitions.push(partition_read);
         }
         session_read
@@ -112,9 +111,9 @@ impl FetchHandler {
             Err(error) => return PartitionRead::failed(key, error),
         };
         let Some(hosted) = self.replicas.partitions.get(topic.id, key.partition) else {
-            return self.not_hosted(topic, key);
+            return self.not_hosted_result(topic, key);
         };
-        let watch = (requested.watched != hosted.serial).then_some((session, &key));
+        let watch = (requested.watched_serial != hosted.serial).then_some((session, &key));
         if watch.is_some() {
             session.watch(&key, hosted.serial);
         }
@@ -166,8 +165,7 @@ impl FetchHandler {
     }
 
     /// Returns the error result for a partition that has no replica on this broker.
-    // RENAME not_hosted not_hosted_result
-    fn not_hosted(&self, topic: &Topic, key: SessionKey) -> PartitionRead {
+    fn not_hosted_result(&self, topic: &Topic, key: SessionKey) -> PartitionRead {
         let error = if topic.partition(key.partition).is_some() {
             self.replicas.not_hosted_error(topic.id, key.partition)
         } else {

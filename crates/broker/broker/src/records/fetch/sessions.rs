@@ -61,8 +61,7 @@ pub(crate) struct FetchContext {
     /// Sequence number of the request within the session.
     pub(crate) sequence: u64,
     /// Whether this is a full fetch, whose response includes every partition.
-    // RENAME full is_full_fetch
-    pub(crate) full: bool,
+    pub(crate) is_full_fetch: bool,
     /// Sessions whose parked fetch this request has closed, evicted or superseded. Those fetches
     /// must be completed now, because responses on a connection are sent in order.
     pub(crate) displaced: Vec<Arc<FetchSession>>,
@@ -107,16 +106,13 @@ impl FetchSessions {
     }
 
     /// Finds, opens or closes the session that a request specifies.
-    // RENAME begin resolve_session
-    pub(crate) fn begin(
+    pub(crate) fn resolve_session(
         &self,
         now: Instant,
         request: SessionRequest,
     ) -> Result<FetchContext, SessionError> {
-        // RENAME FINAL FINAL_EPOCH
-        const FINAL: i32 = -1;
-        // RENAME INITIAL INITIAL_EPOCH
-        const INITIAL: i32 = 0;
+        const FINAL_EPOCH: i32 = -1;
+        const INITIAL_EPOCH: i32 = 0;
         let SessionRequest {
             id,
             epoch,
@@ -124,9 +120,9 @@ impl FetchSessions {
             follower,
         } = request;
         let mut cache = locked(&self.cache);
-        if epoch == FINAL || epoch == INITIAL {
+        if epoch == FINAL_EPOCH || epoch == INITIAL_EPOCH {
             let mut displaced: Vec<_> = cache.remove(id).into_iter().collect();
-            let session = if epoch == INITIAL {
+            let session = if epoch == INITIAL_EPOCH {
                 let (session, evicted) = cache.open(now, self.slots, follower);
                 displaced.extend(evicted);
                 session
@@ -137,7 +133,7 @@ impl FetchSessions {
             return Ok(FetchContext {
                 session,
                 sequence: 0,
-                full: true,
+                is_full_fetch: true,
                 displaced,
             });
         }
@@ -145,7 +141,7 @@ impl FetchSessions {
         let (sequence, superseded) = session.begin_request(epoch, uses_topic_ids)?;
         Ok(FetchContext {
             sequence,
-            full: false,
+            is_full_fetch: false,
             displaced: superseded.then(|| session.clone()).into_iter().collect(),
             session,
         })
@@ -160,8 +156,7 @@ impl FetchSessions {
     }
 
     /// Closes a session. The client must open a new one to continue.
-    // RENAME end close_session
-    pub(crate) fn end(&self, session: &FetchSession) {
+    pub(crate) fn close_session(&self, session: &FetchSession) {
         locked(&self.cache).remove(session.id);
         session.close();
     }
@@ -257,8 +252,7 @@ mod tests {
 
     const NOW: Instant = Instant(1_000_000_000);
 
-    // RENAME consumer consumer_request
-    fn consumer(id: i32, epoch: i32) -> SessionRequest {
+    fn consumer_request(id: i32, epoch: i32) -> SessionRequest {
         SessionRequest {
             id,
             epoch,
@@ -267,11 +261,10 @@ mod tests {
         }
     }
 
-    // RENAME replica follower_request
-    fn replica(id: i32, epoch: i32, connection: ConnectionId) -> SessionRequest {
+    fn follower_request(id: i32, epoch: i32, connection: ConnectionId) -> SessionRequest {
         SessionRequest {
             follower: Some(connection),
-            ..consumer(id, epoch)
+            ..consumer_request(id, epoch)
         }
     }
 
@@ -289,33 +282,56 @@ mod tests {
             current_leader_epoch: LeaderEpoch::NONE,
             last_fetched_epoch: LeaderEpoch::NONE,
             log_start: Offset::NONE,
-            last_sent: None,
-            watched: 0,
+            sent_offsets: None,
+            watched_serial: 0,
         }
     }
 
     #[test]
     fn session_accepts_only_next_epoch() {
         let sessions = FetchSessions::new(2, 0);
-        let id = sessions.begin(NOW, consumer(0, 0)).unwrap().session.id;
+        let id = sessions
+            .resolve_session(NOW, consumer_request(0, 0))
+            .unwrap()
+            .session
+            .id;
         assert!(id > 0);
-        assert!(!sessions.begin(NOW, consumer(id, 1)).unwrap().full);
+        assert!(
+            !sessions
+                .resolve_session(NOW, consumer_request(id, 1))
+                .unwrap()
+                .is_full_fetch
+        );
         assert_eq!(
-            sessions.begin(NOW, consumer(id, 1)).unwrap_err(),
+            sessions
+                .resolve_session(NOW, consumer_request(id, 1))
+                .unwrap_err(),
             SessionError::InvalidEpoch
         );
-        assert!(sessions.begin(NOW, consumer(id, 2)).is_ok());
+        assert!(
+            sessions
+                .resolve_session(NOW, consumer_request(id, 2))
+                .is_ok()
+        );
         assert_eq!(
-            sessions.begin(NOW, consumer(id + 7, 2)).unwrap_err(),
+            sessions
+                .resolve_session(NOW, consumer_request(id + 7, 2))
+                .unwrap_err(),
             SessionError::NotFound
         );
         assert_eq!(
-            sessions.begin(NOW, consumer(id, -1)).unwrap().session.id,
+            sessions
+                .resolve_session(NOW, consumer_request(id, -1))
+                .unwrap()
+                .session
+                .id,
             0,
             "closed by a final epoch"
         );
         assert_eq!(
-            sessions.begin(NOW, consumer(id, 3)).unwrap_err(),
+            sessions
+                .resolve_session(NOW, consumer_request(id, 3))
+                .unwrap_err(),
             SessionError::NotFound
         );
     }
@@ -323,14 +339,17 @@ mod tests {
     #[test]
     fn topic_id_mismatch_is_rejected_without_advancing_epoch() {
         let sessions = FetchSessions::new(1, 0);
-        let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
-        session.put(key(0), session_partition());
+        let session = sessions
+            .resolve_session(NOW, consumer_request(0, 0))
+            .unwrap()
+            .session;
+        session.upsert_partition(key(0), session_partition());
         let begin = |epoch, uses_topic_ids| {
             let request = SessionRequest {
                 uses_topic_ids,
-                ..consumer(session.id, epoch)
+                ..consumer_request(session.id, epoch)
             };
-            sessions.begin(NOW, request)
+            sessions.resolve_session(NOW, request)
         };
         assert_eq!(begin(2, true).unwrap_err(), SessionError::InvalidEpoch);
         let error = begin(1, true).unwrap_err();
@@ -341,11 +360,17 @@ mod tests {
     #[test]
     fn full_cache_evicts_only_idle_sessions() {
         let sessions = FetchSessions::new(2, 0);
-        let open = |now| sessions.begin(now, consumer(0, 0)).unwrap();
+        let open = |now| {
+            sessions
+                .resolve_session(now, consumer_request(0, 0))
+                .unwrap()
+        };
         let (first, second) = (open(NOW).session.id, open(NOW).session.id);
         assert_eq!(open(NOW).session.id, 0, "all slots are in use");
         let later = NOW + EVICTION_IDLE_TIME;
-        sessions.begin(later, consumer(first, 1)).unwrap();
+        sessions
+            .resolve_session(later, consumer_request(first, 1))
+            .unwrap();
         let newcomer = open(later);
         assert_eq!((newcomer.session.id, newcomer.displaced.len()), (0, 0));
         let later = later + Duration::from_millis(1);
@@ -353,10 +378,18 @@ mod tests {
         assert!(newcomer.session.id > second);
         assert_eq!(newcomer.displaced[0].id, second, "least recently used");
         assert_eq!((sessions.count(), sessions.evictions()), (2, 1));
-        let lost = sessions.begin(later, consumer(second, 1)).unwrap_err();
+        let lost = sessions
+            .resolve_session(later, consumer_request(second, 1))
+            .unwrap_err();
         assert_eq!(lost, SessionError::NotFound);
-        assert!(sessions.begin(later, consumer(first, 2)).is_ok());
-        sessions.begin(later, consumer(first, -1)).unwrap();
+        assert!(
+            sessions
+                .resolve_session(later, consumer_request(first, 2))
+                .is_ok()
+        );
+        sessions
+            .resolve_session(later, consumer_request(first, -1))
+            .unwrap();
         assert!(open(later).session.id > 0, "a slot is free again");
     }
 
@@ -364,7 +397,7 @@ mod tests {
     fn dirty_partitions_are_read_in_round_robin_order() {
         let session = FetchSession::new(1, None);
         for partition in 0..4 {
-            session.put(key(partition), session_partition());
+            session.upsert_partition(key(partition), session_partition());
         }
         assert_eq!(session.take_dirty(false).len(), 4);
         assert!(session.take_dirty(false).is_empty());
@@ -388,20 +421,19 @@ mod tests {
     #[test]
     fn readding_forgotten_partition_reuses_its_watch() {
         let session = FetchSession::new(1, None);
-        session.put(key(0), session_partition());
+        session.upsert_partition(key(0), session_partition());
         session.watch(&key(0), 7);
         session.forget(&key(0));
-        assert_eq!(session.watched(), [key(0)]);
-        session.put(key(0), session_partition());
+        assert_eq!(session.watched_partitions(), [key(0)]);
+        session.upsert_partition(key(0), session_partition());
         let (_, partition) = session.take_dirty(false).remove(0);
         assert_eq!(
-            partition.watched, 7,
+            partition.watched_serial, 7,
             "the partition must not be watched twice"
         );
     }
 
-    // RENAME fetch parked_fetch
-    fn fetch(sequence: u64) -> ParkedFetch {
+    fn parked_fetch(sequence: u64) -> ParkedFetch {
         ParkedFetch {
             to: ReturnAddress {
                 id: environment::RequestId {
@@ -422,8 +454,8 @@ mod tests {
             rack: None,
             min_bytes: 1,
             max_bytes: 1,
-            full: false,
-            wait: 0,
+            is_full_fetch: false,
+            wait_number: 0,
             sequence,
         }
     }
@@ -431,27 +463,32 @@ mod tests {
     #[test]
     fn displacing_parked_fetch_releases_it() {
         let sessions = FetchSessions::new(1, 0);
-        let first = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
-        assert!(first.park(fetch(0)).is_ok());
+        let first = sessions
+            .resolve_session(NOW, consumer_request(0, 0))
+            .unwrap()
+            .session;
+        assert!(first.park(parked_fetch(0)).is_ok());
         let superseded = sessions
-            .begin(NOW, consumer(first.id, 1))
+            .resolve_session(NOW, consumer_request(first.id, 1))
             .unwrap()
             .displaced;
         assert!(
             superseded[0].take_parked().is_some(),
             "overtaken by the next request"
         );
-        assert!(first.park(fetch(1)).is_ok());
+        assert!(first.park(parked_fetch(1)).is_ok());
         let later = NOW + EVICTION_IDLE_TIME * 2;
-        let opened = sessions.begin(later, consumer(0, 0)).unwrap();
+        let opened = sessions
+            .resolve_session(later, consumer_request(0, 0))
+            .unwrap();
         assert!(
             opened.displaced[0].take_parked().is_some(),
             "evicted from the cache"
         );
         let second = opened.session;
-        assert!(second.park(fetch(0)).is_ok());
+        assert!(second.park(parked_fetch(0)).is_ok());
         let closed = sessions
-            .begin(NOW, consumer(second.id, -1))
+            .resolve_session(NOW, consumer_request(second.id, -1))
             .unwrap()
             .displaced;
         assert!(closed[0].take_parked().is_some(), "closed by its client");
@@ -460,10 +497,10 @@ mod tests {
     #[test]
     fn change_between_read_and_park_is_not_missed() {
         let session = FetchSession::new(1, None);
-        session.put(key(0), session_partition());
+        session.upsert_partition(key(0), session_partition());
         session.take_dirty(false);
         assert!(!session.mark_changed(&key(0)), "no fetch is parked yet");
-        let Err(ParkError::Changed(fetch)) = session.park(fetch(0)) else {
+        let Err(ParkError::Changed(fetch)) = session.park(parked_fetch(0)) else {
             panic!("parking must fail after a change");
         };
         assert_eq!(session.take_dirty(false).len(), 1);
@@ -479,19 +516,26 @@ mod tests {
     #[test]
     fn fetch_superseded_during_read_cannot_park_again() {
         let sessions = FetchSessions::new(1, 0);
-        let session = sessions.begin(NOW, consumer(0, 0)).unwrap().session;
-        session.park(fetch(0)).unwrap();
+        let session = sessions
+            .resolve_session(NOW, consumer_request(0, 0))
+            .unwrap()
+            .session;
+        session.park(parked_fetch(0)).unwrap();
         let taken = session.take_parked().unwrap();
-        let next = sessions.begin(NOW, consumer(session.id, 1)).unwrap();
+        let next = sessions
+            .resolve_session(NOW, consumer_request(session.id, 1))
+            .unwrap();
         assert!(
             next.displaced.is_empty(),
             "the thread that took the fetch responds"
         );
-        session.park(fetch(next.sequence)).unwrap();
+        session.park(parked_fetch(next.sequence)).unwrap();
         assert!(matches!(session.park(taken), Err(ParkError::Superseded(_))));
         let waiting = session.take_parked().unwrap();
         assert_eq!(waiting.sequence, next.sequence, "the later one still waits");
-        sessions.begin(NOW, consumer(session.id, -1)).unwrap();
+        sessions
+            .resolve_session(NOW, consumer_request(session.id, -1))
+            .unwrap();
         let ended = session.park(waiting);
         assert!(matches!(ended, Err(ParkError::Superseded(_))), "closed");
     }
@@ -501,19 +545,37 @@ mod tests {
         let sessions = FetchSessions::new(1, 40);
         let follower = ConnectionId(5);
         let id = sessions
-            .begin(NOW, replica(0, 0, follower))
+            .resolve_session(NOW, follower_request(0, 0, follower))
             .unwrap()
             .session
             .id;
         assert!(id > 40);
-        let consumers = sessions.begin(NOW, consumer(0, 0)).unwrap().session.id;
+        let consumers = sessions
+            .resolve_session(NOW, consumer_request(0, 0))
+            .unwrap()
+            .session
+            .id;
         assert!(consumers > 0);
-        let other = sessions.begin(NOW, replica(0, 0, ConnectionId(7))).unwrap();
+        let other = sessions
+            .resolve_session(NOW, follower_request(0, 0, ConnectionId(7)))
+            .unwrap();
         assert!(other.session.id > 0 && other.displaced.is_empty());
-        assert!(sessions.begin(NOW, replica(id, 1, follower)).is_ok());
+        assert!(
+            sessions
+                .resolve_session(NOW, follower_request(id, 1, follower))
+                .is_ok()
+        );
         assert!(sessions.remove_by_connection(ConnectionId(6)).is_empty());
         assert_eq!(sessions.remove_by_connection(follower)[0].id, id);
-        assert!(sessions.begin(NOW, replica(id, 2, follower)).is_err());
-        assert!(sessions.begin(NOW, consumer(consumers, 1)).is_ok());
+        assert!(
+            sessions
+                .resolve_session(NOW, follower_request(id, 2, follower))
+                .is_err()
+        );
+        assert!(
+            sessions
+                .resolve_session(NOW, consumer_request(consumers, 1))
+                .is_ok()
+        );
     }
 }

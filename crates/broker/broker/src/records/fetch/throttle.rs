@@ -23,7 +23,7 @@ pub(super) fn quota_client_and_limit(
     request: &Request<'_>,
     bytes_max: u64,
 ) -> (Option<QuotaIdentity>, u64) {
-    if !request.counts_toward_time_quota.get() || !quotas.limits_fetches() {
+    if !request.counts_toward_time_quota.get() || !quotas.has_fetch_quota() {
         return (None, bytes_max);
     }
     let quota = quotas.fetch_bytes_max(request.client());
@@ -49,13 +49,13 @@ impl FetchHandler {
         for partition_read in &read.partitions {
             session.keep_dirty(&partition_read.key);
         }
-        if fetch.full {
-            self.sessions.end(session);
+        if fetch.is_full_fetch {
+            self.sessions.close_session(session);
             self.forget_session(session);
         }
         Some(FetchResponse {
             throttle_time_ms: quotas::milliseconds(time),
-            session_id: if fetch.full { 0 } else { session.id },
+            session_id: if fetch.is_full_fetch { 0 } else { session.id },
             ..FetchResponse::default()
         })
     }
@@ -74,7 +74,7 @@ pub(super) fn is_replication_throttled(
     let Some((follower, _)) = fetch.replica else {
         return false;
     };
-    let throttle = &replicas.throttles.leaders;
+    let throttle = &replicas.throttles.leader_side;
     throttle.is_throttled(topic.id, key.partition, now)
         && !is_in_sync(image, topic.id, key.partition, follower)
 }
@@ -89,7 +89,7 @@ pub(super) fn record_replicated_bytes(
 ) {
     if fetch.replica.is_some() {
         let bytes = partition_read.data.records.as_ref().map_or(0, Records::len);
-        let throttle = &replicas.throttles.leaders;
+        let throttle = &replicas.throttles.leader_side;
         throttle.record(topic.id, partition_read.key.partition, bytes, now);
     }
 }

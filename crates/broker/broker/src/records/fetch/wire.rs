@@ -5,7 +5,7 @@ use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchableTopicResponse,
 };
 use replica_core::FollowerFetch;
-use replicas::partitions::{Consumer, ReadRequest, Reader};
+use replicas::partitions::{ConsumerOptions, ReadRequest, Reader};
 use replicas::runtime::shared::Shared;
 use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicName};
@@ -42,7 +42,8 @@ pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequ
     let ids = [body.replica_id, body.replica_state.replica_id];
     ids.contains(&BrokerId::DEBUGGING.0)
         && body.max_wait_ms == 0
-        && (request.access(&shared.image.load())).may(Operation::ClusterAction, Resource::CLUSTER)
+        && (request.access(&shared.image.load()))
+            .is_allowed(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 /// The space that a response has left for one partition.
@@ -50,14 +51,13 @@ pub(super) fn is_repair(shared: &Shared, request: &Request<'_>, body: &FetchRequ
 pub(super) struct ReadLimit {
     pub(super) max_bytes: u64,
     /// Whether to return the first batch even if it exceeds `max_bytes`.
-    // RENAME at_least_one min_one_batch
-    pub(super) at_least_one: bool,
+    pub(super) min_one_batch: bool,
 }
 
 impl ReadLimit {
     pub(super) const NOTHING: Self = Self {
         max_bytes: 0,
-        at_least_one: false,
+        min_one_batch: false,
     };
 }
 
@@ -71,7 +71,7 @@ pub(super) fn read_request(
         reader: reader(fetch, requested),
         offset: requested.fetch_offset,
         max_bytes: requested.max_bytes.min(remaining),
-        at_least_one: limit.at_least_one,
+        min_one_batch: limit.min_one_batch,
         current_leader_epoch: requested.current_leader_epoch,
         last_fetched_epoch: requested.last_fetched_epoch,
     }
@@ -85,7 +85,7 @@ fn reader(fetch: &ParkedFetch, requested: &SessionPartition) -> Reader {
             offset: requested.fetch_offset,
             log_start: requested.log_start,
         }),
-        None => Reader::Consumer(Consumer {
+        None => Reader::Consumer(ConsumerOptions {
             isolation: fetch.isolation,
             from_follower: fetch.to.version >= 11,
             is_repair: fetch.is_repair,
@@ -133,10 +133,10 @@ pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchR
                 current_leader_epoch: epoch(9, partition.current_leader_epoch),
                 last_fetched_epoch: epoch(12, partition.last_fetched_epoch),
                 log_start: Offset(partition.log_start_offset),
-                last_sent: reported_offsets(version, partition),
-                watched: 0,
+                sent_offsets: reported_offsets(version, partition),
+                watched_serial: 0,
             };
-            session.put(key, requested);
+            session.upsert_partition(key, requested);
         }
     }
 }

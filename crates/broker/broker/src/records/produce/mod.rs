@@ -15,7 +15,7 @@ use codec::Records;
 use environment::{Output, Reply};
 use log_state::AppendOrigin;
 use metadata::Image;
-use metadata::internal_topics::WRITTEN_BY_BROKERS;
+use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
 use protocol::ErrorCode;
 use protocol::messages::produce::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
@@ -32,8 +32,8 @@ use transactional::VerificationResults;
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use self::wire::{
-    append_error_response, error_response, failed, has_errors, has_log_start, mark_failed,
-    response_template, single_batch,
+    append_error_response, error_response, failed_partition, has_errors, has_log_start,
+    mark_failed, response_template, single_batch,
 };
 use crate::api::access::{Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::endpoints::{ClientEndpoint, client_endpoint};
@@ -55,8 +55,7 @@ struct ProduceContext<'a> {
     image: &'a Image,
     acks: Acks,
     pending: &'a Arc<PendingProduce>,
-    // RENAME verified verification_results
-    verified: &'a VerificationResults,
+    verification_results: &'a VerificationResults,
 }
 
 pub(crate) fn produce(
@@ -117,7 +116,7 @@ fn apply_quotas<'a>(
     body: &ProduceRequest,
 ) -> Option<Request<'a>> {
     let (client, now) = (request.client(), cx.now.instant);
-    let by_bytes = quotas.record_produce(client, request.bytes, now);
+    let by_bytes = quotas.record_produce(client, request.size_bytes, now);
     if body.acks == 0 {
         request.counts_toward_time_quota.set(false);
     }
@@ -150,7 +149,7 @@ fn append_all(
         image: &image,
         acks,
         pending: &pending,
-        verified,
+        verification_results: verified,
     };
     for (topic_index, topic) in body.topic_data.iter().enumerate() {
         let resolved = find_topic(request.topics(&image), request.version(), topic);
@@ -174,7 +173,7 @@ fn append_all(
                 Ok(topic_key) => {
                     produce_partition(shared, replicas, cx, &producing, topic_key, data, slot)
                 }
-                Err(error) => PartitionResult::complete(failed(data.index, *error, None)),
+                Err(error) => PartitionResult::complete(failed_partition(data.index, *error, None)),
             };
             update_produce_metrics(shared, result.response.error_code);
             pending.record_result(slot, result.response, result.is_waiting);
@@ -203,7 +202,7 @@ fn reject_invalid_acks(
                     partition.ok_or(ErrorCode::UnknownTopicOrPartition)
                 });
             if let Err(error) = found {
-                *entry = failed(entry.index, error, None);
+                *entry = failed_partition(entry.index, error, None);
             }
         }
     }
@@ -224,7 +223,7 @@ fn produce_partition(
     if is_forbidden_internal_topic(request, &topic.1) {
         let message = format!("clients cannot write to the internal topic {}", topic.1);
         let error = ErrorCode::InvalidTopicException;
-        return PartitionResult::complete(failed(data.index, error, Some(message)));
+        return PartitionResult::complete(failed_partition(data.index, error, Some(message)));
     }
     let Some(hosted) = replicas.partitions.get(topic.0, index) else {
         let (error, message) = match image.partition(topic.0, index) {
@@ -236,16 +235,15 @@ fn produce_partition(
             },
             None => (ErrorCode::UnknownTopicOrPartition, None),
         };
-        return PartitionResult::complete(failed(data.index, error, message));
+        return PartitionResult::complete(failed_partition(data.index, error, message));
     };
-    let produced = append_produced(shared, cx, producing, &hosted, data, slot);
+    let produced = append_batch(shared, cx, producing, &hosted, data, slot);
     let failed = produced.response.error_code != ErrorCode::None.code();
     hosted.counters().count_produce(failed);
     produced
 }
 
-// RENAME append_produced append_batch
-fn append_produced(
+fn append_batch(
     shared: &Shared,
     cx: &mut Context<'_>,
     producing: &ProduceContext<'_>,
@@ -258,24 +256,24 @@ fn append_produced(
         image,
         acks,
         pending,
-        verified,
+        verification_results: verified,
     } = *producing;
     let verification = match verified.result_for(slot) {
         Ok(verification) => verification,
         Err((error, message)) => {
-            return PartitionResult::complete(failed(data.index, error, Some(message)));
+            return PartitionResult::complete(failed_partition(data.index, error, Some(message)));
         }
     };
     let batch = match single_batch(data, request.version()) {
         Ok(batch) => batch,
         Err((error, message)) => {
-            return PartitionResult::complete(failed(data.index, error, Some(message)));
+            return PartitionResult::complete(failed_partition(data.index, error, Some(message)));
         }
     };
     let waiter = || {
         // Register the waiter under the partition lock. Once the lock is released, a follower fetch
         // on another thread may complete the wait.
-        pending.open(slot);
+        pending.mark_waiting(slot);
         Waiter::Produce(pending.clone(), slot)
     };
     let new = NewBatch {
@@ -333,7 +331,7 @@ fn appended_response(
             if error.is_none() {
                 PartitionResult::complete(response)
             } else {
-                PartitionResult::complete(failed(index, error, message))
+                PartitionResult::complete(failed_partition(index, error, message))
             }
         }
     }
@@ -473,7 +471,7 @@ fn finalize_response(
 /// Returns whether the request may not write to `topic` because it is internal. As in Kafka,
 /// [`ADMIN_CLIENT_ID`] is exempt.
 fn is_forbidden_internal_topic(request: &Request<'_>, topic: &TopicName) -> bool {
-    WRITTEN_BY_BROKERS.contains(&topic.as_str())
+    BROKER_WRITTEN_TOPICS.contains(&topic.as_str())
         && request.client_id.as_deref() != Some(ADMIN_CLIENT_ID)
 }
 

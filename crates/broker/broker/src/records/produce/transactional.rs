@@ -27,11 +27,9 @@ use crate::transactions::verification::{
 };
 
 /// First version in which the partition leader adds partitions to the transaction.
-// RENAME LEADER_ADDS_VERSION IMPLICIT_ADD_VERSION
-const LEADER_ADDS_VERSION: i16 = 12;
+const IMPLICIT_ADD_VERSION: i16 = 12;
 /// First version that supports `TRANSACTION_ABORTABLE`.
-// RENAME KNOWS_ABORTABLE_VERSION ABORTABLE_ERROR_VERSION
-const KNOWS_ABORTABLE_VERSION: i16 = 11;
+const ABORTABLE_ERROR_VERSION: i16 = 11;
 
 /// The transaction that a request belongs to.
 #[derive(Clone, Debug)]
@@ -39,8 +37,7 @@ pub(super) struct Transaction {
     id: Text,
     producer_id: ProducerId,
     producer_epoch: ProducerEpoch,
-    // RENAME support client_protocol
-    support: ClientTransactionProtocol,
+    client_protocol: ClientTransactionProtocol,
 }
 
 /// The verification result for each partition of a request.
@@ -88,9 +85,9 @@ pub(super) fn find_transaction(
         id: id.clone(),
         producer_id: first.producer_id,
         producer_epoch: first.producer_epoch,
-        support: match version {
-            LEADER_ADDS_VERSION.. => ClientTransactionProtocol::LeaderAdds,
-            KNOWS_ABORTABLE_VERSION => ClientTransactionProtocol::KnowsAbortable,
+        client_protocol: match version {
+            IMPLICIT_ADD_VERSION.. => ClientTransactionProtocol::LeaderAddsPartitions,
+            ABORTABLE_ERROR_VERSION => ClientTransactionProtocol::SupportsAbortable,
             _ => ClientTransactionProtocol::AddsPartitions,
         },
     }))
@@ -151,7 +148,7 @@ impl UnverifiedProduce {
             producer_id: self.transaction.producer_id,
             producer_epoch: self.transaction.producer_epoch,
             partitions: to_verify.values().cloned().collect(),
-            support: self.transaction.support,
+            client_protocol: self.transaction.client_protocol,
         };
         let request = self.to.id;
         verifications.verify(
@@ -163,7 +160,7 @@ impl UnverifiedProduce {
                     &mut verified,
                     &to_verify,
                     &rejected,
-                    self.transaction.support,
+                    self.transaction.client_protocol,
                 );
                 self.append(verifications, cx, &verified)
             },
@@ -182,7 +179,8 @@ impl UnverifiedProduce {
         let image = verifications.shared.image.load();
         let topics =
             Access::from_config(&verifications.shared.config, &self.requester, &image).topics();
-        let has_epoch_per_txn = self.transaction.support == ClientTransactionProtocol::LeaderAdds;
+        let has_epoch_per_txn =
+            self.transaction.client_protocol == ClientTransactionProtocol::LeaderAddsPartitions;
         let is_disabled = !has_epoch_per_txn && !verifications.is_enabled(&image);
         for (topic_index, topic) in self.body.topic_data.iter().enumerate() {
             let Ok((topic_id, name)) = find_topic(topics, self.to.version, topic) else {
@@ -235,7 +233,7 @@ impl UnverifiedProduce {
             from: &self.from,
             to: self.to,
             // The quotas were applied when the request arrived.
-            bytes: 0,
+            size_bytes: 0,
             counts_toward_time_quota: Cell::new(false),
             client_id: self.client_id.clone(),
             metadata: &verifications.shared.image,
@@ -273,7 +271,9 @@ fn record_rejections(
 /// NOT_ENOUGH_REPLICAS, which makes the producer retry without looking for a new leader.
 fn to_produce_error(error: ErrorCode, support: ClientTransactionProtocol) -> (ErrorCode, String) {
     let is_transient = match error {
-        ErrorCode::ConcurrentTransactions => support != ClientTransactionProtocol::LeaderAdds,
+        ErrorCode::ConcurrentTransactions => {
+            support != ClientTransactionProtocol::LeaderAddsPartitions
+        }
         ErrorCode::NetworkException
         | ErrorCode::CoordinatorLoadInProgress
         | ErrorCode::CoordinatorNotAvailable

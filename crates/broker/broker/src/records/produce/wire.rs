@@ -85,7 +85,7 @@ pub(super) fn error_response(body: &ProduceRequest, error: ErrorCode) -> Produce
             .iter_mut()
             .zip(&requested.partition_data)
         {
-            *entry = failed(data.index, error, None);
+            *entry = failed_partition(data.index, error, None);
         }
     }
     response
@@ -99,8 +99,7 @@ pub(super) fn has_errors(response: &ProduceResponse) -> bool {
         .any(|entry| entry.error_code != 0)
 }
 
-// RENAME failed failed_partition
-pub(super) fn failed(
+pub(super) fn failed_partition(
     index: i32,
     error: ErrorCode,
     message: Option<String>,
@@ -122,7 +121,7 @@ pub(super) fn mark_failed(
     message: Option<String>,
 ) {
     if !error.is_none() {
-        *result = failed(result.index, error, message);
+        *result = failed_partition(result.index, error, message);
     }
 }
 
@@ -135,7 +134,7 @@ pub(super) fn append_error_response(
     if let AppendFailure::Batch(BatchError::LargerThanSegment { .. }) = failure {
         error = ErrorCode::RecordListTooLarge;
     }
-    let mut result = failed(index, error, Some(message));
+    let mut result = failed_partition(index, error, Some(message));
     if let AppendFailure::Batch(batch) = failure {
         let rejected = batch.rejected_records().iter().enumerate();
         let errors = rejected.map(|(at, record)| BatchIndexAndErrorMessage {

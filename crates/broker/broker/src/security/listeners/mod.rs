@@ -45,18 +45,15 @@ pub struct ListenerSecurity {
 struct ActiveSettings {
     config: Arc<BrokerConfig>,
     /// Listeners that reject connections.
-    // RENAME closed closed_listeners
-    closed: BTreeSet<String>,
+    closed_listeners: BTreeSet<String>,
     /// Listeners whose committed settings are unusable, with the reason.
-    // RENAME failed failures
-    failed: BTreeMap<String, String>,
+    failures: BTreeMap<String, String>,
 }
 
 #[derive(Default)]
 struct State {
     /// The committed settings, with passwords and references as they are stored.
-    // RENAME stored stored_values
-    stored: SecurityValues,
+    stored_values: SecurityValues,
     /// Listeners to which committed settings have been applied since startup.
     initialized: BTreeSet<String>,
 }
@@ -64,7 +61,7 @@ struct State {
 impl ActiveSettings {
     /// Describes the state of a listener whose committed settings are unusable.
     fn describe_failure(&self, listener: &str, reason: &str) -> String {
-        let effect = if self.closed.contains(listener) {
+        let effect = if self.closed_listeners.contains(listener) {
             "rejects all connections"
         } else {
             "keeps its previous settings"
@@ -108,8 +105,8 @@ impl ListenerSecurity {
     pub(crate) fn new(config: Arc<BrokerConfig>, platform: Arc<dyn SecurityPlatform>) -> Self {
         let active = ActiveSettings {
             config: Arc::clone(&config),
-            closed: BTreeSet::new(),
-            failed: BTreeMap::new(),
+            closed_listeners: BTreeSet::new(),
+            failures: BTreeMap::new(),
         };
         Self {
             config,
@@ -132,19 +129,20 @@ impl ListenerSecurity {
     pub fn sasl(&self, listener: &str) -> Option<SaslConfig> {
         let active = self.active.load();
         let sasl = active.config.sasl.get(listener);
-        sasl.filter(|_| !active.closed.contains(listener)).cloned()
+        sasl.filter(|_| !active.closed_listeners.contains(listener))
+            .cloned()
     }
 
     /// Returns the listeners that reject all connections.
     #[must_use]
     pub fn closed_listeners(&self) -> BTreeSet<String> {
-        self.active.load().closed.clone()
+        self.active.load().closed_listeners.clone()
     }
 
     /// Describes each listener whose committed settings are unusable.
     pub(crate) fn problems(&self) -> Vec<String> {
         let active = self.active.load();
-        let failed = active.failed.iter();
+        let failed = active.failures.iter();
         failed
             .map(|(listener, reason)| active.describe_failure(listener, reason))
             .collect()
@@ -154,15 +152,14 @@ impl ListenerSecurity {
     /// files.
     pub fn retry_failed(&self) {
         let mut state = locked(&self.state);
-        let failed: Vec<String> = self.active.load().failed.keys().cloned().collect();
+        let failed: Vec<String> = self.active.load().failures.keys().cloned().collect();
         for listener in failed {
-            self.apply_to(&mut state, &listener, StoreReload::Always);
+            self.apply_to_listener(&mut state, &listener, StoreReload::Always);
         }
     }
 
     /// Returns a value in the form in which it is stored: passwords in ZooKeeper are encrypted.
-    // RENAME encode encode_value
-    pub(crate) fn encode(
+    pub(crate) fn encode_value(
         &self,
         key: &str,
         value: &str,
@@ -196,7 +193,7 @@ impl ListenerSecurity {
     }
 
     fn validate_listener(&self, listener: &str, proposed: &SecurityValues) -> Result<(), String> {
-        let settings = self.build(listener, proposed)?;
+        let settings = self.build_settings(listener, proposed)?;
         // The new settings must still accept the credentials that other nodes use.
         if let (Some(current), Some(new)) = (self.config().sasl.get(listener), &settings.sasl) {
             checks::check_node_login(current, new, current.node_user.as_ref())?;
@@ -218,8 +215,11 @@ impl ListenerSecurity {
     }
 
     /// Builds the settings that `listener` would have if `values` were applied.
-    // RENAME build build_settings
-    fn build(&self, listener: &str, values: &SecurityValues) -> Result<ListenerSettings, String> {
+    fn build_settings(
+        &self,
+        listener: &str,
+        values: &SecurityValues,
+    ) -> Result<ListenerSettings, String> {
         stored_listener_settings(&self.config, listener, values, self.platform.sources())
     }
 
@@ -227,21 +227,20 @@ impl ListenerSecurity {
     /// even if no value differs.
     fn apply(&self, stored: SecurityValues, changed: &[&str]) {
         let mut state = locked(&self.state);
-        state.stored = stored;
+        state.stored_values = stored;
         for listener in self.config.secured_listeners() {
             if is_affected(&listener, changed) {
-                self.apply_to(&mut state, &listener, StoreReload::Always);
+                self.apply_to_listener(&mut state, &listener, StoreReload::Always);
             } else if !state.initialized.contains(&listener) {
-                self.apply_to(&mut state, &listener, StoreReload::IfConfigChanged);
+                self.apply_to_listener(&mut state, &listener, StoreReload::IfConfigChanged);
             }
         }
     }
 
-    // RENAME apply_to apply_to_listener
-    fn apply_to(&self, state: &mut State, listener: &str, reload: StoreReload) {
-        let mut values = state.stored.clone();
+    fn apply_to_listener(&self, state: &mut State, listener: &str, reload: StoreReload) {
+        let mut values = state.stored_values.clone();
         values.retain(|key, _| applies_to_listener(key, listener));
-        let result = self.build(listener, &values).and_then(|settings| {
+        let result = self.build_settings(listener, &values).and_then(|settings| {
             if let Some(tls) = &settings.tls {
                 self.platform.install_tls(listener, tls, reload)?;
             }
@@ -253,8 +252,8 @@ impl ListenerSecurity {
         };
         let mut active = ActiveSettings::clone(&self.active.load());
         Arc::make_mut(&mut active.config).set_listener_settings(listener, settings);
-        active.closed.remove(listener);
-        let had_failed = active.failed.remove(listener).is_some();
+        active.closed_listeners.remove(listener);
+        let had_failed = active.failures.remove(listener).is_some();
         self.active.store(Arc::new(active));
         state.initialized.insert(listener.to_owned());
         self.platform.save(listener, values);
@@ -267,7 +266,7 @@ impl ListenerSecurity {
     /// fallback.
     fn record_failure(&self, state: &mut State, listener: &str, reason: String) {
         let mut active = ActiveSettings::clone(&self.active.load());
-        if active.failed.get(listener) == Some(&reason) {
+        if active.failures.get(listener) == Some(&reason) {
             return;
         }
         if !state.initialized.contains(listener) {
@@ -280,14 +279,14 @@ impl ListenerSecurity {
                 && self.config.tls.get(listener).is_none_or(open)
             {
                 state.initialized.insert(listener.to_owned());
-                active.closed.remove(listener);
+                active.closed_listeners.remove(listener);
             } else {
                 self.platform.close_tls(listener);
-                active.closed.insert(listener.to_owned());
+                active.closed_listeners.insert(listener.to_owned());
             }
         }
         let description = active.describe_failure(listener, &reason);
-        active.failed.insert(listener.to_owned(), reason);
+        active.failures.insert(listener.to_owned(), reason);
         self.active.store(Arc::new(active));
         tracing::error!("{description}");
     }

@@ -25,8 +25,7 @@ const GCM_NONCE_BYTES: usize = 12;
 const GCM_TAG_BYTES: usize = 16;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-// RENAME Mode CipherMode
-enum Mode {
+enum CipherMode {
     Cbc,
     Gcm,
 }
@@ -38,15 +37,14 @@ enum Direction {
 }
 
 /// The algorithms and their parameters.
-// RENAME Scheme EncryptionScheme
-struct Scheme {
+struct EncryptionScheme {
     key_derivation: pbkdf2::Algorithm,
     iterations: NonZeroU32,
     key_bytes: usize,
-    mode: Mode,
+    mode: CipherMode,
 }
 
-impl Scheme {
+impl EncryptionScheme {
     fn new(
         key_factory: &str,
         cipher: &str,
@@ -66,8 +64,8 @@ impl Scheme {
             }
         };
         let mode = match cipher.to_ascii_uppercase().as_str() {
-            "AES/CBC/PKCS5PADDING" => Mode::Cbc,
-            "AES/GCM/NOPADDING" => Mode::Gcm,
+            "AES/CBC/PKCS5PADDING" => CipherMode::Cbc,
+            "AES/GCM/NOPADDING" => CipherMode::Gcm,
             _ => {
                 return Err(format!(
                     "the cipher {cipher} is not supported: use AES/CBC/PKCS5Padding or \
@@ -88,8 +86,7 @@ impl Scheme {
 
     /// Encrypts or decrypts `input`. Returns `None` if the initialization vector, the padding or
     /// the authentication tag is invalid.
-    // RENAME run transform
-    fn run(
+    fn transform(
         &self,
         direction: Direction,
         secret: &Secret,
@@ -110,7 +107,7 @@ impl Scheme {
 }
 
 fn run_cipher<C>(
-    mode: Mode,
+    mode: CipherMode,
     direction: Direction,
     key: &[u8],
     iv: &[u8],
@@ -125,23 +122,23 @@ where
         Some((AesGcm::<C, U12>::new_from_slice(key).ok()?, nonce))
     };
     match (mode, direction) {
-        (Mode::Cbc, Direction::Encrypt) => {
+        (CipherMode::Cbc, Direction::Encrypt) => {
             buffer.resize(input.len() + BLOCK_BYTES, 0);
             let cipher = cbc::Encryptor::<C>::new_from_slices(key, iv).ok()?;
             let output = cipher.encrypt_padded::<Pkcs7>(&mut buffer, input.len());
             Some(output.ok()?.to_vec())
         }
-        (Mode::Cbc, Direction::Decrypt) => {
+        (CipherMode::Cbc, Direction::Decrypt) => {
             let cipher = cbc::Decryptor::<C>::new_from_slices(key, iv).ok()?;
             Some(cipher.decrypt_padded::<Pkcs7>(&mut buffer).ok()?.to_vec())
         }
-        (Mode::Gcm, Direction::Encrypt) => {
+        (CipherMode::Gcm, Direction::Encrypt) => {
             let (cipher, nonce) = gcm()?;
             let tag = cipher.encrypt_inout_detached(&nonce, &[], buffer.as_mut_slice().into());
             buffer.extend_from_slice(&tag.ok()?);
             Some(buffer)
         }
-        (Mode::Gcm, Direction::Decrypt) => {
+        (CipherMode::Gcm, Direction::Decrypt) => {
             let (cipher, nonce) = gcm()?;
             let tag = buffer.split_off(input.len().checked_sub(GCM_TAG_BYTES)?);
             let tag = Tag::try_from(tag.as_slice()).ok()?;
@@ -153,8 +150,7 @@ where
     }
 }
 
-// RENAME field find_field
-fn field<'a>(stored: &'a str, name: &str) -> Option<&'a str> {
+fn find_field<'a>(stored: &'a str, name: &str) -> Option<&'a str> {
     let mut fields = stored.split(',');
     fields.find_map(|field| field.trim().strip_prefix(name)?.strip_prefix(':'))
 }
@@ -166,7 +162,7 @@ fn java_length(password: &str) -> usize {
 
 /// Returns whether a stored value is encrypted. Earlier releases stored passwords in clear text.
 pub(super) fn is_encrypted(stored: &str) -> bool {
-    field(stored, "encryptedPassword").is_some()
+    find_field(stored, "encryptedPassword").is_some()
 }
 
 /// Encrypts a password with `password.encoder.secret`.
@@ -186,16 +182,16 @@ pub(super) fn encode(
         iterations,
         ..
     } = config;
-    let scheme = Scheme::new(key_factory, cipher, *key_bits, *iterations)?;
+    let scheme = EncryptionScheme::new(key_factory, cipher, *key_bits, *iterations)?;
     let (iv_bytes, tag_field) = match scheme.mode {
-        Mode::Cbc => (BLOCK_BYTES, ""),
-        Mode::Gcm => (GCM_NONCE_BYTES, ",authenticationTagLength:128"),
+        CipherMode::Cbc => (BLOCK_BYTES, ""),
+        CipherMode::Gcm => (GCM_NONCE_BYTES, ",authenticationTagLength:128"),
     };
     let (mut salt, mut iv) = ([0; SALT_BYTES], vec![0; iv_bytes]);
     entropy.fill(&mut salt);
     entropy.fill(&mut iv);
     let encrypted = scheme
-        .run(Direction::Encrypt, secret, &salt, &iv, password.as_bytes())
+        .transform(Direction::Encrypt, secret, &salt, &iv, password.as_bytes())
         .ok_or("the cipher rejected the password")?;
     Ok(format!(
         "keyFactoryAlgorithm:{key_factory},cipherAlgorithm:{cipher},keyLength:{key_bits},\
@@ -214,10 +210,10 @@ fn decrypt(stored: &str, secret: Option<&Secret>) -> Result<Option<String>, Stri
         return Ok(None);
     };
     let invalid = |name: &str| format!("its field {name} is missing or invalid");
-    let text = |name: &str| field(stored, name).ok_or_else(|| invalid(name));
+    let text = |name: &str| find_field(stored, name).ok_or_else(|| invalid(name));
     let number = |name: &str| text(name)?.parse::<u32>().map_err(|_| invalid(name));
     let bytes = |name: &str| Base64::decode_vec(text(name)?).map_err(|_| invalid(name));
-    let scheme = Scheme::new(
+    let scheme = EncryptionScheme::new(
         text("keyFactoryAlgorithm")?,
         text("cipherAlgorithm")?,
         number("keyLength")?,
@@ -226,7 +222,7 @@ fn decrypt(stored: &str, secret: Option<&Secret>) -> Result<Option<String>, Stri
     let (salt, iv) = (bytes("salt")?, bytes("initializationVector")?);
     let length = number("passwordLength")? as usize;
     Ok(scheme
-        .run(
+        .transform(
             Direction::Decrypt,
             secret,
             &salt,

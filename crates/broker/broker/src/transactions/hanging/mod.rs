@@ -34,9 +34,9 @@ use types::{
 };
 
 use self::unfiltered::UNFILTERED;
-use self::verdict::{Description, Evidence, Verdict};
+use self::verdict::{Evidence, TransactionDescription, Verdict};
 use crate::api::access::Topics;
-use crate::coordinator::{Leadership, partition_of};
+use crate::coordinator::{Leadership, partition_for_key};
 use crate::groups::GroupCoordinator;
 
 /// Interval between checks of the open transactions.
@@ -45,8 +45,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(10);
 const LOOKUP_AGE_MIN: Duration = Duration::from_secs(30);
 /// As in Kafka, a transaction is late once its producer has been idle for the maximum transaction
 /// timeout plus this margin.
-// RENAME LATE_AFTER_TIMEOUT_MS LATE_MARGIN_MS
-const LATE_AFTER_TIMEOUT_MS: i64 = 300_000;
+const LATE_MARGIN_MS: i64 = 300_000;
 
 /// Identifies an open transaction in a partition.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -58,8 +57,7 @@ struct TransactionKey {
 }
 
 /// The leader and leader epoch of each `__transaction_state` partition.
-// RENAME Coordinators CoordinatorLeaders
-type Coordinators = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
+type CoordinatorLeaders = BTreeMap<PartitionIndex, (BrokerId, LeaderEpoch)>;
 
 /// Finds and ends hanging transactions in the partitions that this broker leads.
 pub(crate) struct HangingTransactions {
@@ -74,16 +72,14 @@ pub(crate) struct HangingTransactions {
 #[derive(Default)]
 struct State {
     /// When each open transaction was first seen.
-    // RENAME open first_seen_at
-    open: BTreeMap<TransactionKey, Instant>,
+    first_seen_at: BTreeMap<TransactionKey, Instant>,
     /// Transactions that the last lookup found to be hanging, with the coordinators at that time.
-    suspected: BTreeMap<TransactionKey, Coordinators>,
+    suspected: BTreeMap<TransactionKey, CoordinatorLeaders>,
     lookup: Option<Lookup>,
     /// Number of locally led partitions whose oldest transaction is late.
     late_partitions: usize,
     /// The last broker that was logged as lacking transaction support.
-    // RENAME warned_about warned_broker
-    warned_about: Option<BrokerId>,
+    warned_broker: Option<BrokerId>,
 }
 
 impl State {
@@ -93,7 +89,7 @@ impl State {
         let old_broker = shared.image.load().transaction_version().err();
         let old_broker = old_broker.filter(|_| is_any_open);
         if let Some(old_broker) = old_broker
-            && self.warned_about != Some(old_broker)
+            && self.warned_broker != Some(old_broker)
         {
             tracing::warn!(
                 "transactions are open while broker {old_broker} runs a release without them, and \
@@ -103,34 +99,30 @@ impl State {
                  them"
             );
         }
-        self.warned_about = old_broker;
+        self.warned_broker = old_broker;
     }
 }
 
 /// A lookup of the long-running transactions at all coordinators.
 struct Lookup {
-    // RENAME started started_at
-    started: Instant,
+    started_at: Instant,
     /// The transactions as they were when the lookup began.
     suspects: Vec<(TransactionKey, OpenTransaction)>,
-    coordinators: Coordinators,
+    coordinators: CoordinatorLeaders,
     /// The coordinators that have not responded yet.
-    // RENAME waiting pending_coordinators
-    waiting: BTreeSet<BrokerId>,
+    pending_coordinators: BTreeSet<BrokerId>,
     evidence: Evidence,
 }
 
 /// The part of a lookup that goes to one coordinator.
 #[derive(Clone, Copy)]
-// RENAME Query CoordinatorQuery
-struct Query {
+struct CoordinatorQuery {
     /// Identifies the lookup, so that a late response does not count for the next one.
-    // RENAME started lookup_started_at
-    started: Instant,
+    lookup_started_at: Instant,
     coordinator: BrokerId,
 }
 
-impl Query {
+impl CoordinatorQuery {
     /// Sends a request to the coordinator. If it fails, the lookup never completes.
     fn send<R, F>(
         self,
@@ -158,7 +150,7 @@ impl Query {
     /// Returns the lookup that this query belongs to, unless a newer one has replaced it.
     fn lookup(self, state: &mut State) -> Option<&mut Lookup> {
         let lookup = state.lookup.as_mut();
-        lookup.filter(|lookup| lookup.started == self.started)
+        lookup.filter(|lookup| lookup.started_at == self.lookup_started_at)
     }
 }
 
@@ -194,12 +186,12 @@ impl HangingTransactions {
         let mut state = locked(&self.state);
         state.late_partitions = late_partitions;
         state.warn_about_downgraded_broker(&self.shared, !open.is_empty());
-        let mut previous = std::mem::take(&mut state.open);
+        let mut previous = std::mem::take(&mut state.first_seen_at);
         let mut since = |key: &TransactionKey| previous.remove(key).unwrap_or(cx.now.instant);
-        state.open = open.keys().map(|key| (*key, since(key))).collect();
+        state.first_seen_at = open.keys().map(|key| (*key, since(key))).collect();
         state.suspected.retain(|key, _| open.contains_key(key));
         let is_suspect = |key: &TransactionKey| {
-            let since = state.open.get(key).copied();
+            let since = state.first_seen_at.get(key).copied();
             since.is_some_and(|since| cx.now.instant.since(since) >= LOOKUP_AGE_MIN)
         };
         let suspects: Vec<_> = open.into_iter().filter(|it| is_suspect(&it.0)).collect();
@@ -214,10 +206,10 @@ impl HangingTransactions {
         let producers: BTreeSet<_> = suspects.iter().map(|it| it.0.producer_id.0).collect();
         let started = cx.now.instant;
         state.lookup = Some(Lookup {
-            started,
+            started_at: started,
             suspects,
             coordinators,
-            waiting: waiting.clone(),
+            pending_coordinators: waiting.clone(),
             evidence: Evidence::default(),
         });
         drop(state);
@@ -233,18 +225,22 @@ impl HangingTransactions {
                 producer_id_filters: producers.iter().copied().collect(),
                 ..ListTransactionsRequest::default()
             };
-            let query = Query {
-                started,
+            let query = CoordinatorQuery {
+                lookup_started_at: started,
                 coordinator,
             };
             query.send(self, cx, request, move |this, cx, response| {
-                this.on_listed(cx, query, &response);
+                this.on_transactions_listed(cx, query, &response);
             });
         }
     }
 
-    // RENAME on_listed on_transactions_listed
-    fn on_listed(&self, cx: &mut Context<'_>, query: Query, listed: &ListTransactionsResponse) {
+    fn on_transactions_listed(
+        &self,
+        cx: &mut Context<'_>,
+        query: CoordinatorQuery,
+        listed: &ListTransactionsResponse,
+    ) {
         if listed.error_code != 0 {
             return;
         }
@@ -269,7 +265,7 @@ impl HangingTransactions {
             .transaction_states
             .iter()
             .map(|state| state.transactional_id.detached())
-            .filter(|id| led.contains_key(&partition_of(id, partition_count)))
+            .filter(|id| led.contains_key(&partition_for_key(id, partition_count)))
             .collect();
         drop(state);
         if transactional_ids.is_empty() {
@@ -286,14 +282,20 @@ impl HangingTransactions {
     }
 
     /// Records one coordinator's descriptions, and evaluates the lookup if they were the last.
-    fn complete_query(&self, cx: &mut Context<'_>, query: Query, descriptions: Vec<Description>) {
+    fn complete_query(
+        &self,
+        cx: &mut Context<'_>,
+        query: CoordinatorQuery,
+        descriptions: Vec<TransactionDescription>,
+    ) {
         let is_last = {
             let mut state = locked(&self.state);
             let Some(lookup) = query.lookup(&mut state) else {
                 return;
             };
             lookup.evidence.descriptions.extend(descriptions);
-            lookup.waiting.remove(&query.coordinator) && lookup.waiting.is_empty()
+            lookup.pending_coordinators.remove(&query.coordinator)
+                && lookup.pending_coordinators.is_empty()
         };
         if is_last {
             self.evaluate_lookup(cx);
@@ -305,7 +307,10 @@ impl HangingTransactions {
         let current = current_coordinators(&self.shared);
         let image = self.shared.image.load();
         let mut state = locked(&self.state);
-        let Some(lookup) = state.lookup.take_if(|lookup| lookup.waiting.is_empty()) else {
+        let Some(lookup) = state
+            .lookup
+            .take_if(|lookup| lookup.pending_coordinators.is_empty())
+        else {
             return;
         };
         if current.as_ref() != Some(&lookup.coordinators) {
@@ -352,7 +357,7 @@ impl HangingTransactions {
                     id: transaction.producer_id,
                     epoch: transaction.producer_epoch,
                 },
-                new_epoch: false,
+                is_epoch_bumped: false,
                 coordinator_epoch: transaction.coordinator_epoch,
                 committed,
             };
@@ -417,15 +422,15 @@ fn local_open_transactions(
 /// the transaction.
 fn is_late(last_written: Timestamp, now: Timestamp, timeout_ms: i64) -> bool {
     let idle_ms = now.0.saturating_sub(last_written.0);
-    last_written.0 > 0 && idle_ms > timeout_ms + LATE_AFTER_TIMEOUT_MS
+    last_written.0 > 0 && idle_ms > timeout_ms + LATE_MARGIN_MS
 }
 
 /// Returns the current coordinators, or `None` if a partition has no leader. The map is empty if
 /// the topic does not exist.
-fn current_coordinators(shared: &Shared) -> Option<Coordinators> {
+fn current_coordinators(shared: &Shared) -> Option<CoordinatorLeaders> {
     let image = shared.image.load();
-    let Some(topic) = Topics::new(&image).internal(TRANSACTION_STATE) else {
-        return Some(Coordinators::new());
+    let Some(topic) = Topics::new(&image).internal_topic(TRANSACTION_STATE) else {
+        return Some(CoordinatorLeaders::new());
     };
     let partitions = topic.partitions.iter();
     partitions
@@ -440,7 +445,7 @@ fn current_coordinators(shared: &Shared) -> Option<Coordinators> {
 fn extract_descriptions(
     ids: &[Text],
     response: &DescribeTransactionsResponse,
-) -> Option<Vec<Description>> {
+) -> Option<Vec<TransactionDescription>> {
     let states = response.transaction_states.iter();
     let states = states.filter(|state| state.error_code == 0);
     let by_id: BTreeMap<&str, _> = states.map(|it| (&*it.transactional_id, it)).collect();
@@ -448,7 +453,7 @@ fn extract_descriptions(
     let is_unfiltered = confirmation.is_some_and(|it| it.transaction_state == UNFILTERED);
     let describe = |id: &Text| {
         let state = (*by_id.get(&**id)?).clone();
-        Some(Description {
+        Some(TransactionDescription {
             state,
             is_unfiltered,
         })

@@ -35,10 +35,9 @@ pub(crate) fn state_name(transaction: &Transaction) -> &'static str {
 }
 
 /// Returns whether `names` requests an unfiltered response and the requester may have one.
-// RENAME is_granted grants_unfiltered
-pub(crate) fn is_granted(access: Access<'_>, names: &[Text]) -> bool {
+pub(crate) fn grants_unfiltered(access: Access<'_>, names: &[Text]) -> bool {
     names.iter().any(|name| *name == UNFILTERED)
-        && access.may(Operation::ClusterAction, Resource::CLUSTER)
+        && access.is_allowed(Operation::ClusterAction, Resource::CLUSTER)
 }
 
 /// Returns the response entry that confirms that the coordinator searched the given partition in

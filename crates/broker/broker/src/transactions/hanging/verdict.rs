@@ -6,8 +6,7 @@ use types::{PartitionIndex, ProducerEpoch, ProducerId};
 use super::unfiltered::COMMITTED_WITH_EPOCH_BUMP;
 
 /// The state of one transactional id, as its coordinator reported it.
-// RENAME Description TransactionDescription
-pub(super) struct Description {
+pub(super) struct TransactionDescription {
     pub(super) state: TransactionState,
     /// The coordinator confirmed that it omitted no topic.
     pub(super) is_unfiltered: bool,
@@ -16,7 +15,7 @@ pub(super) struct Description {
 /// The responses of all coordinators to one lookup.
 #[derive(Default)]
 pub(super) struct Evidence {
-    pub(super) descriptions: Vec<Description>,
+    pub(super) descriptions: Vec<TransactionDescription>,
     /// At least one coordinator did not confirm that it listed every transactional id.
     pub(super) may_omit_ids: bool,
 }
@@ -53,7 +52,7 @@ impl Evidence {
     }
 }
 
-impl Description {
+impl TransactionDescription {
     fn verdict(&self, (topic, partition): (&str, PartitionIndex), epoch: ProducerEpoch) -> Verdict {
         let state = &self.state;
         // A coordinator commits an epoch before the producer learns it. If the coordinator has only
@@ -107,7 +106,7 @@ mod tests {
 
     /// The verdict on the transaction of producer 7 with epoch 4 in partition `t-1`.
     fn verdict(is_unfiltered: bool, states: &[TransactionState]) -> Verdict {
-        let describe = |state: &TransactionState| Description {
+        let describe = |state: &TransactionState| TransactionDescription {
             state: state.clone(),
             is_unfiltered,
         };

@@ -42,10 +42,8 @@ impl ReplicaStats {
 pub(super) struct PartitionMetrics {
     replicas: Vec<ReplicaStats>,
     /// Number of replicas whose lock could not be acquired.
-    // RENAME stalled stalled_count
-    stalled: usize,
-    // RENAME reassigning reassigning_count
-    reassigning: usize,
+    stalled_count: usize,
+    reassigning_count: usize,
     lag_max: i64,
 }
 
@@ -55,7 +53,7 @@ impl PartitionMetrics {
         for hosted in partitions {
             // A hung disk must not block the scrape. The replica is counted as stalled instead.
             let Some(state) = hosted.lock_unless_stalled() else {
-                collected.stalled += 1;
+                collected.stalled_count += 1;
                 continue;
             };
             let size_bytes = state.log.size_bytes();
@@ -73,7 +71,8 @@ impl PartitionMetrics {
             drop(state);
             let registered = image.partition(hosted.topic_id, hosted.name.partition);
             let adding = registered.map_or(0, |it| it.adding_replicas.len());
-            collected.reassigning += usize::from(registered.is_some_and(|it| it.is_reassigning()));
+            collected.reassigning_count +=
+                usize::from(registered.is_some_and(|it| it.is_reassigning()));
             let stats = LeaderStats {
                 replicas,
                 in_sync,
@@ -108,7 +107,10 @@ impl PartitionMetrics {
                 .filter(|(_, stats)| predicate(*stats))
                 .count()
         };
-        text.value(&metric::PARTITIONS, self.replicas.len() + self.stalled);
+        text.value(
+            &metric::PARTITIONS,
+            self.replicas.len() + self.stalled_count,
+        );
         text.value(&metric::LEADERS, self.led_partitions().count());
         text.value(
             &metric::UNDER_REPLICATED,
@@ -116,7 +118,7 @@ impl PartitionMetrics {
         );
         text.value(&metric::UNDER_MIN_ISR, count(|it| it.is_under_min_in_sync));
         text.value(&metric::AT_MIN_ISR, count(|it| it.is_at_min_in_sync));
-        text.value(&metric::REASSIGNING, self.reassigning);
+        text.value(&metric::REASSIGNING, self.reassigning_count);
         type LeaderGaugeFn = fn(LeaderStats) -> usize;
         let gauges: [(&'static Metric, LeaderGaugeFn); 5] = [
             (&metric::PARTITION_REPLICAS, |it| it.replicas),

@@ -53,8 +53,7 @@ pub(crate) fn settings() -> ClusterSettings {
 }
 
 impl Simulation {
-    // RENAME fresh without_brokers
-    pub(crate) fn fresh() -> Self {
+    pub(crate) fn without_brokers() -> Self {
         Self::formatted(&[])
     }
 
@@ -83,9 +82,9 @@ impl Simulation {
 
     /// Creates a cluster with unfenced brokers `1..=count`.
     pub(crate) fn with_brokers(count: i32) -> Self {
-        let mut simulation = Self::fresh();
+        let mut simulation = Self::without_brokers();
         for broker in 1..=count {
-            simulation.start(broker, None);
+            simulation.start_broker(broker, None);
             simulation.unfence(broker);
         }
         simulation
@@ -249,8 +248,7 @@ impl Simulation {
 
     /// Registers a new incarnation of a broker, with `previous` as its previous broker epoch.
     #[track_caller]
-    // RENAME start start_broker
-    pub(crate) fn start(
+    pub(crate) fn start_broker(
         &mut self,
         broker: i32,
         previous: Option<BrokerEpoch>,
@@ -281,14 +279,14 @@ impl Simulation {
     #[track_caller]
     pub(crate) fn restart_cleanly(&mut self, broker: i32) {
         let epoch = self.epoch(broker);
-        self.start(broker, Some(epoch));
+        self.start_broker(broker, Some(epoch));
         self.unfence(broker);
     }
 
     /// Restarts a broker that may have lost unflushed data.
     #[track_caller]
     pub(crate) fn restart_uncleanly(&mut self, broker: i32) {
-        self.start(broker, None);
+        self.start_broker(broker, None);
         self.unfence(broker);
     }
 
@@ -443,8 +441,7 @@ impl Simulation {
     }
 
     /// Formats the leader, ISR and ELR of partition 0.
-    // RENAME state partition_state
-    pub(crate) fn state(&self, topic: &str) -> String {
+    pub(crate) fn partition_state(&self, topic: &str) -> String {
         let partition = self.partition(topic);
         let list = |ids: &[BrokerId]| {
             ids.iter()
@@ -496,26 +493,25 @@ impl Random {
         mixed ^ (mixed >> 31)
     }
 
-    // RENAME below next_below
-    pub(crate) fn below(&mut self, bound: usize) -> usize {
+    pub(crate) fn next_below(&mut self, bound: usize) -> usize {
         usize::try_from(self.next() % bound as u64).expect("small")
     }
 
     pub(crate) fn one_in(&mut self, odds: usize) -> bool {
-        self.below(odds) == 0
+        self.next_below(odds) == 0
     }
 
     pub(crate) fn pick<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() {
             None
         } else {
-            items.get(self.below(items.len()))
+            items.get(self.next_below(items.len()))
         }
     }
 
     pub(crate) fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
-            items.swap(last, self.below(last + 1));
+            items.swap(last, self.next_below(last + 1));
         }
     }
 }

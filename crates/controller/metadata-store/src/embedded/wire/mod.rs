@@ -174,8 +174,7 @@ pub fn to_error_code(error: QuorumError) -> ErrorCode {
 }
 
 fn from_error_code(code: i16) -> Option<QuorumError> {
-    // RENAME ALL QUORUM_ERRORS
-    const ALL: [QuorumError; 8] = [
+    const QUORUM_ERRORS: [QuorumError; 8] = [
         QuorumError::Fenced,
         QuorumError::Unknown,
         QuorumError::ClusterId,
@@ -188,7 +187,7 @@ fn from_error_code(code: i16) -> Option<QuorumError> {
     if code == 0 {
         return None;
     }
-    let matching = ALL
+    let matching = QUORUM_ERRORS
         .into_iter()
         .find(|error| to_error_code(*error) as i16 == code);
     Some(matching.unwrap_or(QuorumError::Invalid))

@@ -17,11 +17,9 @@ const fn ms(milliseconds: u64) -> Duration {
 struct SlowQuorum {
     quorum: TestQuorum,
     /// Duration of one flush on each member. Persisting a vote takes two flushes.
-    // RENAME flush flush_times
-    flush: [Duration; 3],
+    flush_times: [Duration; 3],
     /// One-way network delay.
-    // RENAME delay network_delay
-    delay: Duration,
+    network_delay: Duration,
 }
 
 fn receiver(event: &SimEvent) -> usize {
@@ -34,8 +32,7 @@ fn receiver(event: &SimEvent) -> usize {
 }
 
 impl SlowQuorum {
-    // RENAME step run_next_event
-    fn step(&mut self) {
+    fn run_next_event(&mut self) {
         let quorum = &self.quorum;
         let timers = quorum.members.iter().enumerate().map(|(index, member)| {
             let parked = member.delayed_fetches.iter().map(|parked| parked.deadline);
@@ -63,9 +60,9 @@ impl SlowQuorum {
         for key in keys.filter(|key| key.1 > order).collect::<Vec<_>>() {
             let event = self.quorum.queue.remove(&key).expect("it exists");
             let duration = match &event {
-                SimEvent::Flush(..) => self.flush[member],
-                SimEvent::Run(..) => self.flush[member] * 2,
-                SimEvent::Request(..) | SimEvent::Response(..) => self.delay,
+                SimEvent::Flush(..) => self.flush_times[member],
+                SimEvent::Run(..) => self.flush_times[member] * 2,
+                SimEvent::Request(..) | SimEvent::Response(..) => self.network_delay,
             };
             if let SimEvent::Request(_, from, call) = &event {
                 let timeout = SimEvent::Response(*from, call.id, Err(CallError::TimedOut));
@@ -91,22 +88,22 @@ fn assert_fails_over(flush: [Duration; 2], delay: Duration, limit: Duration) {
         let deadline = quorum.now.instant + limit;
         let mut slow = SlowQuorum {
             quorum,
-            flush: [Duration::ZERO; 3],
-            delay,
+            flush_times: [Duration::ZERO; 3],
+            network_delay: delay,
         };
         let others = [(old + 1) % 3, (old + 2) % 3];
-        (slow.flush[others[0]], slow.flush[others[1]]) = flush.into();
+        (slow.flush_times[others[0]], slow.flush_times[others[1]]) = flush.into();
         let elected_epoch = |slow: &SlowQuorum| {
             let mut others = others.iter();
             others.find_map(|&member| slow.quorum.members[member].store.elected_epoch)
         };
         while elected_epoch(&slow).is_none() {
             assert!(slow.quorum.now.instant < deadline, "seed {seed}: no leader");
-            slow.step();
+            slow.run_next_event();
         }
         let epoch = elected_epoch(&slow);
         while slow.quorum.now.instant < deadline + ms(10_000) {
-            slow.step();
+            slow.run_next_event();
         }
         assert_eq!(
             elected_epoch(&slow),

@@ -14,8 +14,7 @@ use crate::{Store as _, StoreEvent, Ticket};
 
 const ORDERS: &str = "/kafka-acl/Topic/orders";
 
-// RENAME create create_write
-fn create(path: &str, data: String) -> Write {
+fn create_write(path: &str, data: String) -> Write {
     Write::Create {
         path: format!("/a/chroot{path}"),
         data: data.into(),
@@ -23,8 +22,7 @@ fn create(path: &str, data: String) -> Write {
     }
 }
 
-// RENAME entries acl_json
-fn entries(principals: &[&str]) -> String {
+fn acl_json(principals: &[&str]) -> String {
     let entries = principals.iter().map(|principal| {
         format!(r#"{{"principal":"{principal}","permissionType":"Allow","operation":"Read","host":"*"}}"#)
     });
@@ -73,7 +71,7 @@ impl ZookeeperCluster {
     fn set_orders_acls(&mut self, principals: &[&str]) {
         let set = Write::Set {
             path: format!("/a/chroot{ORDERS}"),
-            data: entries(principals).into(),
+            data: acl_json(principals).into(),
             version: None,
         };
         self.write_externally(&[set]);
@@ -85,9 +83,9 @@ impl ZookeeperCluster {
         campaign_all(&mut cluster);
         let (_, epoch) = wait_for_controller(&mut cluster, ControllerEpoch(0));
         cluster.write_externally(&[
-            create("/kafka-acl", String::new()),
-            create("/kafka-acl/Topic", String::new()),
-            create(ORDERS, entries(&["User:a", "User:b"])),
+            create_write("/kafka-acl", String::new()),
+            create_write("/kafka-acl/Topic", String::new()),
+            create_write(ORDERS, acl_json(&["User:a", "User:b"])),
         ]);
         cluster.advance(Duration::from_secs(1));
         (cluster, epoch)
@@ -145,7 +143,7 @@ fn changes_made_while_disconnected_are_found_on_reconnect() {
         .zookeeper
         .partition(now, client, now + Duration::from_secs(2));
     cluster.set_orders_acls(&["User:c"]);
-    cluster.write_externally(&[create("/kafka-acl/Topic/*", entries(&["User:d"]))]);
+    cluster.write_externally(&[create_write("/kafka-acl/Topic/*", acl_json(&["User:d"]))]);
     cluster.advance(Duration::from_secs(5));
     assert_eq!(allowed_principals(&cluster, 0), ["User:c", "User:d"]);
     let (now, client) = (cluster.now.instant, cluster.client(0));

@@ -37,8 +37,7 @@ fn new_disk() -> SimDisk {
 }
 
 /// Creates a store whose log directory is on `disk`.
-// RENAME start new_store
-fn start(settings: ZookeeperSettings, disk: &SimDisk) -> Zookeeper {
+fn new_store(settings: ZookeeperSettings, disk: &SimDisk) -> Zookeeper {
     let mut store = Zookeeper::new(settings);
     store.enable_session_files(Arc::new(disk.clone()), vec!["/logs".into()]);
     store
@@ -96,7 +95,7 @@ impl ZookeeperCluster {
             now,
             zookeeper: SimZookeeper::new(model),
             instances: (0..count)
-                .map(|instance| start(settings(instance), &disks[instance]))
+                .map(|instance| new_store(settings(instance), &disks[instance]))
                 .collect(),
             disks,
             unresponsive_ports: BTreeSet::new(),
@@ -132,7 +131,7 @@ impl ZookeeperCluster {
         let client = self.client(instance);
         self.zookeeper.crash_client(self.now.instant, client);
         self.restarts[instance] += 1;
-        self.instances[instance] = start(settings, disk);
+        self.instances[instance] = new_store(settings, disk);
         self.events[instance].clear();
         self.campaign(instance);
     }

@@ -118,8 +118,7 @@ fn create_kafka_znodes(cluster: &mut ZookeeperCluster) {
 }
 
 /// Returns all znodes below the chroot.
-// RENAME tree all_znodes
-fn tree(cluster: &ZookeeperCluster) -> crate::ZnodeTree {
+fn all_znodes(cluster: &ZookeeperCluster) -> crate::ZnodeTree {
     let paths = cluster.zookeeper.paths().into_iter();
     let below = paths.filter_map(|path| {
         let node = cluster.zookeeper.get(&path)?;
@@ -132,7 +131,7 @@ fn tree(cluster: &ZookeeperCluster) -> crate::ZnodeTree {
 fn kafka_znodes_are_loaded_only_after_import() {
     let mut cluster = ZookeeperCluster::without_faults(2, 4);
     create_kafka_znodes(&mut cluster);
-    let before = tree(&cluster);
+    let before = all_znodes(&cluster);
     campaign_all(&mut cluster);
     cluster.advance(Duration::from_secs(2));
     for exit in &cluster.exits {
@@ -147,7 +146,7 @@ fn kafka_znodes_are_loaded_only_after_import() {
         all.map(|(path, (data, _))| (path.clone(), data.clone()))
             .collect::<Vec<_>>()
     };
-    assert_eq!(contents(&tree(&cluster)), contents(&before));
+    assert_eq!(contents(&all_znodes(&cluster)), contents(&before));
     for write in crate::plan_import(&before)
         .expect("no import blockers")
         .writes
@@ -198,7 +197,7 @@ fn malformed_znode_blocks_election_without_deleting_data() {
     for (path, data) in cases {
         let mut cluster = ZookeeperCluster::without_faults(1, 4);
         create_kafka_znodes(&mut cluster);
-        let plan = crate::plan_import(&tree(&cluster)).expect("no import blockers");
+        let plan = crate::plan_import(&all_znodes(&cluster)).expect("no import blockers");
         for write in plan.writes.concat() {
             if let Write::Create { path, data, .. } = write {
                 let path = format!("/a/chroot{path}");
@@ -215,14 +214,14 @@ fn malformed_znode_blocks_election_without_deleting_data() {
             }
         }
         cluster.set_znode(path, data);
-        let before: Vec<String> = tree(&cluster).into_keys().collect();
+        let before: Vec<String> = all_znodes(&cluster).into_keys().collect();
         campaign_all(&mut cluster);
         cluster.advance(Duration::from_secs(12));
         let is_elected = cluster.events[0]
             .iter()
             .any(|event| matches!(event, StoreEvent::Elected { .. }));
         assert!(!is_elected, "{path}");
-        let after = tree(&cluster);
+        let after = all_znodes(&cluster);
         assert!(before.iter().all(|path| after.contains_key(path)), "{path}");
         assert_eq!(cluster.znode(path).expect("it is there").0, data, "{path}");
     }

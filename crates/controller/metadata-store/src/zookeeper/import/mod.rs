@@ -21,8 +21,7 @@ use super::znodes::{ZnodeCache, content, paths, read_records_lenient, registrati
 pub type ZnodeTree = BTreeMap<String, (Bytes, Stat)>;
 
 /// Exists in a cluster that has started to migrate to KRaft.
-// RENAME MIGRATION MIGRATION_PATH
-const MIGRATION: &str = "/migration";
+const MIGRATION_PATH: &str = "/migration";
 
 /// Placeholder incarnation ID for a broker that last ran Kafka.
 pub(super) const NO_INCARNATION_ID: Uuid = Uuid([0; 16]);
@@ -208,10 +207,10 @@ fn check_cluster_stopped(tree: &ZnodeTree, blockers: &mut Vec<ImportBlocker>) {
         let reason = format!("{description}: stop every broker first");
         blockers.push(ImportBlocker::new(paths::CONTROLLER, reason));
     }
-    if tree.contains_key(MIGRATION) {
+    if tree.contains_key(MIGRATION_PATH) {
         let reason = "the cluster has begun to migrate to KRaft: finish or revert that with \
              Kafka's tools first";
-        blockers.push(ImportBlocker::new(MIGRATION, reason));
+        blockers.push(ImportBlocker::new(MIGRATION_PATH, reason));
     }
     for path in [paths::BROKER_IDS, paths::TOPICS] {
         if !tree.contains_key(path) {
@@ -294,7 +293,7 @@ fn skipped_znodes(tree: &ZnodeTree) -> Vec<SkippedZnodes> {
             .iter()
             .filter(|(node, (data, stat))| {
                 let is_match = node.starts_with(&below) || **node == path && !data.is_empty();
-                is_match && stat.children == 0
+                is_match && stat.child_count == 0
             })
             .count();
         add(path, leaves, reason);

@@ -22,8 +22,7 @@ fn kafka_tree() -> ZnodeTree {
     include_str!("kafka-3.9.1.txt").lines().map(line).collect()
 }
 
-// RENAME put put_znode
-fn put(tree: &mut ZnodeTree, path: &str, data: &str) {
+fn put_znode(tree: &mut ZnodeTree, path: &str, data: &str) {
     let data = Bytes::from(data.to_owned());
     tree.entry(path.to_owned()).or_default().0 = data;
 }
@@ -86,13 +85,13 @@ fn import_only_creates_znodes_ending_with_highwater_marker() {
 #[test]
 fn running_or_migrating_cluster_is_rejected() {
     let mut tree = kafka_tree();
-    put(&mut tree, "/brokers/ids/2", "{}");
-    put(
+    put_znode(&mut tree, "/brokers/ids/2", "{}");
+    put_znode(
         &mut tree,
         "/controller",
         r#"{"version":2,"brokerid":2,"timestamp":"1","kraftControllerEpoch":-1}"#,
     );
-    put(&mut tree, "/migration", "{}");
+    put_znode(&mut tree, "/migration", "{}");
     let blockers = import_blockers(&tree);
     let paths: Vec<_> = blockers.iter().map(|it| it.path.as_str()).collect();
     assert_eq!(paths, ["/brokers/ids/2", "/controller", "/migration"]);
@@ -226,7 +225,7 @@ const MALFORMED_ZNODES: [(&str, &str, &str); 30] = [
 fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
     for (path, data, reason) in MALFORMED_ZNODES {
         let mut tree = kafka_tree();
-        put(&mut tree, path, data);
+        put_znode(&mut tree, path, data);
         let blockers = import_blockers(&tree);
         assert!(
             blockers
@@ -259,13 +258,13 @@ fn malformed_or_missing_znode_is_reported_with_path_and_reason() {
 #[test]
 fn all_blockers_are_reported_together() {
     let mut tree = kafka_tree();
-    put(&mut tree, "/brokers/topics/orders", "{}");
-    put(
+    put_znode(&mut tree, "/brokers/topics/orders", "{}");
+    put_znode(
         &mut tree,
         "/brokers/topics/__consumer_offsets/partitions/0/state",
         "[]",
     );
-    put(
+    put_znode(
         &mut tree,
         "/brokers/topics/__consumer_offsets/partitions/3/state",
         "[]",
@@ -283,12 +282,12 @@ fn skipped_znodes_are_counted() {
         "/delegation_token/tokens/a",
         "/delegation_token/tokens/b",
     ] {
-        put(&mut tree, path, "{}");
+        put_znode(&mut tree, path, "{}");
     }
-    put(&mut tree, "/admin/reassign_partitions", "{\"version\":1}");
-    put(&mut tree, "/admin/delete_topics/orders", "");
+    put_znode(&mut tree, "/admin/reassign_partitions", "{\"version\":1}");
+    put_znode(&mut tree, "/admin/delete_topics/orders", "");
     let tokens = tree.get_mut("/delegation_token/tokens");
-    tokens.expect("it is there").1.children = 2;
+    tokens.expect("it is there").1.child_count = 2;
     let plan = plan_import(&tree).expect("no import blockers");
     let skipped: Vec<_> = plan
         .skipped

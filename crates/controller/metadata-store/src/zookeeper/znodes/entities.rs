@@ -21,11 +21,9 @@ use super::paths::{
 const USER: &str = "user";
 const CLIENT: &str = "client-id";
 const IP: &str = "ip";
-// RENAME HASHES SCRAM_HASHES
-const HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
+const SCRAM_HASHES: [Hash; 2] = [Hash::Sha256, Hash::Sha512];
 /// The quota keys of Kafka 3.9, each with a flag that is set if its value must be an integer.
-// RENAME QUOTAS QUOTA_KEYS
-const QUOTAS: [(&str, bool); 5] = [
+const QUOTA_KEYS: [(&str, bool); 5] = [
     ("producer_byte_rate", true),
     ("consumer_byte_rate", true),
     ("request_percentage", false),
@@ -38,10 +36,9 @@ const QUOTAS: [(&str, bool); 5] = [
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) struct Entity(QuotaEntity);
 
-// RENAME Name EntityName
-type Name = Option<Arc<str>>;
+type EntityName = Option<Arc<str>>;
 
-fn encode_name(name: &Name) -> ParseResult<String> {
+fn encode_name(name: &EntityName) -> ParseResult<String> {
     match name.as_deref() {
         None => Ok(DEFAULT_ENTITY.to_owned()),
         Some("") => Err("A user, client id or address needs a name.".to_owned()),
@@ -49,7 +46,7 @@ fn encode_name(name: &Name) -> ParseResult<String> {
     }
 }
 
-fn decode_name(name: &str) -> Name {
+fn decode_name(name: &str) -> EntityName {
     (name != DEFAULT_ENTITY).then(|| unescape(name).into())
 }
 
@@ -133,7 +130,7 @@ impl Entity {
         let others = others.map(|(key, value)| (key.clone(), value.clone()));
         let mut config: Config = others.collect();
         if let Some(user) = self.named_user() {
-            for hash in HASHES {
+            for hash in SCRAM_HASHES {
                 let key = (user.clone(), hash.number());
                 if let Some(credential) = security.scram_credentials.get(&key) {
                     let name = Mechanism::Scram(hash).name();
@@ -142,7 +139,7 @@ impl Entity {
             }
         }
         for (key, value) in self.quotas(security) {
-            let Some((_, is_integer)) = QUOTAS.iter().find(|(name, _)| *name == &**key) else {
+            let Some((_, is_integer)) = QUOTA_KEYS.iter().find(|(name, _)| *name == &**key) else {
                 return Err(format!("ZooKeeper has no place for the quota {key}."));
             };
             config.insert(key.clone(), format_quota(value, *is_integer).into());
@@ -168,7 +165,7 @@ impl Entity {
     ) -> ParseResult<Vec<Record>> {
         let mut records = Vec::new();
         if let Some(user) = self.named_user() {
-            for hash in HASHES {
+            for hash in SCRAM_HASHES {
                 let current = security
                     .scram_credentials
                     .get(&(user.clone(), hash.number()));
@@ -189,7 +186,7 @@ impl Entity {
                 }
             }
         }
-        for (key, _) in QUOTAS {
+        for (key, _) in QUOTA_KEYS {
             let current = self
                 .quotas(security)
                 .find(|(current, _)| &***current == key);
@@ -221,12 +218,12 @@ impl Entity {
 }
 
 fn is_quota(key: &str) -> bool {
-    QUOTAS.iter().any(|(name, _)| *name == key)
+    QUOTA_KEYS.iter().any(|(name, _)| *name == key)
 }
 
 fn scram_hash_for_key(key: &str) -> Option<Hash> {
     let matches_key = |hash: &Hash| Mechanism::Scram(*hash).name() == key;
-    HASHES.into_iter().find(matches_key)
+    SCRAM_HASHES.into_iter().find(matches_key)
 }
 
 /// Formats a quota so that Kafka can parse it as a Java `Long` or `Double`.

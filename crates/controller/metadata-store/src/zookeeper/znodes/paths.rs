@@ -91,14 +91,13 @@ pub fn secure_access(chroot: &str) -> AclPolicy {
         paths.collect()
     };
     AclPolicy::Secure {
-        open: below(&WORLD_WRITABLE_PATHS),
-        secret: below(&SECRET_PATHS),
+        open_paths: below(&WORLD_WRITABLE_PATHS),
+        secret_prefixes: below(&SECRET_PATHS),
     }
 }
 
 /// Paths that a standby watches and reads recursively.
-// RENAME WATCHED WATCHED_PATHS
-pub(crate) const WATCHED: [&str; 6] = [
+pub(crate) const WATCHED_PATHS: [&str; 6] = [
     TOPICS,
     TOPIC_CONFIGS,
     BROKER_CONFIGS,
@@ -108,8 +107,7 @@ pub(crate) const WATCHED: [&str; 6] = [
 ];
 /// Paths of ACLs, users and quotas. The active controller watches them too, because Kafka's tools
 /// change them directly.
-// RENAME SHARED SHARED_PATHS
-pub(crate) const SHARED: [&str; 5] = [
+pub(crate) const SHARED_PATHS: [&str; 5] = [
     ACLS,
     EXTENDED_ACLS,
     USER_CONFIGS,
@@ -117,8 +115,8 @@ pub(crate) const SHARED: [&str; 5] = [
     IP_CONFIGS,
 ];
 /// Parents of the change notifications that Kafka-compatible readers watch.
-// RENAME NOTIFICATIONS NOTIFICATION_PATHS
-pub(crate) const NOTIFICATIONS: [&str; 3] = [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
+pub(crate) const NOTIFICATION_PATHS: [&str; 3] =
+    [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {
     format!("{BROKER_IDS}/{broker}")

@@ -16,8 +16,7 @@ use super::content::{
     parse_uuid, parse_versioned, string_field, uuid_list_field, uuid_strings,
 };
 
-// RENAME endpoints endpoints_json
-fn endpoints(endpoints: &[Endpoint]) -> Value {
+fn endpoints_json(endpoints: &[Endpoint]) -> Value {
     let endpoints = endpoints.iter().map(|endpoint| {
         json!({
             "name": &*endpoint.name,
@@ -42,8 +41,7 @@ fn read_endpoints(value: &Value) -> ParseResult<Vec<Endpoint>> {
     parse_list(value, "endpoints")?.iter().map(read).collect()
 }
 
-// RENAME feature_ranges feature_ranges_json
-fn feature_ranges(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
+fn feature_ranges_json(features: &BTreeMap<Arc<str>, FeatureRange>) -> Value {
     let ranges = features
         .iter()
         .map(|(name, range)| (name.to_string(), json!([range.min, range.max])));
@@ -72,8 +70,8 @@ pub(crate) fn encode_broker(broker: &BrokerRegistration) -> Bytes {
         "epoch": broker.epoch.0,
         "incarnation_id": broker.incarnation_id.to_string(),
         "rack": broker.rack.as_deref(),
-        "endpoints": endpoints(&broker.endpoints),
-        "features": feature_ranges(&broker.features),
+        "endpoints": endpoints_json(&broker.endpoints),
+        "features": feature_ranges_json(&broker.features),
         "fenced": broker.fenced,
         "in_controlled_shutdown": broker.in_controlled_shutdown,
         "log_dirs": uuid_strings(&broker.log_dirs),
@@ -86,7 +84,7 @@ pub(crate) fn encode_broker(broker: &BrokerRegistration) -> Bytes {
 pub(crate) fn kafka_placeholder(id: BrokerId) -> Bytes {
     encode_broker(&BrokerRegistration {
         id,
-        epoch: BrokerEpoch::NOT_NUMBERED,
+        epoch: BrokerEpoch::UNRECORDED,
         incarnation_id: NO_INCARNATION_ID,
         rack: None,
         endpoints: Vec::new(),
@@ -126,8 +124,8 @@ pub(crate) fn encode_controller_registration(controller: &ControllerRegistration
     json_bytes(&json!({
         "version": 1,
         "incarnation_id": controller.incarnation_id.to_string(),
-        "endpoints": endpoints(&controller.endpoints),
-        "features": feature_ranges(&controller.features),
+        "endpoints": endpoints_json(&controller.endpoints),
+        "features": feature_ranges_json(&controller.features),
     }))
 }
 

@@ -55,8 +55,7 @@ impl AclIdGenerator {
     }
 
     /// Resumes after the highest ID of `epoch` that `image` contains.
-    // RENAME after resume
-    pub(crate) fn after(epoch: ControllerEpoch, image: &Image) -> Self {
+    pub(crate) fn resume(epoch: ControllerEpoch, image: &Image) -> Self {
         let first = Self::new(epoch);
         let end = Uuid::from_u128(first.0 | u128::from(u64::MAX));
         let entries = &image.security_and_quotas().access_control_entries;
@@ -71,22 +70,23 @@ impl AclIdGenerator {
     }
 }
 
-// RENAME is_below is_under_path
-fn is_below(path: &str, root: &str) -> bool {
+fn is_under_path(path: &str, root: &str) -> bool {
     path.strip_prefix(root)
         .is_some_and(|rest| rest.starts_with('/'))
 }
 
 /// Returns whether Kafka's tools may change the znode while a controller is active.
 pub(crate) fn is_shared(path: &str) -> bool {
-    paths::SHARED.iter().any(|root| is_below(path, root))
+    paths::SHARED_PATHS
+        .iter()
+        .any(|root| is_under_path(path, root))
 }
 
 impl SharedZnodes {
     pub(crate) fn from_cache(cache: &ZnodeCache) -> Self {
-        let below = paths::SHARED.into_iter().flat_map(|root| {
+        let below = paths::SHARED_PATHS.into_iter().flat_map(|root| {
             let from = cache.range(format!("{root}/")..);
-            from.take_while(move |(path, _)| is_below(path, root))
+            from.take_while(move |(path, _)| is_under_path(path, root))
         });
         let nodes = below.map(|(path, (data, stat))| {
             let (data, version) = (data.clone(), stat.version);
@@ -144,8 +144,7 @@ impl ZnodeSubject {
 
     /// Checks that the znode can be parsed. A malformed znode is never overwritten, because it
     /// might deny access.
-    // RENAME check check_parsable
-    fn check(&self, path: &str, node: &SharedZnode) -> Result<(), MalformedZnode> {
+    fn check_parsable(&self, path: &str, node: &SharedZnode) -> Result<(), MalformedZnode> {
         let ids = &mut AclIdGenerator::new(ControllerEpoch(0));
         let read = self.reconcile(&node.data, &SecurityAndQuotas::default(), ids);
         with_path(path, read).map(drop)
@@ -278,7 +277,7 @@ pub(crate) fn rejection_reason(
                  (jute.maxbuffer): replace some of its ACLs by prefixed ones."
             ));
         }
-        let checked = subject.check(&path, node);
+        let checked = subject.check_parsable(&path, node);
         checked.err().map(|error| error.to_string())
     })
 }
@@ -358,7 +357,7 @@ impl<'a> SharedPlan<'a> {
             let Some((parent, _)) = path.rsplit_once('/') else {
                 return;
             };
-            let is_user = is_below(parent, paths::USER_CONFIGS);
+            let is_user = is_under_path(parent, paths::USER_CONFIGS);
             let config = self
                 .get(parent)
                 .map(|node| content::read_config(&node.data));
@@ -370,8 +369,7 @@ impl<'a> SharedPlan<'a> {
     }
 
     /// Updates a subject's znode to match the image, and adds a notification if it changes.
-    // RENAME put update_znode
-    pub(super) fn put(
+    pub(super) fn update_znode(
         &mut self,
         subject: &ZnodeSubject,
         security: &SecurityAndQuotas,
@@ -380,7 +378,7 @@ impl<'a> SharedPlan<'a> {
         let before = self.get(&path).cloned();
         if let Some(node) = &before {
             subject
-                .check(&path, node)
+                .check_parsable(&path, node)
                 .map_err(|error| error.to_string())?;
         }
         let existing = before.as_ref().map(|node| &*node.data).unwrap_or_default();

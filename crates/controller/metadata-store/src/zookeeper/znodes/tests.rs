@@ -25,8 +25,7 @@ struct Fixture {
     image: Image,
     existing_paths: ExistingPaths,
     shared: SharedZnodes,
-    // RENAME next next_offset
-    next: Offset,
+    next_offset: Offset,
 }
 
 fn create_empty(path: &str) -> Write {
@@ -44,7 +43,7 @@ impl Fixture {
             image: Image::empty(),
             existing_paths: ExistingPaths::new(),
             shared: SharedZnodes::default(),
-            next: Offset::ZERO,
+            next_offset: Offset::ZERO,
         };
         for path in paths::INITIAL_ZNODES {
             fixture.write(&[create_empty(path)]);
@@ -60,7 +59,7 @@ impl Fixture {
     }
 
     fn commit(&mut self, records: &[Record]) -> WritePlan {
-        let (after, delta) = replay(&self.image, self.next, EPOCH, records)
+        let (after, delta) = replay(&self.image, self.next_offset, EPOCH, records)
             .unwrap_or_else(|error| panic!("{error}: {records:?}"));
         let change = ImageChange {
             before: &self.image,
@@ -87,7 +86,7 @@ impl Fixture {
             .retain(|path| !planned.removed.contains(path));
         self.existing_paths.extend(planned.created.iter().cloned());
         self.image = after;
-        self.next = self.next + i64::try_from(records.len()).expect("few");
+        self.next_offset = self.next_offset + i64::try_from(records.len()).expect("few");
         planned
     }
 
@@ -150,8 +149,7 @@ fn partition(id: u128, index: i32, replicas: &[i32]) -> Record {
     .into()
 }
 
-// RENAME change partition_change
-fn change(id: u128, index: i32) -> PartitionChangeRecord {
+fn partition_change(id: u128, index: i32) -> PartitionChangeRecord {
     PartitionChangeRecord {
         partition_id: index,
         topic_id: Uuid::from_u128(id),
@@ -214,11 +212,11 @@ fn state_znode_version_equals_partition_epoch() {
         isr: Some(vec![2]),
         leader: 2,
         eligible_leader_replicas: Some(vec![1]),
-        ..change(1, 0)
+        ..partition_change(1, 0)
     };
     let again = PartitionChangeRecord {
         leader: 2,
-        ..change(1, 0)
+        ..partition_change(1, 0)
     };
     fixture.commit(&[shrink.into(), again.into()]);
     let (data, stat) = fixture

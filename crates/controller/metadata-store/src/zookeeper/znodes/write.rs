@@ -82,8 +82,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Creates or overwrites a znode that is tracked in [`ExistingPaths`].
-    // RENAME put create_or_set
-    fn put(&mut self, path: String, data: Bytes) {
+    fn create_or_set(&mut self, path: String, data: Bytes) {
         if self.exists(&path) {
             self.set(path, data, None);
         } else {
@@ -150,7 +149,7 @@ pub(crate) fn plan_writes(
     }
     for (&broker, diff) in &change.delta.brokers {
         match &diff.after {
-            Some(registration) => plan.put(
+            Some(registration) => plan.create_or_set(
                 paths::broker(broker),
                 registrations::encode_broker(registration),
             ),
@@ -161,7 +160,7 @@ pub(crate) fn plan_writes(
         let path = paths::controller(*controller);
         match change.after.controllers().get(controller) {
             Some(registration) => {
-                plan.put(
+                plan.create_or_set(
                     path,
                     registrations::encode_controller_registration(registration),
                 );
@@ -178,10 +177,10 @@ pub(crate) fn plan_writes(
         let path = paths::config(resource).ok_or_else(|| {
             format!("the configuration of {resource} cannot be stored in ZooKeeper")
         })?;
-        plan.put(path, content::encode_config(change.after.config(resource)));
+        plan.create_or_set(path, content::encode_config(change.after.config(resource)));
     }
     if !change.delta.features.is_empty() {
-        plan.put(
+        plan.create_or_set(
             paths::FEATURES.to_owned(),
             content::encode_features(change.after.features()),
         );
@@ -190,7 +189,7 @@ pub(crate) fn plan_writes(
     plan.write_tokens(change.records)?;
     let mut shared = SharedPlan::new(change.shared);
     for subject in affected_subjects(change.records, change.before)? {
-        shared.put(&subject, change.after.security_and_quotas())?;
+        shared.update_znode(&subject, change.after.security_and_quotas())?;
     }
     Ok(plan.finish(shared))
 }
@@ -231,11 +230,11 @@ impl PlanBuilder<'_> {
         if before.is_none() {
             self.create(paths::topic(name), content::encode_topic(topic, &later));
             self.create(paths::partitions(name), Bytes::new());
-            self.put(
+            self.create_or_set(
                 paths::topic_extras(name),
                 content::encode_topic_extras(topic.id),
             );
-            self.put(
+            self.create_or_set(
                 format!("{}/{name}", paths::TOPIC_CONFIGS),
                 content::encode_config(None),
             );
@@ -260,12 +259,12 @@ impl PlanBuilder<'_> {
             if before.is_none_or(|before| content::encode_partition_extras(before) != extras) {
                 if !self.exists(&paths::topic_extras(name)) {
                     // The topic was created by Kafka.
-                    self.put(
+                    self.create_or_set(
                         paths::topic_extras(name),
                         content::encode_topic_extras(topic.id),
                     );
                 }
-                self.put(paths::partition_extras(name, index), extras);
+                self.create_or_set(paths::partition_extras(name, index), extras);
             }
         }
     }
@@ -301,7 +300,7 @@ impl PlanBuilder<'_> {
         let name = topic.name.as_str();
         let indexes: Vec<_> = topic.partitions.keys().copied().collect();
         if indexes.len() > ATOMIC_DELETION_PARTITIONS_MAX {
-            self.put(paths::deletion(name), Bytes::new());
+            self.create_or_set(paths::deletion(name), Bytes::new());
             self.marked_for_deletion.push(name.to_owned());
             return;
         }
@@ -331,9 +330,9 @@ impl PlanBuilder<'_> {
         let first = change.before.next_producer_id().0;
         let next = change.after.next_producer_id().0;
         let data = content::encode_producer_ids(last.unwrap_or(-1), first, next);
-        self.put(paths::PRODUCER_IDS.to_owned(), data);
+        self.create_or_set(paths::PRODUCER_IDS.to_owned(), data);
         let backup = content::encode_next_producer_id(next);
-        self.put(paths::NEXT_PRODUCER_ID.to_owned(), backup);
+        self.create_or_set(paths::NEXT_PRODUCER_ID.to_owned(), backup);
     }
 
     /// Writes delegation tokens, which are stored under `/highwater/security`.
@@ -341,7 +340,7 @@ impl PlanBuilder<'_> {
         for record in records {
             match (paths::token(record), record) {
                 (Some(path), Record::RemoveDelegationToken(_)) => self.remove(path),
-                (Some(path), _) => self.put(path, content::encode_record(record)?),
+                (Some(path), _) => self.create_or_set(path, content::encode_record(record)?),
                 (None, _) => {}
             }
         }
@@ -380,7 +379,9 @@ pub(crate) fn migrate_legacy_security_znodes(
             let moved =
                 affected_subjects(std::slice::from_ref(record), image).and_then(|subjects| {
                     let mut subjects = subjects.iter();
-                    subjects.try_for_each(|subject| plan.put(subject, image.security_and_quotas()))
+                    subjects.try_for_each(|subject| {
+                        plan.update_znode(subject, image.security_and_quotas())
+                    })
                 });
             match moved {
                 Ok(()) => plan.writes.push(Write::Delete {

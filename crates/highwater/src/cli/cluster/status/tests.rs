@@ -39,8 +39,7 @@ fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
     }
 }
 
-// RENAME healthy healthy_report
-fn healthy() -> BrokerReport {
+fn healthy_report() -> BrokerReport {
     report(Ok(quorum(&[0, 500, 500])))
 }
 
@@ -60,13 +59,11 @@ fn status<const N: usize>(reports: [Result<BrokerReport, ClientError>; N]) -> Cl
     }
 }
 
-// RENAME rejected rejection_error
-fn rejected(code: ErrorCode) -> ClientError {
+fn rejection_error(code: ErrorCode) -> ClientError {
     ClientError::rejected("request", code.code(), None)
 }
 
-// RENAME timeout timeout_error
-fn timeout() -> ClientError {
+fn timeout_error() -> ClientError {
     ClientError::TimedOut {
         context: "request".to_owned(),
         limit: Duration::from_secs(3),
@@ -76,7 +73,7 @@ fn timeout() -> ClientError {
 #[track_caller]
 fn assert_findings(status: &ClusterStatus, verdict: Verdict, prefixes: &[&str]) {
     let findings = status.findings();
-    let lines = findings.lines();
+    let lines = findings.blocking_findings();
     assert_eq!(findings.verdict(), verdict, "{lines:?}");
     assert_eq!(lines.len(), prefixes.len(), "{lines:?}");
     for (line, prefix) in lines.iter().zip(prefixes) {
@@ -113,8 +110,11 @@ fn voter_that_fetches_but_stays_behind_is_lagging() {
 
 #[test]
 fn cluster_without_active_controller_is_reported() {
-    for error in [rejected(ErrorCode::NotLeaderOrFollower), timeout()] {
-        let status = status([Ok(report(Err(error))), Ok(report(Err(timeout())))]);
+    for error in [
+        rejection_error(ErrorCode::NotLeaderOrFollower),
+        timeout_error(),
+    ] {
+        let status = status([Ok(report(Err(error))), Ok(report(Err(timeout_error())))]);
         assert_findings(&status, Verdict::Unhealthy, &["no controller is active"]);
         assert_eq!(status.quorum.controller(), Some(-1));
     }
@@ -126,8 +126,8 @@ fn conflicting_quorum_reports_are_resolved_by_highest_epoch() {
     (newer.leader, newer.epoch) = (2, 6);
     let status = status([
         Ok(report(Ok(newer))),
-        Ok(healthy()),
-        Ok(report(Err(timeout()))),
+        Ok(healthy_report()),
+        Ok(report(Err(timeout_error()))),
     ]);
     let expected = ["silent: controller 1 ", "disconnected: broker 6 "];
     assert_findings(&status, Verdict::Unhealthy, &expected);
@@ -135,9 +135,9 @@ fn conflicting_quorum_reports_are_resolved_by_highest_epoch() {
 
 #[test]
 fn unresponsive_broker_makes_the_health_unknown() {
-    let one = status([Ok(healthy()), Err(timeout())]);
+    let one = status([Ok(healthy_report()), Err(timeout_error())]);
     assert_findings(&one, Verdict::Unknown, &["unknown: the state of broker 5"]);
-    let all = status([Err(timeout())]);
+    let all = status([Err(timeout_error())]);
     let expected = ["unknown: the controllers", "unknown: the state of broker 4"];
     assert_findings(&all, Verdict::Unknown, &expected);
     assert_eq!(all.quorum.controller(), None);
@@ -145,7 +145,7 @@ fn unresponsive_broker_makes_the_health_unknown() {
 
 #[test]
 fn denied_queries_make_the_health_unknown() {
-    let denied = || rejected(ErrorCode::ClusterAuthorizationFailed);
+    let denied = || rejection_error(ErrorCode::ClusterAuthorizationFailed);
     let status = status([Ok(BrokerReport {
         directories: Err(denied()),
         ..report(Err(denied()))
@@ -181,7 +181,7 @@ fn unsupported_checks_do_not_make_cluster_unhealthy() {
 
 #[test]
 fn fenced_brokers_and_degraded_partitions_are_reported() {
-    let mut status = status([Ok(healthy())]);
+    let mut status = status([Ok(healthy_report())]);
     status.members.push(registered_broker(2, true));
     status.partition_counts = PartitionCounts::from_topics(&topics(), &BTreeMap::new());
     let expected = [
@@ -211,7 +211,7 @@ fn directory_and_replica_problems_are_listed_up_to_limit() {
             directory("/c", true, false),
         ]),
         problems: Ok(Some(problems.collect())),
-        ..healthy()
+        ..healthy_report()
     })]);
     let expected = [
         "full: the volume of log directory /b of broker 4",
@@ -228,9 +228,9 @@ fn directory_and_replica_problems_are_listed_up_to_limit() {
 fn broker_is_reported_as_fenced_if_any_broker_says_so() {
     let current = BrokerReport {
         fenced: vec![4],
-        ..healthy()
+        ..healthy_report()
     };
-    let mut status = status([Ok(healthy()), Ok(current)]);
+    let mut status = status([Ok(healthy_report()), Ok(current)]);
     mark_fenced(&mut status.members, &status.reports);
     assert_findings(&status, Verdict::Unhealthy, &["fenced: broker 4;"]);
 }

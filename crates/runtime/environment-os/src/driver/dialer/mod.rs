@@ -25,7 +25,7 @@ use tokio::net::TcpStream;
 use tokio::runtime::Handle;
 use tokio::time::{sleep, timeout_at};
 
-use race::{Failures, Race, interleave_families};
+use race::{AddressErrors, ConnectRace, interleave_families};
 use resolver::{Lookup, LookupFn, Resolver, format_ips, system_lookup};
 
 /// Delay between DNS lookups while a connection attempt gets no response, or while a connection
@@ -47,7 +47,7 @@ pub(super) enum DialError {
     Unresolved(String),
     /// Every address failed.
     Unreachable {
-        failures: Failures,
+        failures: AddressErrors,
         /// Whether the addresses came from the cache because the lookup was slow or failed.
         is_cached: bool,
     },
@@ -119,16 +119,16 @@ impl Dialer {
             let first = failed_dials % ordered.len();
             ordered.rotate_left(first);
             ordered.iter_mut().for_each(|it| it.set_port(endpoint.port));
-            Race::new(ordered)
+            ConnectRace::new(ordered)
         };
         let mut updates = AddressUpdates::new(&self.resolver, &endpoint.host);
-        let (mut addresses, mut is_cached) = updates.first().await?;
+        let (mut addresses, mut is_cached) = updates.initial_addresses().await?;
         let mut attempts = race(&addresses);
         let result = loop {
             // The host's address may change while the connection attempts are pending.
             tokio::select! {
                 result = attempts.finish() => break result,
-                current = updates.next() => {
+                current = updates.next_addresses() => {
                     is_cached = false;
                     if BTreeSet::from_iter(&current) != BTreeSet::from_iter(&addresses) {
                         attempts = race(&current);
@@ -153,7 +153,7 @@ impl Dialer {
 
     /// Describes why a connection to `host` was not set up within `timeout`.
     pub(super) fn describe_timeout(&self, host: &str, timeout: Duration) -> String {
-        let (addresses, millis) = (self.resolver.cached(host), timeout.as_millis());
+        let (addresses, millis) = (self.resolver.cached_addresses(host), timeout.as_millis());
         if addresses.is_empty() {
             format!("the host name did not resolve within {millis} ms")
         } else {
@@ -183,9 +183,8 @@ impl AddressUpdates {
     }
 
     /// Returns the addresses to start with, and whether they came from the cache.
-    // RENAME first initial_addresses
-    async fn first(&mut self) -> Result<(Vec<SocketAddr>, bool), DialError> {
-        let cached = self.resolver.cached(&self.host);
+    async fn initial_addresses(&mut self) -> Result<(Vec<SocketAddr>, bool), DialError> {
+        let cached = self.resolver.cached_addresses(&self.host);
         let mut lookup = self.resolver.lookup(&self.host);
         let Some(grace) = peers::lookup_grace(!cached.is_empty()) else {
             let current = lookup.result().await.map_err(DialError::Unresolved)?;
@@ -199,8 +198,7 @@ impl AddressUpdates {
     }
 
     /// Returns the result of the next successful lookup.
-    // RENAME next next_addresses
-    async fn next(&mut self) -> Vec<SocketAddr> {
+    async fn next_addresses(&mut self) -> Vec<SocketAddr> {
         loop {
             let mut lookup = match self.lookup.take() {
                 Some(lookup) => lookup,
@@ -217,7 +215,7 @@ impl AddressUpdates {
 
     /// Completes if the next successful lookup does not return `ip`, and never otherwise.
     async fn wait_for_removal(mut self, ip: IpAddr) -> io::Error {
-        let current = self.next().await;
+        let current = self.next_addresses().await;
         if current.iter().any(|address| address.ip() == ip) {
             return pending().await;
         }

@@ -17,31 +17,29 @@ const ATTEMPT_DELAY: Duration = Duration::from_millis(250);
 const RETRY_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The error of each address.
-// RENAME Failures AddressErrors
-pub(super) type Failures = BTreeMap<SocketAddr, io::Error>;
+pub(super) type AddressErrors = BTreeMap<SocketAddr, io::Error>;
 
 /// Connection attempts in progress. Dropping the race cancels them.
 ///
 /// An address that does not respond is tried again on a new socket. The kernel's own
 /// retransmissions back off exponentially, so they would notice the end of a network partition
 /// several seconds late.
-// RENAME Race ConnectRace
-pub(super) struct Race {
+pub(super) struct ConnectRace {
     /// The addresses that have not failed, in the order in which to try them.
     candidates: VecDeque<SocketAddr>,
     started: BTreeSet<SocketAddr>,
-    failures: Failures,
+    failures: AddressErrors,
     /// An attempt yields `None` if it has reached [`RETRY_TIMEOUT`].
     attempts: JoinSet<(SocketAddr, Option<io::Result<TcpStream>>)>,
     next_attempt_at: Instant,
 }
 
-impl Race {
+impl ConnectRace {
     pub(super) fn new(addresses: Vec<SocketAddr>) -> Self {
         Self {
             candidates: addresses.into(),
             started: BTreeSet::new(),
-            failures: Failures::new(),
+            failures: AddressErrors::new(),
             attempts: JoinSet::new(),
             next_attempt_at: Instant::now(),
         }
@@ -49,7 +47,7 @@ impl Race {
 
     /// Returns the first connection that is established, or the errors once every address has
     /// failed. Cancel safe.
-    pub(super) async fn finish(&mut self) -> Result<TcpStream, Failures> {
+    pub(super) async fn finish(&mut self) -> Result<TcpStream, AddressErrors> {
         while let Some(&next) = self.candidates.front() {
             if self.next_attempt_at <= Instant::now() {
                 self.start_attempt(next);

@@ -46,8 +46,7 @@ impl Lookup {
     }
 }
 
-// RENAME Entry CacheEntry
-struct Entry {
+struct CacheEntry {
     /// The result of the last successful lookup.
     addresses: Vec<SocketAddr>,
     in_flight: Option<Lookup>,
@@ -60,7 +59,7 @@ pub(super) struct Resolver {
     lookup_fn: LookupFn,
     runtime: Handle,
     permits: Semaphore,
-    entries: Mutex<HashMap<String, Entry>>,
+    entries: Mutex<HashMap<String, CacheEntry>>,
 }
 
 impl Resolver {
@@ -83,9 +82,8 @@ impl Resolver {
     }
 
     /// Returns the addresses from the last successful lookup of `host`, if any.
-    // RENAME cached cached_addresses
-    pub(super) fn cached(&self, host: &str) -> Vec<SocketAddr> {
-        if let Some(address) = parse_literal(host) {
+    pub(super) fn cached_addresses(&self, host: &str) -> Vec<SocketAddr> {
+        if let Some(address) = parse_ip_literal(host) {
             return vec![address];
         }
         let entries = lock(&self.entries);
@@ -96,18 +94,20 @@ impl Resolver {
     /// Starts a lookup of `host`, or joins the one in flight.
     pub(super) fn lookup(self: &Arc<Self>, host: &str) -> Lookup {
         let started = Instant::now();
-        if let Some(address) = parse_literal(host) {
+        if let Some(address) = parse_ip_literal(host) {
             let (_, result) = watch::channel(Some(Ok(vec![address])));
             return Lookup { started, result };
         }
         let evict_at = started + EVICT_AFTER;
         let mut entries = lock(&self.entries);
-        let entry = entries.entry(host.to_owned()).or_insert_with(|| Entry {
-            addresses: Vec::new(),
-            in_flight: None,
-            is_failing: false,
-            evict_at,
-        });
+        let entry = entries
+            .entry(host.to_owned())
+            .or_insert_with(|| CacheEntry {
+                addresses: Vec::new(),
+                in_flight: None,
+                is_failing: false,
+                evict_at,
+            });
         entry.evict_at = evict_at;
         self.join_or_spawn(host, entry)
     }
@@ -131,13 +131,13 @@ impl Resolver {
         }
     }
 
-    fn join_or_spawn(self: &Arc<Self>, host: &str, entry: &mut Entry) -> Lookup {
+    fn join_or_spawn(self: &Arc<Self>, host: &str, entry: &mut CacheEntry) -> Lookup {
         let lookup = entry.in_flight.get_or_insert_with(|| {
             let (sender, result) = watch::channel(None);
             let (resolver, host) = (Arc::clone(self), host.to_owned());
             self.runtime.spawn(async move {
-                let result = resolver.run(host.clone()).await;
-                resolver.complete(&host, &result);
+                let result = resolver.run_lookup(host.clone()).await;
+                resolver.record_result(&host, &result);
                 sender.send_replace(Some(result));
             });
             let started = Instant::now();
@@ -146,8 +146,7 @@ impl Resolver {
         lookup.clone()
     }
 
-    // RENAME run run_lookup
-    async fn run(&self, host: String) -> LookupResult {
+    async fn run_lookup(&self, host: String) -> LookupResult {
         let _permit = self.permits.acquire().await;
         let lookup_fn = Arc::clone(&self.lookup_fn);
         match self.runtime.spawn_blocking(move || lookup_fn(&host)).await {
@@ -157,8 +156,7 @@ impl Resolver {
         }
     }
 
-    // RENAME complete record_result
-    fn complete(&self, host: &str, result: &LookupResult) {
+    fn record_result(&self, host: &str, result: &LookupResult) {
         let mut entries = lock(&self.entries);
         let Some(entry) = entries.get_mut(host) else {
             return;
@@ -189,7 +187,6 @@ pub(super) fn format_ips(addresses: &[SocketAddr]) -> String {
     ips.join(", ")
 }
 
-// RENAME parse_literal parse_ip_literal
-fn parse_literal(host: &str) -> Option<SocketAddr> {
+fn parse_ip_literal(host: &str) -> Option<SocketAddr> {
     host.parse().ok().map(|ip: IpAddr| SocketAddr::new(ip, 0))
 }

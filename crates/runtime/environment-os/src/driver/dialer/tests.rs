@@ -13,21 +13,18 @@ use crate::driver::shared::lock;
 /// Timeout that keeps a failing test from hanging.
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 const HOST: &str = "broker.test";
-// RENAME FIRST FIRST_IP
-const FIRST: &str = "127.0.0.2";
-// RENAME SECOND SECOND_IP
-const SECOND: &str = "127.0.0.3";
+const FIRST_IP: &str = "127.0.0.2";
+const SECOND_IP: &str = "127.0.0.3";
 
 #[derive(Clone)]
-// RENAME Behavior LookupBehavior
-enum Behavior {
+enum LookupBehavior {
     Resolve(Vec<&'static str>),
     Fail,
     Hang,
 }
 
 struct NameServer {
-    behavior: Mutex<Behavior>,
+    behavior: Mutex<LookupBehavior>,
     changed: Condvar,
     lookups: watch::Sender<usize>,
 }
@@ -35,11 +32,11 @@ struct NameServer {
 impl NameServer {
     fn lookup(&self) -> io::Result<Vec<SocketAddr>> {
         self.lookups.send_modify(|lookups| *lookups += 1);
-        let is_hanging = |behavior: &mut Behavior| matches!(behavior, Behavior::Hang);
+        let is_hanging = |behavior: &mut LookupBehavior| matches!(behavior, LookupBehavior::Hang);
         let behavior = self.changed.wait_while(lock(&self.behavior), is_hanging);
         match &*behavior.expect("not poisoned") {
-            Behavior::Resolve(ips) => Ok(ips.iter().map(|ip| address(ip, 0)).collect()),
-            Behavior::Fail | Behavior::Hang => Err(io::Error::other("no such host")),
+            LookupBehavior::Resolve(ips) => Ok(ips.iter().map(|ip| address(ip, 0)).collect()),
+            LookupBehavior::Fail | LookupBehavior::Hang => Err(io::Error::other("no such host")),
         }
     }
 }
@@ -53,7 +50,7 @@ struct Fixture {
 }
 
 impl Fixture {
-    fn new(behavior: Behavior) -> Self {
+    fn new(behavior: LookupBehavior) -> Self {
         let name_server = Arc::new(NameServer {
             behavior: Mutex::new(behavior),
             changed: Condvar::new(),
@@ -73,16 +70,15 @@ impl Fixture {
 
     /// Creates a fixture with `FIRST_IP` in the address cache, then switches the name server to
     /// `behavior`.
-    async fn with_cache(behavior: Behavior) -> Self {
-        let fixture = Self::new(Behavior::Resolve(vec![FIRST]));
+    async fn with_cache(behavior: LookupBehavior) -> Self {
+        let fixture = Self::new(LookupBehavior::Resolve(vec![FIRST_IP]));
         let result = fixture.dialer.resolver.lookup(HOST).result().await;
         result.expect("the name resolves");
-        fixture.set(behavior);
+        fixture.set_behavior(behavior);
         fixture
     }
 
-    // RENAME set set_behavior
-    fn set(&self, behavior: Behavior) {
+    fn set_behavior(&self, behavior: LookupBehavior) {
         *lock(&self.name_server.behavior) = behavior;
         self.name_server.changed.notify_all();
     }
@@ -123,7 +119,7 @@ impl Fixture {
 impl Drop for Fixture {
     /// Unblocks the hanging lookups, because runtime shutdown waits for them.
     fn drop(&mut self) {
-        self.set(Behavior::Fail);
+        self.set_behavior(LookupBehavior::Fail);
     }
 }
 
@@ -138,16 +134,16 @@ async fn within_timeout<T>(future: impl Future<Output = T>) -> T {
 
 #[tokio::test]
 async fn cached_address_is_used_when_the_lookup_hangs_or_fails() {
-    for behavior in [Behavior::Hang, Behavior::Fail] {
+    for behavior in [LookupBehavior::Hang, LookupBehavior::Fail] {
         let fixture = Fixture::with_cache(behavior).await;
-        let _listener = fixture.listen(FIRST);
-        assert_eq!(fixture.connected_ip(0).await, FIRST);
+        let _listener = fixture.listen(FIRST_IP);
+        assert_eq!(fixture.connected_ip(0).await, FIRST_IP);
     }
 }
 
 #[tokio::test]
 async fn refusal_by_stale_cached_address_is_not_reported_as_refused() {
-    for behavior in [Behavior::Hang, Behavior::Fail] {
+    for behavior in [LookupBehavior::Hang, LookupBehavior::Fail] {
         let error = Fixture::with_cache(behavior).await.dial_error().await;
         assert!(!error.is_refused());
         assert!(error.to_string().contains("at cached address 127.0.0.2"));
@@ -156,13 +152,13 @@ async fn refusal_by_stale_cached_address_is_not_reported_as_refused() {
 
 #[tokio::test]
 async fn refusal_by_all_current_addresses_is_reported_as_refused() {
-    let fixture = Fixture::new(Behavior::Resolve(vec![FIRST, SECOND]));
+    let fixture = Fixture::new(LookupBehavior::Resolve(vec![FIRST_IP, SECOND_IP]));
     assert!(fixture.dial_error().await.is_refused());
 }
 
 #[tokio::test]
 async fn lookup_error_is_reported() {
-    let error = Fixture::new(Behavior::Fail).dial_error().await;
+    let error = Fixture::new(LookupBehavior::Fail).dial_error().await;
     assert!(!error.is_refused());
     assert_eq!(
         error.to_string(),
@@ -172,40 +168,40 @@ async fn lookup_error_is_reported() {
 
 #[tokio::test]
 async fn second_address_is_used_when_the_first_is_silent() {
-    let fixture = Fixture::new(Behavior::Resolve(vec![FIRST, SECOND]));
-    let _listeners = (fixture.listen_silently(FIRST), fixture.listen(SECOND));
-    assert_eq!(fixture.connected_ip(0).await, SECOND);
+    let fixture = Fixture::new(LookupBehavior::Resolve(vec![FIRST_IP, SECOND_IP]));
+    let _listeners = (fixture.listen_silently(FIRST_IP), fixture.listen(SECOND_IP));
+    assert_eq!(fixture.connected_ip(0).await, SECOND_IP);
 }
 
 #[tokio::test]
 async fn dial_after_a_failure_starts_with_the_next_address() {
-    let fixture = Fixture::new(Behavior::Resolve(vec![FIRST, SECOND]));
-    let _listeners = (fixture.listen(FIRST), fixture.listen(SECOND));
-    assert_eq!(fixture.connected_ip(1).await, SECOND);
+    let fixture = Fixture::new(LookupBehavior::Resolve(vec![FIRST_IP, SECOND_IP]));
+    let _listeners = (fixture.listen(FIRST_IP), fixture.listen(SECOND_IP));
+    assert_eq!(fixture.connected_ip(1).await, SECOND_IP);
 }
 
 #[tokio::test]
 async fn pending_dial_switches_to_new_address_when_host_moves() {
-    let fixture = Fixture::new(Behavior::Resolve(vec![FIRST]));
-    let _listeners = (fixture.listen_silently(FIRST), fixture.listen(SECOND));
+    let fixture = Fixture::new(LookupBehavior::Resolve(vec![FIRST_IP]));
+    let _listeners = (fixture.listen_silently(FIRST_IP), fixture.listen(SECOND_IP));
     let relocate = async {
         fixture.wait_for_lookups(2).await;
-        fixture.set(Behavior::Resolve(vec![SECOND]));
+        fixture.set_behavior(LookupBehavior::Resolve(vec![SECOND_IP]));
     };
     let (ip, ()) = tokio::join!(fixture.connected_ip(0), relocate);
-    assert_eq!(ip, SECOND);
+    assert_eq!(ip, SECOND_IP);
 }
 
 #[tokio::test]
 async fn connection_is_closed_when_cached_address_is_outdated() {
-    let fixture = Fixture::with_cache(Behavior::Hang).await;
-    let _listener = fixture.listen(FIRST);
+    let fixture = Fixture::with_cache(LookupBehavior::Hang).await;
+    let _listener = fixture.listen(FIRST_IP);
     let dialed = fixture.dial(0).await.expect("a connection");
     assert_eq!(
         rustix::net::sockopt::socket_keepalive(&dialed.stream),
         Ok(true)
     );
-    fixture.set(Behavior::Resolve(vec![SECOND]));
+    fixture.set_behavior(LookupBehavior::Resolve(vec![SECOND_IP]));
     let error = within_timeout(dialed.address_change).await;
     assert_eq!(
         error.to_string(),
@@ -215,11 +211,11 @@ async fn connection_is_closed_when_cached_address_is_outdated() {
 
 #[tokio::test]
 async fn connection_stays_open_when_lookup_confirms_cached_address() {
-    let fixture = Fixture::with_cache(Behavior::Hang).await;
-    let _listener = fixture.listen(FIRST);
+    let fixture = Fixture::with_cache(LookupBehavior::Hang).await;
+    let _listener = fixture.listen(FIRST_IP);
     let mut dialed = fixture.dial(0).await.expect("a connection");
     let mut lookup = fixture.dialer.resolver.lookup(HOST);
-    fixture.set(Behavior::Resolve(vec![SECOND, FIRST]));
+    fixture.set_behavior(LookupBehavior::Resolve(vec![SECOND_IP, FIRST_IP]));
     lookup.result().await.expect("the name resolves");
     let mut context = Context::from_waker(Waker::noop());
     assert!(
@@ -233,14 +229,17 @@ async fn connection_stays_open_when_lookup_confirms_cached_address() {
 
 #[tokio::test]
 async fn refresh_updates_the_cache_without_a_dial() {
-    let fixture = Fixture::with_cache(Behavior::Resolve(vec![SECOND])).await;
+    let fixture = Fixture::with_cache(LookupBehavior::Resolve(vec![SECOND_IP])).await;
     fixture.dialer.resolver.refresh_all().await;
-    assert_eq!(fixture.dialer.resolver.cached(HOST), [address(SECOND, 0)]);
+    assert_eq!(
+        fixture.dialer.resolver.cached_addresses(HOST),
+        [address(SECOND_IP, 0)]
+    );
 }
 
 #[tokio::test]
 async fn concurrent_dns_lookups_are_limited() {
-    let fixture = Fixture::new(Behavior::Hang);
+    let fixture = Fixture::new(LookupBehavior::Hang);
     let resolver = &fixture.dialer.resolver;
     let hosts = (0..LOOKUPS_MAX * 2).map(|number| format!("broker-{number}.test"));
     let lookups: Vec<Lookup> = hosts
@@ -248,7 +247,7 @@ async fn concurrent_dns_lookups_are_limited() {
         .collect();
     fixture.wait_for_lookups(LOOKUPS_MAX).await;
     assert_eq!(*fixture.name_server.lookups.borrow(), LOOKUPS_MAX);
-    fixture.set(Behavior::Resolve(vec![FIRST]));
+    fixture.set_behavior(LookupBehavior::Resolve(vec![FIRST_IP]));
     for mut lookup in lookups {
         lookup.result().await.expect("the name resolves");
     }
@@ -258,7 +257,7 @@ async fn concurrent_dns_lookups_are_limited() {
 #[test]
 fn addresses_are_interleaved_by_ip_family() {
     let addresses = |ips: &[&str]| ips.iter().map(|ip| address(ip, 0)).collect::<Vec<_>>();
-    let resolved = addresses(&["::1", "::2", "::1", "::3", "::4", FIRST, SECOND]);
-    let expected = addresses(&["::1", FIRST, "::2", SECOND, "::3", "::4"]);
+    let resolved = addresses(&["::1", "::2", "::1", "::3", "::4", FIRST_IP, SECOND_IP]);
+    let expected = addresses(&["::1", FIRST_IP, "::2", SECOND_IP, "::3", "::4"]);
     assert_eq!(interleave_families(&resolved), expected);
 }

@@ -134,7 +134,7 @@ impl Connection {
 
     /// Closes the session, which deletes its ephemeral znodes. Returns the id of that transaction.
     pub(super) async fn close_session(&mut self) -> io::Result<i64> {
-        self.send(&wire::close()).await?;
+        self.send(&wire::encode_close()).await?;
         loop {
             if let Ok(ServerMessage::Reply { xid: 0, zxid, .. }) =
                 wire::decode_message(self.read_frame().await?)
@@ -173,7 +173,7 @@ impl Connection {
             .exchange_token(&proof.token, xid)
             .await?
             .map_err(to_connect_error)?;
-        proof.check(&token).map_err(to_connect_error)
+        proof.verify_server_token(&token).map_err(to_connect_error)
     }
 
     /// Sends a SASL token and waits for the server's token.
@@ -182,7 +182,7 @@ impl Connection {
         token: &[u8],
         xid: &mut i32,
     ) -> io::Result<Result<Bytes, DigestError>> {
-        self.send(&wire::sasl(*xid, token)).await?;
+        self.send(&wire::encode_sasl(*xid, token)).await?;
         *xid = xid.checked_add(1).unwrap_or(1);
         loop {
             let received = wire::decode_message(self.read_frame().await?)

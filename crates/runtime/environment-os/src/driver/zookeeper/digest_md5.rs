@@ -43,8 +43,7 @@ pub(super) struct Challenge {
 /// The client's response token, and the `rspauth` value that the server must return.
 pub(super) struct Proof {
     pub(super) token: Vec<u8>,
-    // RENAME expected expected_rspauth
-    expected: String,
+    expected_rspauth: String,
 }
 
 impl Challenge {
@@ -112,20 +111,19 @@ impl Challenge {
         );
         Proof {
             token: token.into_bytes(),
-            expected: compute_digest(&format!(":{uri}")),
+            expected_rspauth: compute_digest(&format!(":{uri}")),
         }
     }
 }
 
 impl Proof {
     /// Verifies the server's final token.
-    // RENAME check verify_server_token
-    pub(super) fn check(&self, token: &[u8]) -> Result<(), DigestError> {
+    pub(super) fn verify_server_token(&self, token: &[u8]) -> Result<(), DigestError> {
         let text = String::from_utf8_lossy(token);
         let server_proof =
             parse_directives(&text).and_then(|mut directives| directives.remove("rspauth"));
         match server_proof {
-            Some(server_proof) if server_proof == self.expected => Ok(()),
+            Some(server_proof) if server_proof == self.expected_rspauth => Ok(()),
             _ => Err(DigestError::InvalidServerProof),
         }
     }
@@ -183,8 +181,7 @@ fn to_hex(bytes: &[u8]) -> String {
 mod tests {
     use super::*;
 
-    // RENAME login test_credentials
-    fn login(user: &str, password: &str) -> ZookeeperCredentials {
+    fn test_credentials(user: &str, password: &str) -> ZookeeperCredentials {
         ZookeeperCredentials {
             user: user.to_owned(),
             password: password.to_owned(),
@@ -196,17 +193,24 @@ mod tests {
         let challenge = br#"realm="elwood.innosoft.com",nonce="OA6MG9tEQGm2hh",qop="auth",algorithm=md5-sess,charset=utf-8"#;
         let challenge = Challenge::read(challenge).expect("a challenge");
         let uri = "imap/elwood.innosoft.com";
-        let proof = challenge.respond_with(&login("chris", "secret"), "OA6MHXh6VqTrRk", uri);
+        let proof =
+            challenge.respond_with(&test_credentials("chris", "secret"), "OA6MHXh6VqTrRk", uri);
         let token = String::from_utf8(proof.token.clone()).expect("text");
         assert!(
             token.contains("response=d388dad90d4bbd760a152321f2143af7"),
             "{token}"
         );
         let right = b"rspauth=ea40f60335c427b5527b84dbabcdfffd";
-        assert_eq!(proof.check(right), Ok(()));
+        assert_eq!(proof.verify_server_token(right), Ok(()));
         let wrong = b"rspauth=ea40f60335c427b5527b84dbabcdfffe";
-        assert_eq!(proof.check(wrong), Err(DigestError::InvalidServerProof));
-        assert_eq!(proof.check(b""), Err(DigestError::InvalidServerProof));
+        assert_eq!(
+            proof.verify_server_token(wrong),
+            Err(DigestError::InvalidServerProof)
+        );
+        assert_eq!(
+            proof.verify_server_token(b""),
+            Err(DigestError::InvalidServerProof)
+        );
     }
 
     #[test]
@@ -237,7 +241,9 @@ mod tests {
     #[test]
     fn special_characters_in_credentials_are_encoded() {
         let read = Challenge::read(b"nonce=n,algorithm=md5-sess").expect("a challenge");
-        let token = read.respond(&login("a\"b\\", "p"), &[7; 16]).token;
+        let token = read
+            .respond(&test_credentials("a\"b\\", "p"), &[7; 16])
+            .token;
         let token = String::from_utf8(token).expect("text");
         assert!(token.contains(r#"username="a\"b\\","#), "{token}");
         assert_eq!(encode_for_digest("\u{e4}"), [0xe4]);

@@ -36,8 +36,7 @@ struct OpenSession {
 /// Passes a node's operations to its session. Different threads may execute the node's outputs out
 /// of order, so operations are buffered and sent in the order of their consecutive IDs.
 pub(super) struct ZookeeperHandle {
-    // RENAME open session
-    open: Option<OpenSession>,
+    session: Option<OpenSession>,
     next_id: u64,
     out_of_order: BTreeMap<u64, Operation>,
 }
@@ -45,7 +44,7 @@ pub(super) struct ZookeeperHandle {
 impl Default for ZookeeperHandle {
     fn default() -> Self {
         Self {
-            open: None,
+            session: None,
             next_id: 1,
             out_of_order: BTreeMap::new(),
         }
@@ -54,7 +53,7 @@ impl Default for ZookeeperHandle {
 
 impl ZookeeperHandle {
     pub(super) fn close(&mut self) {
-        if let Some(open) = self.open.take() {
+        if let Some(open) = self.session.take() {
             let _ = open.commands.send(SessionCommand::Close);
         }
     }
@@ -68,7 +67,7 @@ impl ZookeeperHandle {
             let id = OperationId(self.next_id);
             self.next_id += 1;
             let sent = self
-                .open
+                .session
                 .as_ref()
                 .map(|open| open.commands.send(SessionCommand::Submit(id, operation)));
             if !matches!(sent, Some(Ok(()))) {
@@ -85,7 +84,7 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
         ZookeeperRequest::Open(number, settings) => {
             handle.close();
             let (sender, receiver) = mpsc::unbounded_channel();
-            handle.open = Some(OpenSession {
+            handle.session = Some(OpenSession {
                 number,
                 commands: sender,
             });
@@ -95,7 +94,7 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
         }
         ZookeeperRequest::Close(number) => {
             if handle
-                .open
+                .session
                 .as_ref()
                 .is_some_and(|open| open.number == number)
             {
@@ -112,7 +111,7 @@ pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: Zookeep
             runtime.spawn(async move {
                 for id in unsent {
                     let event = ZookeeperEvent::Done(id, Err(ZookeeperError::Expired));
-                    shared.on(node, Event::Zookeeper(event), None);
+                    shared.deliver_event(node, Event::Zookeeper(event), None);
                 }
             });
         }

@@ -102,7 +102,8 @@ impl Session {
     }
 
     fn deliver(&self, event: ZookeeperEvent) {
-        self.shared.on(self.node, Event::Zookeeper(event), None);
+        self.shared
+            .deliver_event(self.node, Event::Zookeeper(event), None);
     }
 
     fn report_state(&self, state: SessionState) {
@@ -380,7 +381,7 @@ impl Session {
                     }
                 }
                 () = sleep_until(next_ping) => {
-                    if let Err(error) = connection.send(&wire::ping()).await {
+                    if let Err(error) = connection.send(&wire::encode_ping()).await {
                         return ConnectionEnd::Lost(error);
                     }
                     sent = TokioInstant::now();
@@ -401,7 +402,7 @@ impl Session {
                     bytes.extend_from_slice(&wire::encode_request(
                         xid,
                         &operation,
-                        &self.settings.access,
+                        &self.settings.acl_policy,
                     ));
                     self.in_flight
                         .push_back(SentOperation { xid, id, operation });

@@ -18,10 +18,9 @@ use crate::OsClock;
 use crate::driver::{Driver, DriverSettings, HostedNodeSpec};
 
 /// A node that forwards session state changes to a channel.
-// RENAME Client SessionObserver
-struct Client(Mutex<Sender<SessionState>>);
+struct SessionObserver(Mutex<Sender<SessionState>>);
 
-impl Node for Client {
+impl Node for SessionObserver {
     fn handle(
         &self,
         _: Now,
@@ -54,7 +53,7 @@ fn open_session(
     let (sender, states) = channel();
     let hosted = HostedNodeSpec {
         name: "client",
-        node: Arc::new(Client(Mutex::new(sender))),
+        node: Arc::new(SessionObserver(Mutex::new(sender))),
         initial_outputs: Vec::new(),
         listeners: Vec::new(),
         uses_control_thread: true,

@@ -13,22 +13,20 @@ use tokio_rustls::client::TlsStream;
 use super::connection::ConnectError;
 use crate::text_file::read_text;
 
-// RENAME TRUSTSTORE TRUSTSTORE_SETTING
-const TRUSTSTORE: &str = "zookeeper.ssl.truststore.location";
-// RENAME KEYSTORE KEYSTORE_SETTING
-const KEYSTORE: &str = "zookeeper.ssl.keystore.location";
+const TRUSTSTORE_SETTING: &str = "zookeeper.ssl.truststore.location";
+const KEYSTORE_SETTING: &str = "zookeeper.ssl.keystore.location";
 
 /// Loads the files once for all connections of a session. An error names the setting and the
 /// remedy.
 pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String> {
-    let trusted = load_certificates(TRUSTSTORE, &tls.truststore_path)?;
+    let trusted = load_certificates(TRUSTSTORE_SETTING, &tls.truststore_path)?;
     let identity = match &tls.keystore_path {
         Some(path) => {
-            let text = read_pem(KEYSTORE, path)?;
+            let text = read_pem(KEYSTORE_SETTING, path)?;
             let read = tls::identity(text.as_bytes(), None, None);
-            Some(
-                read.map_err(|reason| describe_unusable_file(KEYSTORE, path, &reason.to_string()))?,
-            )
+            Some(read.map_err(|reason| {
+                describe_unusable_file(KEYSTORE_SETTING, path, &reason.to_string())
+            })?)
         }
         None => None,
     };
@@ -38,20 +36,20 @@ pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, 
         identity,
         verifies_host: tls.verifies_host,
         offered: EnabledProtocols {
-            tls_1_2: tls.allows_1_2,
-            tls_1_3: tls.allows_1_3,
+            tls_1_2: tls.allows_tls_1_2,
+            tls_1_3: tls.allows_tls_1_3,
             cipher_suites: Vec::new(),
         },
     });
-    config
-        .map(TlsConnector::from)
-        .map_err(|reason| format!("{TRUSTSTORE} and {KEYSTORE} cannot be used: {reason}"))
+    config.map(TlsConnector::from).map_err(|reason| {
+        format!("{TRUSTSTORE_SETTING} and {KEYSTORE_SETTING} cannot be used: {reason}")
+    })
 }
 
 fn describe_unusable_file(setting: &str, path: &Path, reason: &str) -> String {
     format!(
-        "{setting}={} cannot be used: {reason}. Name a PEM file: {TRUSTSTORE} needs the CA \
-         certificates of the servers, and {KEYSTORE} needs this node's certificate chain and its \
+        "{setting}={} cannot be used: {reason}. Name a PEM file: {TRUSTSTORE_SETTING} needs the CA \
+         certificates of the servers, and {KEYSTORE_SETTING} needs this node's certificate chain and its \
          unencrypted private key",
         path.display()
     )
@@ -85,7 +83,7 @@ fn classify_error(error: io::Error) -> ConnectError {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
     if let Some(tls::rustls::Error::InvalidCertificate(_)) = cause {
         return ConnectError::Rejected(format!(
-            "TLS: {error}. Check {TRUSTSTORE}. If the server's name in zookeeper.connect differs \
+            "TLS: {error}. Check {TRUSTSTORE_SETTING}. If the server's name in zookeeper.connect differs \
              from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
         ));
     }
@@ -104,8 +102,8 @@ mod tests {
             truststore_path: trust.to_owned(),
             keystore_path: identity.map(Path::to_owned),
             verifies_host: true,
-            allows_1_2: true,
-            allows_1_3: true,
+            allows_tls_1_2: true,
+            allows_tls_1_3: true,
         }
     }
 
@@ -127,7 +125,11 @@ mod tests {
             let reason = build_connector(&settings(path, None))
                 .err()
                 .expect("an error");
-            let parts = [TRUSTSTORE, path.to_str().expect("text"), "Name a PEM file"];
+            let parts = [
+                TRUSTSTORE_SETTING,
+                path.to_str().expect("text"),
+                "Name a PEM file",
+            ];
             assert!(parts.iter().all(|part| reason.contains(part)), "{reason}");
         }
         let reason = build_connector(&settings(&empty, Some(&missing))).err();
@@ -143,7 +145,7 @@ mod tests {
         let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.into_bytes(), marked.into_bytes(), utf16] {
             std::fs::write(&path, &bytes).expect("a file");
-            let loaded = load_certificates(TRUSTSTORE, &path).map(|loaded| loaded.len());
+            let loaded = load_certificates(TRUSTSTORE_SETTING, &path).map(|loaded| loaded.len());
             assert_eq!(loaded, Ok(2), "{:x?}", &bytes[..4]);
         }
     }

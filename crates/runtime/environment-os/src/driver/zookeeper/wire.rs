@@ -32,8 +32,7 @@ const CLOSE_XID: i32 = 0;
 
 /// ACL permission bits.
 const ALL_PERMISSIONS: i32 = 31;
-// RENAME READ READ_PERMISSION
-const READ: i32 = 1;
+const READ_PERMISSION: i32 = 1;
 /// The watcher type that matches every watch on a path.
 const ANY_WATCHER: i32 = 3;
 /// The error code for removing an unknown watch, such as one that was set on an earlier connection.
@@ -99,23 +98,21 @@ pub(super) fn encode_connect(credentials: &Credentials, timeout_ms: i32, last_zx
 /// Decodes the connect response into the session's credentials and timeout in milliseconds. Returns
 /// `None` if the session has expired.
 pub(super) fn read_connect(mut frame: Bytes) -> DecodeResult<Option<(Credentials, i32)>> {
-    let _version = i32(&mut frame)?;
-    let timeout_ms = i32(&mut frame)?;
-    let session = i64(&mut frame)?;
+    let _version = read_i32(&mut frame)?;
+    let timeout_ms = read_i32(&mut frame)?;
+    let session = read_i64(&mut frame)?;
     let password = read_buffer(&mut frame)?;
     Ok((timeout_ms > 0).then_some((Credentials { session, password }, timeout_ms)))
 }
 
-// RENAME ping encode_ping
-pub(super) fn ping() -> Bytes {
+pub(super) fn encode_ping() -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(PING_XID);
         buffer.put_i32(11);
     })
 }
 
-// RENAME sasl encode_sasl
-pub(super) fn sasl(xid: i32, token: &[u8]) -> Bytes {
+pub(super) fn encode_sasl(xid: i32, token: &[u8]) -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(xid);
         buffer.put_i32(SASL);
@@ -129,8 +126,7 @@ pub(super) fn read_sasl(mut body: Bytes) -> DecodeResult<Bytes> {
 }
 
 /// Encodes a request to close the session. It uses xid 0, which is never assigned to an operation.
-// RENAME close encode_close
-pub(super) fn close() -> Bytes {
+pub(super) fn encode_close() -> Bytes {
     encode_frame(|buffer| {
         buffer.put_i32(CLOSE_XID);
         buffer.put_i32(-11);
@@ -245,7 +241,7 @@ fn put_create(buffer: &mut BytesMut, path: &str, content: &[u8], acl: ZnodeAcl, 
         ZnodeAcl::WorldReadable => {
             buffer.put_i32(2);
             put_acl_entry(buffer, ALL_PERMISSIONS, "auth", "");
-            put_acl_entry(buffer, READ, "world", "anyone");
+            put_acl_entry(buffer, READ_PERMISSION, "world", "anyone");
         }
         ZnodeAcl::CreatorOnly => {
             buffer.put_i32(1);
@@ -261,24 +257,21 @@ fn put_acl_entry(buffer: &mut BytesMut, permissions: i32, scheme: &str, id: &str
     put_string(buffer, id);
 }
 
-// RENAME i32 read_i32
-fn i32(frame: &mut Bytes) -> DecodeResult<i32> {
+fn read_i32(frame: &mut Bytes) -> DecodeResult<i32> {
     match frame.remaining() {
         4.. => Ok(frame.get_i32()),
         _ => malformed("a frame ends within a number"),
     }
 }
 
-// RENAME i64 read_i64
-fn i64(frame: &mut Bytes) -> DecodeResult<i64> {
+fn read_i64(frame: &mut Bytes) -> DecodeResult<i64> {
     match frame.remaining() {
         8.. => Ok(frame.get_i64()),
         _ => malformed("a frame ends within a number"),
     }
 }
 
-// RENAME bool read_bool
-fn bool(frame: &mut Bytes) -> DecodeResult<bool> {
+fn read_bool(frame: &mut Bytes) -> DecodeResult<bool> {
     match frame.remaining() {
         1.. => Ok(frame.get_u8() != 0),
         _ => malformed("a frame ends within a boolean"),
@@ -286,7 +279,7 @@ fn bool(frame: &mut Bytes) -> DecodeResult<bool> {
 }
 
 fn read_buffer(frame: &mut Bytes) -> DecodeResult<Bytes> {
-    let length = i32(frame)?;
+    let length = read_i32(frame)?;
     match usize::try_from(length) {
         Ok(length) if length <= frame.remaining() => Ok(frame.split_to(length)),
         Ok(_) => malformed("a frame ends within a buffer"),
@@ -302,18 +295,19 @@ fn read_string(frame: &mut Bytes) -> DecodeResult<String> {
 }
 
 fn read_stat(frame: &mut Bytes) -> DecodeResult<Stat> {
-    let (created, modified) = (i64(frame)?, i64(frame)?);
-    let (_made_at, _changed_at) = (i64(frame)?, i64(frame)?);
-    let (version, _children_version, _access_version) = (i32(frame)?, i32(frame)?, i32(frame)?);
-    let owner = i64(frame)?;
-    let (_bytes, children) = (i32(frame)?, i32(frame)?);
-    let _children_modified = i64(frame)?;
+    let (created, modified) = (read_i64(frame)?, read_i64(frame)?);
+    let (_made_at, _changed_at) = (read_i64(frame)?, read_i64(frame)?);
+    let (version, _children_version, _access_version) =
+        (read_i32(frame)?, read_i32(frame)?, read_i32(frame)?);
+    let owner = read_i64(frame)?;
+    let (_bytes, children) = (read_i32(frame)?, read_i32(frame)?);
+    let _children_modified = read_i64(frame)?;
     Ok(Stat {
-        created,
-        modified,
+        created_zxid: created,
+        modified_zxid: modified,
         version,
-        owner,
-        children,
+        ephemeral_owner: owner,
+        child_count: children,
     })
 }
 
@@ -333,11 +327,15 @@ pub(super) enum ServerMessage {
 }
 
 pub(super) fn decode_message(mut frame: Bytes) -> DecodeResult<ServerMessage> {
-    let (xid, zxid, code) = (i32(&mut frame)?, i64(&mut frame)?, i32(&mut frame)?);
+    let (xid, zxid, code) = (
+        read_i32(&mut frame)?,
+        read_i64(&mut frame)?,
+        read_i32(&mut frame)?,
+    );
     match xid {
         PING_XID => Ok(ServerMessage::Pong),
         NOTIFICATION_XID => {
-            let (kind, _state) = (i32(&mut frame)?, i32(&mut frame)?);
+            let (kind, _state) = (read_i32(&mut frame)?, read_i32(&mut frame)?);
             let path = read_string(&mut frame)?;
             let change = match kind {
                 1 => Change::Created,
@@ -388,7 +386,7 @@ pub(super) fn decode_response(
             Ok(OperationResponse::Node(data, read_stat(&mut body)?))
         }
         Operation::Children(_) => {
-            let count = i32(&mut body)?;
+            let count = read_i32(&mut body)?;
             let mut names = Vec::new();
             for _ in 0..count {
                 names.push(read_string(&mut body)?);
@@ -409,7 +407,7 @@ fn decode_multi_response(
     let mut stats = Vec::new();
     let mut first_failure = None;
     loop {
-        let (kind, done, _code) = (i32(body)?, bool(body)?, i32(body)?);
+        let (kind, done, _code) = (read_i32(body)?, read_bool(body)?, read_i32(body)?);
         if done {
             break;
         }
@@ -422,7 +420,7 @@ fn decode_multi_response(
             SET_DATA => Some(read_stat(body)?),
             DELETE | CHECK => None,
             ERROR => {
-                let code = i32(body)?;
+                let code = read_i32(body)?;
                 // Changes before the failed one report no error, and later ones only report that
                 // they were skipped.
                 if code != 0 && first_failure.is_none() {

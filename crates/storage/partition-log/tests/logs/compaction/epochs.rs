@@ -20,7 +20,7 @@ fn log_with_three_epochs() -> CompactionFixture {
 }
 
 fn compacted(mut fixture: CompactionFixture) -> CompactionFixture {
-    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(fixture.records().keys().all(|offset| *offset > 40));
     fixture
 }

@@ -9,11 +9,9 @@ use types::Offset;
 use super::{CompactionFixture, OPTIONS, filled_log, latest_values, log_with_batches};
 use crate::support::{ROOT, log_path};
 
-// RENAME OUTPUT CLEANED_FILE
-const OUTPUT: &str = "00000000000000000000.log.cleaned";
+const CLEANED_FILE: &str = "00000000000000000000.log.cleaned";
 
-// RENAME begin start_cleaning
-pub(super) fn begin(fixture: &mut CompactionFixture) -> Cleaning {
+pub(super) fn start_cleaning(fixture: &mut CompactionFixture) -> Cleaning {
     let now = fixture.now;
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
     fixture
@@ -22,17 +20,21 @@ pub(super) fn begin(fixture: &mut CompactionFixture) -> Cleaning {
         .unwrap()
 }
 
-// RENAME step run_cleaning_step
-pub(super) fn step(fixture: &mut CompactionFixture, cleaning: &Cleaning) -> CleaningProgress {
+pub(super) fn run_cleaning_step(
+    fixture: &mut CompactionFixture,
+    cleaning: &Cleaning,
+) -> CleaningProgress {
     cleaning.run().unwrap();
     let now = fixture.now;
     fixture.log().continue_cleaning(cleaning, now).unwrap()
 }
 
-// RENAME finish finish_cleaning
-pub(super) fn finish(fixture: &mut CompactionFixture, cleaning: &Cleaning) -> CleaningProgress {
+pub(super) fn finish_cleaning(
+    fixture: &mut CompactionFixture,
+    cleaning: &Cleaning,
+) -> CleaningProgress {
     loop {
-        match step(fixture, cleaning) {
+        match run_cleaning_step(fixture, cleaning) {
             CleaningProgress::Continue(_) => {}
             end => return end,
         }
@@ -44,15 +46,15 @@ fn second_concurrent_cleaning_is_rejected() {
     let mut fixture = filled_log();
     let (now, before) = (fixture.now, fixture.records());
     let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
-    let first = begin(&mut fixture);
-    step(&mut fixture, &first);
+    let first = start_cleaning(&mut fixture);
+    run_cleaning_step(&mut fixture, &first);
     assert!(
         fixture
             .log()
             .begin_cleaning(&cleanable, &OPTIONS, now)
             .is_err()
     );
-    let end = finish(&mut fixture, &first);
+    let end = finish_cleaning(&mut fixture, &first);
     assert!(matches!(end, CleaningProgress::Done(_)), "{end:?}");
     assert!(latest_values(&fixture.records()) == latest_values(&before));
 }
@@ -60,8 +62,8 @@ fn second_concurrent_cleaning_is_rejected() {
 #[test]
 fn new_cleaning_can_start_after_previous_one_is_dropped() {
     let mut fixture = filled_log();
-    drop(begin(&mut fixture));
-    assert!(fixture.clean(i64::MAX, &OPTIONS).unwrap().is_some());
+    drop(start_cleaning(&mut fixture));
+    assert!(fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().is_some());
 }
 
 #[test]
@@ -69,17 +71,17 @@ fn segments_are_kept_if_cleaned_file_is_missing_or_truncated() {
     for is_missing in [true, false] {
         let mut fixture = filled_log();
         let (now, before) = (fixture.now, fixture.records());
-        let cleaning = begin(&mut fixture);
-        step(&mut fixture, &cleaning);
+        let cleaning = start_cleaning(&mut fixture);
+        run_cleaning_step(&mut fixture, &cleaning);
         cleaning.run().unwrap();
-        let output = log_path().join(OUTPUT);
+        let output = log_path().join(CLEANED_FILE);
         if is_missing {
             fixture.disk.disk.remove_file(&output).unwrap();
         } else {
             fixture.disk.disk.set_content(&output, Vec::new());
         }
         assert!(fixture.log().continue_cleaning(&cleaning, now).is_err());
-        assert!(fixture.records() == before && !fixture.has_leftovers());
+        assert!(fixture.records() == before && !fixture.has_leftover_files());
     }
 }
 
@@ -98,22 +100,25 @@ fn stale_cleaning_does_not_mark_replaced_log_as_clean() {
     ];
     let mut steps = 0;
     let mut counted = log_with_batches(20);
-    let cleaning = begin(&mut counted);
-    while matches!(step(&mut counted, &cleaning), CleaningProgress::Continue(_)) {
+    let cleaning = start_cleaning(&mut counted);
+    while matches!(
+        run_cleaning_step(&mut counted, &cleaning),
+        CleaningProgress::Continue(_)
+    ) {
         steps += 1;
     }
     for replace in replacements {
         let mut fixture = log_with_batches(20);
-        let cleaning = begin(&mut fixture);
+        let cleaning = start_cleaning(&mut fixture);
         for _ in 0..steps {
-            step(&mut fixture, &cleaning);
+            run_cleaning_step(&mut fixture, &cleaning);
         }
         replace(&mut fixture);
         fixture.append(&[(Some(1), Some("new".into()))]);
-        let end = step(&mut fixture, &cleaning);
+        let end = run_cleaning_step(&mut fixture, &cleaning);
         assert!(matches!(end, CleaningProgress::Abandoned(_)), "{end:?}");
         let root = Path::new(ROOT);
         let name = "cleaner-offset-checkpoint".to_owned();
-        assert!(!fixture.disk.disk.names(root).contains(&name));
+        assert!(!fixture.disk.disk.file_names(root).contains(&name));
     }
 }

@@ -64,7 +64,7 @@ fn repair_of_uncompacted_log_rejects_compacted_batches() {
 #[test]
 fn repair_of_compacted_log_rejects_uncompacted_batches() {
     let mut fixture = filled_log();
-    fixture.clean(i64::MAX, &OPTIONS).unwrap();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap();
     lose_tail(&mut fixture, 1);
     assert_rejected(&mut fixture, |from| read(&mut filled_log(), from));
 }

@@ -6,8 +6,8 @@ use partition_log::{CleaningProgress, LogConfig};
 use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
-use super::ownership::{begin, finish, step};
-use super::{CompactionFixture, DAY, OPTIONS, config, filled_log, latest_values};
+use super::ownership::{finish_cleaning, run_cleaning_step, start_cleaning};
+use super::{CompactionFixture, DAY_MS, OPTIONS, config, filled_log, latest_values};
 
 const HOUR: Duration = Duration::from_secs(3600);
 
@@ -20,10 +20,10 @@ fn retention_waits_for_cleaning() {
     };
     fixture.log().set_config(config.into());
     let (now, end) = (fixture.now, fixture.log().log_end_offset());
-    let cleaning = begin(&mut fixture);
-    step(&mut fixture, &cleaning);
+    let cleaning = start_cleaning(&mut fixture);
+    run_cleaning_step(&mut fixture, &cleaning);
     fixture.log().enforce_retention(end, now).unwrap();
-    let progress = finish(&mut fixture, &cleaning);
+    let progress = finish_cleaning(&mut fixture, &cleaning);
     assert!(
         matches!(progress, CleaningProgress::Done(_)),
         "{progress:?}"
@@ -36,11 +36,11 @@ fn retention_waits_for_cleaning() {
 fn cleaning_completes_while_log_start_advances() {
     let mut fixture = filled_log();
     let (now, before) = (fixture.now, fixture.records());
-    let cleaning = begin(&mut fixture);
-    step(&mut fixture, &cleaning);
+    let cleaning = start_cleaning(&mut fixture);
+    run_cleaning_step(&mut fixture, &cleaning);
     fixture.log().advance_log_start(Offset(150), now).unwrap();
     assert_eq!(fixture.log().log_start_offset(), Offset(150));
-    let progress = finish(&mut fixture, &cleaning);
+    let progress = finish_cleaning(&mut fixture, &cleaning);
     assert!(
         matches!(progress, CleaningProgress::Done(_)),
         "{progress:?}"
@@ -58,7 +58,7 @@ fn future_timestamp_does_not_prevent_compaction() {
         ..config()
     });
     let mut batch = BatchBuilder::new(Offset(0));
-    batch.append(Timestamp(4000 * DAY), Some(&[1]), Some(b"future"), &[]);
+    batch.append(Timestamp(4000 * DAY_MS), Some(&[1]), Some(b"future"), &[]);
     fixture.append_batch(&batch);
     for value in ["old", "new"] {
         fixture.append(&[(Some(1), Some(value.into()))]);
@@ -66,6 +66,6 @@ fn future_timestamp_does_not_prevent_compaction() {
     }
     fixture.flush();
     assert_eq!(fixture.log().segment_count(), 2);
-    fixture.clean(i64::MAX, &OPTIONS).unwrap().unwrap();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert_eq!(fixture.records().into_keys().collect::<Vec<_>>(), [1, 2]);
 }

@@ -5,7 +5,7 @@ use partition_log::CleaningProgress;
 use records::{Batch, BatchBuilder};
 use types::LeaderEpoch;
 
-use super::ownership::{begin, step};
+use super::ownership::{run_cleaning_step, start_cleaning};
 use super::{CompactionFixture, log_with_batches};
 
 fn append_after_a_gap(fixture: &mut CompactionFixture) {
@@ -20,17 +20,20 @@ fn append_after_a_gap(fixture: &mut CompactionFixture) {
 fn follower_append_does_not_wait_for_cleaner_checkpoint() {
     let mut steps = 0;
     let mut counted = log_with_batches(20);
-    let cleaning = begin(&mut counted);
-    while matches!(step(&mut counted, &cleaning), CleaningProgress::Continue(_)) {
+    let cleaning = start_cleaning(&mut counted);
+    while matches!(
+        run_cleaning_step(&mut counted, &cleaning),
+        CleaningProgress::Continue(_)
+    ) {
         steps += 1;
     }
     let mut fixture = log_with_batches(20);
-    let cleaning = begin(&mut fixture);
+    let cleaning = start_cleaning(&mut fixture);
     for _ in 0..steps {
-        step(&mut fixture, &cleaning);
+        run_cleaning_step(&mut fixture, &cleaning);
     }
     append_after_a_gap(&mut fixture);
-    let gate = fixture.disk.disk.gate.clone();
+    let gate = fixture.disk.disk.flush_gate.clone();
     gate.while_flush_blocked(
         || cleaning.run().unwrap(),
         |_| {

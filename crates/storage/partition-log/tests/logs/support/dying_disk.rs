@@ -12,13 +12,12 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 use crate::support::MemoryDisk;
 
 #[derive(Clone, Debug)]
-// RENAME DyingDisk CrashingDisk
-pub(crate) struct DyingDisk {
+pub(crate) struct CrashingDisk {
     pub(crate) disk: MemoryDisk,
     changes_left: Arc<AtomicU64>,
 }
 
-impl DyingDisk {
+impl CrashingDisk {
     pub(crate) fn new(disk: MemoryDisk) -> Self {
         let left = Arc::new(AtomicU64::new(u64::MAX));
         Self {
@@ -28,8 +27,7 @@ impl DyingDisk {
     }
 
     /// Allows `changes` more modifications before failing.
-    // RENAME die_after crash_after
-    pub(crate) fn die_after(&self, changes: u64) {
+    pub(crate) fn crash_after(&self, changes: u64) {
         self.changes_left.store(changes, Ordering::Relaxed);
     }
 
@@ -43,14 +41,14 @@ impl DyingDisk {
     }
 }
 
-impl Disk for DyingDisk {
+impl Disk for CrashingDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
         if matches!(mode, OpenMode::Create | OpenMode::Truncate) {
             self.count_change()?;
         }
         let file = self.disk.open(path, mode)?;
         let disk = self.clone();
-        Ok(Arc::new(DyingFile { file, disk }))
+        Ok(Arc::new(CrashingFile { file, disk }))
     }
 
     fn list(&self, path: &Path) -> io::Result<Vec<Entry>> {
@@ -100,13 +98,12 @@ impl Disk for DyingDisk {
 }
 
 #[derive(Debug)]
-// RENAME DyingFile CrashingFile
-struct DyingFile {
+struct CrashingFile {
     file: Arc<dyn File>,
-    disk: DyingDisk,
+    disk: CrashingDisk,
 }
 
-impl External for DyingFile {
+impl External for CrashingFile {
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()> {
         self.file.read_exact_at(buffer, position)
     }
@@ -116,7 +113,7 @@ impl External for DyingFile {
     }
 }
 
-impl File for DyingFile {
+impl File for CrashingFile {
     fn len(&self) -> io::Result<u64> {
         self.file.len()
     }

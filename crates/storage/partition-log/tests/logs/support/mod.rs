@@ -19,12 +19,10 @@ use std::sync::{Arc, Mutex};
 use codec::External;
 use environment::{Disk, DiskUsage, Entropy, Entry, File, OpenMode};
 
-// RENAME PAGE PAGE_BYTES
-const PAGE: usize = 512;
+const PAGE_BYTES: usize = 512;
 
 #[derive(Default)]
-// RENAME Content FileContent
-struct Content {
+struct FileContent {
     data: Vec<u8>,
     /// The content as of the last flush.
     flushed: Vec<u8>,
@@ -33,13 +31,11 @@ struct Content {
 }
 
 #[derive(Default)]
-// RENAME State DiskState
-struct State {
-    files: BTreeMap<PathBuf, Arc<Mutex<Content>>>,
+struct DiskState {
+    files: BTreeMap<PathBuf, Arc<Mutex<FileContent>>>,
     directories: BTreeSet<PathBuf>,
     locked: BTreeMap<PathBuf, Arc<AtomicBool>>,
-    // RENAME boot boot_id
-    boot: u64,
+    boot_id: u64,
 }
 
 /// Counts open files: each one holds a clone of the `Arc`.
@@ -49,23 +45,18 @@ struct Descriptors(Arc<()>);
 /// An in-memory disk. Clones share the same state.
 #[derive(Clone, Default)]
 pub struct MemoryDisk {
-    state: Arc<Mutex<State>>,
+    state: Arc<Mutex<DiskState>>,
     /// Remaining free bytes, if `is_space_limited` is set.
-    // RENAME space free_bytes
-    space: Arc<AtomicU64>,
-    // RENAME limited is_space_limited
-    limited: Arc<AtomicBool>,
-    // RENAME syncs sync_count
-    syncs: Arc<AtomicU64>,
+    free_bytes: Arc<AtomicU64>,
+    is_space_limited: Arc<AtomicBool>,
+    sync_count: Arc<AtomicU64>,
     /// Makes all files report that an earlier read has failed.
     pub has_read_failure: Arc<AtomicBool>,
     /// If this is `n > 0`, the `n`th read from now fails.
     pub reads_until_failure: Arc<AtomicU64>,
     /// Can block the flush of a directory.
-    // RENAME gate flush_gate
-    pub gate: Arc<flush_gate::FlushGate>,
-    // RENAME opens open_count
-    opens: Arc<AtomicU64>,
+    pub flush_gate: Arc<flush_gate::FlushGate>,
+    open_count: Arc<AtomicU64>,
     /// Maximum number of open files, or zero for no limit.
     descriptors_max: Arc<AtomicU64>,
     descriptors: Arc<Descriptors>,
@@ -116,7 +107,7 @@ impl MemoryDisk {
     /// the simulator tests their loss.
     pub fn crash_machine(&self, rng: &mut Rng) {
         let mut state = self.state.lock().unwrap();
-        state.boot += 1;
+        state.boot_id += 1;
         state.locked.clear();
         let files: Vec<_> = state.files.values().cloned().collect();
         for file in files {
@@ -134,8 +125,8 @@ impl MemoryDisk {
                 }
             };
             let mut surviving = vec![0; len];
-            for start in (0..len).step_by(PAGE) {
-                let end = (start + PAGE).min(len);
+            for start in (0..len).step_by(PAGE_BYTES) {
+                let end = (start + PAGE_BYTES).min(len);
                 let source = if rng.one_in(2) {
                     &content.data
                 } else {
@@ -156,23 +147,22 @@ impl MemoryDisk {
         self.state.lock().unwrap().locked.clear();
     }
 
-    // RENAME copy deep_copy
-    pub fn copy(&self) -> Self {
+    pub fn deep_copy(&self) -> Self {
         let state = self.state.lock().unwrap();
         let files = state.files.iter().map(|(path, content)| {
             let content = content.lock().unwrap();
-            let copy = Content {
+            let copy = FileContent {
                 data: content.data.clone(),
                 flushed: content.flushed.clone(),
                 reserved: content.reserved,
             };
             (path.clone(), Arc::new(Mutex::new(copy)))
         });
-        let copy = State {
+        let copy = DiskState {
             files: files.collect(),
             directories: state.directories.clone(),
             locked: BTreeMap::new(),
-            boot: state.boot,
+            boot_id: state.boot_id,
         };
         Self {
             state: Arc::new(Mutex::new(copy)),
@@ -181,15 +171,15 @@ impl MemoryDisk {
     }
 
     pub fn limit_space(&self, bytes: Option<u64>) {
-        self.limited.store(bytes.is_some(), Ordering::Relaxed);
-        self.space.store(bytes.unwrap_or(0), Ordering::Relaxed);
+        self.is_space_limited
+            .store(bytes.is_some(), Ordering::Relaxed);
+        self.free_bytes.store(bytes.unwrap_or(0), Ordering::Relaxed);
     }
 
     /// Returns the total bytes preallocated beyond the ends of all files.
-    // RENAME reserved reserved_bytes
-    pub fn reserved(&self) -> u64 {
+    pub fn reserved_bytes(&self) -> u64 {
         let state = self.state.lock().unwrap();
-        let preallocated = |content: &Arc<Mutex<Content>>| {
+        let preallocated = |content: &Arc<Mutex<FileContent>>| {
             let content = content.lock().unwrap();
             content.reserved.saturating_sub(content.data.len() as u64)
         };
@@ -216,7 +206,7 @@ impl MemoryDisk {
     /// Replaces a file's content, including for handles that are already open.
     pub fn set_content(&self, path: &Path, data: Vec<u8>) {
         let flushed = data.clone();
-        let content = Content {
+        let content = FileContent {
             data,
             flushed,
             reserved: 0,
@@ -231,8 +221,7 @@ impl MemoryDisk {
         }
     }
 
-    // RENAME names file_names
-    pub fn names(&self, directory: &Path) -> Vec<String> {
+    pub fn file_names(&self, directory: &Path) -> Vec<String> {
         self.list(directory)
             .unwrap()
             .into_iter()
@@ -241,20 +230,20 @@ impl MemoryDisk {
     }
 
     pub fn sync_count(&self) -> u64 {
-        self.syncs.load(Ordering::Relaxed)
+        self.sync_count.load(Ordering::Relaxed)
     }
 
     pub fn open_count(&self) -> u64 {
-        self.opens.load(Ordering::Relaxed)
+        self.open_count.load(Ordering::Relaxed)
     }
 
     fn take_space(&self, requested: usize) -> usize {
-        if !self.limited.load(Ordering::Relaxed) {
+        if !self.is_space_limited.load(Ordering::Relaxed) {
             return requested;
         }
-        let space = self.space.load(Ordering::Relaxed);
+        let space = self.free_bytes.load(Ordering::Relaxed);
         let granted = space.min(requested as u64);
-        self.space.store(space - granted, Ordering::Relaxed);
+        self.free_bytes.store(space - granted, Ordering::Relaxed);
         usize::try_from(granted).unwrap()
     }
 }
@@ -265,7 +254,7 @@ fn not_found(path: &Path) -> io::Error {
 
 impl Disk for MemoryDisk {
     fn open(&self, path: &Path, mode: OpenMode) -> io::Result<Arc<dyn File>> {
-        self.opens.fetch_add(1, Ordering::Relaxed);
+        self.open_count.fetch_add(1, Ordering::Relaxed);
         let open = Arc::strong_count(&self.descriptors.0) as u64;
         let limit = self.descriptors_max.load(Ordering::Relaxed);
         let is_full = limit > 0 && open > limit;
@@ -384,15 +373,15 @@ impl Disk for MemoryDisk {
     }
 
     fn sync_dir(&self, path: &Path) -> io::Result<()> {
-        self.gate.wait_if_armed(path);
-        self.syncs.fetch_add(1, Ordering::Relaxed);
+        self.flush_gate.wait_if_armed(path);
+        self.sync_count.fetch_add(1, Ordering::Relaxed);
         Ok(())
     }
 
     fn usage(&self, _: &Path) -> io::Result<DiskUsage> {
         const TOTAL: u64 = 1 << 40;
-        let available = match self.limited.load(Ordering::Relaxed) {
-            true => self.space.load(Ordering::Relaxed),
+        let available = match self.is_space_limited.load(Ordering::Relaxed) {
+            true => self.free_bytes.load(Ordering::Relaxed),
             false => TOTAL,
         };
         Ok(DiskUsage {
@@ -402,7 +391,7 @@ impl Disk for MemoryDisk {
     }
 
     fn boot_and_mount_id(&self, _: &Path) -> io::Result<String> {
-        Ok(format!("boot-{}", self.state.lock().unwrap().boot))
+        Ok(format!("boot-{}", self.state.lock().unwrap().boot_id))
     }
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
@@ -416,21 +405,20 @@ impl Disk for MemoryDisk {
         }
         let is_locked = Arc::new(AtomicBool::new(true));
         state.locked.insert(path.to_owned(), Arc::clone(&is_locked));
-        Ok(Box::new(Guard(is_locked)))
+        Ok(Box::new(LockGuard(is_locked)))
     }
 }
 
-// RENAME Guard LockGuard
-struct Guard(Arc<AtomicBool>);
+struct LockGuard(Arc<AtomicBool>);
 
-impl Drop for Guard {
+impl Drop for LockGuard {
     fn drop(&mut self) {
         self.0.store(false, Ordering::Relaxed);
     }
 }
 
 struct MemoryFile {
-    content: Arc<Mutex<Content>>,
+    content: Arc<Mutex<FileContent>>,
     disk: MemoryDisk,
     _descriptor: Arc<()>,
 }
@@ -498,7 +486,7 @@ impl File for MemoryFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        self.disk.syncs.fetch_add(1, Ordering::Relaxed);
+        self.disk.sync_count.fetch_add(1, Ordering::Relaxed);
         let mut content = self.content.lock().unwrap();
         content.flushed = content.data.clone();
         Ok(())
@@ -553,11 +541,10 @@ pub fn small_config() -> partition_log::LogConfig {
 
 impl Fixture {
     pub fn new(config: partition_log::LogConfig) -> Self {
-        Self::on(MemoryDisk::default(), config)
+        Self::with_disk(MemoryDisk::default(), config)
     }
 
-    // RENAME on with_disk
-    pub fn on(disk: MemoryDisk, config: partition_log::LogConfig) -> Self {
+    pub fn with_disk(disk: MemoryDisk, config: partition_log::LogConfig) -> Self {
         let now = types::Now {
             instant: types::Instant(1),
             wall: types::Timestamp(1_000_000),

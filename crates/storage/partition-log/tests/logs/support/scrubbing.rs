@@ -40,7 +40,7 @@ pub fn scrub(fixture: &mut Fixture, bytes: u64) -> (Vec<Range<Offset>>, u64) {
 }
 
 pub fn segment_bases(fixture: &Fixture) -> Vec<i64> {
-    let names = fixture.disk.names(&log_path());
+    let names = fixture.disk.file_names(&log_path());
     let bases = names.iter().filter_map(|name| name.strip_suffix(".log"));
     bases.map(|base| base.parse().unwrap()).collect()
 }

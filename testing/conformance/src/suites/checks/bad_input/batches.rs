@@ -17,29 +17,26 @@ use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
 
 const TOPIC: &str = "bad-input";
-// RENAME COMPACTED COMPACTED_TOPIC
-const COMPACTED: &str = "bad-input-compacted";
+const COMPACTED_TOPIC: &str = "bad-input-compacted";
 /// A Produce version with topic names, per-record errors and flexible encoding.
-// RENAME VERSION PRODUCE_VERSION
-const VERSION: i16 = 9;
+const PRODUCE_VERSION: i16 = 9;
 /// A Produce version without per-record errors or flexible encoding.
 const OLD_VERSION: i16 = 3;
 
 /// Destination and parameters of a produce request.
 #[derive(Clone)]
-// RENAME Target ProduceTarget
-struct Target {
+struct ProduceTarget {
     topic: &'static str,
     partition: i32,
     acks: i16,
     version: i16,
 }
 
-const DEFAULT_TARGET: Target = Target {
+const DEFAULT_TARGET: ProduceTarget = ProduceTarget {
     topic: TOPIC,
     partition: 0,
     acks: -1,
-    version: VERSION,
+    version: PRODUCE_VERSION,
 };
 
 /// Sends each case and records the error code in the response.
@@ -80,7 +77,10 @@ fn create_topics(broker: &Broker) -> Result<(), Failure> {
         value: Some(Text::from("compact")),
     };
     let request = CreateTopicsRequest {
-        topics: vec![topic(TOPIC, Vec::new()), topic(COMPACTED, vec![compact])],
+        topics: vec![
+            topic(TOPIC, Vec::new()),
+            topic(COMPACTED_TOPIC, vec![compact]),
+        ],
         timeout_ms: 10_000,
         validate_only: false,
     };
@@ -89,9 +89,9 @@ fn create_topics(broker: &Broker) -> Result<(), Failure> {
         return Err(format!("cannot create {}: {topic:?}", topic.name));
     }
     // Retry until the new partitions have a leader.
-    for topic in [TOPIC, COMPACTED] {
+    for topic in [TOPIC, COMPACTED_TOPIC] {
         broker.take_leadership(topic)?;
-        let target = Target {
+        let target = ProduceTarget {
             topic,
             ..DEFAULT_TARGET
         };
@@ -106,7 +106,11 @@ fn create_topics(broker: &Broker) -> Result<(), Failure> {
     Ok(())
 }
 
-fn produce(bootstrap: &str, target: &Target, batch: Option<Bytes>) -> Result<String, Failure> {
+fn produce(
+    bootstrap: &str,
+    target: &ProduceTarget,
+    batch: Option<Bytes>,
+) -> Result<String, Failure> {
     let partition = PartitionProduceData {
         index: target.partition,
         records: batch.map(Records::from),
@@ -161,8 +165,7 @@ fn uncompressed_batch() -> BatchBuilder {
 }
 
 /// Returns the batch with the bytes at `at` replaced and the CRC recomputed.
-// RENAME patched patch_batch
-fn patched(batch: &Bytes, at: usize, with: &[u8]) -> Bytes {
+fn patch_batch(batch: &Bytes, at: usize, with: &[u8]) -> Bytes {
     let mut bytes = batch.to_vec();
     bytes[at..at + with.len()].copy_from_slice(with);
     with_valid_crc(bytes)
@@ -184,10 +187,9 @@ fn with_body(codec: Compression, body: &[u8]) -> Bytes {
     with_valid_crc(bytes)
 }
 
-// RENAME Case ProduceCase
-type Case = (String, Target, Option<Bytes>);
+type ProduceCase = (String, ProduceTarget, Option<Bytes>);
 
-fn cases() -> Vec<Case> {
+fn cases() -> Vec<ProduceCase> {
     let mut cases = header_cases();
     cases.extend(length_cases());
     cases.extend(record_cases());
@@ -197,19 +199,19 @@ fn cases() -> Vec<Case> {
     cases
 }
 
-fn case(name: &str, batch: Bytes) -> Case {
+fn case(name: &str, batch: Bytes) -> ProduceCase {
     (name.to_owned(), DEFAULT_TARGET, Some(batch))
 }
 
-fn header_cases() -> Vec<Case> {
+fn header_cases() -> Vec<ProduceCase> {
     let good = uncompressed_batch().build();
     let mut wrong_crc = good.to_vec();
     wrong_crc[17] ^= 1;
-    let count = |count: i32| patched(&good, 57, &count.to_be_bytes());
-    let delta = |delta: i32| patched(&good, 23, &delta.to_be_bytes());
-    let attributes = |bits: i16| patched(&good, 21, &bits.to_be_bytes());
-    let magic = |magic: u8| patched(&good, 16, &[magic]);
-    let empty = patched(&count(0), 23, &(-1_i32).to_be_bytes());
+    let count = |count: i32| patch_batch(&good, 57, &count.to_be_bytes());
+    let delta = |delta: i32| patch_batch(&good, 23, &delta.to_be_bytes());
+    let attributes = |bits: i16| patch_batch(&good, 21, &bits.to_be_bytes());
+    let magic = |magic: u8| patch_batch(&good, 16, &[magic]);
+    let empty = patch_batch(&count(0), 23, &(-1_i32).to_be_bytes());
     vec![
         case("a good one", good.clone()),
         case("wrong checksum", wrong_crc.into()),
@@ -219,21 +221,21 @@ fn header_cases() -> Vec<Case> {
         case("a count of 2 billion", count(i32::MAX)),
         case(
             "one record more than there is",
-            patched(&count(4), 23, &3_i32.to_be_bytes()),
+            patch_batch(&count(4), 23, &3_i32.to_be_bytes()),
         ),
         case(
             "one record fewer than there is",
-            patched(&count(2), 23, &1_i32.to_be_bytes()),
+            patch_batch(&count(2), 23, &1_i32.to_be_bytes()),
         ),
         case("last offset delta too large", delta(9)),
         case("last offset delta negative", delta(-1)),
         case(
             "base offset not zero",
-            patched(&good, 0, &5_i64.to_be_bytes()),
+            patch_batch(&good, 0, &5_i64.to_be_bytes()),
         ),
         case(
             "base offset negative",
-            patched(&good, 0, &(-5_i64).to_be_bytes()),
+            patch_batch(&good, 0, &(-5_i64).to_be_bytes()),
         ),
         case("a control batch", attributes(0x20)),
         case("log append time", attributes(0x08)),
@@ -247,9 +249,9 @@ fn header_cases() -> Vec<Case> {
     ]
 }
 
-fn length_cases() -> Vec<Case> {
+fn length_cases() -> Vec<ProduceCase> {
     let good = uncompressed_batch().build();
-    let length = |length: i32| patched(&good, 8, &length.to_be_bytes());
+    let length = |length: i32| patch_batch(&good, 8, &length.to_be_bytes());
     let actual_length = i32::try_from(good.len() - 12).unwrap_or(0);
     vec![
         case("length one too long", length(actual_length + 1)),
@@ -274,18 +276,18 @@ fn length_cases() -> Vec<Case> {
         ("null records".to_owned(), DEFAULT_TARGET, None),
         case(
             "latest time that lies",
-            patched(&good, 35, &1_i64.to_be_bytes()),
+            patch_batch(&good, 35, &1_i64.to_be_bytes()),
         ),
     ]
 }
 
-fn record_cases() -> Vec<Case> {
+fn record_cases() -> Vec<ProduceCase> {
     let good = uncompressed_batch().build();
     // Record layout: length, attributes, timestamp delta, offset delta, key, value, headers. Here,
     // each field before the key takes one byte.
     let record = HEADER_LEN;
-    let offset = |delta: u8| patched(&good, record + 3, &[delta << 1]);
-    let byte = |at: usize, value: u8| patched(&good, record + at, &[value]);
+    let offset = |delta: u8| patch_batch(&good, record + 3, &[delta << 1]);
+    let byte = |at: usize, value: u8| patch_batch(&good, record + at, &[value]);
     let mut future = BatchBuilder::new(Offset(0));
     future.append(Timestamp(now().0 + 7_200_000), Some(b"k"), None, &[]);
     let mut large = BatchBuilder::new(Offset(0));
@@ -293,7 +295,7 @@ fn record_cases() -> Vec<Case> {
     let descending = {
         let second = record + usize::from(good[record] >> 1) + 1;
         let third = second + usize::from(good[second] >> 1) + 1;
-        patched(&patched(&good, record + 3, &[4]), third + 3, &[0])
+        patch_batch(&patch_batch(&good, record + 3, &[4]), third + 3, &[0])
     };
     vec![
         case("first offset delta not zero", offset(1)),
@@ -305,11 +307,11 @@ fn record_cases() -> Vec<Case> {
         case("record length negative", byte(0, 1)),
         case(
             "record length of 2 GiB",
-            patched(&good, record, &[0xfe, 0xff, 0xff, 0xff, 0x0f]),
+            patch_batch(&good, record, &[0xfe, 0xff, 0xff, 0xff, 0x0f]),
         ),
         case(
             "record length of seven bytes",
-            patched(&good, record, &[0xff; 6]),
+            patch_batch(&good, record, &[0xff; 6]),
         ),
         case("key length -5", byte(4, 9)),
         case("key length beyond the record", byte(4, 0x7e)),
@@ -318,8 +320,8 @@ fn record_cases() -> Vec<Case> {
         case("above max.message.bytes", large.build()),
         (
             "a record without a key in a compacted topic".to_owned(),
-            Target {
-                topic: COMPACTED,
+            ProduceTarget {
+                topic: COMPACTED_TOPIC,
                 ..DEFAULT_TARGET
             },
             {
@@ -332,7 +334,7 @@ fn record_cases() -> Vec<Case> {
     ]
 }
 
-fn codec_cases() -> Vec<Case> {
+fn codec_cases() -> Vec<ProduceCase> {
     let plain = uncompressed_batch().build().slice(HEADER_LEN..);
     let mut cases = Vec::new();
     for codec in [
@@ -377,7 +379,7 @@ fn codec_cases() -> Vec<Case> {
     cases
 }
 
-fn producer_cases() -> Vec<Case> {
+fn producer_cases() -> Vec<ProduceCase> {
     let from = |id: i64, epoch: i16, sequence: i32| {
         let mut batch =
             BatchBuilder::new(Offset(0)).producer(ProducerId(id), ProducerEpoch(epoch), sequence);
@@ -401,69 +403,69 @@ fn producer_cases() -> Vec<Case> {
     ]
 }
 
-fn request_cases() -> Vec<Case> {
+fn request_cases() -> Vec<ProduceCase> {
     let good = uncompressed_batch().build();
-    let to = |name: &str, target: Target| (name.to_owned(), target, Some(good.clone()));
+    let to = |name: &str, target: ProduceTarget| (name.to_owned(), target, Some(good.clone()));
     vec![
         to(
             "acks 2",
-            Target {
+            ProduceTarget {
                 acks: 2,
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "acks -2",
-            Target {
+            ProduceTarget {
                 acks: -2,
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "partition 99",
-            Target {
+            ProduceTarget {
                 partition: 99,
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "partition -1",
-            Target {
+            ProduceTarget {
                 partition: -1,
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "unknown topic",
-            Target {
+            ProduceTarget {
                 topic: "nobody-made-this",
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "bad topic name",
-            Target {
+            ProduceTarget {
                 topic: "not a name",
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "no topic name",
-            Target {
+            ProduceTarget {
                 topic: "",
                 ..DEFAULT_TARGET
             },
         ),
         to(
             "an old version",
-            Target {
+            ProduceTarget {
                 version: OLD_VERSION,
                 ..DEFAULT_TARGET
             },
         ),
         (
             "zstd in an old version".to_owned(),
-            Target {
+            ProduceTarget {
                 version: OLD_VERSION,
                 ..DEFAULT_TARGET
             },
@@ -491,7 +493,7 @@ pub(super) fn write_canary(broker: &Broker) -> Result<(), Failure> {
     };
     Connection::open(bootstrap)?.call(5, &request)?;
     broker.take_leadership(CANARY_TOPIC)?;
-    let target = Target {
+    let target = ProduceTarget {
         topic: CANARY_TOPIC,
         ..DEFAULT_TARGET
     };

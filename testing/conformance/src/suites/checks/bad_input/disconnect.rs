@@ -17,8 +17,7 @@ use crate::harness::brokers::Broker;
 const CLIENTS: usize = 40;
 /// Number of unrelated files that the broker may open during the check.
 const SPARE_FILES: usize = 5;
-// RENAME WAIT_MS FETCH_MAX_WAIT_MS
-const WAIT_MS: i32 = 600_000;
+const FETCH_MAX_WAIT_MS: i32 = 600_000;
 /// Time within which the broker must close the sockets.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -61,7 +60,7 @@ fn long_poll_request() -> FetchRequest {
         ..FetchTopic::default()
     };
     FetchRequest {
-        max_wait_ms: WAIT_MS,
+        max_wait_ms: FETCH_MAX_WAIT_MS,
         min_bytes: 1 << 20,
         max_bytes: 1 << 20,
         session_epoch: -1,

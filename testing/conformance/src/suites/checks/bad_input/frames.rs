@@ -21,8 +21,7 @@ pub(super) fn run_cases(bootstrap: &str) -> Responses {
     cases.iter().map(run_case).collect()
 }
 
-// RENAME framed with_length_prefix
-fn framed(body: &[u8]) -> Vec<u8> {
+fn with_length_prefix(body: &[u8]) -> Vec<u8> {
     let mut bytes = u32::try_from(body.len())
         .unwrap_or(0)
         .to_be_bytes()
@@ -32,18 +31,17 @@ fn framed(body: &[u8]) -> Vec<u8> {
 }
 
 /// Returns a frame with a version 1 request header and `body`.
-// RENAME request request_frame
-fn request(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
+fn request_frame(key: i16, version: i16, body: &[u8]) -> Vec<u8> {
     let mut bytes = key.to_be_bytes().to_vec();
     bytes.extend_from_slice(&version.to_be_bytes());
     bytes.extend_from_slice(&7_i32.to_be_bytes());
     bytes.extend_from_slice(&[0, 1, b'x']);
     bytes.extend_from_slice(body);
-    framed(&bytes)
+    with_length_prefix(&bytes)
 }
 
 fn cases() -> Vec<(&'static str, Vec<u8>)> {
-    let metadata = request(3, 1, &[0xff, 0xff, 0xff, 0xff]);
+    let metadata = request_frame(3, 1, &[0xff, 0xff, 0xff, 0xff]);
     let length = |length: i32| {
         let mut bytes = metadata.clone();
         bytes[..4].copy_from_slice(&length.to_be_bytes());
@@ -57,37 +55,49 @@ fn cases() -> Vec<(&'static str, Vec<u8>)> {
         ("length above socket.request.max.bytes", length(104_857_601)),
         ("cut short", metadata[..metadata.len() - 3].to_vec()),
         ("cut short in the length", vec![0, 0]),
-        ("three bytes", framed(&[0, 3, 0])),
-        ("an unknown key", request(9999, 0, &[])),
-        ("a negative key", request(-1, 0, &[])),
-        ("a removed key", request(4, 0, &[])),
-        ("an unknown version of Metadata", request(3, 99, &[])),
-        ("a negative version of Metadata", request(3, -1, &[])),
+        ("three bytes", with_length_prefix(&[0, 3, 0])),
+        ("an unknown key", request_frame(9999, 0, &[])),
+        ("a negative key", request_frame(-1, 0, &[])),
+        ("a removed key", request_frame(4, 0, &[])),
+        ("an unknown version of Metadata", request_frame(3, 99, &[])),
+        ("a negative version of Metadata", request_frame(3, -1, &[])),
         (
             "an unknown version of ApiVersions",
-            request(18, 99, &[0, 2, b'x', 2, b'1', 0]),
+            request_frame(18, 99, &[0, 2, b'x', 2, b'1', 0]),
         ),
-        ("a negative version of ApiVersions", request(18, -1, &[])),
-        ("Produce 0", request(0, 0, &[0, 1, 0, 0, 0, 0, 0, 0, 0, 0])),
-        ("Produce 2", request(0, 2, &[0, 1, 0, 0, 0, 0, 0, 0, 0, 0])),
-        ("Fetch 3", request(1, 3, &[0; 30])),
-        ("no body", request(3, 1, &[])),
+        (
+            "a negative version of ApiVersions",
+            request_frame(18, -1, &[]),
+        ),
+        (
+            "Produce 0",
+            request_frame(0, 0, &[0, 1, 0, 0, 0, 0, 0, 0, 0, 0]),
+        ),
+        (
+            "Produce 2",
+            request_frame(0, 2, &[0, 1, 0, 0, 0, 0, 0, 0, 0, 0]),
+        ),
+        ("Fetch 3", request_frame(1, 3, &[0; 30])),
+        ("no body", request_frame(3, 1, &[])),
         (
             "bytes after the body",
-            request(3, 1, &[0xff, 0xff, 0xff, 0xff, 1, 2, 3]),
+            request_frame(3, 1, &[0xff, 0xff, 0xff, 0xff, 1, 2, 3]),
         ),
-        ("a negative count", request(3, 1, &[0xff, 0xff, 0xff, 0xf0])),
+        (
+            "a negative count",
+            request_frame(3, 1, &[0xff, 0xff, 0xff, 0xf0]),
+        ),
         (
             "a count of 2 billion",
-            request(3, 1, &[0x7f, 0xff, 0xff, 0xff]),
+            request_frame(3, 1, &[0x7f, 0xff, 0xff, 0xff]),
         ),
         (
             "a negative text length",
-            request(3, 1, &[0, 0, 0, 1, 0xff, 0xf0]),
+            request_frame(3, 1, &[0, 0, 0, 1, 0xff, 0xf0]),
         ),
         (
             "a client id that is no UTF-8",
-            framed(&[0, 3, 0, 1, 0, 0, 0, 7, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff]),
+            with_length_prefix(&[0, 3, 0, 1, 0, 0, 0, 7, 0, 1, 0xff, 0xff, 0xff, 0xff, 0xff]),
         ),
     ]
 }

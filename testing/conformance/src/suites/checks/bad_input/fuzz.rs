@@ -21,8 +21,7 @@ use super::batches;
 const EXCLUDED_API: ApiKey = ApiKey::UnregisterBroker;
 /// Number of corrupted requests per API key and version.
 const REQUESTS_PER_VERSION: usize = 200;
-// RENAME GROWTH_KIB_MAX MAX_MEMORY_GROWTH_KIB
-const GROWTH_KIB_MAX: u64 = 64 << 10;
+const MAX_MEMORY_GROWTH_KIB: u64 = 64 << 10;
 /// Response timeout. The client abandons a request that the broker delays, and reconnects.
 const RESPONSE_TIMEOUT: Duration = Duration::from_millis(20);
 
@@ -74,21 +73,20 @@ pub(super) fn run(broker: &mut Broker) -> Result<(), Failure> {
         before.get_or_insert(now);
     }
     let grown = resident_kib(process)?.saturating_sub(before.unwrap_or(0));
-    if grown > GROWTH_KIB_MAX {
+    if grown > MAX_MEMORY_GROWTH_KIB {
         return Err(format!("the process grew by {grown} KiB"));
     }
     batches::verify_canary(&bootstrap)
 }
 
 /// Request bodies by message name and version.
-// RENAME Seeds SeedCorpus
-type Seeds = BTreeMap<(String, i16), Vec<Vec<u8>>>;
+type SeedCorpus = BTreeMap<(String, i16), Vec<Vec<u8>>>;
 
 /// Loads the seed corpus from the golden bytes written by Kafka's serializers.
-fn load_seed_corpus() -> Result<Seeds, Failure> {
+fn load_seed_corpus() -> Result<SeedCorpus, Failure> {
     let path = root().join("crates/formats/protocol/tests/golden.txt");
     let text = fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let mut seeds = Seeds::new();
+    let mut seeds = SeedCorpus::new();
     for line in text.lines() {
         let mut words = line.split(' ');
         let (Some(name), Some(version), Some(hex)) = (words.next(), words.next(), words.next())
@@ -137,7 +135,7 @@ fn fuzz_version(
     for attempt in 0..REQUESTS_PER_VERSION {
         let mut body = bodies[attempt % bodies.len()].clone();
         corrupt(random, &mut body);
-        let frame = framed(key, version, &body);
+        let frame = request_frame(key, version, &body);
         let responded = stream.write_all(&frame).is_ok() && discard_response(&mut stream);
         if !responded {
             stream = connect()?;
@@ -146,8 +144,7 @@ fn fuzz_version(
     Ok(())
 }
 
-// RENAME framed request_frame
-fn framed(key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {
+fn request_frame(key: ApiKey, version: i16, body: &[u8]) -> Vec<u8> {
     let mut frame = vec![0; 4];
     frame.extend_from_slice(&key.code().to_be_bytes());
     frame.extend_from_slice(&version.to_be_bytes());

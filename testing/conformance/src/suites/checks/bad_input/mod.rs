@@ -30,8 +30,8 @@ type Responses = Vec<(String, String)>;
 
 /// Runs all cases. The fuzzing and disconnect checks run only against Highwater.
 pub(super) fn suite(broker: &mut Broker) -> Vec<Outcome> {
-    let mut outcomes =
-        compare(broker).unwrap_or_else(|reason| vec![Outcome::of::<()>("bad input", Err(reason))]);
+    let mut outcomes = compare_with_golden(broker)
+        .unwrap_or_else(|reason| vec![Outcome::of::<()>("bad input", Err(reason))]);
     if broker.kind().is_highwater() {
         outcomes.push(Outcome::of(
             "bad input: damaged requests harm nothing",
@@ -75,8 +75,7 @@ fn update_golden(responses: &Responses, is_multi_broker: bool) -> Result<(), Fai
     fs::write(golden_path(name), lines).map_err(|error| error.to_string())
 }
 
-// RENAME compare compare_with_golden
-fn compare(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
+fn compare_with_golden(broker: &Broker) -> Result<Vec<Outcome>, Failure> {
     let mut responses = frames::run_cases(&broker.bootstrap());
     responses.extend(batches::run_cases(broker)?);
     responses.extend(requests::run_cases(broker)?);

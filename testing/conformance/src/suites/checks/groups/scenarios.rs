@@ -30,7 +30,7 @@ impl Fixture {
     {
         let response = self.connection.call(version, request)?;
         self.transcript
-            .note(&format!("{} v{version} {case}", R::KEY.name()), &response);
+            .record_response(&format!("{} v{version} {case}", R::KEY.name()), &response);
         Ok(response)
     }
 
@@ -86,7 +86,7 @@ pub(super) fn missing_groups(fixture: &mut Fixture) -> Result<(), Failure> {
                 .iter()
                 .map(|coordinator| coordinator.error_code)
                 .collect();
-            fixture.transcript.note(
+            fixture.transcript.record_response(
                 &format!("coordinator of kind {key_type} v{version}"),
                 &codes,
             );
@@ -130,8 +130,7 @@ pub(super) fn missing_groups(fixture: &mut Fixture) -> Result<(), Failure> {
 }
 
 /// Commits and fetches offsets of groups without members.
-// RENAME offsets offsets_without_members
-pub(super) fn offsets(fixture: &mut Fixture) -> Result<(), Failure> {
+pub(super) fn offsets_without_members(fixture: &mut Fixture) -> Result<(), Failure> {
     let (topic, none) = (Some(fixture.topic_id), None);
     let large = "x".repeat(5000);
     for version in 2..=10 {
@@ -467,7 +466,7 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
             joined.members.len(),
             joined.leader == joined.member_id,
         );
-        fixture.transcript.note(label, &summary);
+        fixture.transcript.record_response(label, &summary);
     }
     other.send(5, &sync(5, group, &b, 2, &[]))?;
     sleep(Duration::from_millis(300));
@@ -477,7 +476,7 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
         &sync(5, group, &a, 2, &[(&a, "one"), (&b, "two")]),
     )?;
     let synced = other.receive::<SyncGroupRequest>(5)?;
-    fixture.transcript.note("follower", &synced);
+    fixture.transcript.record_response("follower", &synced);
     fixture.record("a follower unchanged", 9, &join(group, &b))?;
     fixture.record("the follower leaves", 5, &leave(5, group, &[(&b, None)]))?;
     fixture.record("alone again", 9, &join(group, &a))?;
@@ -488,8 +487,7 @@ pub(super) fn rebalance(fixture: &mut Fixture) -> Result<(), Failure> {
 }
 
 /// Lists and deletes the groups left by the earlier scenarios.
-// RENAME deletion list_and_delete_groups
-pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
+pub(super) fn list_and_delete_groups(fixture: &mut Fixture) -> Result<(), Failure> {
     for version in 0..=5 {
         let mut list = fixture
             .connection
@@ -499,7 +497,9 @@ pub(super) fn deletion(fixture: &mut Fixture) -> Result<(), Failure> {
         });
         list.groups
             .sort_by(|a, b| a.group_id.as_str().cmp(b.group_id.as_str()));
-        fixture.transcript.note(&format!("list v{version}"), &list);
+        fixture
+            .transcript
+            .record_response(&format!("list v{version}"), &list);
     }
     for (state, kind) in [("stable", ""), ("", "consumer"), ("", "what")] {
         let filter = |value: &str| {

@@ -108,15 +108,15 @@ const BROKER_CONFIGS: [ConfigValues; 24] = [
 /// Picks a config and a value, which is usually valid.
 fn random_config(random: &mut Random, configs: &[ConfigValues]) -> ConfigEntry {
     let (name, good, bad) = random.choose(configs);
-    let value = match good.is_empty() || random.percent(6) {
+    let value = match good.is_empty() || random.chance_percent(6) {
         true => random.choose(bad),
         false => random.choose(good),
     };
-    (name, (!random.percent(2)).then_some(value))
+    (name, (!random.chance_percent(2)).then_some(value))
 }
 
 pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
-    let count = if random.percent(25) {
+    let count = if random.chance_percent(25) {
         1 + random.below(2)
     } else {
         0
@@ -132,7 +132,7 @@ pub(super) fn create_topic(random: &mut Random, topic: u8) -> RequestSpec {
         replicas: random.choose_mostly(&[1, -1], &[0, 9]),
         assignments: Vec::new(),
         settings,
-        validate_only: random.percent(3),
+        validate_only: random.chance_percent(3),
     }
 }
 
@@ -144,13 +144,13 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
         }
         1 => RequestSpec::DeleteTopics {
             topics: random_topics(random),
-            by_id: random.percent(50),
+            by_id: random.chance_percent(50),
         },
         2 | 3 => RequestSpec::CreatePartitions {
             topic: random_topic(random),
             count: random.choose_mostly(&[2, 3, 4], &[0, -1, 1]),
             assignments: Vec::new(),
-            validate_only: random.percent(10),
+            validate_only: random.chance_percent(10),
         },
         4..14 => read_only_request(random),
         14..19 => {
@@ -161,7 +161,7 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
             });
             RequestSpec::IncrementalAlterConfigs {
                 resources: resource.collect(),
-                validate_only: random.percent(10),
+                validate_only: random.chance_percent(10),
             }
         }
         _ => {
@@ -172,7 +172,7 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
             });
             RequestSpec::AlterConfigs {
                 resources: resource.collect(),
-                validate_only: random.percent(10),
+                validate_only: random.chance_percent(10),
             }
         }
     }
@@ -181,18 +181,18 @@ pub(super) fn request(random: &mut Random) -> RequestSpec {
 pub(super) fn read_only_request(random: &mut Random) -> RequestSpec {
     match random.below(10) {
         0..4 => RequestSpec::Metadata {
-            topics: (!random.percent(20)).then(|| random_topics(random)),
-            by_id: random.percent(40),
-            operations: random.percent(30),
+            topics: (!random.chance_percent(20)).then(|| random_topics(random)),
+            by_id: random.chance_percent(40),
+            operations: random.chance_percent(30),
         },
         4 => RequestSpec::DescribePartitions {
             topics: random_topics(random),
             limit: random.choose_mostly(&[2000, 1, 2], &[0, -1]),
-            cursor: random.percent(30).then(|| random_partition(random)),
+            cursor: random.chance_percent(30).then(|| random_partition(random)),
         },
-        5 if random.percent(20) => RequestSpec::ApiVersions,
+        5 if random.chance_percent(20) => RequestSpec::ApiVersions,
         5 => RequestSpec::DescribeCluster {
-            operations: random.percent(50),
+            operations: random.chance_percent(50),
         },
         _ => describe_configs(random),
     }
@@ -239,14 +239,14 @@ fn random_change(random: &mut Random, settings: &[ConfigValues]) -> ConfigChange
 
 fn describe_configs(random: &mut Random) -> RequestSpec {
     let (resource, settings) = random_resource(random);
-    let names = random.percent(80).then(|| {
+    let names = random.chance_percent(80).then(|| {
         let names = (0..=random.below(3)).map(|_| random.choose(settings).0);
         names.collect()
     });
     RequestSpec::DescribeConfigs {
         resource,
         names,
-        synonyms: random.percent(60),
-        documentation: random.percent(10),
+        synonyms: random.chance_percent(60),
+        documentation: random.chance_percent(10),
     }
 }

@@ -10,15 +10,15 @@ const RESOURCE_TYPES: [i8; 6] = [2, 4, 8, 16, 32, 99];
 /// to does not exist.
 pub(super) fn request(random: &mut Random) -> BrokerRequest {
     match random.below(16) {
-        0..5 => {
-            BrokerRequest::DescribeLogDirs((!random.percent(20)).then(|| random_partitions(random)))
-        }
+        0..5 => BrokerRequest::DescribeLogDirs(
+            (!random.chance_percent(20)).then(|| random_partitions(random)),
+        ),
         5 | 6 => BrokerRequest::AlterLogDirs(random_partitions(random)),
         7 => BrokerRequest::DescribeQuorum(
             random.choose_mostly(&["__cluster_metadata"], &["marker", ""]),
             random.choose_mostly(&[0], &[1]),
         ),
-        8 if random.percent(50) => BrokerRequest::Unregister(random.choose(&[77, -1])),
+        8 if random.chance_percent(50) => BrokerRequest::Unregister(random.choose(&[77, -1])),
         8 => {
             let (feature, level) = random.choose(&[("marker", 1), ("metadata.version", 99)]);
             BrokerRequest::UpdateFeature(feature, level)

@@ -22,14 +22,14 @@ fn random_member(random: &mut Random) -> MemberRef {
 }
 
 fn random_groups(random: &mut Random) -> Vec<u8> {
-    match random.percent(20) {
+    match random.chance_percent(20) {
         true => vec![0, 1],
         false => vec![random_number(random, 3)],
     }
 }
 
 pub(super) fn join(random: &mut Random) -> Join {
-    let expires = random.percent(5);
+    let expires = random.chance_percent(5);
     let member = random_member(random);
     Join {
         member,
@@ -62,7 +62,7 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
                 index: (member.index + 1) % 4,
                 ..member
             };
-            GroupRequest::Leave(match random.percent(20) {
+            GroupRequest::Leave(match random.chance_percent(20) {
                 true => vec![member, other],
                 false => vec![member],
             })
@@ -90,7 +90,7 @@ pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
         0 => GroupRequest::FindCoordinator(random_groups(random)),
         1 => GroupRequest::Describe {
             groups: random_groups(random),
-            operations: random.percent(30),
+            operations: random.chance_percent(30),
         },
         2 => GroupRequest::List(random.choose(&[
             vec![],
@@ -100,7 +100,7 @@ pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
         ])),
         _ => GroupRequest::FetchOffsets {
             group: random_number(random, 3),
-            partitions: random.percent(60).then(|| random_partitions(random)),
+            partitions: random.chance_percent(60).then(|| random_partitions(random)),
         },
     }
 }

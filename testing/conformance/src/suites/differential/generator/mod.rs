@@ -14,7 +14,7 @@ use kafka_protocol::messages::ApiKey;
 
 use super::Topology;
 use super::batch::{BatchSpec, Codec, Defect, LIBRARIES, RecordSpec};
-use super::context::{INVALID_TOPIC, MISSING_TOPIC, NAMELESS_TOPIC, TOPICS};
+use super::context::{EMPTY_NAME_TOPIC, INVALID_TOPIC, MISSING_TOPIC, TOPIC_COUNT};
 use super::random::Random;
 use super::spec::{
     Corruption, FetchSpec, PartitionRef, ProduceSpec, RequestSpec, Sequence, Session, Step,
@@ -26,13 +26,12 @@ const CLIENTS: usize = 3;
 
 /// Returns the sequence for `seed`. Multi-broker topologies get explicit replica assignments and
 /// requests about replicas.
-// RENAME sequence generate_sequence
-pub(crate) fn sequence(seed: u64, topology: Topology) -> Vec<Step> {
+pub(crate) fn generate_sequence(seed: u64, topology: Topology) -> Vec<Step> {
     let mut random = Random::new(seed);
-    let mut steps: Vec<Step> = (0..TOPICS)
+    let mut steps: Vec<Step> = (0..TOPIC_COUNT)
         .map(|topic| {
             let spec = admin::create_topic(&mut random, topic);
-            send(&mut random, topology, spec)
+            random_send_step(&mut random, topology, spec)
         })
         .collect();
     while steps.len() < MIN_STEPS {
@@ -47,13 +46,13 @@ pub(crate) fn sequence(seed: u64, topology: Topology) -> Vec<Step> {
             }
             _ => {
                 let spec = any_request(&mut random);
-                steps.push(send(&mut random, topology, spec));
+                steps.push(random_send_step(&mut random, topology, spec));
             }
         }
     }
     keep_session_versions(&mut steps);
     // Compaction is slow, so only a few sequences include it.
-    if random.percent(10) {
+    if random.chance_percent(10) {
         steps.push(Step::Compact(random.next()));
     }
     steps
@@ -78,7 +77,7 @@ fn keep_session_versions(steps: &mut [Step]) {
 
 /// Returns the API keys that generated sequences cover.
 pub(crate) fn covered_api_keys() -> BTreeSet<i16> {
-    let steps = (0..2000).flat_map(|seed| sequence(seed, alternating_topology(seed)));
+    let steps = (0..2000).flat_map(|seed| generate_sequence(seed, alternating_topology(seed)));
     let specs = steps.filter_map(|step| step.spec().map(|request_spec| request_spec.key() as i16));
     let members = [ApiKey::JoinGroup, ApiKey::SyncGroup].map(|key| key as i16);
     specs.chain(members).collect()
@@ -92,8 +91,7 @@ fn alternating_topology(seed: u64) -> Topology {
 }
 
 /// Returns a step in which a random client sends the request to a random broker.
-// RENAME send random_send_step
-fn send(random: &mut Random, topology: Topology, spec: RequestSpec) -> Step {
+fn random_send_step(random: &mut Random, topology: Topology, spec: RequestSpec) -> Step {
     let client = u8::try_from(random.below(CLIENTS)).unwrap_or(0);
     let spec = adapt_to_topology(random, topology, spec);
     let broker = random_broker(random, std::slice::from_ref(&spec));
@@ -135,7 +133,7 @@ fn random_broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
 
 fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usize)) -> Step {
     let version = match (&spec, client) {
-        _ if random.percent(5) => random_version(random, spec.key()),
+        _ if random.chance_percent(5) => random_version(random, spec.key()),
         // A fetch session uses either topic names or topic IDs, depending on the version that
         // created it.
         (RequestSpec::Fetch { .. }, 0) => random.version(4, 12),
@@ -233,7 +231,7 @@ fn any_request(random: &mut Random) -> RequestSpec {
         ),
         14 => RequestSpec::InitProducer {
             producer: u8::try_from(random.below(2)).unwrap_or(0),
-            bump_epoch: random.percent(50),
+            bump_epoch: random.chance_percent(50),
         },
         15 => match random.below(7) {
             0 => RequestSpec::DescribeProducers(random_partitions(random)),
@@ -261,7 +259,7 @@ fn offset_for_leader_epoch(random: &mut Random) -> RequestSpec {
 fn random_topic(random: &mut Random) -> u8 {
     random.choose_mostly(
         &[0, 0, 1, 2],
-        &[MISSING_TOPIC, INVALID_TOPIC, NAMELESS_TOPIC],
+        &[MISSING_TOPIC, INVALID_TOPIC, EMPTY_NAME_TOPIC],
     )
 }
 
@@ -288,7 +286,7 @@ fn produce(random: &mut Random) -> RequestSpec {
         .map(|partition| ProduceSpec {
             partition,
             batch: random_batch(random),
-            producer: random.percent(40).then(|| {
+            producer: random.chance_percent(40).then(|| {
                 let sequence = random.choose_mostly(
                     &[Sequence::Next],
                     &[Sequence::Delta(1), Sequence::Delta(-1), Sequence::Delta(-2)],
@@ -303,7 +301,7 @@ fn produce(random: &mut Random) -> RequestSpec {
 }
 
 fn random_batch(random: &mut Random) -> BatchSpec {
-    let codec = match random.percent(15) {
+    let codec = match random.chance_percent(15) {
         true => Codec::WrittenBy(
             random.choose(&LIBRARIES),
             random.choose(&["none", "gzip", "snappy", "lz4", "zstd"]),
@@ -322,13 +320,13 @@ fn random_batch(random: &mut Random) -> BatchSpec {
             &[0, 1000, 60_000, 60_001, 3_600_000],
             &[-60_000, -7_200_000],
         ),
-        key: random.percent(50).then_some(7),
+        key: random.chance_percent(50).then_some(7),
         value_bytes: random.choose_mostly(&[0, 1, 100, 5000], &[-1, 300_000, 1_100_000]),
     });
     BatchSpec {
         records: records.collect(),
         codec,
-        defect: random.percent(4).then(|| {
+        defect: random.chance_percent(4).then(|| {
             random.choose(&[
                 Defect::WrongChecksum,
                 Defect::Truncated,
@@ -366,11 +364,11 @@ fn fetch(random: &mut Random) -> RequestSpec {
             leader_epoch: random.choose_mostly(&[-1, -1, 0], &[1]),
         });
     let from: Vec<FetchSpec> = from.collect();
-    let from = match is_next && random.percent(60) {
+    let from = match is_next && random.chance_percent(60) {
         true => Vec::new(),
         false => from,
     };
-    let mut forget = match is_next && random.percent(20) {
+    let mut forget = match is_next && random.chance_percent(20) {
         true => random_partitions(random),
         false => Vec::new(),
     };
@@ -383,7 +381,7 @@ fn fetch(random: &mut Random) -> RequestSpec {
         session,
         max_bytes: random.choose_mostly(&[10 << 20, 10 << 20, 3000], &[0, 1]),
         min_bytes: random.choose_mostly(&[0, 1], &[-1, 1 << 20]),
-        read_committed: random.percent(50),
+        read_committed: random.chance_percent(50),
     }
 }
 
@@ -412,7 +410,7 @@ fn list_offsets(random: &mut Random) -> RequestSpec {
     });
     RequestSpec::ListOffsets {
         partitions: entries.collect(),
-        read_committed: random.percent(50),
+        read_committed: random.chance_percent(50),
     }
 }
 
@@ -424,15 +422,21 @@ mod tests {
 
     #[test]
     fn same_seed_generates_same_sequence() {
-        assert_eq!(sequence(7, Topology::One), sequence(7, Topology::One));
-        assert_ne!(sequence(7, Topology::One), sequence(8, Topology::One));
+        assert_eq!(
+            generate_sequence(7, Topology::One),
+            generate_sequence(7, Topology::One)
+        );
+        assert_ne!(
+            generate_sequence(7, Topology::One),
+            generate_sequence(8, Topology::One)
+        );
     }
 
     #[test]
     fn fetch_session_keeps_its_version() {
         for seed in 0..100 {
             let mut versions: BTreeMap<u8, BTreeSet<i16>> = BTreeMap::new();
-            for step in sequence(seed, Topology::One) {
+            for step in generate_sequence(seed, Topology::One) {
                 if let Step::Send {
                     client,
                     version,
@@ -455,7 +459,7 @@ mod tests {
     fn every_generated_request_can_be_encoded() {
         let context = RunContext::new("run1.", 0, Vec::new());
         for seed in 0..300 {
-            for step in sequence(seed, alternating_topology(seed)) {
+            for step in generate_sequence(seed, alternating_topology(seed)) {
                 let Step::Send {
                     client,
                     version,

@@ -25,32 +25,38 @@ pub(super) fn request(random: &mut Random) -> SecurityRequest {
                 .map(|_| random_acl_filter(random))
                 .collect(),
         ),
-        8 | 9 => SecurityRequest::DescribeCredentials(random.percent(60).then(|| users(random))),
+        8 | 9 => SecurityRequest::DescribeCredentials(
+            random.chance_percent(60).then(|| random_users(random)),
+        ),
         10..13 => SecurityRequest::AlterCredentials {
-            remove: match random.percent(30) {
-                true => vec![(user(random), mechanism(random))],
+            remove: match random.chance_percent(30) {
+                true => vec![(random_user(random), random_mechanism(random))],
                 false => Vec::new(),
             },
-            store: (0..random.below(3)).map(|_| credential(random)).collect(),
+            store: (0..random.below(3))
+                .map(|_| random_credential(random))
+                .collect(),
         },
         13 | 14 => describe_quotas(random),
         15..18 => {
             let entries = (0..=random.below(2)).map(|_| {
-                let entity = entity(random);
-                let quotas = (0..=random.below(2)).map(|_| quota(random, &entity));
+                let entity = random_entity(random);
+                let quotas = (0..=random.below(2)).map(|_| random_quota(random, &entity));
                 let quotas = quotas.collect();
                 (entity, quotas)
             });
             SecurityRequest::AlterQuotas {
                 entries: entries.collect(),
-                validate_only: random.percent(10),
+                validate_only: random.chance_percent(10),
             }
         }
         _ => match random.below(4) {
-            0 => SecurityRequest::CreateToken(users(random), random.choose(&[-1, 60_000])),
+            0 => SecurityRequest::CreateToken(random_users(random), random.choose(&[-1, 60_000])),
             1 => SecurityRequest::RenewToken,
             2 => SecurityRequest::ExpireToken,
-            _ => SecurityRequest::DescribeTokens(random.percent(50).then(|| users(random))),
+            _ => SecurityRequest::DescribeTokens(
+                random.chance_percent(50).then(|| random_users(random)),
+            ),
         },
     }
 }
@@ -59,26 +65,23 @@ fn run_scoped_name(random: &mut Random) -> Name {
     Name::RunScoped(u8::try_from(random.below(2)).unwrap_or(0))
 }
 
-// RENAME user random_user
-fn user(random: &mut Random) -> Name {
+fn random_user(random: &mut Random) -> Name {
     let scoped = run_scoped_name(random);
     random.choose_mostly(&[scoped], &[Name::Literal("nobody"), Name::Literal("")])
 }
 
 /// Picks one or two distinct users.
-// RENAME users random_users
-fn users(random: &mut Random) -> Vec<Name> {
-    match random.percent(30) {
+fn random_users(random: &mut Random) -> Vec<Name> {
+    match random.chance_percent(30) {
         true => vec![Name::RunScoped(0), Name::RunScoped(1)],
-        false => vec![user(random)],
+        false => vec![random_user(random)],
     }
 }
 
 /// Returns one or two ACLs. An invalid ACL is sent alone, because Kafka rejects the whole request.
 fn acls_to_create(random: &mut Random) -> Vec<Acl> {
-    // RENAME SPECIAL INVALID_CODES
-    const SPECIAL: [i8; 3] = [0, ANY, 99];
-    let acls: Vec<Acl> = (0..=random.below(2)).map(|_| acl(random)).collect();
+    const INVALID_CODES: [i8; 3] = [0, ANY, 99];
+    let acls: Vec<Acl> = (0..=random.below(2)).map(|_| random_acl(random)).collect();
     let is_invalid = |acl: &&Acl| {
         let mut numbers = [
             acl.resource_type,
@@ -87,7 +90,9 @@ fn acls_to_create(random: &mut Random) -> Vec<Acl> {
             acl.permission,
         ]
         .into_iter();
-        numbers.any(|number| SPECIAL.contains(&number)) || acl.pattern == 2 || acl.permission == 7
+        numbers.any(|number| INVALID_CODES.contains(&number))
+            || acl.pattern == 2
+            || acl.permission == 7
     };
     match acls.iter().find(is_invalid) {
         Some(invalid) => vec![*invalid],
@@ -95,8 +100,7 @@ fn acls_to_create(random: &mut Random) -> Vec<Acl> {
     }
 }
 
-// RENAME acl random_acl
-fn acl(random: &mut Random) -> Acl {
+fn random_acl(random: &mut Random) -> Acl {
     const CLUSTER: i8 = 4;
     let kind = random.choose_mostly(&[2, 2, 3, CLUSTER, 5, 6, 7], &[0, ANY, 99]);
     let scoped = run_scoped_name(random);
@@ -122,8 +126,8 @@ fn acl(random: &mut Random) -> Acl {
 }
 
 fn random_acl_filter(random: &mut Random) -> Acl {
-    let acl = acl(random);
-    let mut any = |value: i8| match random.percent(60) {
+    let acl = random_acl(random);
+    let mut any = |value: i8| match random.chance_percent(60) {
         true => ANY,
         false => value,
     };
@@ -134,33 +138,30 @@ fn random_acl_filter(random: &mut Random) -> Acl {
     );
     Acl {
         resource_type: kind,
-        resource: acl.resource.filter(|_| random.percent(50)),
+        resource: acl.resource.filter(|_| random.chance_percent(50)),
         pattern: random.choose_mostly(&[ANY, 2, 3, 4], &[0, 99]),
-        principal: acl.principal.filter(|_| random.percent(40)),
-        host: acl.host.filter(|_| random.percent(20)),
+        principal: acl.principal.filter(|_| random.chance_percent(40)),
+        host: acl.host.filter(|_| random.chance_percent(20)),
         operation,
         permission,
     }
 }
 
-// RENAME mechanism random_mechanism
-fn mechanism(random: &mut Random) -> i8 {
+fn random_mechanism(random: &mut Random) -> i8 {
     random.choose_mostly(&[1, 2], &[0, 3, 99])
 }
 
-// RENAME credential random_credential
-fn credential(random: &mut Random) -> Credential {
+fn random_credential(random: &mut Random) -> Credential {
     Credential {
-        user: user(random),
-        mechanism: mechanism(random),
+        user: random_user(random),
+        mechanism: random_mechanism(random),
         iterations: random.choose_mostly(&[4096, 8192, 16_384], &[4095, 16_385, 0, -1]),
         salt_bytes: random.choose_mostly(&[16], &[0]),
     }
 }
 
 /// Picks a quota entity. User and client ID can be combined, but an IP address must stand alone.
-// RENAME entity random_entity
-fn entity(random: &mut Random) -> Entity {
+fn random_entity(random: &mut Random) -> Entity {
     let name = |random: &mut Random| {
         let scoped = run_scoped_name(random);
         random.choose_mostly(
@@ -184,26 +185,24 @@ fn entity(random: &mut Random) -> Entity {
     }
 }
 
-// RENAME quota random_quota
-fn quota(random: &mut Random, entity: &Entity) -> Quota {
+fn random_quota(random: &mut Random, entity: &Entity) -> Quota {
     let (key, good, bad) = match entity.first() {
-        Some(("ip", _)) if !random.percent(10) => (
+        Some(("ip", _)) if !random.chance_percent(10) => (
             "connection_creation_rate",
             [1_000_000].as_slice(),
             [-1].as_slice(),
         ),
         _ => random.choose(&QUOTAS),
     };
-    let value = match good.is_empty() || random.percent(6) {
+    let value = match good.is_empty() || random.chance_percent(6) {
         true => random.choose(bad),
         false => random.choose(good),
     };
-    (key, (!random.percent(25)).then_some(value))
+    (key, (!random.chance_percent(25)).then_some(value))
 }
 
 fn describe_quotas(random: &mut Random) -> SecurityRequest {
-    // RENAME EXACT MATCH_EXACT
-    const EXACT: i8 = 0;
+    const MATCH_EXACT: i8 = 0;
     let types = random.choose_mostly(
         &[
             vec!["user"],
@@ -216,9 +215,9 @@ fn describe_quotas(random: &mut Random) -> SecurityRequest {
     );
     let entries = types.into_iter().map(|entity| {
         // Match types: exact name, default entity, or any name.
-        let kind = random.choose_mostly(&[EXACT, 1, 2], &[3]);
+        let kind = random.choose_mostly(&[MATCH_EXACT, 1, 2], &[3]);
         let scoped = run_scoped_name(random);
-        let name = match kind == EXACT {
+        let name = match kind == MATCH_EXACT {
             true => random.choose_mostly(&[Some(scoped)], &[None]),
             false => random.choose_mostly(&[None], &[Some(scoped)]),
         };
@@ -226,6 +225,6 @@ fn describe_quotas(random: &mut Random) -> SecurityRequest {
     });
     SecurityRequest::DescribeQuotas {
         components: entries.collect(),
-        strict: random.percent(40),
+        strict: random.chance_percent(40),
     }
 }

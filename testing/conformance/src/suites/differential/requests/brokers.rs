@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
+use super::group_by_topic;
 use crate::suites::differential::context::RunContext;
 use crate::suites::differential::spec::{BrokerRequest, PartitionRef};
 
@@ -23,7 +23,7 @@ pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) 
     match spec {
         BrokerRequest::DescribeLogDirs(requested) => {
             let topics = requested.as_ref().map(|requested| {
-                let topics = by_topic(requested, |partition_ref| *partition_ref).into_iter();
+                let topics = group_by_topic(requested, |partition_ref| *partition_ref).into_iter();
                 let topics = topics.map(|(topic, partition_refs)| {
                     DescribableLogDirTopic::default()
                         .with_topic(TopicName(context.topic(topic)))
@@ -34,7 +34,7 @@ pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) 
             RequestKind::DescribeLogDirs(DescribeLogDirsRequest::default().with_topics(topics))
         }
         BrokerRequest::AlterLogDirs(partition_refs) => {
-            let topics = by_topic(partition_refs, |partition_ref| *partition_ref).into_iter();
+            let topics = group_by_topic(partition_refs, |partition_ref| *partition_ref).into_iter();
             let topics = topics.map(|(topic, partition_refs)| {
                 AlterReplicaLogDirTopic::default()
                     .with_name(TopicName(context.topic(topic)))

@@ -20,7 +20,7 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::by_topic;
+use super::group_by_topic;
 use crate::suites::differential::context::{Member, RunContext};
 use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, PartitionRef};
 
@@ -49,8 +49,8 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
                     .with_group_instance_id(instance_id(*member_ref).filter(|_| version >= 3)),
             )
         }
-        GroupRequest::Leave(members) => leave(members, version, context),
-        GroupRequest::Commit { .. } => commit(spec, version, context),
+        GroupRequest::Leave(members) => leave_request(members, version, context),
+        GroupRequest::Commit { .. } => commit_request(spec, version, context),
         GroupRequest::FetchOffsets {
             group,
             partitions: entries,
@@ -59,7 +59,7 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
             group,
             partitions: entries,
         } => {
-            let topics = by_topic(entries, |partition_ref| *partition_ref)
+            let topics = group_by_topic(entries, |partition_ref| *partition_ref)
                 .into_iter()
                 .map(|(topic, partition_refs)| {
                     let partitions = partition_refs.iter().map(|partition_ref| {
@@ -101,8 +101,7 @@ fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
     member_ref.is_static().then(name)
 }
 
-// RENAME leave leave_request
-fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
+fn leave_request(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
     let group = members.first().map_or(0, |member_ref| member_ref.group);
     let id = |member_ref: MemberRef| StrBytes::from_string(context.member(member_ref).id);
     let request = LeaveGroupRequest::default().with_group_id(GroupId(context.group(group)));
@@ -123,8 +122,7 @@ fn leave(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKi
     })
 }
 
-// RENAME commit commit_request
-fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
+fn commit_request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
     let GroupRequest::Commit {
         member: member_ref,
         generation_delta: generation,
@@ -135,7 +133,7 @@ fn commit(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKin
         return RequestKind::OffsetCommit(OffsetCommitRequest::default());
     };
     let member = context.member(*member_ref);
-    let topics = by_topic(entries, |(partition_ref, _)| *partition_ref)
+    let topics = group_by_topic(entries, |(partition_ref, _)| *partition_ref)
         .into_iter()
         .map(|(topic, entries)| {
             let partitions = entries.into_iter().map(|(partition_ref, offset)| {
@@ -165,7 +163,7 @@ fn offset_fetch(
     context: &RunContext,
 ) -> RequestKind {
     let id = GroupId(context.group(group));
-    let topics = entries.map(|entries| by_topic(entries, |partition_ref| *partition_ref));
+    let topics = entries.map(|entries| group_by_topic(entries, |partition_ref| *partition_ref));
     let name = |topic: u8| TopicName(context.topic(topic));
     let partitions = |partition_refs: Vec<PartitionRef>| {
         partition_refs

@@ -81,7 +81,7 @@ pub(crate) fn request(
         RequestSpec::ElectLeaders {
             partitions: entries,
             unclean,
-        } => topics::elect(entries.as_deref(), *unclean, version, context),
+        } => topics::elect_leaders(entries.as_deref(), *unclean, version, context),
         RequestSpec::Metadata {
             topics,
             by_id,
@@ -115,8 +115,7 @@ pub(crate) fn request(
 }
 
 /// Groups items by topic number.
-// RENAME by_topic group_by_topic
-fn by_topic<T: Clone>(
+fn group_by_topic<T: Clone>(
     items: &[T],
     partition_of: impl Fn(&T) -> PartitionRef,
 ) -> BTreeMap<u8, Vec<T>> {

@@ -15,7 +15,7 @@ use kafka_protocol::messages::{
     ListOffsetsRequest, OffsetForLeaderEpochRequest, ProduceRequest, RequestKind, TopicName,
 };
 
-use super::{TIMEOUT_MS, by_topic};
+use super::{TIMEOUT_MS, group_by_topic};
 use crate::Failure;
 use crate::suites::differential::context::{Producer, RunContext};
 use crate::suites::differential::spec::{
@@ -36,7 +36,7 @@ pub(super) fn produce(
     context: &RunContext,
 ) -> Result<RequestKind, Failure> {
     let mut topics = Vec::new();
-    for (topic, parts) in by_topic(parts, |part| part.partition) {
+    for (topic, parts) in group_by_topic(parts, |part| part.partition) {
         let mut partitions = Vec::new();
         for part in parts {
             let records = part
@@ -94,7 +94,7 @@ pub(super) fn fetch(
     else {
         return RequestKind::Fetch(FetchRequest::default());
     };
-    let topics = by_topic(from, |from| from.partition)
+    let topics = group_by_topic(from, |from| from.partition)
         .into_iter()
         .map(|(topic, from)| {
             let data = FetchTopic::default().with_partitions(
@@ -116,7 +116,7 @@ pub(super) fn fetch(
     if version < 7 {
         return RequestKind::Fetch(request);
     }
-    let forget = by_topic(forget, |partition| *partition)
+    let forget = group_by_topic(forget, |partition| *partition)
         .into_iter()
         .map(|(topic, partitions)| {
             let indexes = partitions.iter().map(|partition| partition.index);
@@ -160,7 +160,7 @@ pub(super) fn list_offsets(
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
-    let topics = by_topic(entries, |(partition, _)| *partition)
+    let topics = group_by_topic(entries, |(partition, _)| *partition)
         .into_iter()
         .map(|(topic, entries)| {
             let partitions = entries.into_iter().map(|(partition, timestamp)| {
@@ -185,7 +185,7 @@ pub(super) fn list_offsets(
 }
 
 pub(super) fn delete_records(entries: &[(PartitionRef, i64)], context: &RunContext) -> RequestKind {
-    let topics = by_topic(entries, |(partition, _)| *partition)
+    let topics = group_by_topic(entries, |(partition, _)| *partition)
         .into_iter()
         .map(|(topic, entries)| {
             let partitions = entries.into_iter().map(|(partition, offset)| {
@@ -227,7 +227,7 @@ pub(super) fn offset_for_leader_epoch(
     entries: &[(PartitionRef, i32, i32)],
     context: &RunContext,
 ) -> RequestKind {
-    let topics = by_topic(entries, |(partition, ..)| *partition)
+    let topics = group_by_topic(entries, |(partition, ..)| *partition)
         .into_iter()
         .map(|(topic, entries)| {
             let partitions = entries.into_iter().map(|(partition, current, epoch)| {
@@ -248,19 +248,18 @@ pub(super) fn offset_for_leader_epoch(
 }
 
 pub(super) fn describe_producers(entries: &[PartitionRef], context: &RunContext) -> RequestKind {
-    let topics =
-        by_topic(entries, |partition| *partition)
-            .into_iter()
-            .map(|(topic, partition_refs)| {
-                describe_producers_request::TopicRequest::default()
-                    .with_name(TopicName(context.topic(topic)))
-                    .with_partition_indexes(
-                        partition_refs
-                            .iter()
-                            .map(|partition| partition.index)
-                            .collect(),
-                    )
-            });
+    let topics = group_by_topic(entries, |partition| *partition)
+        .into_iter()
+        .map(|(topic, partition_refs)| {
+            describe_producers_request::TopicRequest::default()
+                .with_name(TopicName(context.topic(topic)))
+                .with_partition_indexes(
+                    partition_refs
+                        .iter()
+                        .map(|partition| partition.index)
+                        .collect(),
+                )
+        });
     RequestKind::DescribeProducers(
         DescribeProducersRequest::default().with_topics(topics.collect()),
     )

@@ -29,11 +29,11 @@ const USER: StrBytes = StrBytes::from_static_str("User");
 const DUMMY_HASH: [u8; 64] = [7; 64];
 
 pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
-    let user = |name: &Name| user(*name, context);
+    let user = |name: &Name| user_name(*name, context);
     match spec {
         SecurityRequest::DescribeAcls(_)
         | SecurityRequest::AddAcls(_)
-        | SecurityRequest::RemoveAcls(_) => acls(spec, context),
+        | SecurityRequest::RemoveAcls(_) => acl_request(spec, context),
         SecurityRequest::DescribeCredentials(names) => {
             let names = names.as_ref().map(|names| {
                 let names = names
@@ -95,36 +95,32 @@ pub(super) fn request(spec: &SecurityRequest, context: &RunContext) -> RequestKi
     }
 }
 
-// RENAME user user_name
-fn user(name: Name, context: &RunContext) -> StrBytes {
+fn user_name(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => context.user(number),
         Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME principal principal_name
-fn principal(name: Name, context: &RunContext) -> StrBytes {
+fn principal_name(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => StrBytes::from_string(format!("User:{}", context.user(number))),
         Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME resource resource_name
-fn resource(name: Name, context: &RunContext) -> StrBytes {
+fn resource_name(name: Name, context: &RunContext) -> StrBytes {
     match name {
         Name::RunScoped(number) => context.topic(number),
         Name::Literal(text) => StrBytes::from_static_str(text),
     }
 }
 
-// RENAME acls acl_request
-fn acls(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
+fn acl_request(spec: &SecurityRequest, context: &RunContext) -> RequestKind {
     let resolve_names = |binding: &Acl| {
         (
-            binding.resource.map(|name| resource(name, context)),
-            binding.principal.map(|name| principal(name, context)),
+            binding.resource.map(|name| resource_name(name, context)),
+            binding.principal.map(|name| principal_name(name, context)),
             binding.host.map(StrBytes::from_static_str),
         )
     };
@@ -180,12 +176,12 @@ fn alter_credentials(
     context: &RunContext,
 ) -> RequestKind {
     let deletions = remove.iter().map(|(name, mechanism)| {
-        let deletion = ScramCredentialDeletion::default().with_name(user(*name, context));
+        let deletion = ScramCredentialDeletion::default().with_name(user_name(*name, context));
         deletion.with_mechanism(*mechanism)
     });
     let upsertions = store.iter().map(|credential| {
         ScramCredentialUpsertion::default()
-            .with_name(user(credential.user, context))
+            .with_name(user_name(credential.user, context))
             .with_mechanism(credential.mechanism)
             .with_iterations(credential.iterations)
             .with_salt(vec![5; credential.salt_bytes].into())
@@ -207,7 +203,7 @@ fn alter_quotas(
         let entity = entity.iter().map(|(kind, name)| {
             EntityData::default()
                 .with_entity_type(StrBytes::from_static_str(kind))
-                .with_entity_name(name.map(|name| user(name, context)))
+                .with_entity_name(name.map(|name| user_name(name, context)))
         });
         let quotas = quotas.iter().map(|(key, value)| {
             let number = value.unwrap_or(0) as f64;

@@ -22,16 +22,14 @@ use kafka_protocol::messages::{
 };
 use kafka_protocol::protocol::StrBytes;
 
-use super::{TIMEOUT_MS, by_topic};
+use super::{TIMEOUT_MS, group_by_topic};
 use crate::suites::differential::context::RunContext;
 use crate::suites::differential::spec::{PartitionRef, RequestSpec};
 
 /// First DeleteTopics version that accepts topic IDs.
-// RENAME DELETE_BY_ID DELETE_BY_ID_VERSION
-const DELETE_BY_ID: i16 = 6;
+const DELETE_BY_ID_VERSION: i16 = 6;
 /// First Metadata version that accepts topic IDs.
-// RENAME DESCRIBE_BY_ID METADATA_BY_ID_VERSION
-const DESCRIBE_BY_ID: i16 = 12;
+const METADATA_BY_ID_VERSION: i16 = 12;
 
 pub(super) fn create(spec: &RequestSpec, context: &RunContext) -> RequestKind {
     let RequestSpec::CreateTopic {
@@ -83,7 +81,7 @@ pub(super) fn delete(
             .with_topic_id(context.topic_id(*topic).parse().unwrap_or_default()),
         false => DeleteTopicState::default().with_name(Some(name(topic))),
     };
-    RequestKind::DeleteTopics(match version < DELETE_BY_ID {
+    RequestKind::DeleteTopics(match version < DELETE_BY_ID_VERSION {
         true => request.with_topic_names(topics.iter().map(name).collect()),
         false => request.with_topics(topics.iter().map(state).collect()),
     })
@@ -142,7 +140,7 @@ pub(super) fn list_reassignments(
     context: &RunContext,
 ) -> RequestKind {
     let topics = partitions.map(|partitions| {
-        let topics = by_topic(partitions, |partition_ref| *partition_ref)
+        let topics = group_by_topic(partitions, |partition_ref| *partition_ref)
             .into_iter()
             .map(|(topic, partition_refs)| {
                 ListPartitionReassignmentsTopics::default()
@@ -163,15 +161,14 @@ pub(super) fn list_reassignments(
     )
 }
 
-// RENAME elect elect_leaders
-pub(super) fn elect(
+pub(super) fn elect_leaders(
     partitions: Option<&[PartitionRef]>,
     unclean: bool,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
     let topics = partitions.map(|partitions| {
-        let topics = by_topic(partitions, |partition_ref| *partition_ref)
+        let topics = group_by_topic(partitions, |partition_ref| *partition_ref)
             .into_iter()
             .map(|(topic, partition_refs)| {
                 TopicPartitions::default()
@@ -202,7 +199,7 @@ pub(super) fn metadata(
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
-    let topic = |topic: &u8| match by_id && version >= DESCRIBE_BY_ID {
+    let topic = |topic: &u8| match by_id && version >= METADATA_BY_ID_VERSION {
         true => MetadataRequestTopic::default()
             .with_name(None)
             .with_topic_id(context.topic_id(*topic).parse().unwrap_or_default()),

@@ -20,7 +20,7 @@ use kafka_protocol::protocol::StrBytes;
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use super::{TIMEOUT_MS, by_topic};
+use super::{TIMEOUT_MS, group_by_topic};
 use crate::suites::differential::context::{Producer, RunContext};
 use crate::suites::differential::spec::{PartitionRef, ProducerRef, TransactionRequest};
 
@@ -100,7 +100,7 @@ pub(super) fn request(
             commit_offsets(*producer_ref, *group, entries, context)
         }
         TransactionRequest::Write(producer_ref, partition_ref, sequence) => {
-            write(*producer_ref, *partition_ref, *sequence, context)
+            produce_request(*producer_ref, *partition_ref, *sequence, context)
         }
         TransactionRequest::End { producer, commit } => {
             end_transaction(*producer, *commit, context)
@@ -159,7 +159,7 @@ fn write_markers(
 
 /// Groups partitions by topic and maps each group with `topic`.
 fn map_by_topic<T>(entries: &[PartitionRef], topic: impl Fn(u8, Vec<i32>) -> T) -> Vec<T> {
-    let topics = by_topic(entries, |partition_ref| *partition_ref).into_iter();
+    let topics = group_by_topic(entries, |partition_ref| *partition_ref).into_iter();
     let partitions = |partition_refs: Vec<PartitionRef>| {
         partition_refs
             .iter()
@@ -211,7 +211,7 @@ fn commit_offsets(
     context: &RunContext,
 ) -> RequestKind {
     let current = producer(producer_ref, context);
-    let topics = by_topic(entries, |(partition_ref, _)| *partition_ref)
+    let topics = group_by_topic(entries, |(partition_ref, _)| *partition_ref)
         .into_iter()
         .map(|(topic, entries)| {
             let partitions = entries.into_iter().map(|(partition_ref, offset)| {
@@ -233,8 +233,7 @@ fn commit_offsets(
     )
 }
 
-// RENAME write produce_request
-fn write(
+fn produce_request(
     producer_ref: ProducerRef,
     partition_ref: PartitionRef,
     sequence_delta: i32,

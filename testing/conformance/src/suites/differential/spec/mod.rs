@@ -256,14 +256,13 @@ impl RequestSpec {
     /// Returns whether this is a max-timestamp ListOffsets request for one of the given partitions.
     #[must_use]
     pub(crate) fn queries_max_timestamp(&self, partitions: &BTreeSet<PartitionRef>) -> bool {
-        // RENAME NEWEST MAX_TIMESTAMP
-        const NEWEST: TimestampSpec = TimestampSpec::Special(-3);
+        const MAX_TIMESTAMP: TimestampSpec = TimestampSpec::Special(-3);
         match self {
             Self::ListOffsets {
                 partitions: entries,
                 ..
             } => entries.iter().any(|(partition, timestamp)| {
-                *timestamp == NEWEST && partitions.contains(partition)
+                *timestamp == MAX_TIMESTAMP && partitions.contains(partition)
             }),
             _ => false,
         }
@@ -412,21 +411,19 @@ impl Corruption {
     /// Corrupts a frame that starts with the request header: API key, version, correlation ID and
     /// client ID.
     pub(crate) fn apply(self, frame: &mut Vec<u8>) {
-        // RENAME VERSION VERSION_RANGE
-        const VERSION: std::ops::Range<usize> = 2..4;
-        // RENAME BODY BODY_START
-        const BODY: usize = 8 + 2 + "differential".len();
+        const VERSION_RANGE: std::ops::Range<usize> = 2..4;
+        const BODY_START: usize = 8 + 2 + "differential".len();
         match self {
             Self::Version(version) => {
-                if let Some(field) = frame.get_mut(VERSION) {
+                if let Some(field) = frame.get_mut(VERSION_RANGE) {
                     field.copy_from_slice(&version.to_be_bytes());
                 }
             }
             Self::Truncate(bytes) => frame.truncate(frame.len().saturating_sub(bytes)),
             Self::Append(bytes) => frame.resize(frame.len() + bytes, 0),
             Self::Byte(at, value) => {
-                let length = frame.len().saturating_sub(BODY).max(1);
-                if let Some(byte) = frame.get_mut(BODY + at % length) {
+                let length = frame.len().saturating_sub(BODY_START).max(1);
+                if let Some(byte) = frame.get_mut(BODY_START + at % length) {
                     *byte = value;
                 }
             }

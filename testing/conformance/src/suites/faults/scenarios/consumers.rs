@@ -7,7 +7,7 @@ use super::*;
 use crate::clients::Worker;
 use crate::harness::cluster::NewTopic;
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     const EARLY_COMMIT: &str = "the consumer commits records before processing them";
     vec![
         scenario(
@@ -15,26 +15,26 @@ pub(super) fn cases() -> Vec<Case> {
             "A consumer that fetches from a follower never sees records above the high watermark",
             follower_reads,
         )
-        .sabotage("no replica holds back the high watermark"),
+        .with_sabotage("no replica holds back the high watermark"),
         scenario(
             "redelivery-sync",
             "After a consumer and its coordinator die, only uncommitted records are redelivered",
             |context| redelivery(context, "sync"),
         )
-        .sabotage(EARLY_COMMIT),
+        .with_sabotage(EARLY_COMMIT),
         scenario(
             "redelivery-async",
             "With asynchronous commits, no record is skipped after a consumer and its coordinator \
              die",
             |context| redelivery(context, "async"),
         )
-        .sabotage(EARLY_COMMIT),
+        .with_sabotage(EARLY_COMMIT),
         scenario(
             "backlog",
             "More partitions and consumers drain a backlog faster, even during a reassignment",
             backlog,
         )
-        .sabotage("consumers are added without adding partitions"),
+        .with_sabotage("consumers are added without adding partitions"),
     ]
 }
 
@@ -53,8 +53,8 @@ fn follower_reads(context: &Context<'_>) -> Result<String, Failure> {
         let output = context
             .consumer(&leader, &[FOLLOWER_RACK])?
             .output()?
-            .success()?;
-        ensure_same(&output_lines(&output), &values(expected))
+            .require_success()?;
+        ensure_same(&output_lines(&output), &record_values(expected))
     };
     let (committed, pending) = (records("committed-", 100), records("pending-", 100));
     context.produce(&leader, committed)?;
@@ -81,7 +81,7 @@ fn follower_reads(context: &Context<'_>) -> Result<String, Failure> {
     let debug_log = consumer
         .args(["-d", "fetch,topic"])
         .output()?
-        .success()?
+        .require_success()?
         .stderr;
     let was_redirected = String::from_utf8_lossy(&debug_log).contains("preferred replica");
     ensure(
@@ -100,7 +100,7 @@ fn redelivery(context: &Context<'_>, commit_mode: &str) -> Result<String, Failur
     create_topic(&cluster)?;
     let bootstrap = cluster.bootstrap();
     context.produce(&bootstrap, records("r-", 1000))?;
-    let commit_mode = context.choose(commit_mode, "early");
+    let commit_mode = context.unless_sabotaged(commit_mode, "early");
     let crash =
         require(&context.clients.go)?
             .run()
@@ -119,7 +119,7 @@ fn redelivery(context: &Context<'_>, commit_mode: &str) -> Result<String, Failur
     let resume = kcat
         .args(["-G", "g", TOPIC, "-e", "-q"])
         .timeout_seconds(60);
-    let after = output_lines(&resume.output()?.success()?);
+    let after = output_lines(&resume.output()?.require_success()?);
     let distinct = before.iter().chain(&after).collect::<BTreeSet<_>>().len();
     let redelivered = after.iter().filter(|line| before.contains(line)).count();
     ensure(
@@ -164,19 +164,22 @@ fn add_backlog_and_consumers(
     size: usize,
 ) -> Result<(), Failure> {
     /// Processing time per record, which makes the consumers the bottleneck.
-    // RENAME RECORD_US PROCESSING_TIME_US
-    const RECORD_US: &str = "2500";
+    const PROCESSING_TIME_US: &str = "2500";
     let bootstrap = cluster.bootstrap();
     let kcat = context.kcat(&bootstrap, &["sticky.partitioning.linger.ms=0"])?;
-    let input = values(&[records("", backlog)]).join("\n") + "\n";
+    let input = record_values(&[records("", backlog)]).join("\n") + "\n";
     kcat.args(["-P", "-t", TOPIC])
         .stdin(input)
         .output()?
-        .success()?;
+        .require_success()?;
     for index in consumers.len()..size {
-        let drain = require(&context.clients.go)?
-            .run()
-            .args(["drain", &bootstrap, TOPIC, "g", RECORD_US]);
+        let drain = require(&context.clients.go)?.run().args([
+            "drain",
+            &bootstrap,
+            TOPIC,
+            "g",
+            PROCESSING_TIME_US,
+        ]);
         consumers.push(Worker::start(
             drain,
             &cluster.dir().join(format!("consumer-{index}.log")),
@@ -193,7 +196,7 @@ fn backlog(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(Layout::separate(2, 1))?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1]]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&[0, 1]]))?;
     let mut consumers = Vec::new();
     add_backlog_and_consumers(context, &cluster, 10_000, &mut consumers, 1)?;
     let single = measure_rate(&consumers);

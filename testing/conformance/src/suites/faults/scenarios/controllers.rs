@@ -10,40 +10,40 @@ use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::envelope::EnvelopeRequest;
 use records::Batch;
 
-use super::{Case, Context, TIMEOUT, TOPIC, ensure, scenario, start_nodes, wait_for};
+use super::{Context, FaultCase, TIMEOUT, TOPIC, ensure, scenario, start_nodes, wait_for};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{
-    Cluster, FIRST_CONTROLLER, Layout, NewTopic, QuorumView, Store, throughout, until,
+    Cluster, FIRST_CONTROLLER_ID, Layout, NewTopic, QuorumView, Store, check_repeatedly, until,
 };
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     vec![
         scenario(
             "controller-killed",
             "A killed controller is replaced at the next epoch in which an election has a winner",
             controller_killed,
         )
-        .sabotage("there is only one controller"),
+        .with_sabotage("there is only one controller"),
         scenario(
             "controller-paused",
             "A paused controller is replaced, and rejects a pending write when it resumes",
             controller_paused,
         )
-        .sabotage("the controller is not paused"),
+        .with_sabotage("the controller is not paused"),
         scenario(
             "no-majority",
             "Without a majority of the metadata store, writes continue but elections wait",
             no_majority,
         )
-        .sabotage("only one of three controllers or ZooKeeper servers is down"),
+        .with_sabotage("only one of three controllers or ZooKeeper servers is down"),
         scenario(
             "atomic-failover",
             "All partitions of a dead broker get new leaders in one metadata write",
             atomic_failover,
         )
-        .sabotage("two brokers die"),
+        .with_sabotage("two brokers die"),
     ]
 }
 
@@ -107,7 +107,7 @@ fn check_epochs(
 }
 
 fn controller_killed(context: &Context<'_>) -> Result<String, Failure> {
-    let mut cluster = context.start(Layout::separate(1, context.choose(3, 1)))?;
+    let mut cluster = context.start(Layout::separate(1, context.unless_sabotaged(3, 1)))?;
     let before = cluster.admin().quorum()?;
     let start = Instant::now();
     cluster.node(before.leader)?.kill();
@@ -116,7 +116,7 @@ fn controller_killed(context: &Context<'_>) -> Result<String, Failure> {
     check_epochs(context, &mut cluster, &before, &after)?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned("after", 1, 1))?;
+        .create_topic(&NewTopic::auto_assigned("after", 1, 1))?;
     Ok(format!(
         "epoch {} became {} after {elapsed_ms} ms",
         before.epoch, after.epoch
@@ -126,7 +126,7 @@ fn controller_killed(context: &Context<'_>) -> Result<String, Failure> {
 fn controller_paused(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(Layout::separate(1, 3))?;
     let before = cluster.admin().quorum()?;
-    let mut connection = Connection::open(&cluster.node(before.leader)?.controller())?;
+    let mut connection = Connection::open(&cluster.node(before.leader)?.controller_address())?;
     let mut after = before.clone();
     if !context.sabotaged {
         cluster.node(before.leader)?.pause()?;
@@ -142,7 +142,7 @@ fn controller_paused(context: &Context<'_>) -> Result<String, Failure> {
         || {
             cluster
                 .admin()
-                .create(&NewTopic::auto_assigned("after", 1, 1))
+                .create_topic(&NewTopic::auto_assigned("after", 1, 1))
                 .map(Some)
         },
     )?;
@@ -214,14 +214,14 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
     };
     let mut cluster = context.start(layout)?;
     let admin = cluster.admin();
-    admin.create(&NewTopic::with_assignment("unaffected", &[&[0, 1]]))?;
-    admin.create(&NewTopic::with_assignment(TOPIC, &[&[2, 0, 1]]))?;
+    admin.create_topic(&NewTopic::with_assignment("unaffected", &[&[0, 1]]))?;
+    admin.create_topic(&NewTopic::with_assignment(TOPIC, &[&[2, 0, 1]]))?;
     let before = admin.partition(TOPIC)?;
     let mut producer = context.start_producer(&cluster, "unaffected", "all")?;
     producer.wait_for_acks(100)?;
     let (active, mut controllers) = (cluster.active_controller()?, cluster.controllers());
     controllers.sort_by_key(|id| *id != active);
-    let failures = context.choose(2, 1);
+    let failures = context.unless_sabotaged(2, 1);
     for (index, id) in controllers.iter().enumerate().take(failures) {
         match context.store {
             Store::Quorum => cluster.node(*id)?.kill(),
@@ -230,7 +230,7 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
     }
     cluster.node(2)?.kill();
     producer.wait_for_acks(200)?;
-    throughout(Duration::from_secs(seconds), || {
+    check_repeatedly(Duration::from_secs(seconds), || {
         let now = cluster.admin().partition(TOPIC)?;
         ensure(
             now == before,
@@ -257,19 +257,19 @@ fn no_majority(context: &Context<'_>) -> Result<String, Failure> {
 fn atomic_failover(context: &Context<'_>) -> Result<String, Failure> {
     const PARTITIONS: usize = 300;
     let brokers = if context.store == Store::Quorum {
-        context.choose(3, 4)
+        context.unless_sabotaged(3, 4)
     } else {
         4
     };
     let mut cluster = context.start_with_controller(Layout::separate(brokers, 1), 0)?;
-    let victims: &[i32] = context.choose(&[2], &[2, 3]);
+    let victims: &[i32] = context.unless_sabotaged(&[2], &[2, 3]);
     let assignment: Vec<[i32; 3]> = victims.iter().map(|id| [*id, 0, 1]).collect();
     let assignment = assignment
         .iter()
         .map(|replicas| replicas.as_slice())
         .cycle()
         .take(PARTITIONS);
-    cluster.admin().create(&NewTopic::with_assignment(
+    cluster.admin().create_topic(&NewTopic::with_assignment(
         TOPIC,
         &assignment.collect::<Vec<_>>(),
     ))?;
@@ -287,8 +287,8 @@ fn atomic_failover(context: &Context<'_>) -> Result<String, Failure> {
     };
     if context.store == Store::Quorum {
         let log_dir = cluster
-            .node(FIRST_CONTROLLER)?
-            .partition("__cluster_metadata", 0);
+            .node(FIRST_CONTROLLER_ID)?
+            .partition_dir("__cluster_metadata", 0);
         let earlier = partition_changes_per_batch(&log_dir)?.len();
         fail_over(&mut cluster)?;
         let batches = partition_changes_per_batch(&log_dir)?.split_off(earlier);

@@ -2,42 +2,40 @@
 
 use super::*;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::{NewTopic, throughout};
+use crate::harness::cluster::{NewTopic, check_repeatedly};
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     vec![
         scenario(
             "stale-replica-waits",
             "A replica outside the ISR and the ELR is not elected, even if it returns first",
             stale_replica_waits,
         )
-        .sabotage("unclean.leader.election.enable=true"),
+        .with_sabotage("unclean.leader.election.enable=true"),
         scenario(
             "power-loss",
             "After all replicas lose power, elections wait for the last leader, and its loss is \
              reported",
             power_loss,
         )
-        .sabotage("the brokers shut down cleanly"),
+        .with_sabotage("the brokers shut down cleanly"),
         scenario(
             "unclean-election",
             "An unclean election picks the first replica to return, and the loss is reported",
             unclean_election,
         )
-        .sabotage("unclean.leader.election.enable=false"),
+        .with_sabotage("unclean.leader.election.enable=false"),
         scenario(
             "preferred-leader",
             "The preferred leader is elected automatically after it returns",
             preferred_leader,
         )
-        .sabotage("auto.leader.rebalance.enable=false"),
+        .with_sabotage("auto.leader.rebalance.enable=false"),
     ]
 }
 
-// RENAME FIRST FIRST_RECORDS
-const FIRST: Records = records("first-", 50);
-// RENAME SECOND SECOND_RECORDS
-const SECOND: Records = records("second-", 50);
+const FIRST_RECORDS: Records = records("first-", 50);
+const SECOND_RECORDS: Records = records("second-", 50);
 
 /// Returns a cluster in which only broker 2 runs. That broker has [`FIRST_RECORDS`] but lacks
 /// [`SECOND_RECORDS`].
@@ -49,11 +47,11 @@ fn cluster_with_stale_replica(
     let topic = durable_topic(TOPIC, &[&[0, 1, 2]]);
     cluster
         .admin()
-        .create(&topic.with("unclean.leader.election.enable", unclean_election))?;
-    context.produce(&cluster.bootstrap(), FIRST)?;
+        .create_topic(&topic.with_config("unclean.leader.election.enable", unclean_election))?;
+    context.produce(&cluster.bootstrap(), FIRST_RECORDS)?;
     cluster.node(2)?.kill();
     wait_for_isr(&cluster, &[0, 1])?;
-    context.produce(&cluster.bootstrap(), SECOND)?;
+    context.produce(&cluster.bootstrap(), SECOND_RECORDS)?;
     // After a clean shutdown, both products assume that a replica has lost no records.
     cluster.node(1)?.stop()?;
     cluster.node(0)?.stop()?;
@@ -62,7 +60,7 @@ fn cluster_with_stale_replica(
 }
 
 fn ensure_stays_leaderless(cluster: &Cluster) -> Result<(), Failure> {
-    throughout(Duration::from_secs(6), || {
+    check_repeatedly(Duration::from_secs(6), || {
         let leader = cluster.admin().partition(TOPIC)?.leader;
         ensure(
             leader == -1,
@@ -72,7 +70,8 @@ fn ensure_stays_leaderless(cluster: &Cluster) -> Result<(), Failure> {
 }
 
 fn stale_replica_waits(context: &Context<'_>) -> Result<String, Failure> {
-    let mut cluster = cluster_with_stale_replica(context, context.choose("false", "true"))?;
+    let mut cluster =
+        cluster_with_stale_replica(context, context.unless_sabotaged("false", "true"))?;
     let offline = wait_for(&cluster, "the partition is offline", |view| {
         view.leader == -1 || (context.sabotaged && view.leader == 2)
     })?;
@@ -84,7 +83,7 @@ fn stale_replica_waits(context: &Context<'_>) -> Result<String, Failure> {
         "broker 2 was elected, but lacks 50 acknowledged records",
     )?;
     wait_for_replication(&mut cluster)?;
-    context.wait_for_records(&cluster, &[FIRST, SECOND])?;
+    context.wait_for_records(&cluster, &[FIRST_RECORDS, SECOND_RECORDS])?;
     Ok(format!(
         "offline with ISR {:?} and ELR {:?}, then led by {leader}",
         offline.isr, offline.elr
@@ -96,8 +95,8 @@ fn stale_replica_waits(context: &Context<'_>) -> Result<String, Failure> {
 fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     create_topic(&cluster)?;
-    context.produce(&cluster.bootstrap(), FIRST)?;
-    context.produce(&cluster.bootstrap(), SECOND)?;
+    context.produce(&cluster.bootstrap(), FIRST_RECORDS)?;
+    context.produce(&cluster.bootstrap(), SECOND_RECORDS)?;
     wait_for_replication(&mut cluster)?;
     for id in [2, 1, 0] {
         if context.sabotaged {
@@ -132,7 +131,7 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
     wait_for_replication(&mut cluster)?;
     let (consumed, written) = (
         context.consume(&cluster.bootstrap())?,
-        values(&[FIRST, SECOND]),
+        record_values(&[FIRST_RECORDS, SECOND_RECORDS]),
     );
     let count = consumed.len();
     ensure_same(&consumed, written.get(..count).unwrap_or(&written))?;
@@ -147,11 +146,12 @@ fn power_loss(context: &Context<'_>) -> Result<String, Failure> {
 }
 
 fn unclean_election(context: &Context<'_>) -> Result<String, Failure> {
-    let mut cluster = cluster_with_stale_replica(context, context.choose("true", "false"))?;
+    let mut cluster =
+        cluster_with_stale_replica(context, context.unless_sabotaged("true", "false"))?;
     wait_for(&cluster, "broker 2 is elected", |view| view.leader == 2)?;
     start_nodes(&mut cluster, &[1, 0])?;
     wait_for_replication(&mut cluster)?;
-    context.wait_for_records(&cluster, &[FIRST])?;
+    context.wait_for_records(&cluster, &[FIRST_RECORDS])?;
     Ok(format!(
         "broker 2 leads with 50 of 100 records{}",
         check_loss_is_reported(&mut cluster)?
@@ -171,7 +171,11 @@ fn check_loss_is_reported(cluster: &mut Cluster) -> Result<String, Failure> {
     ensure(is_logged, "no broker logged the loss")?;
     let explain =
         Run::new(program).args(["explain", "t-0", "--bootstrap-server", &cluster.bootstrap()]);
-    let output = explain.timeout_seconds(30).output()?.success()?.text();
+    let output = explain
+        .timeout_seconds(30)
+        .output()?
+        .require_success()?
+        .text();
     let (_, loss) = output
         .split_once("lost records\n")
         .ok_or_else(|| format!("`explain` does not report the loss: {output}"))?;
@@ -192,7 +196,7 @@ fn preferred_leader(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(layout)?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     cluster.node(0)?.kill();
     let interim = wait_for(&cluster, "a new leader", |view| view.leader > 0)?;
     cluster.node(0)?.start()?;

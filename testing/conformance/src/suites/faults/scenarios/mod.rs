@@ -10,14 +10,14 @@ mod zookeeper;
 use std::time::Duration;
 
 use super::fixture::{durable_topic, wait_for_identical_replicas, with_short_timeouts};
-use super::{Case, Context, Group};
+use super::{CaseGroup, Context, FaultCase};
 use crate::Failure;
 use crate::clients::producer::PacedProducer;
 use crate::clients::require;
 use crate::harness::cluster::{Cluster, Layout, PartitionView, Store, until};
 use crate::harness::process::{Output, Run};
 
-const GROUP: Group = Group {
+const GROUP: CaseGroup = CaseGroup {
     name: "guarantees",
     description: "Each scenario checks one guarantee. It then runs again with a deliberate \
                   defect, and must fail.",
@@ -29,7 +29,7 @@ const TOPIC: &str = "t";
 /// Maximum time for an election, an ISR change or a similar transition.
 const TIMEOUT: Duration = Duration::from_secs(30);
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     let modules = [
         controllers::cases(),
         replication::cases(),
@@ -40,8 +40,12 @@ pub(super) fn cases() -> Vec<Case> {
     modules.into_iter().flatten().collect()
 }
 
-fn scenario(name: &str, guarantee: &str, run: fn(&Context<'_>) -> Result<String, Failure>) -> Case {
-    Case::new(GROUP, name, guarantee, run)
+fn scenario(
+    name: &str,
+    guarantee: &str,
+    run: fn(&Context<'_>) -> Result<String, Failure>,
+) -> FaultCase {
+    FaultCase::new(GROUP, name, guarantee, run)
 }
 
 /// Records with the values `{prefix}0`, `{prefix}1` and so on, and how to produce them.
@@ -73,8 +77,7 @@ impl Records {
     }
 }
 
-// RENAME values record_values
-fn values(batches: &[Records]) -> Vec<String> {
+fn record_values(batches: &[Records]) -> Vec<String> {
     let values =
         |batch: Records| (0..batch.count).map(move |index| format!("{}{index}", batch.prefix));
     batches.iter().copied().flat_map(values).collect()
@@ -116,7 +119,7 @@ fn wait_for(
 ) -> Result<PartitionView, Failure> {
     cluster
         .admin()
-        .until_partition(TOPIC, TIMEOUT, condition, predicate)
+        .wait_for_partition(TOPIC, TIMEOUT, condition, predicate)
 }
 
 fn wait_for_isr(cluster: &Cluster, isr: &[i32]) -> Result<(), Failure> {
@@ -136,7 +139,9 @@ fn start_nodes(cluster: &mut Cluster, ids: &[i32]) -> Result<(), Failure> {
 
 /// Creates the test topic with the replicas 0, 1 and 2 and `min.insync.replicas=2`.
 fn create_topic(cluster: &Cluster) -> Result<(), Failure> {
-    cluster.admin().create(&durable_topic(TOPIC, &[&[0, 1, 2]]))
+    cluster
+        .admin()
+        .create_topic(&durable_topic(TOPIC, &[&[0, 1, 2]]))
 }
 
 /// Returns three brokers with a separate controller.
@@ -146,8 +151,7 @@ fn three_brokers() -> Layout {
 
 impl Context<'_> {
     /// Returns `sabotaged` in a sabotaged run and `normal` otherwise.
-    // RENAME choose unless_sabotaged
-    fn choose<T>(&self, normal: T, sabotaged: T) -> T {
+    fn unless_sabotaged<T>(&self, normal: T, sabotaged: T) -> T {
         if self.sabotaged { sabotaged } else { normal }
     }
 
@@ -197,11 +201,11 @@ impl Context<'_> {
     fn produce(&self, bootstrap: &str, records: Records) -> Result<(), Failure> {
         let timeout = format!("message.timeout.ms={}", records.timeout_ms);
         let kcat = self.kcat(bootstrap, &[&timeout, &format!("acks={}", records.acks)])?;
-        let input = values(&[records]).join("\n") + "\n";
+        let input = record_values(&[records]).join("\n") + "\n";
         kcat.args(["-P", "-t", TOPIC, "-p", "0"])
             .stdin(input)
             .output()?
-            .success()
+            .require_success()
             .map(drop)
     }
 
@@ -215,7 +219,7 @@ impl Context<'_> {
     }
 
     fn consume(&self, bootstrap: &str) -> Result<Vec<String>, Failure> {
-        let output = self.consumer(bootstrap, &[])?.output()?.success()?;
+        let output = self.consumer(bootstrap, &[])?.output()?.require_success()?;
         Ok(output_lines(&output))
     }
 
@@ -230,7 +234,7 @@ impl Context<'_> {
 
     /// Checks that a consumer reads exactly the `expected` records.
     fn expect_records(&self, bootstrap: &str, expected: &[Records]) -> Result<(), Failure> {
-        ensure_same(&self.consume(bootstrap)?, &values(expected))
+        ensure_same(&self.consume(bootstrap)?, &record_values(expected))
     }
 
     fn wait_for_records(&self, cluster: &Cluster, expected: &[Records]) -> Result<(), Failure> {

@@ -6,56 +6,55 @@ use std::thread::sleep;
 use super::*;
 use crate::harness::cluster::{Admin, NewTopic};
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     vec![
         scenario(
             "even-placement",
             "Leaders and replicas are spread evenly over brokers, and each partition over racks",
             even_placement,
         )
-        .sabotage("all partitions are assigned to the same brokers"),
+        .with_sabotage("all partitions are assigned to the same brokers"),
         scenario(
             "isr-shrinks-and-expands",
             "A paused or killed follower leaves the ISR while writes continue, and rejoins later",
             isr_shrinks_and_expands,
         )
-        .sabotage("the killed follower is not restarted"),
+        .with_sabotage("the killed follower is not restarted"),
         scenario(
             "below-min-isr",
             "Below `min.insync.replicas`, `acks=all` writes are rejected and nothing is appended",
             below_min_isr,
         )
-        .sabotage("min.insync.replicas=1"),
+        .with_sabotage("min.insync.replicas=1"),
         scenario(
             "partitioned-leader",
             "`acks=1` writes to a partitioned leader are never visible, and are truncated later",
             partitioned_leader,
         )
-        .sabotage("the leader is not partitioned"),
+        .with_sabotage("the leader is not partitioned"),
         scenario(
             "acks",
             "`acks=0` and `acks=1` lose records that only the leader has; `acks=all` loses none",
-            acks,
+            acks_durability,
         )
-        .sabotage("the `acks=all` records are sent with `acks=1`"),
+        .with_sabotage("the `acks=all` records are sent with `acks=1`"),
         scenario(
             "endless-retries",
             "With `acks=all` and retries, records are stored once and in order while leaders die",
             endless_retries,
         )
-        .sabotage("acks=0"),
+        .with_sabotage("acks=0"),
     ]
 }
 
-// RENAME BEFORE INITIAL_RECORDS
-const BEFORE: Records = records("before-", 100);
+const INITIAL_RECORDS: Records = records("before-", 100);
 
 fn even_placement(context: &Context<'_>) -> Result<String, Failure> {
     let cluster = context.start_with_racks(Layout::separate(4, 1), |id| id % 2)?;
     let manual = NewTopic::with_assignment(TOPIC, &[[0, 1].as_slice(); 24]);
     cluster
         .admin()
-        .create(&context.choose(NewTopic::auto_assigned(TOPIC, 24, 2), manual))?;
+        .create_topic(&context.unless_sabotaged(NewTopic::auto_assigned(TOPIC, 24, 2), manual))?;
     let (mut leaders, mut replicas) = (BTreeMap::new(), BTreeMap::new());
     for partition in cluster.admin().topic(TOPIC)?.partitions {
         let ids = &partition.replicas;
@@ -78,7 +77,7 @@ fn isr_shrinks_and_expands(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]))?;
     let mut producer = context.start_producer(&cluster, TOPIC, "all")?;
     producer.wait_for_acks(100)?;
     cluster.node(1)?.pause()?;
@@ -105,11 +104,11 @@ fn isr_shrinks_and_expands(context: &Context<'_>) -> Result<String, Failure> {
 fn below_min_isr(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     let topic = NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]);
-    cluster
-        .admin()
-        .create(&topic.with("min.insync.replicas", context.choose("2", "1")))?;
+    cluster.admin().create_topic(
+        &topic.with_config("min.insync.replicas", context.unless_sabotaged("2", "1")),
+    )?;
     let leader = cluster.node(0)?.bootstrap();
-    context.produce(&leader, BEFORE)?;
+    context.produce(&leader, INITIAL_RECORDS)?;
     cluster.node(1)?.kill();
     cluster.node(2)?.kill();
     wait_for_isr(&cluster, &[0])?;
@@ -121,12 +120,12 @@ fn below_min_isr(context: &Context<'_>) -> Result<String, Failure> {
         cluster.node(0)?.log_bytes(TOPIC, 0)? == log,
         "the leader appended a rejected write",
     )?;
-    context.expect_records(&leader, &[BEFORE])?;
+    context.expect_records(&leader, &[INITIAL_RECORDS])?;
     start_nodes(&mut cluster, &[1, 2])?;
     wait_for_isr(&cluster, &[0, 1, 2])?;
     let after = records("after-", 10);
     context.produce(&leader, after)?;
-    context.expect_records(&leader, &[BEFORE, after])?;
+    context.expect_records(&leader, &[INITIAL_RECORDS, after])?;
     Ok(format!(
         "rejected ({error:.120}); the log stayed at {} bytes",
         log.len()
@@ -137,7 +136,7 @@ fn partitioned_leader(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start_with_controller(three_brokers().networked(), 1)?;
     create_topic(&cluster)?;
     let (old_leader, majority) = (cluster.node(0)?.bootstrap(), cluster.node(1)?.bootstrap());
-    context.produce(&old_leader, BEFORE)?;
+    context.produce(&old_leader, INITIAL_RECORDS)?;
     if !context.sabotaged {
         let mut nodes = [cluster.brokers(), cluster.controllers()].concat();
         nodes.sort_unstable();
@@ -148,25 +147,24 @@ fn partitioned_leader(context: &Context<'_>) -> Result<String, Failure> {
     }
     let produce_invisible_records = || {
         context.produce(&old_leader, records("uncommitted-", 50).acks("1"))?;
-        context.expect_records(&old_leader, &[BEFORE])
+        context.expect_records(&old_leader, &[INITIAL_RECORDS])
     };
     produce_invisible_records()?;
-    let admin = Admin::of(vec![majority.clone()]);
-    let view = admin.until_partition(TOPIC, TIMEOUT, "a new leader", |view| view.leader > 0)?;
+    let admin = Admin::from_addresses(vec![majority.clone()]);
+    let view = admin.wait_for_partition(TOPIC, TIMEOUT, "a new leader", |view| view.leader > 0)?;
     produce_invisible_records()?;
     let after = records("after-", 50);
     context.produce(&majority, after)?;
     cluster.heal()?;
     wait_for_replication(&mut cluster)?;
-    context.wait_for_records(&cluster, &[BEFORE, after])?;
+    context.wait_for_records(&cluster, &[INITIAL_RECORDS, after])?;
     Ok(format!(
         "100 records truncated; {} leads at epoch {}",
         view.leader, view.leader_epoch
     ))
 }
 
-// RENAME acks acks_durability
-fn acks(context: &Context<'_>) -> Result<String, Failure> {
+fn acks_durability(context: &Context<'_>) -> Result<String, Failure> {
     // The paused followers must still be unfenced and in the ISR when the leader dies.
     let layout = three_brokers()
         .with_setting("broker.session.timeout.ms=12000")
@@ -174,7 +172,7 @@ fn acks(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(layout)?;
     create_topic(&cluster)?;
     let leader = cluster.node(0)?.bootstrap();
-    context.produce(&leader, BEFORE)?;
+    context.produce(&leader, INITIAL_RECORDS)?;
     cluster.node(1)?.pause()?;
     cluster.node(2)?.pause()?;
     let batch = |prefix, acks| records(prefix, 20).acks(acks).timeout_ms(1500);
@@ -187,8 +185,8 @@ fn acks(context: &Context<'_>) -> Result<String, Failure> {
     ] {
         context.produce(&leader, batch(prefix, acks))?;
     }
-    let mut durable = vec![BEFORE];
-    let last = batch("all-", context.choose("all", "1"));
+    let mut durable = vec![INITIAL_RECORDS];
+    let last = batch("all-", context.unless_sabotaged("all", "1"));
     durable.extend(context.produce(&leader, last).map(|()| last));
     cluster.node(0)?.kill();
     cluster.node(1)?.resume()?;
@@ -204,7 +202,7 @@ fn acks(context: &Context<'_>) -> Result<String, Failure> {
             .count()
     };
     let survivors = count("zero-") + count("one-");
-    let durable = values(&durable);
+    let durable = record_values(&durable);
     consumed.retain(|line| durable.contains(line));
     ensure_same(&consumed, &durable)?;
     ensure(
@@ -221,7 +219,8 @@ fn acks(context: &Context<'_>) -> Result<String, Failure> {
 fn endless_retries(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(three_brokers())?;
     create_topic(&cluster)?;
-    let mut producer = context.start_producer(&cluster, TOPIC, context.choose("all", "0"))?;
+    let mut producer =
+        context.start_producer(&cluster, TOPIC, context.unless_sabotaged("all", "0"))?;
     producer.wait_for_acks(200)?;
     for _ in 0..3 {
         let leader = cluster.admin().partition(TOPIC)?.leader;

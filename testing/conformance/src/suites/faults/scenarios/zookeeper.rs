@@ -7,33 +7,33 @@ use super::super::plan::Role;
 use super::*;
 use crate::harness::cluster::NewTopic;
 
-pub(super) fn cases() -> Vec<Case> {
+pub(super) fn cases() -> Vec<FaultCase> {
     let cases = [
         scenario(
             "zk-leader-killed",
             "`acks=all` writes continue without loss after the leader is killed",
             leader_killed,
         )
-        .sabotage("the leader is the only replica"),
+        .with_sabotage("the leader is the only replica"),
         scenario(
             "zk-controller-znode",
             "Deleting `/controller` elects a controller at the next epoch",
             controller_znode_deleted,
         )
-        .sabotage("the znode is not deleted"),
+        .with_sabotage("the znode is not deleted"),
         scenario(
             "zk-state-znode",
             "A partition's `state` znode follows its leader and its ISR",
             state_znode,
         )
-        .sabotage("the leader is not killed"),
+        .with_sabotage("the leader is not killed"),
         scenario(
             "zk-session-expires",
             "A broker is fenced when its ZooKeeper session expires, long before its heartbeats \
              time out",
             session_expires,
         )
-        .sabotage("the session does not expire"),
+        .with_sabotage("the session does not expire"),
     ];
     cases.map(|case| case.only_on(Store::Zookeeper)).into()
 }
@@ -48,10 +48,10 @@ fn read_znode(cluster: &mut Cluster, path: &str) -> Result<String, Failure> {
 
 fn leader_killed(context: &Context<'_>) -> Result<String, Failure> {
     let mut cluster = context.start(Layout::combined(3))?;
-    let replicas: &[i32] = context.choose(&[1, 2, 0], &[1]);
+    let replicas: &[i32] = context.unless_sabotaged(&[1, 2, 0], &[1]);
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[replicas]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[replicas]))?;
     let (before, after) = (records("before-", 1000), records("after-", 1000));
     context.produce(&cluster.bootstrap(), before)?;
     cluster.node(1)?.kill();
@@ -81,7 +81,7 @@ fn controller_znode_deleted(context: &Context<'_>) -> Result<String, Failure> {
     cluster.wait_until_formed()?;
     cluster
         .admin()
-        .create(&NewTopic::auto_assigned("after", 1, 3))?;
+        .create_topic(&NewTopic::auto_assigned("after", 1, 3))?;
     Ok(summary)
 }
 
@@ -112,7 +112,7 @@ fn state_znode(context: &Context<'_>) -> Result<String, Failure> {
     let replicas = assign_roles(&cluster, Role::Other)?;
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&replicas]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&replicas]))?;
     wait_for_leader(&mut cluster, replicas[0])?;
     if !context.sabotaged {
         cluster.node(replicas[0])?.kill();
@@ -144,7 +144,7 @@ fn session_expires(context: &Context<'_>) -> Result<String, Failure> {
     let (paused, controller) = (brokers[0], brokers[1]);
     cluster
         .admin()
-        .create(&NewTopic::with_assignment(TOPIC, &[&[paused, controller]]))?;
+        .create_topic(&NewTopic::with_assignment(TOPIC, &[&[paused, controller]]))?;
     let start = Instant::now();
     if !context.sabotaged {
         cluster.node(paused)?.pause()?;

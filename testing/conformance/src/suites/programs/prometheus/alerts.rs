@@ -23,18 +23,18 @@ pub(super) fn run(kind: &BrokerKind, tool: &Prometheus) -> Result<usize, Failure
     let (mut cluster, addresses) = start_cluster(kind)?;
     let dir = cluster.dir().to_owned();
     let rules = manual_yaml_block("groups:")?;
-    write(&dir.join("rules.yml"), &rules)?;
-    write(&dir.join("alerts.yml"), RULE_TESTS)?;
+    write_file(&dir.join("rules.yml"), &rules)?;
+    write_file(&dir.join("alerts.yml"), RULE_TESTS)?;
     tool.test_rules(&dir.join("alerts.yml"))?;
 
-    write(&dir.join("rules.yml"), &without_delays(&rules))?;
+    write_file(&dir.join("rules.yml"), &without_delays(&rules))?;
     let settings = format!(
         "global: {{scrape_interval: 1s, evaluation_interval: 1s}}\nrule_files: \
          [rules.yml]\nscrape_configs: [{{job_name: highwater, static_configs: [{{targets: \
          ['{}']}}]}}]\n",
         addresses.join("', '")
     );
-    write(&dir.join("prometheus.yml"), &settings)?;
+    write_file(&dir.join("prometheus.yml"), &settings)?;
     let server = Server {
         kind,
         tool,
@@ -43,13 +43,13 @@ pub(super) fn run(kind: &BrokerKind, tool: &Prometheus) -> Result<usize, Failure
     };
     let _running = server.start()?;
     create_topics(&cluster)?;
-    server.until_number("count(up == 1)", 3)?;
+    server.wait_for_value("count(up == 1)", 3)?;
     cause_faults(&mut cluster, &server)?;
     Ok(alert_names(&rules).count())
 }
 
 fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failure> {
-    until_firing(server, &[])?;
+    wait_for_alerts(server, &[])?;
     cluster.node(FAILING_NODE)?.stop()?;
     let expected = [
         "NodeDown",
@@ -59,7 +59,7 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
         "WritesRefused",
         "PartitionsUnderReplicated",
     ];
-    until_firing(server, &expected)?;
+    wait_for_alerts(server, &expected)?;
 
     let segments = cluster
         .node(FAILING_NODE)?
@@ -67,12 +67,12 @@ fn cause_faults(cluster: &mut Cluster, server: &Server<'_>) -> Result<(), Failur
     let middle = segments.get(1).ok_or("the topic has only one segment")?;
     std::fs::remove_file(middle).map_err(|error| error.to_string())?;
     cluster.node(FAILING_NODE)?.start()?;
-    until_firing(server, &["RecordsCorrupt"])?;
+    wait_for_alerts(server, &["RecordsCorrupt"])?;
 
     for id in cluster.brokers() {
         cluster.node(id)?.kill();
     }
-    until_firing(server, &["NodeDown", "NoActiveController"])
+    wait_for_alerts(server, &["NodeDown", "NoActiveController"])
 }
 
 /// Creates one topic with `min.insync.replicas=3`, and one single-replica topic with three
@@ -84,7 +84,7 @@ fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
     let cli = |arguments: &str, input: String| {
         let run = Run::new(program).args(["-b", &cluster.bootstrap()]);
         let output = run.args(arguments.split(' ')).stdin(input).output();
-        output?.success().map(drop)
+        output?.require_success().map(drop)
     };
     for command in [
         "topic create strict -r 3 --config min.insync.replicas=3".to_owned(),
@@ -102,8 +102,7 @@ fn create_topics(cluster: &Cluster) -> Result<(), Failure> {
 }
 
 /// Waits until exactly these alerts fire.
-// RENAME until_firing wait_for_alerts
-fn until_firing(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
+fn wait_for_alerts(server: &Server<'_>, expected: &[&str]) -> Result<(), Failure> {
     let expected: BTreeSet<&str> = expected.iter().copied().collect();
     let query = format!("ALERTS{{alertstate=\"firing\",alertname!=\"{IGNORED_ALERT}\"}}");
     until(OBSERVATION_TIMEOUT, &format!("{expected:?} fire"), || {
@@ -129,8 +128,7 @@ fn alert_names(rules: &str) -> impl Iterator<Item = &str> {
     lines.filter_map(|line| line.trim_start().strip_prefix("- alert: "))
 }
 
-// RENAME write write_file
-fn write(path: &Path, text: &str) -> Result<(), Failure> {
+fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
     std::fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
 }
 

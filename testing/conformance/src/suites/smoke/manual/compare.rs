@@ -78,7 +78,7 @@ fn normalize_line(line: &str) -> String {
         let core = word.trim_matches([',', ';', ':', '.', '(', ')']);
         let kind = match core {
             _ if is_id(core) => "ID",
-            _ if is_time(core) => "TIME",
+            _ if is_timestamp(core) => "TIME",
             _ if VARIABLE_NUMBER_LABELS.contains(&before) && is_number(core) => "NUMBER",
             _ => core,
         };
@@ -101,8 +101,7 @@ fn is_id(word: &str) -> bool {
 }
 
 /// Returns whether `word` looks like `2026-11-23T10:20:30.123Z`.
-// RENAME is_time is_timestamp
-fn is_time(word: &str) -> bool {
+fn is_timestamp(word: &str) -> bool {
     let is_part = |byte: u8| byte.is_ascii_digit() || matches!(byte, b'-' | b':' | b'.' | b'T');
     let digits = word.strip_suffix('Z').unwrap_or_default();
     digits.len() > 18 && digits.bytes().all(is_part)
@@ -112,15 +111,14 @@ fn is_time(word: &str) -> bool {
 mod tests {
     use super::*;
 
-    // RENAME SHOWN MANUAL_OUTPUT
-    const SHOWN: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       \
+    const MANUAL_OUTPUT: &str = "cluster lpTzuLcCRCXc2Jj9pUTZEQ: 1 topic\n\nBROKER  SINCE\n1       \
                          2026-11-23T10:20:30.123Z\n";
 
     #[test]
     fn ids_times_and_column_widths_are_ignored() {
         let printed = "cluster aaTzuLcCRCXc2Jj9pUTZE-: 1 topic\n\nBROKER     SINCE\n1          \
                        2027-01-02T00:00:00.001Z  \n\n";
-        assert_eq!(difference(SHOWN, printed), None);
+        assert_eq!(difference(MANUAL_OUTPUT, printed), None);
         assert_eq!(difference("as process 17", "as process 4711"), None);
     }
 
@@ -144,14 +142,15 @@ mod tests {
 
     #[test]
     fn changed_extra_and_missing_lines_are_detected() {
-        let differing_line = |printed: &str| difference(SHOWN, printed).map(|(_, printed)| printed);
-        let changed = SHOWN.replace("1 topic", "2 topics");
+        let differing_line =
+            |printed: &str| difference(MANUAL_OUTPUT, printed).map(|(_, printed)| printed);
+        let changed = MANUAL_OUTPUT.replace("1 topic", "2 topics");
         assert_eq!(
             differing_line(&changed),
             Some("cluster lpTzuLcCRCXc2Jj9pUTZEQ: 2 topics".to_owned())
         );
         assert_eq!(
-            differing_line(&format!("{SHOWN}more")),
+            differing_line(&format!("{MANUAL_OUTPUT}more")),
             Some("more".to_owned())
         );
         assert_eq!(

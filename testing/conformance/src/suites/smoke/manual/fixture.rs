@@ -21,8 +21,7 @@ const WRAPPER_SCRIPT: &str = "#!/bin/sh\ncase \" $* \" in\n\
      *) exec \"$MANUAL_PROGRAM\" -b \"$MANUAL_BROKERS\" \"$@\" ;;\nesac\n";
 
 /// The Kafka scripts that pages use, with their main classes.
-// RENAME SCRIPTS KAFKA_SCRIPTS
-const SCRIPTS: [(&str, &str); 3] = [
+const KAFKA_SCRIPTS: [(&str, &str); 3] = [
     ("kafka-cluster.sh", "org.apache.kafka.tools.ClusterTool"),
     ("kafka-features.sh", "org.apache.kafka.tools.FeatureCommand"),
     ("kafka-topics.sh", "org.apache.kafka.tools.TopicCommand"),
@@ -36,8 +35,7 @@ pub(super) struct Fixture {
     /// Servers started by the page's own commands, with their node IDs.
     servers: Vec<(String, BackgroundProcess)>,
     /// Pairs of an address or path in the page and its local equivalent.
-    // RENAME names substitutions
-    names: Vec<(String, String)>,
+    substitutions: Vec<(String, String)>,
     brokers: String,
 }
 
@@ -57,7 +55,7 @@ impl Fixture {
             dir,
             cluster: None,
             servers: Vec::new(),
-            names,
+            substitutions: names,
             brokers: String::new(),
         })
     }
@@ -77,14 +75,15 @@ impl Fixture {
         let mut cluster = Cluster::start(kind, &layout)?;
         for id in cluster.brokers() {
             let node = cluster.node(id)?;
-            self.names
+            self.substitutions
                 .retain(|(name, _)| !name.starts_with(&format!("host{id}:")));
-            self.names
+            self.substitutions
                 .push((format!("host{id}:9092"), node.bootstrap()));
-            self.names
-                .push((format!("host{id}:9093"), node.controller()));
-            let data = node.data().display().to_string();
-            self.names.push(("/var/lib/highwater".to_owned(), data));
+            self.substitutions
+                .push((format!("host{id}:9093"), node.controller_address()));
+            let data = node.data_dir().display().to_string();
+            self.substitutions
+                .push(("/var/lib/highwater".to_owned(), data));
             let file = self.dir.join(format!("broker-{id}.properties"));
             std::fs::copy(node.dir().join("server.properties"), file)
                 .map_err(|error| error.to_string())?;
@@ -97,7 +96,7 @@ impl Fixture {
     /// Puts Kafka's scripts on the `PATH`.
     pub(super) fn add_scripts(&self) -> Result<(), Failure> {
         let java = java().map_err(|missing| missing.to_string())?;
-        SCRIPTS
+        KAFKA_SCRIPTS
             .iter()
             .try_for_each(|(name, class)| add_tool(&self.dir, name, &java.script(class)))
     }
@@ -139,7 +138,7 @@ impl Fixture {
         let output = self.shell(&format!("{command} --help")).output()?;
         let result = match output.combined_text().contains("a value is required for") {
             true => Ok(()),
-            false => output.success().map(drop),
+            false => output.require_success().map(drop),
         };
         result.map_err(|reason| format!("`{command}`: {reason}"))
     }
@@ -162,7 +161,7 @@ impl Fixture {
     /// Replaces the page's addresses and paths with local ones.
     fn localize(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, local) in &self.names {
+        for (name, local) in &self.substitutions {
             text = text.replace(name, local);
         }
         let first = self.brokers.split(',').next().unwrap_or_default();
@@ -172,7 +171,7 @@ impl Fixture {
     /// Replaces local addresses and paths with those of the page, keeping columns aligned.
     pub(super) fn delocalize(&self, text: &str) -> String {
         let mut text = text.to_owned();
-        for (name, local) in &self.names {
+        for (name, local) in &self.substitutions {
             let padding = " ".repeat(local.len().saturating_sub(name.len()));
             text = text.replace(&format!("{local}  "), &format!("{name}{padding}  "));
             text = text.replace(local, name);
@@ -201,7 +200,7 @@ impl Fixture {
         let (_, brokers) = brokers.ok_or("`highwater dev` does not say where its brokers are")?;
         self.brokers = brokers.to_owned();
         for (port, broker) in (9092..).zip(brokers.split(',')) {
-            self.names
+            self.substitutions
                 .push((format!("127.0.0.1:{port}"), broker.to_owned()));
         }
         self.servers.push(("dev".to_owned(), running));
@@ -273,9 +272,9 @@ impl Fixture {
         let assignment: Vec<&[i32]> = assignment.iter().map(Vec::as_slice).collect();
         let admin = match &self.cluster {
             Some(cluster) => cluster.admin(),
-            None => Admin::of(self.brokers.split(',').map(str::to_owned).collect()),
+            None => Admin::from_addresses(self.brokers.split(',').map(str::to_owned).collect()),
         };
-        admin.create(&NewTopic::with_assignment(topic, &assignment))?;
+        admin.create_topic(&NewTopic::with_assignment(topic, &assignment))?;
         Ok(success_output(""))
     }
 
@@ -307,7 +306,7 @@ impl Fixture {
                 node.start()?;
             }
             "empty" => {
-                std::fs::remove_dir_all(node.data()).map_err(|error| error.to_string())?;
+                std::fs::remove_dir_all(node.data_dir()).map_err(|error| error.to_string())?;
             }
             _ => {
                 return Err(format!(
@@ -334,7 +333,7 @@ fn add_tool(dir: &Path, name: &str, script: &str) -> Result<(), Failure> {
         .map_err(|error| format!("{}: {error}", path.display()))?;
     let path = path.display().to_string();
     let chmod = Run::new("chmod").args(["+x", &path]).output()?;
-    chmod.success().map(drop)
+    chmod.require_success().map(drop)
 }
 
 /// Returns a successful [`Output`] for one of the runner's built-in commands.

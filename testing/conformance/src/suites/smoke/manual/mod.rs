@@ -75,7 +75,7 @@ pub fn check(kind: &BrokerKind, options: &Options) -> Result<Vec<Outcome>, Failu
             .as_ref()
             .map_or(0, |page_result| page_result.skipped);
         let result = page_result.and_then(|page_result| {
-            update_or_report(&path, &name, &text, page_result.mistakes, options)
+            update_or_report(&path, &name, &text, page_result.example_errors, options)
         });
         let description = match skipped {
             0 => format!("manual: {name}"),
@@ -144,8 +144,7 @@ impl ExampleError {
 
 #[derive(Debug)]
 struct PageResult {
-    // RENAME mistakes example_errors
-    mistakes: Vec<ExampleError>,
+    example_errors: Vec<ExampleError>,
     /// Number of examples that were skipped because they need Java.
     skipped: usize,
 }
@@ -162,7 +161,7 @@ fn run(
         fixture.add_scripts()?;
     }
     let mut page_result = PageResult {
-        mistakes: unknown_metrics(text)?,
+        example_errors: unknown_metrics(text)?,
         skipped: 0,
     };
     let mut is_without_cluster = false;
@@ -201,7 +200,7 @@ fn run(
             Action::Mistake(reason) => Err(failed(reason)),
         };
         let mistake = result.err().map(|mistake| ExampleError { line, ..mistake });
-        page_result.mistakes.extend(mistake);
+        page_result.example_errors.extend(mistake);
     }
     Ok(page_result)
 }
@@ -323,7 +322,7 @@ const PAGE_WITH_MISTAKES: &str = "```sh\nhighwater topic create orders --partiti
 
 /// Checks that the runner detects wrong output, an unknown option and a wrong exit code.
 fn check_mistakes_are_detected(kind: &BrokerKind) -> Result<(), Failure> {
-    let mistakes = run(kind, "wrong", PAGE_WITH_MISTAKES, &Options::default())?.mistakes;
+    let mistakes = run(kind, "wrong", PAGE_WITH_MISTAKES, &Options::default())?.example_errors;
     let lines: Vec<usize> = mistakes.iter().map(|mistake| mistake.line).collect();
     match lines[..] {
         [2, 13, 9] => Ok(()),

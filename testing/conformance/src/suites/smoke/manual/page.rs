@@ -44,8 +44,7 @@ pub(super) struct ExpectedOutput {
 /// A fenced code block.
 struct Block<'a> {
     /// Zero-based number of the first line inside the fence.
-    // RENAME first first_line
-    first: usize,
+    first_line: usize,
     indent: usize,
     language: &'a str,
     lines: Vec<&'a str>,
@@ -54,8 +53,7 @@ struct Block<'a> {
 /// Directives from the comments before a block.
 #[derive(Default)]
 struct Directives {
-    // RENAME code exit_code
-    code: i32,
+    exit_code: i32,
     is_not_run: bool,
 }
 
@@ -77,7 +75,7 @@ pub(super) fn parse_steps(page: &str) -> Vec<Step> {
                 .collect();
             at += inside.len() + 2;
             let block = Block {
-                first: start + 1,
+                first_line: start + 1,
                 indent,
                 language,
                 lines: inside,
@@ -99,7 +97,7 @@ pub(super) fn parse_steps(page: &str) -> Vec<Step> {
 }
 
 fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, directives: &Directives) {
-    let line = block.first + 1;
+    let line = block.first_line + 1;
     let mut add = |action| steps.push(Step { line, action });
     let commands = split_commands(&block.lines);
     let uses_highwater = commands
@@ -118,7 +116,7 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, directives: &Directives) 
             }) = steps.last_mut()
             {
                 *shown = Some(ExpectedOutput {
-                    lines: block.first..block.first + block.lines.len(),
+                    lines: block.first_line..block.first_line + block.lines.len(),
                     indent: block.indent,
                     text: block.lines.join("\n"),
                 });
@@ -136,7 +134,7 @@ fn add_block(steps: &mut Vec<Step>, block: &Block<'_>, directives: &Directives) 
         }
         "" | "sh" if runs => add(Action::Run {
             commands,
-            code: directives.code,
+            code: directives.exit_code,
             expected_output: None,
         }),
         _ if uses_highwater => add(Action::Mistake(
@@ -165,7 +163,7 @@ fn add_comment(steps: &mut Vec<Step>, line: usize, comment: &str, directives: &m
             &rest.lines().collect::<Vec<_>>(),
         ))),
         "exit code" => match rest.trim().parse() {
-            Ok(code) => directives.code = code,
+            Ok(code) => directives.exit_code = code,
             Err(_) => add(Action::Mistake(format!("{rest} is not an exit code"))),
         },
         "cluster" => add(Action::Cluster(rest.trim().to_owned())),

@@ -41,7 +41,7 @@ fn log(history: &History, visible: &[usize]) -> Log {
             offset: *number as i64,
             key,
             value,
-            write: Some(*number),
+            write_index: Some(*number),
         });
     }
     log
@@ -108,7 +108,7 @@ fn duplicates_and_altered_records_are_reported() {
 fn retention_may_remove_only_expired_records() {
     let history = history(EVENTS, &[Committed], &[(0, "a", true), (0, "b", true)]);
     let mut log = log(&history, &[1]);
-    log.start = 1;
+    log.log_start_offset = 1;
     assert!(report(&history, &[log.clone()]).contains("is lost"));
     log.read_at_ms = RETENTION_MS;
     assert_eq!(report(&history, &[log]), "");

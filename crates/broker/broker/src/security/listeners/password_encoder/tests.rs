@@ -4,8 +4,7 @@ use super::*;
 
 /// [`PASSWORD`] as Kafka 3.9.1 encrypted it with [`SECRET`], one line for each combination of
 /// algorithms.
-// RENAME FROM_KAFKA KAFKA_CIPHERTEXTS
-const FROM_KAFKA: &str = include_str!("kafka-3.9.1.txt");
+const KAFKA_CIPHERTEXTS: &str = include_str!("kafka-3.9.1.txt");
 const PASSWORD: &str = "päss,word:🔑";
 const SECRET: &str = "encoder-sécret";
 
@@ -18,13 +17,13 @@ impl Entropy for RecordedEntropy {
             SALT_BYTES => "salt",
             _ => "initializationVector",
         };
-        Base64::decode(field(self.0, name).expect(name), bytes).expect("Base64");
+        Base64::decode(find_field(self.0, name).expect(name), bytes).expect("Base64");
     }
 }
 
 /// The settings that produce values like `stored`.
 fn config(stored: &str, secret: Option<&str>, old_secret: Option<&str>) -> PasswordEncoderConfig {
-    let text = |name| field(stored, name).expect("a field");
+    let text = |name| find_field(stored, name).expect("a field");
     PasswordEncoderConfig {
         secret: secret.map(|it| Secret(it.to_owned())),
         old_secret: old_secret.map(|it| Secret(it.to_owned())),
@@ -37,7 +36,7 @@ fn config(stored: &str, secret: Option<&str>, old_secret: Option<&str>) -> Passw
 
 #[test]
 fn passwords_encrypted_by_kafka_can_be_decrypted() {
-    for stored in FROM_KAFKA.lines() {
+    for stored in KAFKA_CIPHERTEXTS.lines() {
         let decode = |secret, old| decode(Some(&config(stored, secret, old)), stored);
         assert_eq!(decode(Some(SECRET), None).as_deref(), Ok(PASSWORD));
         assert_eq!(decode(Some("new"), Some(SECRET)).as_deref(), Ok(PASSWORD));
@@ -53,7 +52,7 @@ fn same_salt_and_iv_produce_the_same_fields_as_kafka() {
         fields.sort_unstable();
         fields
     }
-    for stored in FROM_KAFKA.lines() {
+    for stored in KAFKA_CIPHERTEXTS.lines() {
         let config = config(stored, Some(SECRET), None);
         let encoded = encode(&config, PASSWORD, &RecordedEntropy(stored)).expect("encrypted");
         assert_eq!(sorted(&encoded), sorted(stored));
@@ -62,7 +61,7 @@ fn same_salt_and_iv_produce_the_same_fields_as_kafka() {
 
 #[test]
 fn clear_text_from_earlier_releases_is_returned_unchanged() {
-    let stored = FROM_KAFKA.lines().next().expect("a value");
+    let stored = KAFKA_CIPHERTEXTS.lines().next().expect("a value");
     for secret in [None, Some(SECRET)] {
         let config = config(stored, secret, None);
         assert_eq!(decode(Some(&config), PASSWORD).as_deref(), Ok(PASSWORD));
@@ -71,7 +70,7 @@ fn clear_text_from_earlier_releases_is_returned_unchanged() {
 
 #[test]
 fn corrupt_value_is_an_error() {
-    for stored in FROM_KAFKA.lines() {
+    for stored in KAFKA_CIPHERTEXTS.lines() {
         let config = config(stored, Some(SECRET), None);
         for name in [
             "initializationVector:",

@@ -180,7 +180,7 @@ fn malformed_znode_is_not_overwritten() {
     let mut plan = SharedPlan::new(&shared);
     let after = image(&records);
     for subject in affected_subjects(&records, &after).expect("known") {
-        let put = plan.put(&subject, after.security_and_quotas());
+        let put = plan.update_znode(&subject, after.security_and_quotas());
         assert!(put.is_err() && plan.writes.is_empty());
     }
 }

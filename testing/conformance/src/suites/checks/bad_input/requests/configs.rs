@@ -19,7 +19,7 @@ const BROKER_RESOURCE: i8 = 4;
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     describe_cases(recorder)?;
     incremental_alter_cases(recorder)?;
-    incremental_resources(recorder)?;
+    incremental_resource_cases(recorder)?;
     alter_configs(recorder)?;
     for (case, types) in [
         ("an unknown type", vec![7]),
@@ -189,8 +189,7 @@ fn incremental_alter_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME incremental_resources incremental_resource_cases
-fn incremental_resources(recorder: &mut Recorder) -> Result<(), Failure> {
+fn incremental_resource_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let good = || vec![config_op("retention.ms", 0, Some("1000"))];
     let broker = || vec![config_op("log.retention.ms", 0, Some("1000"))];
     let single = |kind, name, configs| vec![resource_change(kind, name, configs)];

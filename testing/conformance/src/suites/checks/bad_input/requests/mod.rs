@@ -38,10 +38,8 @@ const METADATA_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(20)
 /// A topic that is never created.
 const MISSING_TOPIC: &str = "bad-requests-missing";
 /// Timestamp of the first record. The second is 10 ms later, the third 5 ms later than the first.
-// RENAME FIRST_TIME_MS FIRST_TIMESTAMP_MS
-const FIRST_TIME_MS: i64 = 1_600_000_000_000;
-// RENAME MISSING_ID MISSING_TOPIC_ID
-const MISSING_ID: protocol::Uuid =
+const FIRST_TIMESTAMP_MS: i64 = 1_600_000_000_000;
+const MISSING_TOPIC_ID: protocol::Uuid =
     protocol::Uuid::from_u128(0x1234_5678_0000_0000_9999_0000_0000_0001);
 
 fn text(text: &str) -> Text {
@@ -190,7 +188,7 @@ impl Recorder {
         let mut batch = BatchBuilder::new(Offset(0));
         for delta_ms in [0, 10, 5] {
             batch.append(
-                Timestamp(FIRST_TIME_MS + delta_ms),
+                Timestamp(FIRST_TIMESTAMP_MS + delta_ms),
                 Some(b"k"),
                 Some(b"v"),
                 &[],

@@ -14,13 +14,13 @@ use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 
-use super::{FIRST_TIME_MS, MISSING_ID, MISSING_TOPIC, Recorder, TOPIC, text};
+use super::{FIRST_TIMESTAMP_MS, MISSING_TOPIC, MISSING_TOPIC_ID, Recorder, TOPIC, text};
 use crate::Failure;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     fetch_cases(recorder)?;
-    fetch_limits(recorder)?;
-    fetch_sessions(recorder)?;
+    fetch_limit_cases(recorder)?;
+    fetch_session_cases(recorder)?;
     list_offsets_cases(recorder)?;
     leader_epoch_cases(recorder)?;
     delete_records(recorder)?;
@@ -86,7 +86,7 @@ fn fetch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
         (
             "an unknown topic",
             MISSING_TOPIC,
-            MISSING_ID,
+            MISSING_TOPIC_ID,
             partition(0, 0),
         ),
         (
@@ -123,8 +123,7 @@ fn fetch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME fetch_limits fetch_limit_cases
-fn fetch_limits(recorder: &mut Recorder) -> Result<(), Failure> {
+fn fetch_limit_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let good = || fetch_request(TOPIC, id, partition(0, 0));
     let cases = [
@@ -196,8 +195,7 @@ fn strip_records(response: &mut protocol::messages::fetch::FetchResponse) {
     }
 }
 
-// RENAME fetch_sessions fetch_session_cases
-fn fetch_sessions(recorder: &mut Recorder) -> Result<(), Failure> {
+fn fetch_session_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let id = recorder.topic_id;
     let cases = [
         ("an unknown session", 4711, 1),
@@ -253,13 +251,16 @@ fn list_offsets_cases(recorder: &mut Recorder) -> Result<(), Failure> {
         ("time zero", listing(TOPIC, 0, -1, 0)),
         (
             "the time of the first",
-            listing(TOPIC, 0, -1, FIRST_TIME_MS),
+            listing(TOPIC, 0, -1, FIRST_TIMESTAMP_MS),
         ),
         (
             "just after the first",
-            listing(TOPIC, 0, -1, FIRST_TIME_MS + 1),
+            listing(TOPIC, 0, -1, FIRST_TIMESTAMP_MS + 1),
         ),
-        ("after the last", listing(TOPIC, 0, -1, FIRST_TIME_MS + 11)),
+        (
+            "after the last",
+            listing(TOPIC, 0, -1, FIRST_TIMESTAMP_MS + 11),
+        ),
         (
             "the greatest time of an empty one",
             listing(TOPIC, 1, -1, -3),

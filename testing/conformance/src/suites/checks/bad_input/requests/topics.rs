@@ -11,18 +11,18 @@ use protocol::messages::describe_topic_partitions::request::Cursor;
 use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 
-use super::{MISSING_ID, MISSING_TOPIC, Recorder, TOPIC, text};
+use super::{MISSING_TOPIC, MISSING_TOPIC_ID, Recorder, TOPIC, text};
 use crate::Failure;
 
 pub(super) fn run_cases(recorder: &mut Recorder) -> Result<(), Failure> {
-    create(recorder)?;
+    create_cases(recorder)?;
     create_with_settings(recorder)?;
-    create_assigned(recorder)?;
-    delete(recorder)?;
+    assignment_cases(recorder)?;
+    delete_cases(recorder)?;
     create_partitions(recorder)?;
-    metadata(recorder)?;
+    metadata_cases(recorder)?;
     authorized_operations(recorder)?;
-    describe(recorder)
+    describe_cases(recorder)
 }
 
 fn topic(name: &str, partitions: i32, replicas: i16) -> CreatableTopic {
@@ -49,8 +49,7 @@ fn validate_request(topics: Vec<CreatableTopic>) -> CreateTopicsRequest {
     }
 }
 
-// RENAME create create_cases
-fn create(recorder: &mut Recorder) -> Result<(), Failure> {
+fn create_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let long = "x".repeat(250);
     for name in [
         "",
@@ -143,11 +142,9 @@ fn create_with_settings(recorder: &mut Recorder) -> Result<(), Failure> {
 }
 
 /// Case name, partition count, replication factor, and the replicas of each partition.
-// RENAME AssignedCase AssignmentCase
-type AssignedCase = (&'static str, i32, i16, &'static [(i32, &'static [i32])]);
+type AssignmentCase = (&'static str, i32, i16, &'static [(i32, &'static [i32])]);
 
-// RENAME create_assigned assignment_cases
-fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
+fn assignment_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let assigned = |name: &str, partitions: i32, replicas: i16, lists: &[(i32, &[i32])]| {
         let assignments = lists
             .iter()
@@ -160,7 +157,7 @@ fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
             ..topic(name, partitions, replicas)
         }
     };
-    let cases: [AssignedCase; 8] = [
+    let cases: [AssignmentCase; 8] = [
         ("assigned, and a number of partitions", 1, -1, &[(0, &[0])]),
         ("assigned, and a number of replicas", -1, 1, &[(0, &[0])]),
         ("assigned to nobody", -1, -1, &[(0, &[])]),
@@ -182,8 +179,7 @@ fn create_assigned(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME delete delete_cases
-fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
+fn delete_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let entry = |name: Option<&str>, topic_id| DeleteTopicState {
         name: name.map(text),
         topic_id,
@@ -193,8 +189,11 @@ fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
         ("an unknown name", vec![entry(Some(MISSING_TOPIC), zero)]),
         ("a name that is none", vec![entry(Some("a b"), zero)]),
         ("an empty name", vec![entry(Some(""), zero)]),
-        ("an unknown id", vec![entry(None, MISSING_ID)]),
-        ("name and id", vec![entry(Some(MISSING_TOPIC), MISSING_ID)]),
+        ("an unknown id", vec![entry(None, MISSING_TOPIC_ID)]),
+        (
+            "name and id",
+            vec![entry(Some(MISSING_TOPIC), MISSING_TOPIC_ID)],
+        ),
         ("neither name nor id", vec![entry(None, zero)]),
         (
             "an unknown name twice",
@@ -205,7 +204,7 @@ fn delete(recorder: &mut Recorder) -> Result<(), Failure> {
         ),
         (
             "an unknown id twice",
-            vec![entry(None, MISSING_ID), entry(None, MISSING_ID)],
+            vec![entry(None, MISSING_TOPIC_ID), entry(None, MISSING_TOPIC_ID)],
         ),
         (
             "a topic by name and by id",
@@ -291,8 +290,7 @@ fn create_partitions(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME metadata metadata_cases
-fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
+fn metadata_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let entry = |name: Option<&str>, topic_id| MetadataRequestTopic {
         name: name.map(text),
         topic_id,
@@ -306,16 +304,16 @@ fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
         ),
         (12, "a name that is none", vec![entry(Some("a b"), zero)]),
         (12, "an empty name", vec![entry(Some(""), zero)]),
-        (12, "an unknown id", vec![entry(None, MISSING_ID)]),
+        (12, "an unknown id", vec![entry(None, MISSING_TOPIC_ID)]),
         (
             12,
             "an unknown name with an id",
-            vec![entry(Some(MISSING_TOPIC), MISSING_ID)],
+            vec![entry(Some(MISSING_TOPIC), MISSING_TOPIC_ID)],
         ),
         (
             12,
             "a name with an unknown id",
-            vec![entry(Some(TOPIC), MISSING_ID)],
+            vec![entry(Some(TOPIC), MISSING_TOPIC_ID)],
         ),
         (
             12,
@@ -333,7 +331,7 @@ fn metadata(recorder: &mut Recorder) -> Result<(), Failure> {
         (
             10,
             "an id before its time",
-            vec![entry(Some(TOPIC), MISSING_ID)],
+            vec![entry(Some(TOPIC), MISSING_TOPIC_ID)],
         ),
         (4, "an unknown name", vec![entry(Some(MISSING_TOPIC), zero)]),
         (4, "a topic", vec![entry(Some(TOPIC), zero)]),
@@ -381,8 +379,7 @@ fn authorized_operations(recorder: &mut Recorder) -> Result<(), Failure> {
     Ok(())
 }
 
-// RENAME describe describe_cases
-fn describe(recorder: &mut Recorder) -> Result<(), Failure> {
+fn describe_cases(recorder: &mut Recorder) -> Result<(), Failure> {
     let cursor = |topic: &str, partition_index| {
         let topic_name = text(topic);
         Some(Cursor {
