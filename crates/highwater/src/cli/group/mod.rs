@@ -1,13 +1,15 @@
 //! `highwater group`: lists, describes and deletes consumer groups, and resets their offsets.
 
+mod reset_offsets;
+
 use std::collections::BTreeMap;
 
 use client::{Cluster, GroupMember, GroupOffset, GroupState};
 use serde_json::{Value, json};
 
+use super::Failure;
 use super::arguments::GroupCommand;
 use super::output::{self, Output};
-use super::{Failure, consume};
 
 pub(crate) fn run(
     command: &GroupCommand,
@@ -35,7 +37,7 @@ pub(crate) fn run(
             partition,
             to,
             dry_run,
-        } => reset(name, topic, partition, to, *dry_run, cluster, output),
+        } => reset_offsets::run(name, topic, partition, to, *dry_run, cluster, output),
     }
 }
 
@@ -149,35 +151,4 @@ fn delete(names: &[String], cluster: &mut Cluster, output: &Output) -> Result<()
         )?;
     }
     Failure::combine(deleted.len(), failures)
-}
-
-fn reset(
-    name: &str,
-    topic: &str,
-    requested_partitions: &[i32],
-    to: &str,
-    dry_run: bool,
-    cluster: &mut Cluster,
-    output: &Output,
-) -> Result<(), Failure> {
-    let spec = consume::parse_offset(to)?;
-    let count = cluster.find_topic(topic)?;
-    let all: Vec<i32> = (0..).take(count).collect();
-    let partitions = consume::select_partitions(topic, &all, requested_partitions)?;
-    let before = cluster.committed_offsets(name)?;
-    let after = cluster.offsets(topic, &partitions, spec)?;
-    if !dry_run {
-        cluster.reset_offsets(name, topic, &after)?;
-    }
-    let rows = after.iter().map(|(partition, offset)| -> Vec<Value> {
-        let before = before.get(topic).and_then(|offsets| offsets.get(partition));
-        vec![
-            topic.into(),
-            (*partition).into(),
-            before.map_or(Value::Null, |&before| before.into()),
-            (*offset).into(),
-        ]
-    });
-    let after = if dry_run { "would be" } else { "now" };
-    output.print_rows(&["topic", "partition", "before", after], rows.collect())
 }
