@@ -88,7 +88,7 @@ pub(crate) trait ClampRange {
 
 macro_rules! bound {
     ($($number:ty),*) => {
-        $(impl Bound for $number {
+        $(impl ClampRange for $number {
             const LEAST: Self = <$number>::MIN;
             const MOST: Self = <$number>::MAX;
         })*

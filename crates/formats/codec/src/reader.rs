@@ -52,7 +52,7 @@ macro_rules! fixed {
                     self.position += LEN;
                     Ok(value)
                 }
-                None => Err(self.truncated(field, LEN as u64)),
+                None => Err(self.truncated_error(field, LEN as u64)),
             }
         }
     )*};

@@ -104,12 +104,12 @@ mod tests {
         let (lock, mut pauses) = (WatchedLock::new(()), 0);
         let stalled = lock.lock();
         for retries in [10, 10, 100, 100, 10] {
-            assert!(lock.poll(retries, || pauses += 1).is_none());
+            assert!(lock.lock_with_retries(retries, || pauses += 1).is_none());
         }
         assert_eq!(pauses, 110);
         drop(stalled);
         let mut busy = Some(lock.lock());
-        assert!(lock.poll(10, || drop(busy.take())).is_some());
+        assert!(lock.lock_with_retries(10, || drop(busy.take())).is_some());
     }
 
     #[test]
