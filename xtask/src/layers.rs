@@ -18,6 +18,7 @@ const LAYERS: [&[&str]; 12] = [
         "settings",
         "environment",
         "coordinator-core",
+        "assignor-core",
         "history",
         "metrics",
         "tls",

@@ -25,7 +25,7 @@ const BANNED_SUFFIXES: [&str; 7] = [
 ];
 
 /// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 15] = [
+const PURE_CRATES: [&str; 16] = [
     "types",
     "codec",
     "records",
@@ -37,6 +37,7 @@ const PURE_CRATES: [&str; 15] = [
     "quorum-core",
     "controller-core",
     "coordinator-core",
+    "assignor-core",
     "group-core",
     "transaction-core",
     "authorizer-core",
