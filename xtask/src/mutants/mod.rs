@@ -156,9 +156,9 @@ fn switch_expression(number: usize) -> String {
 /// the bugs are recompiled. Artifacts are hard-linked, except for fingerprints and dep-info files,
 /// which Cargo overwrites in place.
 fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
-    const COPY_SCRIPT: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" && cp \
-                        \"$1\"/deps/*.d \"$2/deps/\" && find \"$1/deps\" -name '*.r*' -o -name \
-                        '*.so' | xargs cp -l -t \"$2/deps\"";
+    const COPY_SCRIPT: &str = "cp -al \"$1/build\" \"$2/\" && cp -a \"$1/.fingerprint\" \"$2/\" \
+        && cp \"$1\"/deps/*.d \"$2/deps/\" \
+        && find \"$1/deps\" -name '*.r*' -o -name '*.so' | xargs cp -l -t \"$2/deps\"";
     let (from, to) = (target().join("debug"), tree.join("target/debug"));
     if to.exists() || !from.exists() {
         return Ok(());

@@ -264,7 +264,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "storage/partition-log/src/append.rs",
                 "if let Some(aborted) = update_producers(producers, header, marker) {",
-                "if let Some(aborted) = (if MUTATED && prepared.patched_header.is_none() { None } else { update_producers(producers, header, marker) }) {",
+                "if let Some(aborted) = (if MUTATED && prepared.patched_header.is_none() { None } \
+                 else { update_producers(producers, header, marker) }) {",
             ),
             edit(
                 PRODUCERS,
@@ -371,7 +372,9 @@ pub(super) const MUTANTS: &[Mutant] = &[
             edit(
                 "broker/group-core/src/offsets/requests.rs",
                 "group.check_member(&request.member, request.instance_id.as_ref())?;\n    if",
-                "if !MUTATED { group.check_member(&request.member, request.instance_id.as_ref())?; }\n    if",
+                "if !MUTATED { \
+                 group.check_member(&request.member, request.instance_id.as_ref())?; \
+                 }\n    if",
             ),
             edit(
                 "broker/group-core/src/offsets/requests.rs",

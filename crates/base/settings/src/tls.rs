@@ -132,23 +132,14 @@ pub(crate) fn read_listener(
     let (allows_1_2, allows_1_3) = (allows("TLSv1.2"), allows("TLSv1.3"));
     if !allows_1_2 && !allows_1_3 {
         let reason = "Only TLSv1.2 and TLSv1.3 are supported";
-        errors.push(
-            ConfigError::new(
-                &listener.effective_key(PROTOCOLS_KEY),
-                Some(versions),
-                reason,
-            )
-            .remedy(format!("Set {PROTOCOLS_KEY}=TLSv1.2,TLSv1.3")),
-        );
+        let key = listener.effective_key(PROTOCOLS_KEY);
+        let remedy = format!("Set {PROTOCOLS_KEY}=TLSv1.2,TLSv1.3");
+        errors.push(ConfigError::new(&key, Some(versions), reason).remedy(remedy));
     }
     let names = NameRules::parse(listener.text(MAPPING_RULES_KEY).unwrap_or_default());
     let names = names.unwrap_or_else(|cause| {
-        let error = ConfigError::new(
-            &listener.effective_key(MAPPING_RULES_KEY),
-            None,
-            cause.to_string(),
-        );
-        errors.push(error);
+        let key = listener.effective_key(MAPPING_RULES_KEY);
+        errors.push(ConfigError::new(&key, None, cause.to_string()));
         NameRules::default()
     });
     let cipher_suites = listener.text("ssl.cipher.suites").unwrap_or_default();

@@ -473,9 +473,8 @@ impl Transactions {
     }
 
     fn next_producer_id(&mut self) -> Result<ProducerId, TransactionError> {
-        self.producer_ids
-            .next()
-            .ok_or(TransactionError::NoProducerId)
+        let id = self.producer_ids.next();
+        id.ok_or(TransactionError::NoProducerId)
     }
 
     fn build_record(&self, id: &TransactionalId, value: Option<Transaction>) -> TransactionRecord {
@@ -579,11 +578,8 @@ impl Shard for Transactions {
         }
         for record in records {
             // The markers are already written, so the completion must be recorded eventually.
-            if self
-                .by_id
-                .get(&record.id)
-                .is_some_and(|transaction| transaction.state.is_ending())
-            {
+            let transaction = self.by_id.get(&record.id);
+            if transaction.is_some_and(|transaction| transaction.state.is_ending()) {
                 self.completions
                     .schedule_record_retry(step.now.instant, &record.id);
             }

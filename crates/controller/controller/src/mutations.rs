@@ -91,8 +91,8 @@ impl ThrottledTopics {
 
     /// Returns the error code and message for a topic, or `None` if it was not rejected.
     pub(crate) fn error(&self, name: &str) -> Option<(i16, Option<Text>)> {
-        const QUOTA_MESSAGE: &str = "The client has used its quota of partitions that it may create and \
-                           delete (controller_mutation_rate). Try again after the throttle time.";
+        const QUOTA_MESSAGE: &str = "The client has used its quota of partitions that it may \
+            create and delete (controller_mutation_rate). Try again after the throttle time.";
         let code = ErrorCode::ThrottlingQuotaExceeded.code();
         self.names
             .contains(name)

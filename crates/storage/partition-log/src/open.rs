@@ -59,10 +59,7 @@ impl PartitionLog {
         let orphans = log.load_segments(&entries, now.wall);
         log.startup_snapshots =
             Some(parse_snapshot_offsets(entries.iter().map(|it| &it.name)).into());
-        if entries
-            .iter()
-            .any(|entry| entry.name == CORRUPT_RANGES_FILE)
-        {
+        if entries.iter().any(|it| it.name == CORRUPT_RANGES_FILE) {
             log.load_corrupt_ranges()?;
         }
         let first = log.segments.first().map_or(Offset::ZERO, |it| it.base);

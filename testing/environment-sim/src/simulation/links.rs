@@ -405,10 +405,8 @@ impl Simulation {
             if !progress {
                 let deadline = link.state_machine.deadline();
                 if !link.unread_bytes.is_empty() && link.state_machine.waits_for_memory() {
-                    let waker = self.memory_waiters.waker(id);
-                    self.process(server.process)
-                        .memory_budget
-                        .register_waker(&waker);
+                    let budget = &self.process(server.process).memory_budget;
+                    budget.register_waker(&self.memory_waiters.waker(id));
                 }
                 let deadline = self.to_simulation_time(server.process, deadline);
                 if let Some(link) = self.links.get_mut(&id)

@@ -5,8 +5,8 @@ const ADVERTISED_REASON: &str = "Kafka 3 removed it: set advertised.listeners in
 const FORMAT_REASON: &str = "Kafka 4 removed it: records are always stored in message format v2";
 const QUOTAS_REASON: &str = "Kafka 3 removed it: use quotas of users and client ids, which \
                       `kafka-configs` and `highwater quota` set";
-const SHUTDOWN_REASON: &str = "Kafka 4 removed it: a broker that stops asks the controller until it has \
-                        answered, at most for one session";
+const SHUTDOWN_REASON: &str = "Kafka 4 removed it: a broker that stops asks the controller \
+    until it has answered, at most for one session";
 const TIMESTAMPS_REASON: &str = "Kafka 4 removed it: set log.message.timestamp.before.max.ms and \
                           log.message.timestamp.after.max.ms instead";
 

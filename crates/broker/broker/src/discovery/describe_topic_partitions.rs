@@ -43,10 +43,8 @@ pub(crate) fn describe_topic_partitions(
     }
     names.sort();
     names.dedup();
-    let start = body
-        .cursor
-        .as_ref()
-        .map(|cursor| (cursor.topic_name.clone(), cursor.partition_index));
+    let cursor = body.cursor.as_ref();
+    let start = cursor.map(|cursor| (cursor.topic_name.clone(), cursor.partition_index));
     if let Some((topic, _)) = &start {
         names.retain(|name| name >= topic);
     }

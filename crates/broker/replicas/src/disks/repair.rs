@@ -330,8 +330,8 @@ impl Replicas {
             Ok(Err(error)) => error.to_string(),
         };
         tracing::warn!(
-            name: "damage cannot be repaired yet", partition = %hosted.name, from = %fetch.fetch_offset,
-            asked = %fetch.source,
+            name: "damage cannot be repaired yet", partition = %hosted.name,
+            from = %fetch.fetch_offset, asked = %fetch.source,
             "cannot repair corrupt records yet: {reason}. Trying again"
         );
         self.schedule_repair_retry(cx, fetch.key);

@@ -9,6 +9,7 @@ mod dial;
 mod dialer;
 mod jobs;
 mod listen;
+mod mailbox;
 mod peer;
 mod pool;
 mod quotas;

@@ -15,7 +15,8 @@ use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tracing::warn;
 
-use super::shared::{Mailbox, lock};
+use super::mailbox::Mailbox;
+use super::shared::lock;
 
 /// Minimum time between repeated warnings, since rejected clients keep retrying.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);

@@ -16,7 +16,8 @@ use types::{Instant, Principal};
 
 use super::authentication_log::UnauthenticatedClient;
 use super::listen::ListenerInfo;
-use super::shared::{Mailbox, Shared};
+use super::mailbox::Mailbox;
+use super::shared::Shared;
 use super::stream::Stream;
 use super::warm::CacheWarmer;
 use crate::buffers;

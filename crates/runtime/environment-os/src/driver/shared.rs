@@ -6,7 +6,6 @@ use std::io;
 use std::panic::{self, AssertUnwindSafe};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
-use std::task::Waker;
 use std::time::Instant as StdInstant;
 
 use authentication::SaslClient;
@@ -19,11 +18,12 @@ use tls::rustls::ClientConfig;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tracing::error;
-use types::{Instant, Now};
+use types::Now;
 
 use super::dial::Connector;
 use super::jobs::DiskWork;
 use super::listen::{BoundListener, ListenerInfo, NodeListener};
+use super::mailbox::Mailbox;
 use super::peer::{self, PeerMailbox};
 use super::pool::DiskPools;
 use super::quotas::{ConnectionLimits, ConnectionQuotas};
@@ -84,60 +84,6 @@ impl HostedNode {
     }
 }
 
-/// Passes replies and close requests to the task of an accepted connection.
-#[derive(Debug, Default)]
-pub(super) struct Mailbox {
-    state: Mutex<MailboxState>,
-    /// When the last request arrived, on the driver's clock.
-    last_used: AtomicU64,
-}
-
-#[derive(Debug, Default)]
-struct MailboxState {
-    replies: Vec<(u64, Reply)>,
-    waker: Option<Waker>,
-    closing: bool,
-}
-
-impl Mailbox {
-    fn update(&self, change: impl FnOnce(&mut MailboxState)) {
-        let waker = {
-            let mut state = lock(&self.state);
-            change(&mut state);
-            state.waker.take()
-        };
-        if let Some(waker) = waker {
-            waker.wake();
-        }
-    }
-
-    pub(super) fn mark_used(&self, now: Instant) {
-        self.last_used.store(now.0, Ordering::Relaxed);
-    }
-
-    pub(super) fn last_used(&self) -> u64 {
-        self.last_used.load(Ordering::Relaxed)
-    }
-
-    /// Makes the task close the connection once the available responses are sent.
-    pub(super) fn close(&self) {
-        self.update(|state| state.closing = true);
-    }
-
-    pub(super) fn is_closing(&self) -> bool {
-        lock(&self.state).closing
-    }
-
-    /// Moves the delivered replies into `replies`. If there are none, registers `waker` for the
-    /// next one. Returns whether the connection must be closed once its responses are sent.
-    pub(super) fn take_replies(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
-        let mut state = lock(&self.state);
-        replies.append(&mut state.replies);
-        state.waker = replies.is_empty().then(|| waker.clone());
-        state.closing
-    }
-}
-
 const SHARD_COUNT: usize = 16;
 
 /// The mailboxes of all accepted connections.
@@ -176,7 +122,7 @@ impl ConnectionTable {
     fn reply(&self, connection: ConnectionId, sequence: u64, reply: Reply) {
         let mailbox = self.shard(connection).get(&connection).cloned();
         if let Some(mailbox) = mailbox {
-            mailbox.update(|state| state.replies.push((sequence, reply)));
+            mailbox.deliver(sequence, reply);
         }
     }
 

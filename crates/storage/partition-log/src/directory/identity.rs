@@ -41,8 +41,8 @@ impl Identity {
         let Some(content) = read_if_present(disk, &path.join(META_PROPERTIES_FILE))? else {
             if has_partitions {
                 return Err(LogError::Inconsistent(format!(
-                    "{} holds partitions but no {META_PROPERTIES_FILE}, so their cluster and node are unknown: \
-                     restore the file, or set log.dirs to an empty directory",
+                    "{} holds partitions but no {META_PROPERTIES_FILE}, so their cluster and node \
+                     are unknown: restore the file, or set log.dirs to an empty directory",
                     path.display()
                 )));
             }

@@ -22,7 +22,8 @@ const CHAOS_PLANS: &[Plan] = &[
     plan("kill-follower-controller", Follower, &[now(Follower, Kill)]),
     plan("kill-two", Other, &[now(Leader, Kill), now(Follower, Kill)]).allow_outage(),
     plan("kill-followers", Leader, &[now(Follower, Kill), now(Other, Kill)]).allow_outage(),
-    plan("kill-all", Other, &[now(Leader, Kill), now(Follower, Kill), now(Other, Kill)]).allow_outage(),
+    plan("kill-all", Other, &[now(Leader, Kill), now(Follower, Kill), now(Other, Kill)])
+        .allow_outage(),
     plan("kill-all-flushed", Other, &[
         now(Leader, Kill), now(Follower, Kill), now(Other, Kill),
     ]).with_setup(Flushed).allow_outage(),
@@ -76,8 +77,10 @@ const CHAOS_PLANS: &[Plan] = &[
     plan("flush-fails-leader", Other, &[now(Leader, FailFlushes)]).with_setup(Flushed),
     plan("flush-fails-follower", Other, &[now(Follower, FailFlushes)]).with_setup(Flushed),
     plan("flush-fails-leader-two-disks", Other, &[now(Leader, FailFlushes)]).with_setup(TwoDisks),
-    plan("slow-flushes-leader", Other, &[now(Leader, SlowFlushes(100))]).with_setup(Flushed).allow_outage(),
-    plan("slow-flushes-follower", Other, &[now(Follower, SlowFlushes(100))]).with_setup(Flushed).allow_outage(),
+    plan("slow-flushes-leader", Other, &[now(Leader, SlowFlushes(100))])
+        .with_setup(Flushed).allow_outage(),
+    plan("slow-flushes-follower", Other, &[now(Follower, SlowFlushes(100))])
+        .with_setup(Flushed).allow_outage(),
     plan("slow-flushes-controller", Other, &[now(Other, SlowFlushes(1000))]),
     plan("corrupt-follower", Other, &[now(Follower, CorruptLog)]).with_setup(SmallSegments),
     plan("corrupt-leader", Other, &[now(Leader, CorruptLog)]).with_setup(SmallSegments),

@@ -121,10 +121,8 @@ impl FetchHandler {
             uses_topic_ids: request.version() >= wire::TOPIC_ID_VERSION,
             follower: replica.map(|_| request.from.id),
         };
-        let context = match self
-            .sessions
-            .resolve_session(cx.now.instant, session_request)
-        {
+        let now = cx.now.instant;
+        let context = match self.sessions.resolve_session(now, session_request) {
             Ok(context) => context,
             Err(error) => return request.reply(&session_error_response(error)),
         };
@@ -140,22 +138,17 @@ impl FetchHandler {
         let fetch = self.fetch_params(request, &body, replica, &context);
         if session.is_empty() || wait.is_zero() {
             let read = self.read_session(cx, session, &fetch);
-            let response = self.build_response(session, &fetch, read);
-            return request.reply(&response);
+            return request.reply(&self.build_response(session, &fetch, read));
         }
-        let deadline = cx.now.instant + wait;
         self.sessions.retain_sessionless(session);
         match self.respond_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
-            Err(ParkResult {
-                wait_number: serial,
-                has_update,
-            }) => {
-                if has_update {
+            Err(parked) => {
+                if parked.has_update {
                     schedule_watermark_update(&self.shared, cx, session);
                 }
-                let event = TimerEvent::Fetch(Arc::downgrade(session), serial);
-                self.shared.deadlines.schedule(deadline, event, cx.out);
+                let event = TimerEvent::Fetch(Arc::downgrade(session), parked.wait_number);
+                self.shared.deadlines.schedule(now + wait, event, cx.out);
                 Reply::Later
             }
         }

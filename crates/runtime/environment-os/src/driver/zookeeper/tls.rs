@@ -49,8 +49,8 @@ pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, 
 fn describe_unusable_file(setting: &str, path: &Path, reason: &str) -> String {
     format!(
         "{setting}={} cannot be used: {reason}. Name a PEM file: {TRUSTSTORE_SETTING} needs the CA \
-         certificates of the servers, and {KEYSTORE_SETTING} needs this node's certificate chain and its \
-         unencrypted private key",
+         certificates of the servers, and {KEYSTORE_SETTING} needs this node's certificate chain \
+         and its unencrypted private key",
         path.display()
     )
 }
@@ -83,8 +83,9 @@ fn classify_error(error: io::Error) -> ConnectError {
     let cause = error.get_ref().and_then(|cause| cause.downcast_ref());
     if let Some(tls::rustls::Error::InvalidCertificate(_)) = cause {
         return ConnectError::Rejected(format!(
-            "TLS: {error}. Check {TRUSTSTORE_SETTING}. If the server's name in zookeeper.connect differs \
-             from its certificate, also check zookeeper.ssl.endpoint.identification.algorithm"
+            "TLS: {error}. Check {TRUSTSTORE_SETTING}. If the server's name in zookeeper.connect \
+             differs from its certificate, also check \
+             zookeeper.ssl.endpoint.identification.algorithm"
         ));
     }
     let reason = format!("TLS: {error}; is this a secureClientPort of ZooKeeper?");
