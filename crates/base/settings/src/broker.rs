@@ -13,6 +13,7 @@ use types::BrokerId;
 use authorizer::{AuthorizerConfig, read_authorizer};
 
 use crate::cleaner::{CleanerConfig, read_cleaner_config};
+use crate::consumer_groups::{ConsumerGroupConfig, read_consumer_group_config};
 use crate::delegation_tokens::{DelegationTokensConfig, read_delegation_tokens};
 use crate::derived_defaults::heartbeat_timing;
 use crate::error::{ConfigError, Warning};
@@ -80,6 +81,7 @@ pub struct BrokerConfig {
     pub cleaner: CleanerConfig,
     pub replica: ReplicaConfig,
     pub group: GroupConfig,
+    pub consumer_group: ConsumerGroupConfig,
     pub offsets: OffsetsConfig,
     pub transactions: TransactionsConfig,
     pub quotas: QuotaConfig,
@@ -196,7 +198,7 @@ pub struct ReplicaConfig {
     pub follower_rate_max: u64,
 }
 
-/// Settings of the group coordinator.
+/// Settings of the classic group protocol.
 #[derive(Clone, PartialEq, Debug)]
 pub struct GroupConfig {
     pub initial_rebalance_delay: Duration,
@@ -324,6 +326,7 @@ impl BrokerConfig {
         changed.cleaner = read_cleaner_config(&read);
         changed.replica = read_replica_config(&read);
         changed.group = read_group_config(&read);
+        changed.consumer_group = read_consumer_group_config(&read, &mut Vec::new());
         changed.offsets = read_offsets_config(&read);
         changed.transactions = read_transactions_config(&read);
         changed
@@ -418,6 +421,7 @@ impl BrokerConfig {
             cleaner: read_cleaner_config(&read),
             replica: read_replica_config(&read),
             group: read_group_config(&read),
+            consumer_group: read_consumer_group_config(&read, warnings),
             offsets: read_offsets_config(&read),
             transactions: read_transactions_config(&read),
             quotas: read_quota_config(&read),

@@ -59,11 +59,15 @@ pub struct Warning {
 const NO_EFFECT: &str = "has no effect: ";
 
 impl Warning {
-    pub(crate) fn no_effect(key: &str, reason: &str) -> Self {
+    pub(crate) fn new(key: &str, effect: impl Into<String>) -> Self {
         Self {
             key: key.to_owned(),
-            effect: format!("{NO_EFFECT}{reason}"),
+            effect: effect.into(),
         }
+    }
+
+    pub(crate) fn no_effect(key: &str, reason: &str) -> Self {
+        Self::new(key, format!("{NO_EFFECT}{reason}"))
     }
 
     /// Returns the reason if the warning is about an ignored setting.

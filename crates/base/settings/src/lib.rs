@@ -12,6 +12,7 @@ mod authorization_server;
 mod broker;
 mod cleaner;
 mod consistency;
+mod consumer_groups;
 mod delegation_tokens;
 mod derived_defaults;
 mod describe;
@@ -56,6 +57,7 @@ pub use broker::{
     ReplicaConfig,
 };
 pub use cleaner::CleanerConfig;
+pub use consumer_groups::{ConsumerGroupConfig, EffectiveGroupConfig, MigrationPolicy};
 pub use delegation_tokens::DelegationTokensConfig;
 pub use describe::{
     Lookup, SettingDescription, Source, Synonym, describe_broker, describe_broker_default,

@@ -10,7 +10,7 @@ use metadata::records::{
 };
 use metadata::{
     ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange,
-    METADATA_VERSION, MetadataVersion, Record, TRANSACTION_VERSION,
+    GROUP_VERSION, METADATA_VERSION, MetadataVersion, Record, TRANSACTION_VERSION,
 };
 
 use crate::decision::Decision;
@@ -42,6 +42,7 @@ fn initial_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
         return vec![
             (METADATA_VERSION, MetadataVersion::LATEST.0),
             (ELIGIBLE_LEADER_REPLICAS_VERSION, 1),
+            (GROUP_VERSION, 1),
             (TRANSACTION_VERSION, 2),
         ];
     };

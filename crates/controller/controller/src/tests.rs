@@ -213,6 +213,7 @@ impl Fixture {
                 features: vec![
                     feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
                     feature("eligible.leader.replicas.version", 0, 1),
+                    feature("group.version", 0, 1),
                     feature("transaction.version", 0, 2),
                 ],
                 log_dirs: vec![Uuid::from_u128(9 << 64)],

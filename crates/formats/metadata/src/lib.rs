@@ -28,7 +28,9 @@ mod sorted_map;
 mod unsupported;
 
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
-pub use features::{TRANSACTION_VERSION, supported_features};
+pub use features::{
+    ConsumerProtocolUnavailable, GROUP_VERSION, TRANSACTION_VERSION, supported_features,
+};
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, LOST_DIRECTORY,

@@ -9,12 +9,12 @@ pub(super) const SETTINGS: &[Setting] = &[
          rebalance.",
     ),
     Setting::broker("group.min.session.timeout.ms", Kind::Int, Some("6000"))
-        .doc("Minimum session timeout that a group member may request."),
+        .doc("Minimum session timeout that a classic group member may request."),
     Setting::broker("group.max.session.timeout.ms", Kind::Int, Some("1800000"))
-        .doc("Maximum session timeout that a group member may request."),
+        .doc("Maximum session timeout that a classic group member may request."),
     Setting::broker("group.max.size", Kind::Int, Some("2147483647"))
         .at_least(1)
-        .doc("Maximum number of members in a group."),
+        .doc("Maximum number of members in a classic group."),
     Setting::broker("offset.metadata.max.bytes", Kind::Int, Some("4096"))
         .high()
         .doc("Maximum size of the metadata attached to a committed offset."),
@@ -57,14 +57,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("offsets.topic.compression.codec", Kind::Int, Some("0"))
         .high()
         .doc("Compression codec of the offsets topic: 0 none, 1 gzip, 2 snappy, 3 lz4, 4 zstd."),
-    Setting::broker(
-        "group.coordinator.rebalance.protocols",
-        Kind::List,
-        Some("classic,consumer,streams"),
-    )
-    .each_of(&["consumer", "classic", "share", "streams"])
-    .ignored(reasons::KIP848)
-    .doc("Enabled group protocols. The classic protocol is always enabled."),
     Setting::broker("group.coordinator.append.linger.ms", Kind::Int, Some("-1"))
         .at_least(-1)
         .ignored(reasons::COORDINATOR)
@@ -88,106 +80,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     .cluster_wide()
     .ignored(reasons::COORDINATOR)
     .doc("Maximum size of a buffer that a coordinator keeps for reuse."),
-    Setting::broker(
-        "group.consumer.assignment.interval.ms",
-        Kind::Int,
-        Some("1000"),
-    )
-    .at_least(0)
-    .cluster_wide()
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.assignors",
-        Kind::List,
-        Some("uniform,range"),
-    )
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.heartbeat.interval.ms",
-        Kind::Int,
-        Some("5000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.max.assignment.interval.ms",
-        Kind::Int,
-        Some("15000"),
-    )
-    .at_least(0)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.max.heartbeat.interval.ms",
-        Kind::Int,
-        Some("15000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.max.session.timeout.ms",
-        Kind::Int,
-        Some("60000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker("group.consumer.max.size", Kind::Int, Some("2147483647"))
-        .at_least(1)
-        .ignored(reasons::KIP848)
-        .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.migration.policy",
-        Kind::Text,
-        Some("bidirectional"),
-    )
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.min.assignment.interval.ms",
-        Kind::Int,
-        Some("0"),
-    )
-    .at_least(0)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.min.heartbeat.interval.ms",
-        Kind::Int,
-        Some("5000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.min.session.timeout.ms",
-        Kind::Int,
-        Some("45000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.regex.refresh.interval.ms",
-        Kind::Int,
-        Some("600000"),
-    )
-    .at_least(10000)
-    .internal()
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
-    Setting::broker(
-        "group.consumer.session.timeout.ms",
-        Kind::Int,
-        Some("45000"),
-    )
-    .at_least(1)
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.share.assignment.interval.ms",
         Kind::Int,
@@ -435,15 +327,6 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .ignored(reasons::STREAMS)
         .doc("Part of streams groups."),
-    Setting::broker(
-        "group.consumer.assignor.offload.enable",
-        Kind::Boolean,
-        Some("true"),
-    )
-    .cluster_wide()
-    .internal()
-    .ignored(reasons::KIP848)
-    .doc("Part of the consumer group protocol of KIP-848."),
     Setting::broker(
         "group.share.assignor.offload.enable",
         Kind::Boolean,

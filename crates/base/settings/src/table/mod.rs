@@ -1,5 +1,6 @@
 //! The table of all settings, with one module per subject.
 
+mod consumer_groups;
 mod groups;
 mod highwater;
 mod log;
@@ -30,7 +31,7 @@ pub fn broker_settings() -> impl Iterator<Item = &'static Setting> {
 }
 
 /// Returns the broker settings grouped by section of the manual.
-pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 10] {
+pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 11] {
     [
         ("Highwater-specific settings", highwater::SETTINGS),
         ("ZooKeeper", zookeeper::SETTINGS),
@@ -39,6 +40,7 @@ pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 10] {
         ("Logs", log::SETTINGS),
         ("Topics, replicas and leadership", replication::SETTINGS),
         ("Groups and offsets", groups::SETTINGS),
+        ("Consumer group protocol", consumer_groups::SETTINGS),
         (
             "Producers, transactions and share groups",
             producers::SETTINGS,

@@ -1,6 +1,8 @@
 //! The reasons why settings are ignored or rejected. Each follows the setting's name in a message,
 //! and is also a value in the JSON output of `config check`.
 
+pub(super) const ASSIGNOR_OFFLOAD: &str =
+    "large assignments are always computed in the background, and small ones immediately";
 pub(super) const AUTHORIZER: &str =
     "clients are named as Kafka does by default; with an authorizer, another class stops the start";
 pub(super) const BUFFERS: &str = "the operating system gives a connection the buffer that it needs";
@@ -25,7 +27,6 @@ pub(super) const RECOVERY: &str =
 pub(super) const IDLE: &str =
     "followers and brokers hear from the controller with every fetch; an idle one writes nothing";
 pub(super) const JVM: &str = "it configures a Java virtual machine";
-pub(super) const KIP848: &str = "the consumer group protocol of KIP-848 is not supported yet";
 pub(super) const LZ4_LEVEL: &str = "lz4 has one level here, the fastest";
 pub(super) const LINGER: &str =
     "records are gathered while the last batch is on its way, and wait for nothing else";

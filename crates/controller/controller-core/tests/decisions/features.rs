@@ -6,7 +6,10 @@ use controller_core::{
     decide_update_features,
 };
 use metadata::records::{ConfigRecord, UserScramCredentialRecord};
-use metadata::{ConfigResource, ConfigResourceType, Image, MetadataVersion, Record};
+use metadata::{
+    ConfigResource, ConfigResourceType, ConsumerProtocolUnavailable, GROUP_VERSION, Image,
+    MetadataVersion, Record,
+};
 
 const ELR_FEATURE: &str = metadata::ELIGIBLE_LEADER_REPLICAS_VERSION;
 const TRANSACTION_FEATURE: &str = metadata::TRANSACTION_VERSION;
@@ -41,6 +44,7 @@ fn new_cluster_uses_feature_levels_from_storage_format() {
             &[][..],
             &[
                 (ELR_FEATURE, 1),
+                (GROUP_VERSION, 1),
                 ("metadata.version", MetadataVersion::LATEST.0),
                 (TRANSACTION_FEATURE, 2),
             ][..],
@@ -58,10 +62,11 @@ fn new_cluster_uses_feature_levels_from_storage_format() {
         (
             &[
                 ("metadata.version", 25),
-                ("group.version", 1),
+                (GROUP_VERSION, 1),
+                ("share.version", 1),
                 ("no.such.version", 3),
             ],
-            &[("metadata.version", 25)],
+            &[(GROUP_VERSION, 1), ("metadata.version", 25)],
         ),
     ] {
         let simulation = Simulation::formatted(formatted);
@@ -161,7 +166,8 @@ fn unsupported_feature_level_is_rejected() {
         upgrade_type,
     };
     for rejected in [
-        feature_update("group.version", 1, UpgradeType::Upgrade),
+        feature_update(GROUP_VERSION, 2, UpgradeType::Upgrade),
+        feature_update("share.version", 1, UpgradeType::Upgrade),
         feature_update(
             "metadata.version",
             MetadataVersion::LATEST.0 + 1,
@@ -169,7 +175,7 @@ fn unsupported_feature_level_is_rejected() {
         ),
         feature_update("metadata.version", 29, UpgradeType::Upgrade),
         feature_update("no.such.feature", 1, UpgradeType::Upgrade),
-        feature_update("group.version", -1, UpgradeType::UnsafeDowngrade),
+        feature_update(GROUP_VERSION, -1, UpgradeType::UnsafeDowngrade),
     ] {
         let decided =
             decide_update_features(simulation.cluster(), std::slice::from_ref(&rejected), false);
@@ -227,4 +233,36 @@ fn transactions_require_support_from_all_registered_brokers() {
         matches!(rejected, Err(UpdateFeaturesError::Unsupported { .. })),
         "{rejected:?}"
     );
+}
+
+#[test]
+fn existing_cluster_keeps_consumer_protocol_disabled_until_it_is_upgraded() {
+    let mut simulation = Simulation::formatted(&[("metadata.version", MetadataVersion::LATEST.0)]);
+    assert!(decide_activation(simulation.cluster()).records.is_empty());
+    assert_eq!(
+        simulation.image.check_consumer_protocol(),
+        Err(ConsumerProtocolUnavailable::Disabled)
+    );
+    let upgraded = update_feature(&mut simulation, &[(GROUP_VERSION, 1)], UpgradeType::Upgrade);
+    assert_eq!(upgraded, Ok(()));
+    assert_eq!(simulation.image.check_consumer_protocol(), Ok(()));
+}
+
+#[test]
+fn consumer_protocol_requires_support_from_all_registered_brokers() {
+    let mut simulation = Simulation::with_brokers(3);
+    assert_eq!(simulation.image.check_consumer_protocol(), Ok(()));
+    let off = [(GROUP_VERSION, 0)];
+    let downgraded = update_feature(&mut simulation, &off, UpgradeType::SafeDowngrade);
+    assert_eq!(downgraded, Ok(()));
+    let mut old = simulation.request(4);
+    old.features.remove(GROUP_VERSION);
+    simulation.register(&old);
+    assert_eq!(
+        simulation.image.check_consumer_protocol(),
+        Err(ConsumerProtocolUnavailable::UnsupportedBroker(id(4)))
+    );
+    let error = update_feature(&mut simulation, &[(GROUP_VERSION, 1)], UpgradeType::Upgrade)
+        .expect_err("broker 4 lacks support");
+    assert!(error.to_string().contains("Broker 4 only"), "{error}");
 }

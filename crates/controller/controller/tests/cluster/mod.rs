@@ -290,6 +290,7 @@ fn registration(id: BrokerId, incarnation_id: Uuid, cluster_id: &str) -> BrokerR
         features: vec![
             feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
             feature("eligible.leader.replicas.version", 0, 1),
+            feature("group.version", 0, 1),
             feature("transaction.version", 0, 2),
         ],
         log_dirs: vec![Uuid::from_u128(u128::from(id.0.unsigned_abs()) << 64)],

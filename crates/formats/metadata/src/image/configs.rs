@@ -52,6 +52,11 @@ impl ConfigResource {
     }
 
     #[must_use]
+    pub fn group(id: &str) -> Self {
+        Self::new(ConfigResourceType::GROUP, id)
+    }
+
+    #[must_use]
     pub fn broker(id: types::BrokerId) -> Self {
         Self::new(ConfigResourceType::BROKER, &id.to_string())
     }

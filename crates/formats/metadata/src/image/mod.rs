@@ -190,6 +190,12 @@ impl Image {
         self.config(&ConfigResource::topic(topic))
     }
 
+    /// Returns a group's configuration overrides, or `None` if it has none.
+    #[must_use]
+    pub fn group_config(&self, group_id: &str) -> Option<&Config> {
+        self.config(&ConfigResource::group(group_id))
+    }
+
     /// Returns the first producer ID that has not been allocated.
     #[must_use]
     pub fn next_producer_id(&self) -> ProducerId {
