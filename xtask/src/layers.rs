@@ -9,7 +9,7 @@ use serde_json::Value;
 /// not point downward requires a decision record and a change to this table.
 const LAYERS: [&[&str]; 12] = [
     &["types", "devtools"],
-    &["authentication", "codec"],
+    &["authentication", "codec", "lag-core"],
     &[
         "records",
         "protocol",

@@ -27,6 +27,8 @@ pub enum Lane {
     Markers,
     /// Requests from a partition leader to a transaction coordinator.
     Transactions,
+    /// Queries from a group coordinator to a partition leader, which may wait for its disk.
+    ConsumerLag,
     /// A controller's registration with the active controller.
     ControllerRegistration,
     /// Probes that check whether a broker process is running.
@@ -52,6 +54,7 @@ impl Lane {
             | Self::Repair
             | Self::Markers
             | Self::Transactions
+            | Self::ConsumerLag
             | Self::Client(_) => false,
         }
     }
