@@ -1,4 +1,5 @@
-//! Moves work that may flush, such as a truncation, off the request and control threads.
+//! Moves slow work, such as a truncation or a group's assignment, off the request and control
+//! threads.
 //!
 //! Unlike background work, offloaded tasks run in parallel and do not delay metadata updates.
 
@@ -42,7 +43,7 @@ impl Job for ThreadSwitch {
 
 impl Replicas {
     /// Runs `task` on a thread that may wait for a disk.
-    pub(crate) fn offload(
+    pub fn offload(
         &self,
         cx: &mut Context<'_>,
         task: impl FnOnce(&Self, &mut Context<'_>) + Send + 'static,
