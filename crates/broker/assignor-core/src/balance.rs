@@ -54,7 +54,12 @@ impl Tier<'_> {
         self.topics.iter().map(|topic| topic.partitions.len()).sum()
     }
 
-    pub(crate) fn member_count(&self) -> usize {
+    /// Returns the number of partitions that are left when every member has `min_load`.
+    pub(crate) fn remainder(&self) -> usize {
+        self.partition_count() - self.min_load * self.member_count()
+    }
+
+    fn member_count(&self) -> usize {
         self.cohorts.iter().map(|cohort| cohort.members.len()).sum()
     }
 

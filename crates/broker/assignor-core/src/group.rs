@@ -38,6 +38,7 @@ pub(crate) struct Partition {
 /// with cohorts avoids a cost per member and topic.
 #[derive(Clone)]
 pub(crate) struct Cohort {
+    /// The members, in ascending order.
     pub(crate) members: Vec<MemberIndex>,
     pub(crate) rack: Option<RackIndex>,
     /// The positions of the subscribed topics in the accompanying topic list.

@@ -6,12 +6,14 @@
 //! Both assignors start from an indexed form of the input (`group`). `uniform` first determines how
 //! many partitions each member gets (`balance`), and then which ones (`placement`). `range` uses
 //! the second step only to account for racks. Both steps are network flow problems (`flow`).
+//! If all members are interchangeable, the second step takes a shortcut (`quotas`).
 
 mod assignment;
 mod balance;
 mod flow;
 mod group;
 mod placement;
+mod quotas;
 mod range;
 mod spec;
 mod uniform;

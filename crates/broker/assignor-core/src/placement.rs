@@ -16,18 +16,22 @@
 //! preferred racks costs more than all moves together. The cheapest flow therefore has the most
 //! rack-local partitions, and among such flows the fewest moves.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
 use types::TopicId;
 
 use crate::balance::Tier;
 use crate::flow::{EdgeId, Flow, Network, NodeId, SINK, SOURCE, UNLIMITED};
 use crate::group::{MemberIndex, Partition, Placement, RackIndex, Topic};
+use crate::quotas::{Vacancies, place_by_quota};
 
 const MOVE_COST: usize = 1;
 
 /// Assigns all partitions of `tier`, giving each member `min_load` or one more.
 pub(crate) fn place_partitions(tier: &Tier<'_>) -> Vec<Placement> {
+    if let [cohort] = &tier.cohorts[..] {
+        return place_by_quota(tier, &cohort.members);
+    }
     let mut network = Network::new();
     let mut layout = Layout::default();
     layout.add_members(&mut network, tier);
@@ -113,8 +117,7 @@ impl Layout {
     fn add_members(&mut self, network: &mut Network, tier: &Tier<'_>) {
         // Only the remainder can pass through this node, so every member must reach `min_load`.
         let remainder_node = network.add_node();
-        let remainder = tier.partition_count() - tier.min_load * tier.member_count();
-        network.add_edge(remainder_node, SINK, remainder, 0);
+        network.add_edge(remainder_node, SINK, tier.remainder(), 0);
         for cohort in &tier.cohorts {
             let cohort_node = network.add_node();
             let mut member_edges = Vec::with_capacity(cohort.members.len());
@@ -192,11 +195,13 @@ impl Layout {
     /// Converts the flow into placements, by sending as many partitions along each edge as the
     /// edge carries.
     fn route_partitions(&self, flow: &Flow) -> Vec<Placement> {
-        let mut vacancies: Vec<Vacancies> = self
-            .cohorts
-            .iter()
-            .map(|cohort| Vacancies::new(cohort, flow))
-            .collect();
+        let mut vacancies = Vec::new();
+        for cohort in &self.cohorts {
+            let edges = cohort.member_edges.iter();
+            vacancies.push(Vacancies::new(
+                edges.map(|&(member, edge)| (member, flow.amount(edge))),
+            ));
+        }
         let mut placements = Vec::new();
         for topic in &self.topics {
             let mut partitions = topic.partitions.iter().copied();
@@ -230,29 +235,5 @@ fn rack_cost(partition: &Partition, rack: Option<RackIndex>, remote_cost: usize)
         0
     } else {
         remote_cost
-    }
-}
-
-/// The members of a cohort that are due more partitions, each with the number that it is due.
-struct Vacancies(VecDeque<(MemberIndex, usize)>);
-
-impl Vacancies {
-    fn new(cohort: &CohortNode, flow: &Flow) -> Self {
-        let edges = cohort.member_edges.iter();
-        let counts = edges.map(|&(member, edge)| (member, flow.amount(edge)));
-        Self(counts.filter(|&(_, count)| count > 0).collect())
-    }
-
-    /// Returns the owner of the next partition. Members take turns, which spreads a busy topic over
-    /// the whole cohort.
-    fn fill_next(&mut self) -> MemberIndex {
-        let (member, count) = self
-            .0
-            .pop_front()
-            .expect("a cohort's outflow equals its inflow");
-        if count > 1 {
-            self.0.push_back((member, count - 1));
-        }
-        member
     }
 }

@@ -8,7 +8,7 @@ use types::TopicId;
 use crate::Assignment;
 
 /// The highest [`GroupSpec::estimated_cost`] that is cheap enough for a request thread. It
-/// corresponds to about a millisecond.
+/// typically takes less than a millisecond.
 pub const INLINE_COST_LIMIT: usize = 2_000;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]

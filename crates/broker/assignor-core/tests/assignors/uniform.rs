@@ -4,7 +4,8 @@ use assignor_core::Assignor::Uniform;
 use assignor_core::{Assignment, GroupSpec, MemberSpec, TopicSpec};
 
 use crate::groups::{
-    Limits, Random, add_racks, group_of, random_group, set_previous, subscriber, topic_id,
+    Limits, Random, add_racks, assignment_of, group_of, random_group, set_previous, subscriber,
+    topic_id,
 };
 use crate::model::{best_score, ignores_member_order, is_balanced, validate_and_score};
 
@@ -142,8 +143,8 @@ fn large_group_with_different_subscriptions_is_balanced() {
     assert_balanced_and_stable(group_of(&partition_counts, members), "seed 1");
 }
 
-/// Member `n` subscribes to topics `n` and `n + 1`. The first topic has one surplus partition for
-/// every member, and each of those needs a chain of moves with a different length.
+/// Builds a balanced group in which member `n` subscribes to topics `n` and `n + 1`, and then adds
+/// one partition per member to topic 0. Each of them needs a chain of moves of a different length.
 fn chain_of_subscriptions(member_count: usize) -> GroupSpec {
     let members = (0..member_count)
         .map(|number| subscriber(&number.to_string(), [number, number + 1]))
@@ -173,4 +174,35 @@ fn chain_with_racks_stops_moving_partitions() {
     assert!(is_balanced(&group, &assignments));
     set_previous(&mut group, &assignments);
     assert_balanced_and_stable(group, "with racks");
+}
+
+/// Adds a ring of members that each own one topic and also subscribe to the next. One partition
+/// could become rack-local, but only if every partition in the ring moved.
+fn add_ring(group: &mut GroupSpec, length: usize) {
+    let first = group.members.len();
+    for number in first..first + length {
+        let next = first + (number - first + 1) % length;
+        group.members.push(MemberSpec {
+            rack: (next == first).then(|| "near".into()),
+            previous: assignment_of(&[(number, 0)]),
+            ..subscriber(&number.to_string(), [number, next])
+        });
+        let mut topic = TopicSpec::without_racks(1);
+        if number == first {
+            topic.replica_racks = [vec!["near".into()]].into();
+        }
+        group.topics.insert(topic_id(number), topic);
+    }
+}
+
+#[test]
+fn balanced_assignment_is_kept_when_round_limit_is_exceeded() {
+    // Every ring length is a different cost, and so takes one round.
+    let mut group = GroupSpec::default();
+    (2..10).for_each(|length| add_ring(&mut group, length));
+    let moves = validate_and_score(&group, &Uniform.assign(&group)).moves;
+    assert_eq!(moves, group.members.len());
+
+    (10..80).for_each(|length| add_ring(&mut group, length));
+    assert_eq!(validate_and_score(&group, &Uniform.assign(&group)).moves, 0);
 }
