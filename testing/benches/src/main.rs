@@ -12,6 +12,7 @@ mod commits;
 mod compaction;
 mod comparison;
 mod floor;
+mod groups;
 mod kafka;
 mod memory;
 mod micro;
@@ -40,6 +41,8 @@ enum Benchmark {
         #[command(subcommand)]
         scenario: Option<scale::Scenario>,
     },
+    /// Measure a large consumer group, a coordinator failover and the cost of lag metrics
+    Groups(groups::Options),
     /// Run all single-broker benchmarks and write a report
     OneBroker {
         /// The date of the report, which xtask supplies
@@ -93,6 +96,7 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
     match benchmark {
         Benchmark::Kafka(options) => kafka::run(&options)?,
         Benchmark::Scale { scenario } => scale::run(scenario)?,
+        Benchmark::Groups(options) => groups::run(&options)?,
         Benchmark::OneBroker { date } => report::run_one_broker(&date)?,
         Benchmark::Cluster { date } => cluster::run(&date)?,
         Benchmark::Compaction(options) => compaction::run(&options)?,

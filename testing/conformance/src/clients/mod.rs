@@ -1,5 +1,6 @@
 //! Test clients: Rust clients that speak the wire protocol, and wrappers of client programs.
 
+pub mod http;
 pub(crate) mod load;
 pub mod partition;
 pub(crate) mod producer;

@@ -3,5 +3,5 @@
 pub mod brokers;
 pub mod cluster;
 pub mod goal;
-pub(crate) mod ports;
+pub mod ports;
 pub mod process;

@@ -17,7 +17,7 @@ const PORTS_VARIABLE: &str = "HIGHWATER_PORTS";
 const PID_STRIDE: u32 = 61;
 
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
-pub(crate) fn free_address() -> Result<SocketAddr, Failure> {
+pub fn free_address() -> Result<SocketAddr, Failure> {
     static PORTS_TRIED: AtomicU32 = AtomicU32::new(0);
     let ports = match std::env::var(PORTS_VARIABLE) {
         Ok(text) => parse_range(&text)?,

@@ -12,12 +12,12 @@ use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
 use crate::Failure;
+use crate::clients::http;
 use crate::clients::partition::produce;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::{BrokerKind, free_address};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, Node};
 use crate::report::Outcome;
-use crate::suites::programs::http;
 use crate::tools::{self, Strace};
 
 const TOPIC: &str = "counted";

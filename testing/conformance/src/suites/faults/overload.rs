@@ -10,10 +10,10 @@ use std::time::Instant;
 
 use super::{CaseGroup, Context, FaultCase};
 use crate::Failure;
+use crate::clients::http;
 use crate::clients::stream::TextProducer;
 use crate::harness::brokers::free_address;
 use crate::harness::cluster::{Cluster, Layout, NewTopic};
-use crate::suites::programs::http;
 
 const GROUP: CaseGroup = CaseGroup {
     name: "overload",

@@ -7,9 +7,9 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{Fixture, INPUT_TOPIC, InstalledProgram, OUTPUT_TOPIC, Pipeline, http};
+use super::{Fixture, INPUT_TOPIC, InstalledProgram, OUTPUT_TOPIC, Pipeline};
 use crate::Failure;
-use crate::clients::Clients;
+use crate::clients::{Clients, http};
 use crate::harness::brokers::free_address;
 use crate::harness::cluster::until;
 use crate::harness::process::Run;

@@ -10,7 +10,6 @@ mod debezium;
 mod faust;
 mod fixture;
 mod flink;
-pub(crate) mod http;
 mod kafkajs;
 mod pipeline;
 mod prometheus;

@@ -10,12 +10,7 @@ const READ_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Sends a request with a JSON body, which may be empty, and returns the response body. Fails
 /// unless the status is 2xx.
-pub(crate) fn send(
-    method: &str,
-    address: SocketAddr,
-    path: &str,
-    json: &str,
-) -> Result<String, Failure> {
+pub fn send(method: &str, address: SocketAddr, path: &str, json: &str) -> Result<String, Failure> {
     let failed = |error: std::io::Error| format!("http://{address}{path}: {error}");
     let mut stream = TcpStream::connect(address).map_err(failed)?;
     stream
