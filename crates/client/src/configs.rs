@@ -1,4 +1,4 @@
-//! Describes and alters topic and broker configs.
+//! Describes and alters topic, group and broker configs.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +16,7 @@ use crate::{ChangeMode, ClientError, Cluster};
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum Resource {
     Topic(String),
+    Group(String),
     Broker(i32),
     /// The cluster-wide broker defaults.
     AllBrokers,
@@ -43,16 +44,17 @@ pub struct ConfigEntry {
 }
 
 impl Resource {
-    fn resource_type(&self) -> i8 {
+    pub(crate) fn resource_type(&self) -> i8 {
         match self {
             Self::Topic(_) => 2,
+            Self::Group(_) => 32,
             Self::Broker(_) | Self::AllBrokers => 4,
         }
     }
 
     fn name(&self) -> String {
         match self {
-            Self::Topic(name) => name.clone(),
+            Self::Topic(name) | Self::Group(name) => name.clone(),
             Self::Broker(id) => id.to_string(),
             Self::AllBrokers => String::new(),
         }
@@ -61,6 +63,7 @@ impl Resource {
     fn label(&self) -> String {
         match self {
             Self::Topic(name) => format!("topic {name}"),
+            Self::Group(name) => format!("group {name}"),
             Self::Broker(id) => format!("broker {id}"),
             Self::AllBrokers => "all brokers".to_owned(),
         }
@@ -85,7 +88,9 @@ impl Cluster {
         };
         let response = self.with_retries(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
-            Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
+            Resource::Topic(_) | Resource::Group(_) | Resource::AllBrokers => {
+                cluster.call_any(&request, i16::MAX)
+            }
         })?;
         let result = response
             .results
@@ -169,7 +174,9 @@ impl Cluster {
         };
         let response = self.with_retries(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
-            Resource::Topic(_) | Resource::AllBrokers => cluster.call_any(&request, i16::MAX),
+            Resource::Topic(_) | Resource::Group(_) | Resource::AllBrokers => {
+                cluster.call_any(&request, i16::MAX)
+            }
         })?;
         let result = response
             .responses
@@ -190,6 +197,7 @@ fn config_entry(result: DescribeConfigsResourceResult) -> ConfigEntry {
             3 => "all brokers (live)",
             4 => "broker file",
             5 => "default",
+            8 => "group",
             _ => "other",
         },
         read_only: result.read_only,

@@ -12,6 +12,7 @@ mod cluster;
 mod configs;
 mod connection;
 mod error;
+mod features;
 mod fetcher;
 mod group;
 mod group_admin;
@@ -34,6 +35,7 @@ pub use admin::{ChangeMode, CreatedTopic, NewTopic, OffsetSpec, PartitionState, 
 pub use cluster::{Broker, Cluster, Options};
 pub use configs::{ConfigChange, ConfigEntry, Resource};
 pub use error::ClientError;
+pub use features::{ClusterFeatures, FeatureDirection};
 pub use fetcher::{FetchedRecord, Fetcher};
 pub use group::Membership;
 pub use group_admin::{GroupMember, GroupOffset, GroupState, ListedGroup};

@@ -1,4 +1,4 @@
-//! Lists the effective settings of a topic or broker with their sources, for DescribeConfigs.
+//! Lists the effective settings of a resource with their sources, for DescribeConfigs.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +6,8 @@ use crate::broker::BrokerConfig;
 use crate::derived_defaults::default_value;
 use crate::setting::{Kind, Setting, UpdateMode};
 use crate::table::{
-    broker_setting, broker_settings, listener_setting, topic_setting, topic_settings,
+    broker_setting, broker_settings, group_setting, group_settings, listener_setting,
+    topic_setting, topic_settings,
 };
 use crate::topic::TopicSources;
 
@@ -14,6 +15,7 @@ use crate::topic::TopicSources;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Source {
     Topic,
+    Group,
     /// A dynamic setting of this broker.
     DynamicBroker,
     /// A dynamic default for all brokers.
@@ -102,6 +104,33 @@ pub fn describe_topic<'a>(
     };
     let is_listed = |setting: &&Setting| !setting.internal || overrides(setting.name).is_some();
     topic_settings().filter(is_listed).map(describe).collect()
+}
+
+/// Describes all settings of a group. The lookups are those of [`describe_topic`].
+pub fn describe_group<'a>(
+    overrides: Lookup<'_, 'a>,
+    node: Lookup<'_, 'a>,
+    cluster: Lookup<'_, 'a>,
+    broker: &BrokerConfig,
+) -> Vec<SettingDescription> {
+    let describe = |setting: &Setting| {
+        let own_level = |value: &str, source| Synonym {
+            name: setting.name.to_owned(),
+            value: Some(setting.normalize(value)),
+            source,
+        };
+        let group_level = overrides(setting.name).map(|value| own_level(value, Source::Group));
+        let mut synonyms = Vec::from_iter(group_level);
+        match setting.synonyms.first() {
+            Some((name, _)) => synonyms.extend(broker_synonyms(name, node, cluster, broker)),
+            None => synonyms.extend(setting.default.map(|it| own_level(it, Source::Default))),
+        }
+        let value = synonyms.first().and_then(|level| level.value.as_deref());
+        let value = value.map(|value| setting.normalize(value));
+        let description = build_description(setting, value, synonyms, false);
+        (!setting.internal || description.source != Source::Default).then_some(description)
+    };
+    group_settings().filter_map(describe).collect()
 }
 
 /// Kafka lists these settings only if they are set.
@@ -278,9 +307,9 @@ fn broker_synonyms<'a>(
     levels
 }
 
-/// Returns the reason if a topic setting has a non-default value that Highwater ignores.
+/// Returns the reason if a topic or group setting has a non-default value that Highwater ignores.
 pub fn ignored_reason(key: &str, value: &str) -> Option<&'static str> {
-    let setting = topic_setting(key)?;
+    let setting = topic_setting(key).or_else(|| group_setting(key))?;
     match setting.treatment {
         crate::Treatment::Ignored(reason) if !setting.is_default(value) => Some(reason),
         _ => None,
@@ -349,5 +378,40 @@ mod tests {
                 .iter()
                 .all(|setting| setting.value.as_deref() != Some("hunter2"))
         );
+    }
+
+    #[test]
+    fn group_description_lists_overrides_before_broker_values() {
+        let properties = Properties::parse("group.consumer.session.timeout.ms=50000");
+        let (config, _) = BrokerConfig::from_properties(&properties.expect("valid syntax"), "box")
+            .expect("accepted");
+        let all = describe_group(
+            &|key| (key == "consumer.session.timeout.ms").then_some(" 55000"),
+            &|_| None,
+            &|key| (key == "group.consumer.assignment.interval.ms").then_some("0"),
+            &config,
+        );
+        let find = |name: &str| all.iter().find(|setting| setting.name == name);
+        let value_and_sources = |name: &str| {
+            let setting = find(name).expect(name);
+            let sources = setting.synonyms.iter().map(|level| level.source);
+            (setting.value.as_deref(), sources.collect::<Vec<_>>())
+        };
+        assert_eq!(
+            value_and_sources("consumer.session.timeout.ms"),
+            (
+                Some("55000"),
+                vec![Source::Group, Source::Static, Source::Default]
+            )
+        );
+        assert_eq!(
+            value_and_sources("consumer.assignment.interval.ms"),
+            (Some("0"), vec![Source::DynamicDefault, Source::Default])
+        );
+        assert_eq!(
+            value_and_sources("share.auto.offset.reset"),
+            (Some("latest"), vec![Source::Default])
+        );
+        assert_eq!(find("consumer.assignor.offload.enable"), None);
     }
 }

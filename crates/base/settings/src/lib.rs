@@ -1,4 +1,4 @@
-//! Parses and validates Kafka's broker and topic settings.
+//! Parses and validates Kafka's broker, topic and group settings.
 //!
 //! The `table` module defines every setting: its type, default, valid range, and whether Highwater
 //! supports, ignores or rejects it. Validation, DescribeConfigs responses and `docs/CONFIG.md` are
@@ -19,6 +19,7 @@ mod describe;
 mod differences;
 mod empty;
 mod error;
+mod group_overrides;
 mod jaas;
 mod jvm;
 mod listener_prefix;
@@ -61,10 +62,11 @@ pub use consumer_groups::{ConsumerGroupConfig, EffectiveGroupConfig, MigrationPo
 pub use delegation_tokens::DelegationTokensConfig;
 pub use describe::{
     Lookup, SettingDescription, Source, Synonym, describe_broker, describe_broker_default,
-    describe_topic, ignored_reason,
+    describe_group, describe_topic, ignored_reason,
 };
 pub use differences::{Difference, non_default_settings, non_kafka_defaults};
 pub use error::{ConfigError, Warning};
+pub use group_overrides::GroupLimits;
 pub use jaas::{JaasFile, LoginModule};
 pub use jvm::{AppliedJvmOptions, apply_jvm_options, resolve_client};
 pub use listeners::{Listener, SecurityProtocol, format_address};
@@ -76,7 +78,9 @@ pub use quotas::{QuotaConfig, QuotaWindows};
 pub use sasl::{SaslConfig, SaslUses};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
 pub use state_topics::StateTopicConfig;
-pub use table::{broker_setting, broker_settings, topic_setting, topic_settings};
+pub use table::{
+    broker_setting, broker_settings, group_setting, group_settings, topic_setting, topic_settings,
+};
 pub use tls::{AllowedChanges, ClientAuth, KeySource, TlsConfig, TlsUses, TrustSource};
 pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::setting::{Check, Scope, Setting, Treatment, UpdateMode};
-use crate::table::{REMOVED, broker_settings, sections, topic_settings};
+use crate::table::{REMOVED, broker_settings, group_settings, sections, topic_settings};
 
 const INTRODUCTION: &str = "# Settings
 
@@ -61,22 +61,8 @@ pub fn markdown() -> String {
             setting.name
         );
     }
-    out.push_str(
-        "\n## Topics\n\nIf a topic does not override a setting, the broker setting in the last \
-         column applies.\n\n",
-    );
-    out.push_str(
-        "| Setting | Type | Default | Valid values | Description | Broker setting \
-         |\n|---|---|---|---|---|---|\n",
-    );
-    for setting in topic_settings().filter(|setting| has_own_row(setting)) {
-        let from: Vec<String> = setting
-            .synonyms
-            .iter()
-            .map(|(name, _)| format!("`{name}`"))
-            .collect();
-        append_row(&mut out, setting, &from.join(", "));
-    }
+    append_overrides(&mut out, "Topics", "topic", topic_settings());
+    append_overrides(&mut out, "Groups", "group", group_settings());
     for (title, settings) in sections() {
         let mut settings = settings.iter().filter(|it| has_own_row(it)).peekable();
         if settings.peek().is_none() {
@@ -100,6 +86,26 @@ pub fn markdown() -> String {
     out
 }
 
+/// Appends the section for the settings that one kind of resource can override.
+fn append_overrides<'a>(
+    out: &mut String,
+    title: &str,
+    resource: &str,
+    settings: impl Iterator<Item = &'a Setting>,
+) {
+    let _ = write!(
+        out,
+        "\n## {title}\n\nIf a {resource} does not override a setting, the broker setting in the \
+         last column applies.\n\n| Setting | Type | Default | Valid values | Description | Broker \
+         setting |\n|---|---|---|---|---|---|\n"
+    );
+    for setting in settings.filter(|setting| has_own_row(setting)) {
+        let synonyms = setting.synonyms.iter();
+        let names: Vec<String> = synonyms.map(|(name, _)| format!("`{name}`")).collect();
+        append_row(out, setting, &names.join(", "));
+    }
+}
+
 /// Returns whether the setting is public and supported, and so gets its own row.
 fn has_own_row(setting: &Setting) -> bool {
     !setting.internal && setting.treatment == Treatment::Supported
@@ -108,7 +114,9 @@ fn has_own_row(setting: &Setting) -> bool {
 /// Appends the rejected, ignored and removed settings, grouped by reason.
 fn append_unsupported(out: &mut String) {
     let all = || {
-        let all = broker_settings().chain(topic_settings());
+        let all = broker_settings()
+            .chain(topic_settings())
+            .chain(group_settings());
         all.filter(|setting| !setting.internal)
     };
     let rejected = all().filter_map(|setting| match setting.treatment {
@@ -139,11 +147,12 @@ fn append_by_reason<'a>(out: &mut String, settings: impl Iterator<Item = (&'a st
         let default = setting.default.filter(|default| !default.is_empty());
         let default =
             default.map_or_else(String::new, |default| format!(" {}", abbreviate(default)));
-        let topic = match setting.scope {
+        let scope = match setting.scope {
             Scope::Broker => "",
             Scope::Topic => " (topic)",
+            Scope::Group => " (group)",
         };
-        let entry = format!("`{}`{topic}{default}", setting.name);
+        let entry = format!("`{}`{scope}{default}", setting.name);
         reasons.entry(reason).or_default().push(entry);
     }
     for (reason, keys) in reasons {

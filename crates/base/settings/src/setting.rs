@@ -28,6 +28,8 @@ pub enum Scope {
     Broker,
     /// A topic. Without an override, the broker's value applies.
     Topic,
+    /// A group. Without an override, the broker's value applies.
+    Group,
 }
 
 /// Whether a setting can be changed dynamically (KIP-226).
@@ -102,8 +104,8 @@ pub struct Setting {
     pub treatment: Treatment,
     /// Whether the setting is only for tests and experiments, and so is hidden from descriptions.
     pub internal: bool,
-    /// For a topic setting, the broker settings that supply its default, in order of precedence.
-    /// Each is paired with the factor that converts it to this setting's unit.
+    /// For a topic or group setting, the broker settings that supply its default, in order of
+    /// precedence. Each is paired with the factor that converts it to this setting's unit.
     pub synonyms: &'static [(&'static str, i64)],
     /// The description in DescribeConfigs responses and in the manual.
     pub doc: &'static str,
@@ -158,6 +160,14 @@ impl Setting {
         let mut setting = Self::new(name, kind, default, Scope::Topic);
         setting.update = UpdateMode::ClusterWide;
         setting
+    }
+
+    pub(crate) const fn group(
+        name: &'static str,
+        kind: Kind,
+        default: Option<&'static str>,
+    ) -> Self {
+        Self::new(name, kind, default, Scope::Group).cluster_wide()
     }
 
     /// Overrides the default, and records the previous one as Kafka's.

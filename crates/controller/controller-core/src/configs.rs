@@ -1,4 +1,4 @@
-//! Dynamic configuration changes for topics, individual brokers and the cluster-wide default.
+//! Dynamic configuration changes for topics, groups, individual brokers and all brokers.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use metadata::records::ConfigRecord;
 use metadata::{Config, ConfigResource, ConfigResourceType, Image, Record};
-use settings::{ConfigError, Kind, Setting};
+use settings::{ConfigError, DynamicScope, Kind, Setting};
 
 use crate::decision::Decision;
 use crate::partitions::change::PartitionChange;
@@ -63,6 +63,10 @@ pub enum AlterConfigError {
     UnknownTopic(String),
     UnsupportedResource(ConfigResource),
     NotABrokerId(String),
+    /// The group ID is empty or exceeds [`VALUE_BYTES_MAX`].
+    InvalidGroupId {
+        bytes: usize,
+    },
     DuplicateResource,
     DuplicateKey(String),
     /// The request has a null value for these keys.
@@ -88,14 +92,22 @@ impl fmt::Display for AlterConfigError {
             Self::UnsupportedResource(resource) => {
                 write!(
                     f,
-                    "Configuration of {resource} is not supported: topics and brokers can be \
-                     configured."
+                    "Configuration of {resource} is not supported: topics, groups and brokers can \
+                     be configured."
                 )
             }
             Self::NotABrokerId(name) => write!(
                 f,
                 "Unable to parse broker name '{name}' as a base 10 number. Name a broker by its \
                  node.id, or leave the name empty for all brokers."
+            ),
+            Self::InvalidGroupId { bytes: 0 } => f.write_str(
+                "Default group resources are not allowed. Name a group, or set the group.* \
+                 settings of the brokers.",
+            ),
+            Self::InvalidGroupId { bytes } => write!(
+                f,
+                "The group ID has {bytes} bytes, but the maximum is {VALUE_BYTES_MAX}."
             ),
             Self::DuplicateResource => f.write_str("Each resource must appear at most once."),
             Self::DuplicateKey(what) => write!(f, "Error due to duplicate config keys: {what}"),
@@ -233,7 +245,7 @@ fn decide_alterations<Operation>(
         check_keys(&alteration.keys)?;
         let current = cluster.image.config(resource).unwrap_or(&empty_config);
         let values = new_values(resource, current, &alteration.keys)?;
-        check_values(cluster.image, resource, current, &values)?;
+        check_values(cluster, resource, current, &values)?;
         let is_broker = resource.resource_type == ConfigResourceType::BROKER;
         let is_validated = options.is_forwarded && !resource.name.is_empty();
         if is_broker && !is_validated && needs_broker_validation(current, &values) {
@@ -268,6 +280,10 @@ fn check_resource(image: &Image, resource: &ConfigResource) -> Result<(), AlterC
         ConfigResourceType::BROKER => match resource.name.parse::<i32>() {
             Ok(0..) => Ok(()),
             _ => Err(AlterConfigError::NotABrokerId(resource.name.to_string())),
+        },
+        ConfigResourceType::GROUP => match resource.name.len() {
+            1..=VALUE_BYTES_MAX => Ok(()),
+            bytes => Err(AlterConfigError::InvalidGroupId { bytes }),
         },
         _ => Err(AlterConfigError::UnsupportedResource(resource.clone())),
     }
@@ -330,56 +346,71 @@ fn new_value(
 fn find_setting(resource: &ConfigResource, key: &str) -> Option<&'static Setting> {
     match resource.resource_type {
         ConfigResourceType::TOPIC => settings::topic_setting(key),
+        ConfigResourceType::GROUP => settings::group_setting(key),
         _ => settings::broker_setting(key),
     }
 }
 
 fn check_values(
-    image: &Image,
+    cluster: Cluster<'_>,
     resource: &ConfigResource,
     current: &Config,
     values: &NewValues,
 ) -> Result<(), AlterConfigError> {
-    let is_topic = resource.resource_type == ConfigResourceType::TOPIC;
-    let all_brokers = resource.name.is_empty();
+    let group_limits = &cluster.settings.group_limits;
+    let scope = match resource.name.is_empty() {
+        true => DynamicScope::AllBrokers,
+        false => DynamicScope::OneBroker,
+    };
     for (key, value) in values {
         let Some(value) = value else { continue };
         if value.len().max(key.len()) > VALUE_BYTES_MAX {
             return Err(AlterConfigError::ValueTooLong(key.clone()));
         }
-        let checked = if is_topic {
-            settings::validate_topic(key, value)
-        } else {
-            let scope = if all_brokers {
-                settings::DynamicScope::AllBrokers
-            } else {
-                settings::DynamicScope::OneBroker
-            };
-            settings::validate_broker_dynamic(key, value, scope)
+        let checked = match resource.resource_type {
+            ConfigResourceType::TOPIC => settings::validate_topic(key, value),
+            ConfigResourceType::GROUP => group_limits.validate_override(key, value),
+            _ => settings::validate_broker_dynamic(key, value, scope),
         };
         checked.map_err(AlterConfigError::Invalid)?;
     }
-    // Like Kafka, check this only after all values have been validated.
+    // Like Kafka, check combinations only after all values have been validated.
+    match resource.resource_type {
+        ConfigResourceType::TOPIC => check_topic_combination(current, values),
+        ConfigResourceType::GROUP => group_limits
+            .validate_heartbeat_intervals(|key| match values.get(key) {
+                Some(altered) => altered.as_deref(),
+                None => current.get(key).map(|value| &**value),
+            })
+            .map_err(AlterConfigError::Invalid),
+        _ => check_broker_min_isr(cluster.image, scope, values),
+    }
+}
+
+fn check_topic_combination(current: &Config, values: &NewValues) -> Result<(), AlterConfigError> {
+    // Ignore stored values that are no longer supported, so that they do not block other changes.
+    let kept = current
+        .iter()
+        .filter(|(key, _)| !values.contains_key(&***key));
+    let kept = kept.map(|(key, value)| (&**key, &**value));
+    let kept = kept.filter(|(key, value)| settings::validate_topic(key, value).is_ok());
+    let new = values
+        .iter()
+        .filter_map(|(key, value)| Some((key.as_str(), value.as_deref()?)));
+    settings::validate_topic_overrides(kept.chain(new)).map_err(AlterConfigError::Invalid)
+}
+
+fn check_broker_min_isr(
+    image: &Image,
+    scope: DynamicScope,
+    values: &NewValues,
+) -> Result<(), AlterConfigError> {
     let min_isr = values.get(MIN_IN_SYNC_REPLICAS);
-    match min_isr.filter(|_| !is_topic && image.eligible_leader_replicas_enabled()) {
-        Some(_) if !all_brokers => return Err(AlterConfigError::BrokerLevelMinIsr),
-        Some(None) => return Err(AlterConfigError::ClusterMinIsrRemoved),
-        _ => {}
+    match min_isr.filter(|_| image.eligible_leader_replicas_enabled()) {
+        Some(_) if scope == DynamicScope::OneBroker => Err(AlterConfigError::BrokerLevelMinIsr),
+        Some(None) => Err(AlterConfigError::ClusterMinIsrRemoved),
+        _ => Ok(()),
     }
-    if is_topic {
-        // Ignore stored values that are no longer supported, so that they do not block other
-        // changes.
-        let kept = current
-            .iter()
-            .filter(|(key, _)| !values.contains_key(&***key));
-        let kept = kept.map(|(key, value)| (&**key, &**value));
-        let kept = kept.filter(|(key, value)| settings::validate_topic(key, value).is_ok());
-        let new = values
-            .iter()
-            .filter_map(|(key, value)| Some((key.as_str(), value.as_deref()?)));
-        settings::validate_topic_overrides(kept.chain(new)).map_err(AlterConfigError::Invalid)?;
-    }
-    Ok(())
 }
 
 fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValues) -> Vec<Record> {

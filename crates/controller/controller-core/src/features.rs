@@ -10,14 +10,12 @@ use metadata::records::{
 };
 use metadata::{
     ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange,
-    GROUP_VERSION, METADATA_VERSION, MetadataVersion, Record, TRANSACTION_VERSION,
+    GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, NodeRole, Record,
+    TRANSACTION_VERSION,
 };
 
 use crate::decision::Decision;
 use crate::policy::{Cluster, ClusterSettings, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
-
-/// The feature that enables dynamic quorum membership.
-const KRAFT_VERSION: &str = "kraft.version";
 
 /// Returns the feature ranges that this controller supports. They equal a broker's, except that
 /// dynamic quorum membership is not supported.
@@ -315,22 +313,18 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
             level,
         });
     }
-    let default_range = FeatureRange { min: 0, max: 0 };
     let local_range = supported_features().get(feature.as_str()).copied();
-    let brokers = cluster
-        .image
-        .brokers()
-        .values()
-        .map(|broker| (format!("Broker {}", broker.id), &broker.features));
-    let controllers = cluster.image.controllers().values();
-    let controllers = controllers.map(|node| (format!("Controller {}", node.id), &node.features));
-    let nodes = brokers
-        .chain(controllers)
-        .map(|(node_name, features)| (node_name, features.get(feature.as_str()).copied()));
-    for (node_name, range) in
-        std::iter::once(("This controller".to_owned(), local_range)).chain(nodes)
-    {
-        let range = range.unwrap_or(default_range);
+    let local_range = local_range.unwrap_or(FeatureRange { min: 0, max: 0 });
+    let has_quorum = !cluster.settings.voters.is_empty();
+    let mut ranges = vec![("This controller".to_owned(), local_range)];
+    for node in cluster.image.node_features(has_quorum) {
+        let node_name = match node.role {
+            NodeRole::Broker => format!("Broker {}", node.id),
+            NodeRole::Controller => format!("Controller {}", node.id),
+        };
+        ranges.push((node_name, node.range(&feature)));
+    }
+    for (node_name, range) in ranges {
         if !range.contains(level) {
             let reason = format!(
                 "{node_name} only supports versions {}-{}",

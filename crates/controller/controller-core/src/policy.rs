@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::records::UserScramCredentialRecord;
 use metadata::{ConfigResource, Image, Topic};
+use settings::GroupLimits;
 use types::{BrokerId, DirectoryId};
 
 pub(crate) const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
@@ -28,6 +29,8 @@ pub struct ClusterSettings {
     pub unclean_leader_election_enabled: bool,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
+    /// The limits that group configurations are validated against.
+    pub group_limits: GroupLimits,
     /// Maximum size of one topic's assignment as JSON, if the store writes it as a single value.
     pub topic_bytes_max: Option<usize>,
     /// Whether a reassignment completes only when all target replicas are in the ISR, as in

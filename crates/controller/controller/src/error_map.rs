@@ -124,6 +124,7 @@ impl ToErrorCode for AlterConfigError {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
             Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
+            | Self::InvalidGroupId { .. }
             | Self::DuplicateResource
             | Self::DuplicateKey(_)
             | Self::UnvalidatedSecurity(_)

@@ -66,8 +66,8 @@ pub struct ControllerSettings {
     pub unclean_leader_election_enabled: bool,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
-    /// This node's configuration, which supplies the defaults of topic settings. If `None`,
-    /// CreateTopics responses list no settings.
+    /// This node's configuration, which supplies the defaults of topic settings and the limits of
+    /// group settings. If `None`, CreateTopics responses list no settings.
     pub node: Option<Arc<BrokerConfig>>,
     /// Seed for the random election timeouts.
     pub seed: u64,

@@ -12,6 +12,9 @@ use crate::level::MetadataVersion;
 /// The feature that enables the consumer group protocol (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 
+/// The feature that enables dynamic quorum membership.
+pub const KRAFT_VERSION: &str = "kraft.version";
+
 /// The feature that selects the transaction record format and controls whether each transaction
 /// bumps the producer epoch.
 pub const TRANSACTION_VERSION: &str = "transaction.version";
@@ -23,7 +26,7 @@ pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)
     [
         (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1),
         (GROUP_VERSION, 0, 1),
-        ("kraft.version", 0, 1),
+        (KRAFT_VERSION, 0, 1),
         (
             METADATA_VERSION,
             MetadataVersion::OLDEST.0,

@@ -14,6 +14,7 @@ mod framing;
 mod image;
 pub mod internal_topics;
 mod level;
+mod node_features;
 #[allow(
     unused_imports,
     unused_variables,
@@ -29,7 +30,8 @@ mod unsupported;
 
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 pub use features::{
-    ConsumerProtocolUnavailable, GROUP_VERSION, TRANSACTION_VERSION, supported_features,
+    ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, TRANSACTION_VERSION,
+    supported_features,
 };
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
@@ -42,6 +44,7 @@ pub use image::security::{QuotaEntity, SecurityAndQuotas};
 pub use image::topics::{LeaderRecoveryState, PartitionRegistration, Topic, Topics};
 pub use image::{ELIGIBLE_LEADER_REPLICAS_VERSION, Image, METADATA_VERSION, Position};
 pub use level::MetadataVersion;
+pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
 pub use sorted_map::SortedMap;

@@ -54,11 +54,11 @@ impl fmt::Display for UnsupportedLevels {
             let (feature, FeatureRange { min, max }) = (&level.feature, level.supported);
             levels.push(format!("{feature}={}", level.finalized));
             if level.finalized < min {
-                raise.push_str(&format!(" --feature {feature}={min}"));
+                raise.push_str(&format!(" {feature}={min}"));
             } else if &**feature == METADATA_VERSION {
                 newer = Some((min, max));
             } else {
-                lower.push_str(&format!(" --feature {feature}={max}"));
+                lower.push_str(&format!(" {feature}={max}"));
             }
         }
         let levels = levels.join(", ");
@@ -70,7 +70,7 @@ impl fmt::Display for UnsupportedLevels {
             if !features.is_empty() {
                 write!(
                     f,
-                    " Run `kafka-features.sh --bootstrap-server HOST:PORT {direction}{features}`."
+                    " Run `highwater cluster features {direction}{features}`."
                 )?;
             }
         }
@@ -123,18 +123,15 @@ mod tests {
             mismatch_message(&cluster, &[node, ("group.version", 0, 0)]).as_deref(),
             Some(
                 "the cluster uses group.version=1, share.version=2, which this broker does not \
-                 support. Run `kafka-features.sh --bootstrap-server HOST:PORT downgrade --feature \
-                 group.version=0 --feature share.version=0`."
+                 support. Run `highwater cluster features downgrade group.version=0 \
+                 share.version=0`."
             )
         );
         let supports = [node, ("group.version", 0, 1), ("share.version", 0, 2)];
         assert_eq!(mismatch_message(&cluster, &supports), None);
         let needs = [node, ("group.version", 2, 2), ("share.version", 0, 2)];
         let raise = mismatch_message(&cluster, &needs).expect("a level that is too low");
-        assert!(
-            raise.contains("upgrade --feature group.version=2"),
-            "{raise}"
-        );
+        assert!(raise.contains("upgrade group.version=2"), "{raise}");
     }
 
     #[test]

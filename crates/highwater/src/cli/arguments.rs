@@ -4,6 +4,7 @@
 //! from them; see `reference.rs`.
 
 mod access;
+mod features;
 mod operating;
 mod quota;
 #[cfg(test)]
@@ -15,6 +16,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
 pub(crate) use access::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
+pub(crate) use features::{FeatureUpdateCommand, FeaturesCommand};
 pub(crate) use operating::{
     ClusterCommand, DescribeCommand, ElectCommand, ElectionKind, ExplainCommand, ImportCommand,
     ReassignCommand, TransactionCommand,
@@ -419,9 +421,9 @@ pub(crate) enum ConfigCommand {
         #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
         overrides: Vec<(String, String)>,
     },
-    /// Show the settings of a topic or broker.
+    /// Show the settings of a topic, group or broker.
     Describe {
-        /// `topic NAME`, `broker ID` or `brokers` (all brokers).
+        /// `topic NAME`, `group ID`, `broker ID` or `brokers` (all brokers).
         #[arg(required = true, num_args = 1..=2, value_name = "RESOURCE")]
         whose: Vec<String>,
         /// Include settings that have their default value.
@@ -431,10 +433,10 @@ pub(crate) enum ConfigCommand {
         #[arg(long)]
         explain: bool,
     },
-    /// Change the settings of a topic or broker.
+    /// Change the settings of a topic, group or broker.
     Set {
-        /// `topic NAME`, `broker ID` or `brokers` (all brokers), followed by one or more KEY=VALUE
-        /// pairs.
+        /// `topic NAME`, `group ID`, `broker ID` or `brokers` (all brokers), followed by one or
+        /// more KEY=VALUE pairs.
         #[arg(required = true, num_args = 2.., value_name = "RESOURCE KEY=VALUE")]
         whose_and_what: Vec<String>,
         /// Validate the request without applying it.
@@ -443,7 +445,8 @@ pub(crate) enum ConfigCommand {
     },
     /// Remove overrides, so that the inherited values apply.
     Delete {
-        /// `topic NAME`, `broker ID` or `brokers` (all brokers), followed by one or more keys.
+        /// `topic NAME`, `group ID`, `broker ID` or `brokers` (all brokers), followed by one or
+        /// more keys.
         #[arg(required = true, num_args = 2.., value_name = "RESOURCE KEY")]
         whose_and_what: Vec<String>,
         /// Validate the request without applying it.

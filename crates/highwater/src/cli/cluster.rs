@@ -1,8 +1,9 @@
-//! `highwater cluster`: description, health check, leader elections and broker removal.
+//! `highwater cluster`: description, health check, features, leader elections and broker removal.
 
 mod certificate_expiry;
 mod describe;
 mod elect;
+mod features;
 mod health;
 mod quorum;
 mod status;
@@ -24,6 +25,7 @@ pub(crate) fn run(
     match command {
         ClusterCommand::Describe => describe::run(cluster, output),
         ClusterCommand::Health => health::run(cluster, output),
+        ClusterCommand::Features(command) => features::run(command, cluster, output),
         ClusterCommand::ElectLeaders(command) => elect::run(command, cluster, output),
         ClusterCommand::Unregister { broker } => unregister(*broker, cluster, output),
         // Not reached: `dispatch` runs the import without connecting, because the brokers are

@@ -54,7 +54,7 @@ pub(crate) fn run(
     }
 }
 
-/// Parses a leading `topic NAME`, `broker ID` or `brokers`, and returns the remaining arguments.
+/// Parses the leading words that name a resource, and returns the remaining arguments.
 fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     let words: (&str, &[String]) = match words {
         [kind, rest @ ..] => (kind.as_str(), rest),
@@ -63,13 +63,16 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     match words {
         ("brokers", rest) => Ok((Resource::AllBrokers, rest)),
         ("topic", [name, rest @ ..]) => Ok((Resource::Topic(name.clone()), rest)),
+        ("group", [id, rest @ ..]) => Ok((Resource::Group(id.clone()), rest)),
         ("broker", [id, rest @ ..]) => {
             let id = id
                 .parse()
                 .map_err(|_| Failure::usage(format!("invalid broker ID: {id}")))?;
             Ok((Resource::Broker(id), rest))
         }
-        _ => Err(Failure::usage("expected topic NAME, broker ID or brokers")),
+        _ => Err(Failure::usage(
+            "expected topic NAME, group ID, broker ID or brokers",
+        )),
     }
 }
 
@@ -134,6 +137,7 @@ pub(crate) fn describe(
 /// checked; they are recognized by the documentation text that they return.
 fn ignored_setting_note(entry: &ConfigEntry) -> Option<&'static str> {
     let is_highwater = settings::topic_setting(&entry.name)
+        .or_else(|| settings::group_setting(&entry.name))
         .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
     if is_highwater {
         settings::ignored_reason(&entry.name, entry.value.as_deref()?)
@@ -167,7 +171,7 @@ pub(crate) fn alter_settings(
     let unknown = changes
         .iter()
         .filter_map(|change| match (resource, change) {
-            (Resource::Topic(_), _) | (_, ConfigChange::Delete(_)) => None,
+            (Resource::Topic(_) | Resource::Group(_), _) | (_, ConfigChange::Delete(_)) => None,
             (_, ConfigChange::Set(key, _)) => settings::broker_setting(key)
                 .is_none()
                 .then_some(key.as_str()),

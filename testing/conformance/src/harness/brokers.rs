@@ -96,7 +96,7 @@ impl Broker {
     }
 
     /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
-    /// `group.version=0`.
+    /// `share.version=0`.
     pub fn start_with_features(
         kind: BrokerKind,
         settings: &[&str],

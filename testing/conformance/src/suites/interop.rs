@@ -98,8 +98,7 @@ pub fn in_kafka_cluster(
 }
 
 /// Feature levels that disable the Kafka features that are unsupported in a mixed cluster.
-pub const DISABLED_FEATURES: [&str; 4] = [
-    "group.version=0",
+pub const DISABLED_FEATURES: [&str; 3] = [
     "share.version=0",
     "streams.version=0",
     "transaction.version=0",

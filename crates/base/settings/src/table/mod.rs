@@ -1,6 +1,7 @@
 //! The table of all settings, with one module per subject.
 
 mod consumer_groups;
+mod group_overrides;
 mod groups;
 mod highwater;
 mod log;
@@ -58,6 +59,15 @@ pub fn topic_settings() -> impl Iterator<Item = &'static Setting> {
     topic::SETTINGS.iter()
 }
 
+/// Returns all settings that a group can override.
+pub fn group_settings() -> impl Iterator<Item = &'static Setting> {
+    group_overrides::SETTINGS.iter()
+}
+
+pub fn group_setting(name: &str) -> Option<&'static Setting> {
+    group_settings().find(|setting| setting.name == name)
+}
+
 pub fn broker_setting(name: &str) -> Option<&'static Setting> {
     broker_settings().find(|setting| setting.name == name)
 }
@@ -90,6 +100,7 @@ mod tests {
         for settings in [
             broker_settings().collect::<Vec<_>>(),
             topic_settings().collect(),
+            group_settings().collect(),
         ] {
             let mut seen = BTreeSet::new();
             for setting in settings {
@@ -111,8 +122,8 @@ mod tests {
     }
 
     #[test]
-    fn every_topic_synonym_is_broker_setting() {
-        for setting in topic_settings() {
+    fn every_synonym_is_broker_setting() {
+        for setting in topic_settings().chain(group_settings()) {
             for (name, _) in setting.synonyms {
                 assert!(
                     broker_setting(name).is_some(),

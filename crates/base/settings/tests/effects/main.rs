@@ -26,6 +26,8 @@ enum Level {
     OneBroker,
     /// As a topic override.
     Topic,
+    /// As a group override.
+    Group,
 }
 
 #[test]
@@ -56,6 +58,7 @@ fn levels(setting: &Setting) -> &'static [Level] {
     match (setting.treatment, setting.scope, setting.update) {
         (Treatment::Ignored(_) | Treatment::Rejected(_), ..) => &[],
         (_, Scope::Topic, _) => &[Level::Topic],
+        (_, Scope::Group, _) => &[Level::Group],
         (_, _, UpdateMode::ReadOnly) => &[Level::File],
         (_, _, UpdateMode::PerBroker) => &[Level::File, Level::OneBroker],
         (_, _, UpdateMode::ClusterWide) => &[Level::File, Level::AllBrokers, Level::OneBroker],

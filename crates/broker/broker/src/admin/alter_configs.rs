@@ -1,7 +1,7 @@
 //! Validates config changes before they are forwarded to the controller.
 //!
-//! Only this broker can validate its TLS and SASL settings and changes to its thread counts,
-//! because both depend on its local files. The controller receives the request without the rejected
+//! Only this broker can validate its TLS and SASL settings, thread counts and group defaults,
+//! because they depend on its local files. The controller receives the request without the rejected
 //! resources, and their errors are merged into its response.
 
 use std::collections::BTreeMap;
@@ -21,7 +21,9 @@ use protocol::{ErrorCode, Request as WireRequest, decode_response, encode_reques
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
-use settings::{SecurityValues, broker_setting, is_security_password, security_setting};
+use settings::{
+    GroupLimits, SecurityValues, broker_setting, is_security_password, security_setting,
+};
 
 use super::alter_security;
 use super::forwarding::{Forwarding, RequestKind};
@@ -195,7 +197,7 @@ pub(crate) fn alter_configs<R: AlterRequest, B>(
         if kind != BROKER || !is_unique(kind, &name) {
             continue;
         }
-        if let Some(reason) = thread_count_error(shared, &name, &values).filter(|_| allowed) {
+        if let Some(reason) = local_limit_error(shared, &name, &values).filter(|_| allowed) {
             refused.insert(index, Rejection::invalid(name, reason));
             continue;
         }
@@ -302,19 +304,21 @@ impl<R: AlterRequest> PendingAlterRequest<R> {
     }
 }
 
-/// Returns an error message if the request changes a thread count by too large a step, either for
-/// this broker or as the cluster-wide default.
-fn thread_count_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
+/// Returns an error message if the request changes a thread count by too large a step, or sets a
+/// group default outside its limits, either for this broker or as the cluster-wide default.
+fn local_limit_error(shared: &Shared, name: &Text, values: &[(Text, Text)]) -> Option<String> {
     if !(name.is_empty() || **name == *shared.id.0.to_string()) {
         return None;
     }
     let image = shared.image.load();
     let dynamic = shared.dynamic_settings(&image);
+    let group_limits = GroupLimits::of(&shared.config);
     values.iter().find_map(|(key, value)| {
         let setting = broker_setting(key)?;
         let current = dynamic(key).or_else(|| shared.config.static_value(key));
         let current = current.or(setting.default)?;
         let checked = setting.validate_thread_count_change(current, value);
+        let checked = checked.and_then(|()| group_limits.validate_broker_default(key, value));
         checked.err().map(|error| error.to_string())
     })
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
-use metadata::{Config, ConfigResource, ConfigResourceType, Image};
+use metadata::{Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY};
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -74,6 +74,7 @@ pub(crate) fn describe_configs(
                     .chain(requested_losses(replicas, &image, resource, &loss_reports))
                     .chain(requested_problems(replicas, &image, resource))
                     .chain(requested_listener_problems(security, resource))
+                    .chain(requested_node_features(shared, &image, resource))
                     .collect(),
                 ..base
             },
@@ -164,9 +165,10 @@ fn describe_resource(
             let message = "A group or a subscription to client metrics needs a name.".to_owned();
             Err((ErrorCode::InvalidRequest, message))
         }
-        GROUP | CLIENT_METRICS => {
+        GROUP => Ok(describe_group_configs(shared, image, name)),
+        CLIENT_METRICS => {
             let stored = image.config(&ConfigResource::new(
-                ConfigResourceType(resource.resource_type),
+                ConfigResourceType::CLIENT_METRICS,
                 name,
             ));
             Ok(stored
@@ -259,6 +261,22 @@ fn requested_listener_problems(
     entries.collect()
 }
 
+/// Returns an entry for each registered node, if the request contains [`NODE_FEATURES_KEY`].
+fn requested_node_features(
+    shared: &Shared,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == NODE_FEATURES_KEY) {
+        return Vec::new();
+    }
+    let nodes = image.node_features(shared.config.zookeeper.is_none());
+    let nodes = nodes.iter();
+    let entries = nodes.map(|node| diagnostic_entry(NODE_FEATURES_KEY, node.encode()));
+    entries.collect()
+}
+
 /// Builds a read-only entry for a key that is not a setting.
 fn diagnostic_entry(key: &str, value: String) -> DescribeConfigsResourceResult {
     let described = SettingDescription {
@@ -285,6 +303,18 @@ pub(crate) fn describe_topic_configs(
     let cluster_defaults = image.config(&ConfigResource::all_brokers());
     settings::describe_topic(
         &|key| config_value(topic_config, key),
+        &|key| config_value(broker_config, key),
+        &|key| config_value(cluster_defaults, key),
+        &shared.config,
+    )
+}
+
+fn describe_group_configs(shared: &Shared, image: &Image, group: &str) -> Vec<SettingDescription> {
+    let group_config = image.group_config(group);
+    let broker_config = image.config(&ConfigResource::broker(shared.id));
+    let cluster_defaults = image.config(&ConfigResource::all_brokers());
+    settings::describe_group(
+        &|key| config_value(group_config, key),
         &|key| config_value(broker_config, key),
         &|key| config_value(cluster_defaults, key),
         &shared.config,
@@ -370,8 +400,7 @@ fn is_key_requested(resource: &DescribeConfigsResource, name: &str) -> bool {
         .is_none_or(|keys| keys.is_empty() || keys.iter().any(|key| &**key == name))
 }
 
-/// Describes a stored config of a group or client metrics resource, for which there is no config
-/// definition.
+/// Describes a stored config of a client metrics resource, for which there is no definition.
 fn describe_stored_setting(key: &str, value: &str) -> SettingDescription {
     SettingDescription {
         name: key.to_owned(),
@@ -420,6 +449,7 @@ fn source_code(source: Source) -> i8 {
         Source::DynamicDefault => 3,
         Source::Static => 4,
         Source::Default => 5,
+        Source::Group => 8,
     }
 }
 

@@ -54,8 +54,8 @@ pub enum UnregisterControllerError {
     Unknown(BrokerId),
     /// The current `metadata.version` does not support the unregistration record.
     #[error("{METADATA_VERSION} is {0}, and controllers can be unregistered from {needed} on. Run \
-         `kafka-features.sh --bootstrap-server HOST:PORT upgrade --feature \
-         {METADATA_VERSION}={needed}` when all nodes support it",
+         `highwater cluster features upgrade {METADATA_VERSION}={needed}` when all nodes support \
+         it",
          needed = MetadataVersion::CONTROLLER_REMOVAL)]
     MetadataVersion(MetadataVersion),
 }

@@ -114,3 +114,46 @@ fn duplicate_resource_and_duplicate_key_have_distinct_messages() {
         ]
     );
 }
+
+#[test]
+fn group_config_is_stored_for_a_group_that_does_not_exist_yet() {
+    let mut simulation = Simulation::with_brokers(1);
+    let (group, key) = (ConfigResource::group("a/b"), "consumer.session.timeout.ms");
+    assert_eq!(
+        set_config(&mut simulation, &group, key, "50000", true),
+        Ok(())
+    );
+    assert_eq!(simulation.image.group_config("a/b"), None);
+    assert_eq!(
+        set_config(&mut simulation, &group, key, "50000", false),
+        Ok(())
+    );
+    let stored = simulation.image.group_config("a/b").expect("one override");
+    assert_eq!(&*stored[key], "50000");
+}
+
+#[test]
+fn invalid_group_config_is_rejected() {
+    let mut simulation = Simulation::with_brokers(1);
+    let key = "consumer.session.timeout.ms";
+    for (key, value) in [(key, "1000"), ("min.insync.replicas", "1")] {
+        let result = set_config(
+            &mut simulation,
+            &ConfigResource::group("g"),
+            key,
+            value,
+            false,
+        );
+        assert!(
+            matches!(result, Err(AlterConfigError::Invalid(_))),
+            "{result:?}"
+        );
+    }
+    for bytes in [0, 32_768] {
+        let group = ConfigResource::group(&"g".repeat(bytes));
+        assert_eq!(
+            set_config(&mut simulation, &group, key, "50000", false),
+            Err(AlterConfigError::InvalidGroupId { bytes })
+        );
+    }
+}

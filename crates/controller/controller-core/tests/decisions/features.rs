@@ -2,10 +2,10 @@
 
 use crate::cluster::{Simulation, id, settings};
 use controller_core::{
-    ClusterSettings, FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_activation,
+    ClusterSettings, Decision, FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_activation,
     decide_update_features,
 };
-use metadata::records::{ConfigRecord, UserScramCredentialRecord};
+use metadata::records::{ConfigRecord, RegisterControllerRecord, UserScramCredentialRecord};
 use metadata::{
     ConfigResource, ConfigResourceType, ConsumerProtocolUnavailable, GROUP_VERSION, Image,
     MetadataVersion, Record,
@@ -265,4 +265,24 @@ fn consumer_protocol_requires_support_from_all_registered_brokers() {
     let error = update_feature(&mut simulation, &[(GROUP_VERSION, 1)], UpgradeType::Upgrade)
         .expect_err("broker 4 lacks support");
     assert!(error.to_string().contains("Broker 4 only"), "{error}");
+}
+
+#[test]
+fn removed_broker_of_a_zookeeper_cluster_does_not_block_an_upgrade() {
+    let mut simulation = Simulation::formatted(&[("metadata.version", MetadataVersion::LATEST.0)]);
+    let leftover = RegisterControllerRecord {
+        controller_id: 4,
+        ..RegisterControllerRecord::default()
+    };
+    simulation.apply(Decision::atomic(vec![leftover.into()], ()));
+    let upgrade = [(GROUP_VERSION, 1)];
+
+    simulation.settings.voters = [id(100), id(4)].into();
+    let error = update_feature(&mut simulation, &upgrade, UpgradeType::Upgrade)
+        .expect_err("a voter lacks support");
+    assert!(error.to_string().contains("Controller 4 only"), "{error}");
+
+    simulation.settings.voters.clear();
+    let upgraded = update_feature(&mut simulation, &upgrade, UpgradeType::Upgrade);
+    assert_eq!(upgraded, Ok(()));
 }

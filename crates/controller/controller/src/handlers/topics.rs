@@ -135,6 +135,7 @@ fn config_source_code(source: Source) -> i8 {
         Source::DynamicDefault => 3,
         Source::Static => 4,
         Source::Default => 5,
+        Source::Group => 8,
     }
 }
 

@@ -114,6 +114,7 @@ impl State {
             ),
             ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
         };
+        let group_limits = settings.node.as_deref().map(::settings::GroupLimits::of);
         let cluster_settings = ClusterSettings {
             node: settings.node_id,
             voters,
@@ -127,6 +128,7 @@ impl State {
             min_in_sync_replicas: settings.min_in_sync_replicas,
             unclean_leader_election_enabled: settings.unclean_leader_election_enabled,
             delete_topics: settings.delete_topics,
+            group_limits: group_limits.unwrap_or_default(),
         };
         Self {
             sessions: BrokerSessions::new(settings.broker_session_timeout),

@@ -4,6 +4,8 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
+use super::FeaturesCommand;
+
 #[derive(Args, Debug)]
 #[command(
     after_help = "Columns:\n- EPOCH     leader epoch\n- IN SYNC   replicas that a write with \
@@ -100,7 +102,8 @@ fn replicas(text: &str) -> Result<usize, String> {
 #[derive(Subcommand, Debug)]
 #[command(
     after_help = "Examples:\n  highwater cluster describe\n  highwater cluster health\n  \
-                  highwater cluster elect-leaders --all\n  highwater cluster unregister 4"
+                  highwater cluster features\n  highwater cluster elect-leaders --all\n  \
+                  highwater cluster unregister 4"
 )]
 pub(crate) enum ClusterCommand {
     /// Show the brokers, the active controller, the controller quorum and any problems.
@@ -108,6 +111,8 @@ pub(crate) enum ClusterCommand {
     /// Check the cluster's health. Exits with 0 if it is healthy, and with 1 if it is unhealthy or
     /// its state is unknown.
     Health,
+    /// Show or change the feature levels, such as group.version and metadata.version.
+    Features(FeaturesCommand),
     /// Run a preferred or an unclean leader election.
     ElectLeaders(ElectCommand),
     /// Unregister a broker that has been removed permanently.

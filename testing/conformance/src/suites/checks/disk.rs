@@ -24,8 +24,7 @@ const ABORT_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// Disables the Kafka features that Highwater does not support yet, because a broker must support
 /// every feature that is enabled in its cluster.
-pub(super) const DISABLED_FEATURES: [&str; 3] =
-    ["group.version=0", "share.version=0", "streams.version=0"];
+pub(super) const DISABLED_FEATURES: [&str; 2] = ["share.version=0", "streams.version=0"];
 
 /// Stops the broker and inspects its log directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {

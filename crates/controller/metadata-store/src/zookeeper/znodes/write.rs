@@ -177,7 +177,12 @@ pub(crate) fn plan_writes(
         let path = paths::config(resource).ok_or_else(|| {
             format!("the configuration of {resource} cannot be stored in ZooKeeper")
         })?;
-        plan.create_or_set(path, content::encode_config(change.after.config(resource)));
+        let is_group = resource.resource_type == metadata::ConfigResourceType::GROUP;
+        match change.after.config(resource) {
+            // Group IDs are often short-lived, so empty znodes would accumulate.
+            None if is_group => plan.remove(path),
+            config => plan.create_or_set(path, content::encode_config(config)),
+        }
     }
     if !change.delta.features.is_empty() {
         plan.create_or_set(
