@@ -1,6 +1,7 @@
 //! `highwater cluster features`: shows, raises and lowers the cluster's feature levels.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::{self, Write as _};
 
 use client::{ChangeMode, Cluster, ClusterFeatures, FeatureDirection, ListedGroup};
 use metadata::{GROUP_VERSION, KRAFT_VERSION, NodeFeatures, NodeRole};
@@ -38,7 +39,13 @@ pub(super) fn run(
             dry_run,
         }) => {
             let changes = match all {
-                true => available_upgrades(&features),
+                true => {
+                    for reason in blocked_upgrades(&features) {
+                        // A failure to write to standard error cannot be reported.
+                        let _ = writeln!(io::stderr(), "warning: {reason}");
+                    }
+                    available_upgrades(&features)
+                }
                 false => plan_changes(&features, levels, FeatureDirection::Upgrade)?,
             };
             (FeatureDirection::Upgrade, changes, *dry_run)
@@ -72,18 +79,30 @@ fn feature_names(features: &ClusterFeatures) -> BTreeSet<&str> {
         .collect()
 }
 
+/// Returns the features that `--all` applies to. Raising `kraft.version` changes how the quorum is
+/// configured, so it must be requested by name.
+fn upgradable_features(features: &ClusterFeatures) -> impl Iterator<Item = &str> {
+    let names = feature_names(features).into_iter();
+    names.filter(|name| *name != KRAFT_VERSION)
+}
+
 /// Returns the highest level that all nodes support, for each feature that is below that level.
 fn available_upgrades(features: &ClusterFeatures) -> Levels {
-    // Raising `kraft.version` changes how the quorum is configured, so it must be explicit.
-    let names = feature_names(features).into_iter();
-    let upgrades = names
-        .filter(|name| *name != KRAFT_VERSION)
-        .filter_map(|name| {
-            let maximums = features.nodes.iter().map(|node| node.range(name).max);
-            let highest = maximums.min()?;
-            (highest > features.level(name)).then(|| (name.to_owned(), highest))
-        });
+    let upgrades = upgradable_features(features).filter_map(|name| {
+        let maximums = features.nodes.iter().map(|node| node.range(name).max);
+        let highest = maximums.min()?;
+        (highest > features.level(name)).then(|| (name.to_owned(), highest))
+    });
     upgrades.collect()
+}
+
+/// Explains, for each level that only some nodes support, which nodes prevent the upgrade.
+fn blocked_upgrades(features: &ClusterFeatures) -> Vec<Failure> {
+    let reasons = upgradable_features(features).filter_map(|name| {
+        let maximums = features.nodes.iter().map(|node| node.range(name).max);
+        check_nodes_support(features, name, maximums.max()?).err()
+    });
+    reasons.collect()
 }
 
 /// Formats one row for each feature and supported range, followed by the available upgrades.
@@ -201,7 +220,8 @@ fn check_nodes_support(features: &ClusterFeatures, name: &str, level: i16) -> Re
     if unsupported.is_empty() {
         return Ok(());
     }
-    let remedy = match unsupported.len() == features.nodes.len() {
+    // No release supports `kraft.version` 1 in the controller, so an upgrade would not help.
+    let remedy = match name == KRAFT_VERSION || unsupported.len() == features.nodes.len() {
         true => "`highwater cluster features` shows the supported levels.",
         false => {
             "Upgrade these nodes first. If a broker has been removed permanently, run `highwater \
@@ -351,6 +371,15 @@ mod tests {
             let message = plan(requested, FeatureDirection::Upgrade).expect_err(expected);
             assert!(message.contains(expected), "{message}");
         }
+    }
+
+    #[test]
+    fn upgrade_of_all_features_reports_the_blocked_ones() {
+        let reasons = blocked_upgrades(&mixed_cluster());
+        assert_eq!(
+            reasons.iter().map(Failure::to_string).collect::<Vec<_>>(),
+            ["group.version=1 is not supported by broker 2 (0-0), controller 2 (0-0)"]
+        );
     }
 
     #[test]
