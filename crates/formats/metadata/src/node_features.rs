@@ -82,15 +82,16 @@ impl Image {
     /// Returns the nodes that must support a feature level before it can be finalized, ordered by
     /// role and ID.
     ///
-    /// Without a controller quorum, every broker also registers as a controller. That registration
-    /// remains after the broker is unregistered, and is then ignored.
+    /// Without a controller quorum, the controllers run inside the brokers, whose registrations
+    /// cover them. Controller registrations are then ignored, because they can be outdated after a
+    /// restart and remain after a broker is unregistered.
     #[must_use]
     pub fn node_features(&self, has_quorum: bool) -> Vec<NodeFeatures> {
         let brokers = self.brokers().values();
         let brokers = brokers.map(|node| (NodeRole::Broker, node.id, &node.features));
         let controllers = self.controllers().values();
         let controllers = controllers
-            .filter(|node| has_quorum || self.broker(node.id).is_some())
+            .filter(|_| has_quorum)
             .map(|node| (NodeRole::Controller, node.id, &node.features));
         let nodes = brokers.chain(controllers);
         let nodes = nodes.map(|(role, id, features)| NodeFeatures {

@@ -268,13 +268,13 @@ fn consumer_protocol_requires_support_from_all_registered_brokers() {
 }
 
 #[test]
-fn removed_broker_of_a_zookeeper_cluster_does_not_block_an_upgrade() {
+fn outdated_controller_registration_blocks_an_upgrade_only_in_a_quorum() {
     let mut simulation = Simulation::formatted(&[("metadata.version", MetadataVersion::LATEST.0)]);
-    let leftover = RegisterControllerRecord {
+    let outdated = RegisterControllerRecord {
         controller_id: 4,
         ..RegisterControllerRecord::default()
     };
-    simulation.apply(Decision::atomic(vec![leftover.into()], ()));
+    simulation.apply(Decision::atomic(vec![outdated.into()], ()));
     let upgrade = [(GROUP_VERSION, 1)];
 
     simulation.settings.voters = [id(100), id(4)].into();
