@@ -50,7 +50,7 @@ fn unregister_rejects_active_controller_and_old_metadata_version() {
     assert!(
         too_low
             .to_string()
-            .contains("--feature metadata.version=33")
+            .contains("upgrade metadata.version=33")
     );
     set_level(&mut simulation, MetadataVersion::CONTROLLER_REMOVAL);
     let active = UnregisterControllerError::Active(id(1));
