@@ -246,9 +246,18 @@ impl Cluster {
     /// Retries `action` on retriable errors, with exponential backoff, until the request timeout.
     pub(crate) fn with_retries<T>(
         &mut self,
+        action: impl FnMut(&mut Self) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        self.with_retries_within(self.options.timeout, action)
+    }
+
+    /// Like [`Cluster::with_retries`], but stops retrying after `limit` if that is shorter.
+    pub(crate) fn with_retries_within<T>(
+        &mut self,
+        limit: Duration,
         mut action: impl FnMut(&mut Self) -> Result<T, ClientError>,
     ) -> Result<T, ClientError> {
-        let deadline = Instant::now() + self.options.timeout;
+        let deadline = Instant::now() + limit.min(self.options.timeout);
         let mut backoff = Duration::from_millis(20);
         loop {
             match action(self) {
@@ -339,21 +348,35 @@ impl Cluster {
 
     /// Returns the ID of the group's coordinator.
     pub(crate) fn coordinator(&mut self, group: &str) -> Result<i32, ClientError> {
-        self.find_coordinator(0, group)
+        self.coordinator_within(group, self.options.timeout)
+    }
+
+    /// Like [`Cluster::coordinator`], but waits at most `limit` for a coordinator to be elected.
+    pub(crate) fn coordinator_within(
+        &mut self,
+        group: &str,
+        limit: Duration,
+    ) -> Result<i32, ClientError> {
+        self.find_coordinator(0, group, limit)
     }
 
     /// Returns the ID of the coordinator for a transactional ID.
     pub(crate) fn transaction_coordinator(&mut self, id: &str) -> Result<i32, ClientError> {
-        self.find_coordinator(1, id)
+        self.find_coordinator(1, id, self.options.timeout)
     }
 
-    fn find_coordinator(&mut self, key_type: i8, key: &str) -> Result<i32, ClientError> {
+    fn find_coordinator(
+        &mut self,
+        key_type: i8,
+        key: &str,
+        limit: Duration,
+    ) -> Result<i32, ClientError> {
         let request = FindCoordinatorRequest {
             key_type,
             coordinator_keys: vec![key.into()],
             ..Default::default()
         };
-        self.with_retries(|cluster| {
+        self.with_retries_within(limit, |cluster| {
             let response = cluster.call_any(&request, i16::MAX)?;
             let Some(coordinator) = response.coordinators.first() else {
                 return Err(ClientError::Protocol {

@@ -16,6 +16,7 @@ pub struct EntityPart {
 }
 
 /// One configured quota of an entity.
+#[derive(Clone, Debug)]
 pub struct Quota {
     pub entity: Vec<EntityPart>,
     pub key: String,

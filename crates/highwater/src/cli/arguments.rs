@@ -5,6 +5,7 @@
 
 mod access;
 mod features;
+mod lag;
 mod operating;
 mod quota;
 #[cfg(test)]
@@ -17,6 +18,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 pub(crate) use access::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
 pub(crate) use features::{FeatureUpdateCommand, FeaturesCommand};
+pub(crate) use lag::{ExplainGroupArguments, WatchArguments};
 pub(crate) use operating::{
     ClusterCommand, DescribeCommand, ElectCommand, ElectionKind, ExplainCommand, ImportCommand,
     ReassignCommand, TransactionCommand,
@@ -367,13 +369,19 @@ pub(crate) struct ConsumeCommand {
                   billing --topic orders --to earliest --dry-run"
 )]
 pub(crate) enum GroupCommand {
-    /// List consumer groups.
-    List,
+    /// List consumer groups and their lag.
+    #[command(after_help = lag::COLUMNS_HELP)]
+    List(WatchArguments),
     /// Show a group's members, committed offsets and lag.
+    #[command(after_help = lag::COLUMNS_HELP)]
     Describe {
         /// Group ID.
         name: String,
+        #[command(flatten)]
+        watch: WatchArguments,
     },
+    /// Name the cause of a group's backlog, with the evidence and a remedy.
+    Explain(ExplainGroupArguments),
     /// Delete groups that have no members.
     Delete {
         /// IDs of the groups to delete.

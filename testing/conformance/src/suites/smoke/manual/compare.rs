@@ -70,7 +70,7 @@ fn first_difference(expected: &[String], printed: &[String]) -> Option<(String, 
 /// Words that precede a number that varies between runs.
 const VARIABLE_NUMBER_LABELS: [&str; 3] = ["process", "node", "coordinator"];
 
-/// Normalizes the IDs, timestamps, variable numbers and column widths in a line.
+/// Normalizes the IDs, times, rates, variable numbers and column widths in a line.
 fn normalize_line(line: &str) -> String {
     let mut words = Vec::new();
     let mut before = "";
@@ -79,6 +79,8 @@ fn normalize_line(line: &str) -> String {
         let kind = match core {
             _ if is_id(core) => "ID",
             _ if is_timestamp(core) => "TIME",
+            _ if is_duration(core) => "DURATION",
+            _ if is_rate(core) => "RATE",
             _ if VARIABLE_NUMBER_LABELS.contains(&before) && is_number(core) => "NUMBER",
             _ => core,
         };
@@ -90,6 +92,19 @@ fn normalize_line(line: &str) -> String {
 
 fn is_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+/// Returns whether `word` looks like `45s` or `6d23h`.
+fn is_duration(word: &str) -> bool {
+    const UNITS: [char; 4] = ['d', 'h', 'm', 's'];
+    word.strip_suffix(UNITS)
+        .is_some_and(|numbers| numbers.split(UNITS).all(is_number))
+}
+
+/// Returns whether `word` looks like `0.4/s` or `12.5k/s`.
+fn is_rate(word: &str) -> bool {
+    word.strip_suffix("/s")
+        .is_some_and(|rate| rate.trim_matches(['<', 'k', 'M']).parse::<f64>().is_ok())
 }
 
 /// Returns whether `word` is a base64-encoded UUID, such as a cluster or topic ID.

@@ -21,12 +21,13 @@ const TIMEOUT: Duration = Duration::from_secs(20);
 const UPDATE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Read-only commands, which are retried until their output matches the page.
-const READ_ONLY_COMMANDS: [&str; 9] = [
+const READ_ONLY_COMMANDS: [&str; 10] = [
     "cluster describe",
     "cluster health",
     "topic describe",
     "topic list",
     "group describe",
+    "group list",
     "config describe",
     "explain ",
     "--dry-run",

@@ -1,0 +1,229 @@
+//! Describes groups of the classic protocol and of the consumer protocol (KIP-848) in one form.
+
+use protocol::ErrorCode;
+use protocol::messages::consumer_group_describe::{self, ConsumerGroupDescribeRequest};
+use protocol::messages::describe_groups::{self, DescribeGroupsRequest};
+use protocol::records::consumer::ConsumerProtocolAssignment;
+
+use crate::admin::{check_error_code, empty_response_error};
+use crate::group::decode;
+use crate::{ClientError, Cluster, PartitionName};
+
+/// The rebalance protocol of a group or of one member.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub enum GroupType {
+    #[default]
+    Classic,
+    Consumer,
+}
+
+impl GroupType {
+    /// Returns the value of the client setting `group.protocol` that selects this type.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Classic => "classic",
+            Self::Consumer => "consumer",
+        }
+    }
+}
+
+/// The state and members of a group.
+#[derive(Clone, Debug, Default)]
+pub struct GroupState {
+    pub group_type: GroupType,
+    pub state: String,
+    /// The assignor's name, which the classic protocol calls the group's protocol. Empty if unknown.
+    pub assignor: String,
+    pub coordinator: i32,
+    /// `None` for a classic group, whose generation the coordinator does not report.
+    pub group_epoch: Option<i32>,
+    /// The group epoch for which the target assignment was computed.
+    pub assignment_epoch: Option<i32>,
+    pub members: Vec<GroupMember>,
+    /// Whether `members` is empty only because the user may not describe one of their topics.
+    pub are_members_hidden: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+pub struct GroupMember {
+    pub id: String,
+    /// The `group.instance.id` of a static member.
+    pub instance_id: Option<String>,
+    pub client_id: String,
+    pub host: String,
+    /// `None` if the coordinator does not report it.
+    pub member_type: Option<GroupType>,
+    /// `None` in a classic group.
+    pub epoch: Option<i32>,
+    pub assigned: Vec<PartitionName>,
+    /// The assignment that the member converges to, or `None` in a classic group.
+    pub target: Option<Vec<PartitionName>>,
+}
+
+impl GroupState {
+    /// Returns whether no rebalance is in progress and the group has members.
+    pub fn is_stable(&self) -> bool {
+        self.state == "Stable"
+    }
+}
+
+impl Cluster {
+    /// Returns a group's state and members. Fails if the group does not exist.
+    pub fn describe_group(&mut self, group: &str) -> Result<GroupState, ClientError> {
+        self.with_retries(|cluster| {
+            let coordinator = cluster.coordinator(group)?;
+            let error = match cluster.describe_consumer_group(coordinator, group) {
+                Ok(state) => return Ok(state),
+                Err(error) => error,
+            };
+            match error.code() {
+                // The coordinator reports a classic group as not found.
+                Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion) => {
+                    cluster.describe_classic_group(coordinator, group)
+                }
+                None if error.is_unsupported() => {
+                    cluster.describe_classic_group(coordinator, group)
+                }
+                Some(ErrorCode::TopicAuthorizationFailed) => {
+                    cluster.describe_without_members(coordinator, group)
+                }
+                _ => Err(error),
+            }
+        })
+    }
+
+    fn describe_consumer_group(
+        &mut self,
+        coordinator: i32,
+        group: &str,
+    ) -> Result<GroupState, ClientError> {
+        let request = ConsumerGroupDescribeRequest {
+            group_ids: vec![group.into()],
+            ..Default::default()
+        };
+        let response = self.call(coordinator, &request, i16::MAX)?;
+        let result = response.groups.into_iter().next();
+        let result = result.ok_or_else(|| empty_response_error("ConsumerGroupDescribe"))?;
+        let message = result.error_message.as_deref();
+        check_error_code(format!("group {group}"), result.error_code, message)?;
+        Ok(GroupState {
+            group_type: GroupType::Consumer,
+            state: result.group_state.to_string(),
+            assignor: result.assignor_name.to_string(),
+            coordinator,
+            group_epoch: Some(result.group_epoch),
+            assignment_epoch: Some(result.assignment_epoch),
+            members: sort_members(result.members.iter().map(convert_consumer_member)),
+            are_members_hidden: false,
+        })
+    }
+
+    fn describe_classic_group(
+        &mut self,
+        coordinator: i32,
+        group: &str,
+    ) -> Result<GroupState, ClientError> {
+        let request = DescribeGroupsRequest {
+            groups: vec![group.into()],
+            ..Default::default()
+        };
+        let response = self.call(coordinator, &request, i16::MAX)?;
+        let result = response.groups.into_iter().next();
+        let result = result.ok_or_else(|| empty_response_error("DescribeGroups"))?;
+        let message = result.error_message.as_deref();
+        check_error_code(format!("group {group}"), result.error_code, message)?;
+        // Before version 6, a missing group is reported as a state instead of an error.
+        if result.group_state == "Dead" {
+            return Err(group_not_found_error(group));
+        }
+        Ok(GroupState {
+            state: result.group_state.to_string(),
+            assignor: result.protocol_data.to_string(),
+            coordinator,
+            members: sort_members(result.members.iter().map(convert_classic_member)),
+            ..GroupState::default()
+        })
+    }
+
+    /// Reads the group's state from ListGroups. ConsumerGroupDescribe rejects the whole group if
+    /// the user may not describe one assigned topic, but the other topics' lag is still of use.
+    fn describe_without_members(
+        &mut self,
+        coordinator: i32,
+        group: &str,
+    ) -> Result<GroupState, ClientError> {
+        let groups = self.list_groups_of_broker(coordinator)?;
+        let listed = groups.into_iter().find(|listed| listed.name == group);
+        Ok(GroupState {
+            group_type: GroupType::Consumer,
+            state: listed.ok_or_else(|| group_not_found_error(group))?.state,
+            coordinator,
+            are_members_hidden: true,
+            ..GroupState::default()
+        })
+    }
+}
+
+fn group_not_found_error(group: &str) -> ClientError {
+    let code = ErrorCode::GroupIdNotFound.code();
+    let message = Some("there is no such group");
+    ClientError::rejected(format!("group {group}"), code, message)
+}
+
+/// Orders members by client, so that their position does not depend on the coordinator.
+fn sort_members(members: impl Iterator<Item = GroupMember>) -> Vec<GroupMember> {
+    let mut members: Vec<GroupMember> = members.collect();
+    members.sort_by(|a, b| (&a.client_id, &a.id).cmp(&(&b.client_id, &b.id)));
+    members
+}
+
+fn convert_consumer_member(member: &consumer_group_describe::response::Member) -> GroupMember {
+    let list_partitions = |assignment: &consumer_group_describe::response::Assignment| {
+        let topics = assignment.topic_partitions.iter();
+        flatten_topics(topics.map(|topic| (topic.topic_name.as_str(), &topic.partitions[..])))
+    };
+    GroupMember {
+        id: member.member_id.to_string(),
+        instance_id: member.instance_id.as_ref().map(ToString::to_string),
+        client_id: member.client_id.to_string(),
+        host: member.client_host.to_string(),
+        member_type: match member.member_type {
+            0 => Some(GroupType::Classic),
+            1 => Some(GroupType::Consumer),
+            _ => None,
+        },
+        epoch: Some(member.member_epoch),
+        assigned: list_partitions(&member.assignment),
+        target: Some(list_partitions(&member.target_assignment)),
+    }
+}
+
+fn convert_classic_member(member: &describe_groups::DescribedGroupMember) -> GroupMember {
+    // Groups of other protocol types use other formats. Show their members as unassigned.
+    let assignment: ConsumerProtocolAssignment =
+        decode(member.member_assignment.clone()).unwrap_or_default();
+    let topics = assignment.assigned_partitions.iter();
+    GroupMember {
+        id: member.member_id.to_string(),
+        instance_id: member.group_instance_id.as_ref().map(ToString::to_string),
+        client_id: member.client_id.to_string(),
+        host: member.client_host.to_string(),
+        member_type: Some(GroupType::Classic),
+        epoch: None,
+        assigned: flatten_topics(topics.map(|topic| (topic.topic.as_str(), &topic.partitions[..]))),
+        target: None,
+    }
+}
+
+fn flatten_topics<'a>(topics: impl Iterator<Item = (&'a str, &'a [i32])>) -> Vec<PartitionName> {
+    let mut partitions = Vec::new();
+    for (topic, indexes) in topics {
+        partitions.extend(indexes.iter().map(|&index| PartitionName {
+            topic: topic.to_owned(),
+            index,
+        }));
+    }
+    partitions.sort();
+    partitions.dedup();
+    partitions
+}

@@ -1,0 +1,169 @@
+//! Combines the commits that coordinators report with the leaders' view of each partition.
+//!
+//! Groups are queried in batches, so the number of requests depends on the number of brokers rather
+//! than on the number of groups.
+
+use std::collections::BTreeMap;
+
+use lag_core::{PROGRESS_KEY, PartitionProgress};
+
+use super::figures::{CommitActivity, GroupLag, PartitionLag, Unavailable};
+use super::leaders::{Logs, Position};
+use super::queries::ResourceType;
+use crate::admin::empty_response_error;
+use crate::group_admin::CommittedOffsets;
+use crate::{ClientError, Cluster, GroupState, ListedGroup, PartitionName};
+
+/// Maximum number of groups in one request, which bounds the size of the response.
+const GROUPS_PER_REQUEST: usize = 500;
+
+/// The committed offset of each partition of a group, or `None` for one that is only assigned.
+type GroupOffsets = BTreeMap<PartitionName, Option<i64>>;
+type OffsetsByGroup = BTreeMap<String, Result<GroupOffsets, ClientError>>;
+/// The lag of each group by name, or the reason why its offsets could not be read.
+type LagByGroup = BTreeMap<String, Result<GroupLag, ClientError>>;
+
+impl Cluster {
+    /// Returns the lag of one group on its committed and its assigned partitions.
+    pub fn group_lag(&mut self, name: &str, group: &GroupState) -> Result<GroupLag, ClientError> {
+        let mut offsets = flatten_offsets(self.committed_offsets(name)?);
+        for member in &group.members {
+            for partition in member.assigned.iter().chain(member.target.iter().flatten()) {
+                offsets.entry(partition.clone()).or_insert(None);
+            }
+        }
+        let logs = self.query_logs(&list_positions(&offsets).collect())?;
+        let mut lag = join_with_logs(offsets, &logs);
+        self.add_commit_activity(group.coordinator, &mut [(name, &mut lag)]);
+        Ok(lag)
+    }
+
+    /// Returns the lag of many groups on their committed partitions.
+    pub fn lag_of_groups(&mut self, groups: &[ListedGroup]) -> Result<LagByGroup, ClientError> {
+        let mut by_coordinator: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
+        for group in groups {
+            by_coordinator
+                .entry(group.coordinator)
+                .or_default()
+                .push(&group.name);
+        }
+        let offsets: Vec<(i32, OffsetsByGroup)> = by_coordinator
+            .into_iter()
+            .map(|(broker, names)| (broker, self.fetch_offsets_in_batches(broker, &names)))
+            .collect();
+        let readable = offsets
+            .iter()
+            .flat_map(|(_, groups)| groups.values().flatten());
+        let logs = self.query_logs(&readable.flat_map(list_positions).collect())?;
+        let mut all_lags = LagByGroup::new();
+        for (coordinator, groups) in offsets {
+            let mut lags: LagByGroup = groups
+                .into_iter()
+                .map(|(name, result)| (name, result.map(|offsets| join_with_logs(offsets, &logs))))
+                .collect();
+            let mut readable: Vec<(&str, &mut GroupLag)> = lags
+                .iter_mut()
+                .filter_map(|(name, lag)| Some((name.as_str(), lag.as_mut().ok()?)))
+                .collect();
+            self.add_commit_activity(coordinator, &mut readable);
+            all_lags.extend(lags);
+        }
+        Ok(all_lags)
+    }
+
+    fn fetch_offsets_in_batches(&mut self, coordinator: i32, names: &[&str]) -> OffsetsByGroup {
+        let mut offsets = OffsetsByGroup::new();
+        let mut failure = empty_response_error("OffsetFetch");
+        for batch in names.chunks(GROUPS_PER_REQUEST) {
+            match self.fetch_committed_offsets(coordinator, batch) {
+                Ok(results) => {
+                    let results = results.into_iter();
+                    offsets
+                        .extend(results.map(|(name, result)| (name, result.map(flatten_offsets))));
+                }
+                Err(error) => {
+                    // Each further batch could wait for another timeout.
+                    failure = error;
+                    break;
+                }
+            }
+        }
+        for &name in names {
+            offsets
+                .entry(name.to_owned())
+                .or_insert_with(|| Err(failure.clone()));
+        }
+        offsets
+    }
+
+    /// Adds the consume rates. They remain unknown if the coordinator does not report them.
+    fn add_commit_activity(&mut self, coordinator: i32, groups: &mut [(&str, &mut GroupLag)]) {
+        for batch in groups.chunks_mut(GROUPS_PER_REQUEST) {
+            // Kafka 3 logs an error for each group resource, so it must not be asked needlessly.
+            let supported = batch.iter().filter(|(_, lag)| has_detailed_log(lag));
+            let keys: Vec<(&str, String)> = supported
+                .map(|(name, _)| (*name, PROGRESS_KEY.to_owned()))
+                .collect();
+            let Ok(results) = self.query_lag_keys(coordinator, ResourceType::Group, &keys) else {
+                return;
+            };
+            for (name, lag) in batch {
+                let reported = results.decode(name, PROGRESS_KEY, PartitionProgress::decode);
+                for progress in reported.into_iter().flatten() {
+                    apply_progress(lag, &progress);
+                }
+            }
+        }
+    }
+}
+
+fn has_detailed_log(lag: &GroupLag) -> bool {
+    let mut logs = lag.partitions.iter().flat_map(|partition| &partition.log);
+    logs.any(|log| log.is_detailed)
+}
+
+fn apply_progress(lag: &mut GroupLag, progress: &PartitionProgress) {
+    let key = (progress.topic.as_str(), progress.partition.0);
+    let found = lag.partitions.binary_search_by_key(&key, |partition| {
+        (partition.name.topic.as_str(), partition.name.index)
+    });
+    if let Ok(index) = found {
+        lag.partitions[index].activity = Some(CommitActivity {
+            consume_rate: progress.consume_rate,
+            since_advance: progress.since_advance,
+            commit_interval: progress.commit_interval,
+        });
+    }
+}
+
+fn flatten_offsets(committed: CommittedOffsets) -> GroupOffsets {
+    let mut offsets = GroupOffsets::new();
+    for (topic, partitions) in committed {
+        for (index, offset) in partitions {
+            let topic = topic.clone();
+            offsets.insert(PartitionName { topic, index }, Some(offset));
+        }
+    }
+    offsets
+}
+
+fn list_positions(offsets: &GroupOffsets) -> impl Iterator<Item = Position> {
+    let offsets = offsets.iter();
+    offsets.map(|(partition, &committed)| Position::new(partition, committed))
+}
+
+fn join_with_logs(offsets: GroupOffsets, logs: &Logs) -> GroupLag {
+    let partitions = offsets.into_iter().map(|(name, committed)| {
+        let log = logs.get(&Position::new(&name, committed)).cloned();
+        PartitionLag {
+            name,
+            committed,
+            log: log.unwrap_or(Err(Unavailable::Deleted)),
+            activity: None,
+            unread_for: None,
+        }
+    });
+    GroupLag {
+        partitions: partitions.collect(),
+    }
+}

@@ -1,0 +1,378 @@
+//! `highwater group describe`: shows a group's members and its lag on each partition.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use client::lag::{GroupLag, PartitionLag};
+use client::{ClientError, Cluster, GroupMember, GroupState, GroupType, PartitionName};
+use serde_json::{Value, json};
+
+use super::figures::{Figures, UNKNOWN};
+use super::report::{Content, Report, escape_controls};
+use crate::cli::humanize;
+use crate::cli::output::{self, Output};
+
+/// The table width above which topics become headings instead of a column.
+const WIDTH_MAX: usize = 120;
+
+/// The index in [`GroupState::members`] of each partition's current and future owner.
+struct Owners<'a> {
+    current: BTreeMap<&'a PartitionName, usize>,
+    target: BTreeMap<&'a PartitionName, usize>,
+}
+
+struct Description<'a> {
+    name: &'a str,
+    group: &'a GroupState,
+    lag: &'a GroupLag,
+    owners: Owners<'a>,
+}
+
+pub(super) fn build_report(
+    name: &str,
+    cluster: &mut Cluster,
+    output: &Output,
+) -> Result<Report, ClientError> {
+    let group = cluster.describe_group(name)?;
+    let lag = cluster.group_lag(name, &group)?;
+    let description = Description::new(name, &group, &lag);
+    let content = match output.is_json() {
+        true => Content::Json(description.to_json()),
+        false => Content::Text(description.to_text()),
+    };
+    Ok(Report {
+        content,
+        omissions: Vec::new(),
+    })
+}
+
+/// Returns the line that introduces a group in `describe` and `explain`.
+pub(super) fn format_heading(name: &str, group: &GroupState) -> String {
+    let members = match group.are_members_hidden {
+        true => "members unknown".to_owned(),
+        false => humanize::count(group.members.len(), "member"),
+    };
+    let mut parts = vec![
+        group.state.clone(),
+        members,
+        format!("type {}", group.group_type.name()),
+    ];
+    if !group.assignor.is_empty() {
+        parts.push(format!("assignor {}", group.assignor));
+    }
+    if let (Some(epoch), Some(assignment_epoch)) = (group.group_epoch, group.assignment_epoch) {
+        parts.push(format!(
+            "epoch {epoch}, assignment epoch {assignment_epoch}"
+        ));
+    }
+    parts.push(format!("coordinator {}", group.coordinator));
+    escape_controls(&format!("group {name}: {}", parts.join(", ")))
+}
+
+impl<'a> Description<'a> {
+    fn new(name: &'a str, group: &'a GroupState, lag: &'a GroupLag) -> Self {
+        let mut owners = Owners {
+            current: BTreeMap::new(),
+            target: BTreeMap::new(),
+        };
+        for (index, member) in group.members.iter().enumerate() {
+            let with_index = |partition| (partition, index);
+            owners
+                .current
+                .extend(member.assigned.iter().map(with_index));
+            owners
+                .target
+                .extend(member.target.iter().flatten().map(with_index));
+        }
+        Self {
+            name,
+            group,
+            lag,
+            owners,
+        }
+    }
+
+    fn to_json(&self) -> Value {
+        let group = self.group;
+        let members = group.members.iter().map(convert_member_to_json);
+        let select_partitions = |has_commit: bool| -> Value {
+            let partitions = self.lag.partitions.iter();
+            let selected = partitions.filter(|lag| lag.committed.is_some() == has_commit);
+            selected
+                .map(|lag| self.convert_partition_to_json(lag))
+                .collect()
+        };
+        Figures::of_group(self.lag).add_to_json(json!({
+            "group": self.name,
+            "state": group.state,
+            "type": group.group_type.name(),
+            "protocol": group.assignor,
+            "group_epoch": group.group_epoch,
+            "assignment_epoch": group.assignment_epoch,
+            "coordinator": group.coordinator,
+            "members": (!group.are_members_hidden).then(|| members.collect::<Value>()),
+            "offsets": select_partitions(true),
+            "uncommitted": select_partitions(false),
+            "lag_is_partial": self.lag.is_partial(),
+        }))
+    }
+
+    fn convert_partition_to_json(&self, lag: &PartitionLag) -> Value {
+        let owner = self.owners.current.get(&lag.name);
+        Figures::of_partition(lag).add_to_json(json!({
+            "topic": lag.name.topic,
+            "partition": lag.name.index,
+            "committed": lag.committed,
+            "end": lag.status().map(|status| status.high_watermark.0),
+            "member": owner.map(|&index| &self.group.members[index].id),
+            "error": lag.log.as_ref().err().map(ToString::to_string),
+        }))
+    }
+
+    fn to_text(&self) -> String {
+        let figures = Figures::of_group(self.lag);
+        let heading = format_heading(self.name, self.group);
+        let mut sections = vec![format!(
+            "{heading}\n{}{}\n",
+            figures.describe(),
+            figures.describe_catch_up()
+        )];
+        if !self.lag.partitions.is_empty() {
+            sections.push(self.format_partitions(figures.has_lost_records()));
+        }
+        if !self.group.members.is_empty() {
+            sections.push(self.format_members());
+        }
+        let notes = self.list_notes();
+        if !notes.is_empty() {
+            sections.push(
+                notes
+                    .iter()
+                    .map(|note| escape_controls(note) + "\n")
+                    .collect(),
+            );
+        }
+        sections.join("\n")
+    }
+
+    fn format_partitions(&self, shows_lost: bool) -> String {
+        let mut columns = vec!["topic", "partition", "committed", "end"];
+        columns.extend(Figures::columns(shows_lost));
+        columns.push("member");
+        let rows = self.lag.partitions.iter().map(|lag| {
+            let end = lag.status().map(|status| status.high_watermark.0);
+            let mut row: Vec<Value> = vec![
+                escape_controls(&lag.name.topic).into(),
+                lag.name.index.into(),
+                lag.committed.into(),
+                end.map_or(UNKNOWN.into(), Value::from),
+            ];
+            row.extend(Figures::of_partition(lag).cells(shows_lost));
+            row.push(self.format_owner(&lag.name).into());
+            row
+        });
+        let rows: Vec<Vec<Value>> = rows.collect();
+        let table = output::format_table(&columns, &rows);
+        if table.lines().all(|line| line.chars().count() <= WIDTH_MAX) {
+            return table;
+        }
+        let tables = rows.chunk_by(|a, b| a[0] == b[0]).map(|rows| {
+            let topic = rows[0][0].as_str().unwrap_or_default();
+            let rows: Vec<Vec<Value>> = rows.iter().map(|row| row[1..].to_vec()).collect();
+            format!(
+                "topic {topic}\n{}",
+                output::format_table(&columns[1..], &rows)
+            )
+        });
+        tables.collect::<Vec<_>>().join("\n")
+    }
+
+    /// Refers to members by their number in the table of members, because their IDs are too long.
+    fn format_owner(&self, partition: &PartitionName) -> String {
+        if self.group.are_members_hidden {
+            return UNKNOWN.to_owned();
+        }
+        let current = self.owners.current.get(partition);
+        let label = current.map_or("-".to_owned(), |index| format!("#{}", index + 1));
+        match self.owners.target.get(partition) {
+            Some(target) if Some(target) != current => format!("{label} -> #{}", target + 1),
+            _ => label,
+        }
+    }
+
+    fn format_members(&self) -> String {
+        let members = &self.group.members;
+        let is_consumer_group = self.group.group_type == GroupType::Consumer;
+        let has_classic_member = members
+            .iter()
+            .any(|it| it.member_type == Some(GroupType::Classic));
+        let columns = [
+            ("member", true),
+            ("client id", true),
+            (
+                "instance id",
+                members.iter().any(|member| member.instance_id.is_some()),
+            ),
+            ("host", true),
+            ("type", is_consumer_group && has_classic_member),
+            ("epoch", is_consumer_group),
+            ("assigned", true),
+            ("target", is_consumer_group),
+            ("id", true),
+        ];
+        let rows = members.iter().zip(1..).map(|(member, number): (_, usize)| {
+            let cells: [Value; 9] = [
+                format!("#{number}").into(),
+                escape_controls(&member.client_id).into(),
+                member.instance_id.as_deref().map(escape_controls).into(),
+                escape_controls(member.host.trim_start_matches('/')).into(),
+                member.member_type.map_or(UNKNOWN, GroupType::name).into(),
+                member.epoch.into(),
+                member.assigned.len().into(),
+                member.target.as_ref().map(Vec::len).into(),
+                escape_controls(&abbreviate_member_id(member)).into(),
+            ];
+            let cells = cells.into_iter().zip(columns);
+            cells
+                .filter_map(|(cell, (_, is_shown))| is_shown.then_some(cell))
+                .collect()
+        });
+        let shown = columns
+            .iter()
+            .filter_map(|&(name, is_shown)| is_shown.then_some(name));
+        output::format_table(&shown.collect::<Vec<_>>(), &rows.collect::<Vec<_>>())
+    }
+
+    /// Explains the unknown values.
+    fn list_notes(&self) -> Vec<String> {
+        let mut topics_by_reason: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
+        for lag in &self.lag.partitions {
+            if let Err(reason) = &lag.log {
+                topics_by_reason
+                    .entry(reason.to_string())
+                    .or_default()
+                    .insert(&lag.name.topic);
+            }
+        }
+        let notes = topics_by_reason.into_iter().map(|(reason, topics)| {
+            format!(
+                "Some lag of {} is unknown: {reason}.",
+                Vec::from_iter(topics).join(", ")
+            )
+        });
+        let mut notes: Vec<String> = notes.collect();
+        let mut logs = self.lag.partitions.iter().flat_map(|lag| &lag.log);
+        if logs.any(|log| !log.is_detailed) {
+            notes.push("Kafka and older releases of Highwater report only lag in records.".into());
+        }
+        if self.group.are_members_hidden {
+            notes.push("The user may not describe all of the group's topics.".into());
+        }
+        notes
+    }
+}
+
+/// Omits the client ID or instance ID with which the ID of a classic member begins.
+fn abbreviate_member_id(member: &GroupMember) -> String {
+    let prefix = format!(
+        "{}-",
+        member.instance_id.as_ref().unwrap_or(&member.client_id)
+    );
+    match member.id.strip_prefix(&prefix) {
+        Some(suffix) => format!("...-{suffix}"),
+        None => member.id.clone(),
+    }
+}
+
+fn convert_member_to_json(member: &GroupMember) -> Value {
+    let group_by_topic = |partitions: &[PartitionName]| {
+        let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+        for partition in partitions {
+            topics
+                .entry(&partition.topic)
+                .or_default()
+                .push(partition.index);
+        }
+        json!(topics)
+    };
+    json!({
+        "id": member.id,
+        "instance_id": member.instance_id,
+        "client_id": member.client_id,
+        "host": member.host,
+        "type": member.member_type.map(GroupType::name),
+        "epoch": member.epoch,
+        "assigned": group_by_topic(&member.assigned),
+        "target": member.target.as_deref().map(group_by_topic),
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use client::lag::Unavailable;
+
+    use super::*;
+
+    /// Describes a group whose only partition is offline and moves to the second member.
+    fn describe_moving_partition<T>(topic: &str, present: fn(&Description) -> T) -> T {
+        let name = PartitionName {
+            topic: topic.to_owned(),
+            index: 0,
+        };
+        let member = |id: &str, assigned: &[PartitionName], target: &[PartitionName]| GroupMember {
+            id: id.to_owned(),
+            client_id: "app\x1b[2J".to_owned(),
+            assigned: assigned.to_vec(),
+            target: Some(target.to_vec()),
+            ..GroupMember::default()
+        };
+        let moving = [name.clone()];
+        let group = GroupState {
+            group_type: GroupType::Consumer,
+            members: vec![member("a", &moving, &[]), member("b", &[], &moving)],
+            ..GroupState::default()
+        };
+        let partitions = vec![PartitionLag {
+            name,
+            committed: Some(7),
+            log: Err(Unavailable::Offline),
+            activity: None,
+            unread_for: None,
+        }];
+        present(&Description::new(
+            "billing",
+            &group,
+            &GroupLag { partitions },
+        ))
+    }
+
+    #[test]
+    fn text_shows_the_target_and_explains_unknown_lag() {
+        let text = describe_moving_partition("orders", |description| description.to_text());
+        assert!(
+            text.contains("#1 -> #2") && text.contains("lag unknown"),
+            "{text}"
+        );
+        assert!(
+            text.contains("the partition has no leader") && !text.contains('\x1b'),
+            "{text}"
+        );
+    }
+
+    #[test]
+    fn long_topic_name_does_not_widen_the_table() {
+        let text = describe_moving_partition(&"t".repeat(60), |description| description.to_text());
+        assert!(text.lines().all(|line| line.len() <= WIDTH_MAX), "{text}");
+    }
+
+    #[test]
+    fn json_has_both_assignments_and_null_for_unknown_lag() {
+        let json = describe_moving_partition("orders", |description| description.to_json());
+        assert_eq!(json["members"][0]["assigned"], json!({"orders": [0]}));
+        assert_eq!(json["members"][1]["target"], json!({"orders": [0]}));
+        assert_eq!(json["offsets"][0]["member"], "a");
+        assert_eq!(
+            (&json["lag"], &json["lag_is_partial"]),
+            (&Value::Null, &json!(true))
+        );
+    }
+}

@@ -1,0 +1,168 @@
+//! `highwater group explain`: prints the diagnosis of a group's backlog.
+
+use std::io::{self, Write as _};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use client::lag::{Diagnosis, Finding, GroupFacts, Status, diagnose, format_duration};
+use client::{ClientError, Cluster};
+use serde_json::{Value, json};
+
+use super::describe::format_heading;
+use super::figures::Figures;
+use super::report::escape_controls;
+use crate::cli::arguments::ExplainGroupArguments;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, failure};
+
+const LINE_WIDTH: usize = 100;
+
+pub(super) fn run(
+    arguments: &ExplainGroupArguments,
+    cluster: &mut Cluster,
+    output: &Output,
+) -> Result<(), Failure> {
+    let max_lag = Duration::from_secs_f64(arguments.max_lag);
+    let facts = gather_facts(&arguments.name, max_lag, cluster)?;
+    let diagnosis = diagnose(&facts, max_lag);
+    match output.is_json() {
+        true => output.print_json(&convert_to_json(&facts, &diagnosis))?,
+        false => output::print_text(&format_text(&facts, &diagnosis))?,
+    }
+    match diagnosis.status {
+        Status::Healthy | Status::CatchingUp | Status::Rebalancing => Ok(()),
+        Status::Behind | Status::Unknown => Err(Failure::silent(failure::FAILED)),
+    }
+}
+
+fn gather_facts(
+    name: &str,
+    max_lag: Duration,
+    cluster: &mut Cluster,
+) -> Result<GroupFacts, ClientError> {
+    let first = cluster.group_facts(name)?;
+    if !first.needs_second_sample() {
+        return Ok(first);
+    }
+    let sampled_at = Instant::now();
+    // A failure to write to standard error cannot be reported.
+    let _ = writeln!(
+        io::stderr(),
+        "The brokers report no rates. Measuring them for {}.",
+        format_duration(max_lag)
+    );
+    thread::sleep(max_lag);
+    let mut second = cluster.group_facts(name)?;
+    second.compare_with(&first, sampled_at.elapsed());
+    Ok(second)
+}
+
+fn convert_to_json(facts: &GroupFacts, diagnosis: &Diagnosis) -> Value {
+    let convert_finding = |finding: &Finding| {
+        let partitions = finding.partitions.iter();
+        let partitions =
+            partitions.map(|name| json!({"topic": name.topic, "partition": name.index}));
+        json!({
+            "cause": finding.cause.name(),
+            "summary": finding.summary,
+            "evidence": finding.evidence,
+            "remedy": finding.remedy,
+            "client_ids": finding.client_ids,
+            "partitions": partitions.collect::<Value>(),
+        })
+    };
+    Figures::of_group(&facts.lag).add_to_json(json!({
+        "group": facts.name,
+        "type": facts.group.as_ref().map(|group| group.group_type.name()),
+        "status": diagnosis.status.name(),
+        "summary": diagnosis.summary,
+        "causes": diagnosis.causes.iter().map(convert_finding).collect::<Value>(),
+        "warnings": diagnosis.warnings.iter().map(convert_finding).collect::<Value>(),
+        "not_checked": diagnosis.not_checked,
+        "lag_is_partial": facts.group.is_none() || facts.lag.is_partial(),
+    }))
+}
+
+fn format_text(facts: &GroupFacts, diagnosis: &Diagnosis) -> String {
+    let heading = match &facts.group {
+        Some(group) => format_heading(&facts.name, group),
+        None => format!("group {}", escape_controls(&facts.name)),
+    };
+    let mut sections = vec![format!(
+        "{heading}\n{}\n",
+        Figures::of_group(&facts.lag).describe()
+    )];
+    if diagnosis.causes.is_empty() {
+        sections.push(wrap_paragraph("", &diagnosis.summary));
+    }
+    sections.extend(
+        diagnosis
+            .causes
+            .iter()
+            .map(|cause| format_finding("Cause: ", cause)),
+    );
+    sections.extend(
+        diagnosis
+            .warnings
+            .iter()
+            .map(|warning| format_finding("Warning: ", warning)),
+    );
+    if !diagnosis.not_checked.is_empty() {
+        let items = diagnosis.not_checked.iter();
+        let items: String = items.map(|item| wrap_paragraph("  - ", item)).collect();
+        sections.push(format!("Not checked:\n{items}"));
+    }
+    sections.join("\n")
+}
+
+fn format_finding(label: &str, finding: &Finding) -> String {
+    let mut text = wrap_paragraph(label, &finding.summary);
+    text.extend(
+        finding
+            .evidence
+            .iter()
+            .map(|line| wrap_paragraph("  - ", line)),
+    );
+    text + &wrap_paragraph("Remedy: ", &finding.remedy)
+}
+
+/// Wraps text with a hanging indent. Commands in backticks stay on one line, so they can be copied.
+fn wrap_paragraph(prefix: &str, text: &str) -> String {
+    let text = escape_controls(text);
+    let mut is_in_command = false;
+    let words = text.split(|character| {
+        is_in_command ^= character == '`';
+        character == ' ' && !is_in_command
+    });
+    let width = LINE_WIDTH - prefix.len();
+    let mut lines: Vec<String> = Vec::new();
+    for word in words {
+        match lines.last_mut() {
+            Some(line) if line.chars().count() + word.chars().count() < width => {
+                line.push(' ');
+                line.push_str(word);
+            }
+            _ => lines.push(word.to_owned()),
+        }
+    }
+    let line_break = format!("\n{}", " ".repeat(prefix.len()));
+    format!("{prefix}{}\n", lines.join(&line_break))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn wrapping_keeps_commands_on_one_line() {
+        let filler = "x".repeat(80);
+        let text = wrap_paragraph(
+            "Remedy: ",
+            &format!("{filler} run `highwater group list` now"),
+        );
+        assert_eq!(
+            text,
+            format!("Remedy: {filler} run\n        `highwater group list` now\n")
+        );
+    }
+}

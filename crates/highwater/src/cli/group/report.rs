@@ -1,0 +1,99 @@
+//! Prints a command's report once, or repeatedly for `--watch`.
+
+use std::io::{self, IsTerminal as _, Write as _};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use client::ClientError;
+use serde_json::Value;
+
+use crate::cli::arguments::WatchArguments;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, failure};
+
+const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
+
+pub(super) enum Content {
+    Text(String),
+    Json(Value),
+}
+
+pub(super) struct Report {
+    pub(super) content: Content,
+    /// The reasons why the content may lack entire entries.
+    pub(super) omissions: Vec<ClientError>,
+}
+
+impl Report {
+    fn check_omissions(&self) -> Result<(), Failure> {
+        let failures = self.omissions.iter().cloned().map(Failure::from);
+        Failure::combine(0, failures.collect())
+            .map_err(|error| error.with_progress(failure::PARTIAL, "the output is incomplete"))
+    }
+}
+
+pub(super) fn print_reports(
+    arguments: &WatchArguments,
+    output: &Output,
+    mut build_report: impl FnMut() -> Result<Report, ClientError>,
+) -> Result<(), Failure> {
+    let mut started = Instant::now();
+    let mut report = Ok(build_report()?);
+    if let (false, Ok(report)) = (arguments.watch, &report) {
+        match &report.content {
+            Content::Text(text) => output::print_text(text)?,
+            Content::Json(value) => output.print_json(value)?,
+        }
+        return report.check_omissions();
+    }
+    let interval = Duration::from_secs_f64(arguments.interval);
+    loop {
+        let result = match report {
+            Ok(report) => match print_refresh(&report.content) {
+                Ok(()) => report.check_omissions(),
+                Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
+                Err(error) => return Err(output::write_failure(&error)),
+            },
+            Err(error) => Err(Failure::from(error)),
+        };
+        // Watching continues through failures, because a failover is a common reason to watch.
+        if let Err(failure) = result {
+            failure.report();
+        }
+        thread::sleep(interval.saturating_sub(started.elapsed()));
+        started = Instant::now();
+        report = build_report();
+    }
+}
+
+fn print_refresh(content: &Content) -> io::Result<()> {
+    let mut stdout = io::stdout().lock();
+    match content {
+        Content::Text(text) if stdout.is_terminal() => write!(stdout, "{CLEAR_SCREEN}{text}")?,
+        Content::Text(text) => writeln!(stdout, "{text}")?,
+        Content::Json(value) => writeln!(stdout, "{value}")?,
+    }
+    stdout.flush()
+}
+
+/// Escapes control characters, so that a name that a client chose cannot alter the terminal.
+pub(super) fn escape_controls(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match character.is_control() {
+            true => escaped.extend(character.escape_default()),
+            false => escaped.push(character),
+        }
+    }
+    escaped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn control_characters_are_escaped() {
+        assert_eq!(escape_controls("é\x1b[2J\n"), r"é\u{1b}[2J\n");
+    }
+}
