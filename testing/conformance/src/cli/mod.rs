@@ -3,6 +3,7 @@
 mod compare;
 mod differential;
 mod interop;
+mod lag;
 mod package;
 mod programs;
 mod side_by_side;
@@ -57,6 +58,8 @@ enum Command {
     },
     /// Fetch Kafka's jars and print their directory
     Jars,
+    /// Reproduce each cause of consumer lag, and check that `group explain` names it
+    Lag(lag::Options),
     /// Run the examples in the manual
     Manual,
     /// Install, start, upgrade and remove the packages in isolated systems; needs root
@@ -128,6 +131,7 @@ impl Cli {
                 println!("{}", java.jar_directory().display());
                 Ok(())
             }
+            Command::Lag(options) => lag::run(&options),
             Command::Manual => print_outcomes(manual::check(
                 &highwater()?,
                 &manual::Options::from_environment(),
