@@ -1,6 +1,7 @@
 //! Writes the Prometheus text format, version 0.0.4: for each metric family, `HELP` and `TYPE`
 //! lines followed by its samples.
 
+use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
@@ -90,11 +91,15 @@ impl Exposition {
     }
 }
 
-fn escape_label_value(value: &str) -> String {
+fn escape_label_value(value: &str) -> Cow<'_, str> {
+    if !value.contains(['\\', '"', '\n']) {
+        return Cow::Borrowed(value);
+    }
     value
         .replace('\\', "\\\\")
         .replace('"', "\\\"")
         .replace('\n', "\\n")
+        .into()
 }
 
 macro_rules! from_integers {

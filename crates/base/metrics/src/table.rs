@@ -218,6 +218,35 @@ metrics! {
         "Number of groups without members (Empty)", "";
     GROUPS_DEAD: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsdead" []
         "Number of groups that are being deleted (Dead)", "";
+    GROUP_LAG_RECORDS: Gauge "highwater_group_lag_records" ["group", "topic"]
+        "Offsets between the group's committed offsets and the high watermarks", "";
+    GROUP_LAG_SECONDS: Gauge "highwater_group_lag_seconds" ["group", "topic"]
+        "Age of the oldest record that the group has not read, or 0 if there is none",
+        "above the delay that the application tolerates";
+    GROUP_CONSUME_RATE: Gauge "highwater_group_consumed_records_per_second" ["group", "topic"]
+        "Growth of the group's committed offsets over the last 30 to 60 seconds",
+        "0 while the lag grows";
+    GROUP_PRODUCE_RATE: Gauge "highwater_group_produced_records_per_second" ["group", "topic"]
+        "Growth of the high watermarks of the group's partitions over the last 30 to 60 seconds",
+        "";
+    GROUP_CATCH_UP: Gauge "highwater_group_catch_up_seconds" ["group", "topic"]
+        "Estimated time until the group has caught up on its slowest partition, or +Inf if that \
+         backlog is not shrinking",
+        "";
+    GROUP_RETENTION_REMAINING: Gauge "highwater_group_retention_remaining_seconds"
+        ["group", "topic"]
+        "Estimated time until retention may delete a record that the group has not read",
+        "below a few hours and below the lag in seconds";
+    GROUP_LOST_RECORDS: Gauge "highwater_group_lost_records" ["group", "topic"]
+        "Records after the group's committed offsets that have already been deleted", "above 0";
+    GROUP_UNKNOWN_PARTITIONS: Gauge "highwater_group_lag_unknown_partitions" ["group", "topic"]
+        "Number of partitions that the group's lag metrics omit because no leader responded. \
+         Absent if there are none",
+        "present for several minutes";
+    GROUP_OMITTED_TOPICS: Gauge "highwater_group_lag_omitted_topics" []
+        "Number of pairs of a group and a topic that have no lag metrics, because there are more \
+         than 20,000 or the group ID is longer than 512 bytes",
+        "above 0";
     TRANSACTIONS_OPEN: Gauge "highwater_transactioncoordinator_numopentransactions" []
         "Number of open transactions that this broker coordinates", "";
     TRANSACTIONS_OLDEST: Gauge "highwater_transactioncoordinator_oldeststarttime_seconds" []

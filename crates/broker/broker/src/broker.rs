@@ -40,6 +40,7 @@ use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::{dispatch, versions};
 use crate::groups::{self, GroupCoordinator};
+use crate::lag::{LagExporter, LeaderLag};
 use crate::records::fetch::FetchHandler;
 use crate::records::{delete_records, produce};
 use crate::security::listeners::stored::ListenerSettingsUpdater;
@@ -104,6 +105,8 @@ pub struct Broker {
     pub(crate) verifications: Verifications,
     pub(crate) markers: MarkerSender,
     pub(crate) hanging_transactions: HangingTransactions,
+    pub(crate) leader_lag: Arc<LeaderLag>,
+    pub(crate) lag_exporter: Arc<LagExporter>,
 }
 
 impl fmt::Debug for Broker {
@@ -195,6 +198,8 @@ impl Broker {
             verifications: Verifications::new(&shared, &replicas, &calls),
             markers: MarkerSender::new(&shared, &transactions, &calls),
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
+            leader_lag: Arc::default(),
+            lag_exporter: LagExporter::new(&shared, &replicas, &groups, &calls),
             group_coordinator: groups,
             txn_coordinator: transactions,
             coordinators,
@@ -319,6 +324,8 @@ impl Broker {
                     let closed = broker.security.closed_listeners();
                     broker.replicas.check_listeners(cx, !closed.is_empty());
                     broker.replicas.send_directory_assignments(cx);
+                    broker.leader_lag.tick(&broker.replicas.partitions, cx.now);
+                    broker.lag_exporter.tick(cx);
                 });
             }
             TimerEvent::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
@@ -444,6 +451,7 @@ fn complete_call(
     deliver!(producer_ids);
     deliver!(hanging_transactions);
     deliver!(listener_settings);
+    deliver!(lag_exporter);
 }
 
 /// Runs a response handler directly, or on the background thread if it opens or repairs logs.

@@ -11,7 +11,7 @@
 //! | Modules | Purpose |
 //! |---|---|
 //! | `broker`, `dispatch`, `metadata_applier`, `metrics` | Own all features and route events to them |
-//! | `records`, `discovery` | Produce and Fetch; Metadata and FindCoordinator |
+//! | `records`, `discovery`, `lag` | Produce and Fetch; Metadata and FindCoordinator; group lag |
 //! | `transactions`, `admin` | Transactions and producer IDs; configurations and forwarding |
 //! | `groups`, `security`, `cluster` | Consumer groups; TLS, SASL and ACLs; cluster membership |
 //! | `coordinator` | The runtime of the group and transaction coordinators |
@@ -34,6 +34,7 @@ mod coordinator;
 mod discovery;
 mod dispatch;
 mod groups;
+mod lag;
 mod metadata_applier;
 mod metrics;
 mod records;

@@ -21,6 +21,7 @@ impl Broker {
         text.value(&metric::FETCH_SESSION_EVICTIONS, sessions.evictions());
         self.quotas.expose(text);
         expose_groups(self, text);
+        self.lag_exporter.expose(text);
         expose_transactions(self, text);
     }
 }

@@ -52,6 +52,7 @@ mod text_files;
 mod time_lookup;
 mod transaction_index;
 mod truncation;
+mod unread;
 
 pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
@@ -72,3 +73,4 @@ pub use names::DirectoryKind;
 pub use removal::SegmentRemoval;
 pub use repair::Repair;
 pub use scrub::{ScrubJob, ScrubOutcome, ScrubPosition};
+pub use unread::{RetentionHeadroom, UnreadBatch};

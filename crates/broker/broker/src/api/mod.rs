@@ -7,3 +7,4 @@ pub(crate) mod error_map;
 pub(crate) mod parts;
 pub(crate) mod quotas;
 pub(crate) mod request;
+mod throttled_consumers;

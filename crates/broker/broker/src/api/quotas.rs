@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use codec::Text;
 use environment::Clock;
+use lag_core::{ThrottleQuota, ThrottledClient};
 use metadata::SecurityAndQuotas;
 use metrics::{Exposition, Metric, metric};
 use quota_core::{ClientLimits, ClientName, QuotaType, RateQuota, Windows};
@@ -15,6 +16,8 @@ use replicas::locked;
 use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 use settings::QuotaWindows;
 use types::{Instant, Principal};
+
+use super::throttled_consumers::{ThrottledConsumers, Throttling};
 
 /// Maximum number of clients per quota type that appear in the metrics.
 const METRIC_CLIENTS_MAX: usize = 1000;
@@ -73,6 +76,8 @@ pub(crate) struct ClientQuotas {
     produce: Quota,
     fetch: Quota,
     request_time: Quota,
+    /// A leaf lock.
+    throttled_consumers: Mutex<ThrottledConsumers>,
 }
 
 impl ClientQuotas {
@@ -85,6 +90,7 @@ impl ClientQuotas {
             produce: quota(),
             fetch: quota(),
             request_time: quota(),
+            throttled_consumers: Mutex::default(),
         }
     }
 
@@ -141,7 +147,25 @@ impl ClientQuotas {
             }
             time
         });
-        by_bytes.max(by_time)
+        let (quota, time) = if by_bytes >= by_time {
+            (ThrottleQuota::FetchBytes, by_bytes)
+        } else {
+            (ThrottleQuota::RequestTime, by_time)
+        };
+        if !time.is_zero() {
+            let throttling = Throttling {
+                quota,
+                since: now,
+                time,
+            };
+            locked(&self.throttled_consumers).record(client, throttling);
+        }
+        time
+    }
+
+    /// Returns the consumers whose fetches were throttled recently.
+    pub(crate) fn throttled_consumers(&self, now: Instant) -> Vec<ThrottledClient> {
+        locked(&self.throttled_consumers).recent(now)
     }
 
     /// Returns the largest response, in bytes, that a consumer can receive without being throttled.

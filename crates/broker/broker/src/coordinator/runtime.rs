@@ -254,7 +254,7 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         }
     }
 
-    /// Runs a read-only function on every shard. Stops with an error at the first one that is still
+    /// Runs a read-only function on every loaded shard. Returns an error if any shard is still
     /// loading.
     pub(crate) fn read_all(&self, mut visit: impl FnMut(&S)) -> Result<(), Unavailable> {
         self.read_all_with_leadership(|_, shard| visit(shard))
@@ -265,14 +265,15 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         &self,
         mut visit: impl FnMut(Leadership, &S),
     ) -> Result<(), Unavailable> {
+        let mut result = Ok(());
         for led in self.coordinators() {
             match &*locked(&led.state) {
                 State::Active(active) => visit(led.leadership(), active.coordinator.shard()),
-                State::Loading(_) => return Err(Unavailable::Loading),
+                State::Loading(_) => result = Err(Unavailable::Loading),
                 State::Resigned => {}
             }
         }
-        Ok(())
+        result
     }
 
     /// Runs an internal operation (not a client request) on a partition's coordinator, if the

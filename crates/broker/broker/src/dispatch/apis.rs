@@ -22,6 +22,7 @@ use crate::groups::{
     delete_groups, describe_groups, heartbeat, join_group, leave_group, list_groups, offset_commit,
     offset_delete, offset_fetch, sync_group,
 };
+use crate::lag;
 use crate::records::fetch::FetchHandler;
 use crate::records::{delete_records, list_offsets, offset_for_leader_epoch, produce};
 use crate::security::{
@@ -57,6 +58,27 @@ type PrepareForwarding = fn(&Broker, &Request<'_>, Bytes) -> Result<Bytes, Reply
 
 fn unchanged(_: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
     Ok(frame)
+}
+
+/// Handles DescribeConfigs, which also carries the queries for consumer lag.
+fn describe_configs_or_lag(
+    broker: &Broker,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    body: Body<'_>,
+) -> Reply {
+    let (shared, replicas) = (&broker.shared, &broker.replicas);
+    match body.decode() {
+        Ok(body) if lag::is_lag_query(&body) => {
+            let (leader, groups) = (&broker.leader_lag, &broker.group_coordinator);
+            lag::describe_lag(replicas, leader, groups, &broker.quotas, cx, request, &body)
+        }
+        Ok(body) => {
+            let security = &broker.security;
+            describe_configs::describe_configs(shared, replicas, security, cx, request, body)
+        }
+        Err(reply) => reply,
+    }
 }
 
 /// Builds a table row. The fields of [`Broker`] in brackets become the handler's first arguments.
@@ -140,7 +162,10 @@ pub(crate) const APIS: &[Api] = &[
     api!(DescribeAcls, here describe_acls::describe_acls, [shared]),
     api!(CreateAcls, controller unchanged),
     api!(DeleteAcls, controller unchanged),
-    api!(DescribeConfigs, here describe_configs::describe_configs, [shared, replicas, security]),
+    Api {
+        key: ApiKey::DescribeConfigs,
+        route: Route::Here(describe_configs_or_lag),
+    },
     api!(
         AlterConfigs,
         here alter_configs::alter_configs::<AlterConfigsRequest, _>,

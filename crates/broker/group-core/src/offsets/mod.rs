@@ -1,11 +1,13 @@
 //! Committed offsets and pending offset writes of all groups of a coordinator.
 
 mod expiry;
+mod progress;
 mod requests;
 mod transactions;
 
 use std::collections::BTreeMap;
 
+use lag_core::CommitProgress;
 use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
@@ -18,6 +20,7 @@ use transactions::TransactionalOffsets;
 pub(crate) struct OffsetEntry {
     /// The offset that readers see.
     pub(crate) committed: Option<CommittedOffset>,
+    progress: Option<CommitProgress>,
     /// Sequence number of the record that set `committed`, counted from the start of replay.
     sequence: u64,
     /// Number of writes that are appended but not yet committed.
@@ -132,7 +135,7 @@ impl Offsets {
         self.last_sequence += 1;
         let sequence = self.last_sequence;
         let entry = self.entry_mut(group, topic, *partition);
-        entry.committed.clone_from(value);
+        entry.set_committed(value.clone());
         entry.sequence = sequence;
         entry.writes_pending -= u32::from(origin == RecordOrigin::PendingWrite);
         self.remove_if_empty(group, topic, *partition);

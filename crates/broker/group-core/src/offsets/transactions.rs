@@ -48,7 +48,7 @@ impl Offsets {
             slot.open_transactions -= 1;
             if is_committed && sequence > slot.sequence {
                 slot.sequence = sequence;
-                slot.committed = Some(value);
+                slot.set_committed(Some(value));
             }
             self.remove_if_empty(&group, &topic, partition);
         }

@@ -107,7 +107,7 @@ pub enum Task {
     Proposals,
     /// Retries directory assignments that did not reach the active controller.
     DirectoryAssignments,
-    /// Checks ISRs for lagging followers.
+    /// Checks ISRs for lagging followers, monitors the disks and samples consumer lag.
     Lag,
     FreeSpace,
     /// Retries forwarded requests that did not reach the active controller.

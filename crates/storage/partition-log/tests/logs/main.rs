@@ -30,3 +30,4 @@ mod scrub;
 mod support;
 mod time_lookup;
 mod truncation;
+mod unread;
