@@ -122,7 +122,7 @@ impl<S: Shard> Coordinator<S> {
                     }
                 }
                 Err(failure) => {
-                    if let Some(batch) = self.writes.remove_unwritten() {
+                    for batch in self.writes.remove_unwritten() {
                         self.fail_batch(now, batch, failure, responses);
                     }
                 }
@@ -151,7 +151,9 @@ impl<S: Shard> Coordinator<S> {
         failure: WriteFailure,
         responses: &mut Responses<S>,
     ) {
-        if let BatchContent::Records(records) = &batch.content {
+        if let BatchContent::Records(records) = &batch.content
+            && !batch.has_timed_out
+        {
             self.run_step(now, responses, |shard, step| {
                 shard.on_write_failed(records, failure, step);
             });

@@ -59,6 +59,18 @@ impl<'a, S: Shard> Step<'a, S> {
         }
     }
 
+    /// Queues several batches and skips empty ones. If one cannot be appended, the later ones fail
+    /// too, so the log always has a prefix of them.
+    pub fn append_in_order(&mut self, batches: impl IntoIterator<Item = Vec<S::Record>>) {
+        let batches = batches.into_iter().filter(|records| !records.is_empty());
+        for (index, records) in batches.enumerate() {
+            self.append(records);
+            if index > 0 {
+                self.writes.make_last_batch_dependent();
+            }
+        }
+    }
+
     /// Like [`Step::append`], but as part of a producer's transaction.
     pub fn append_in_transaction(&mut self, producer: Producer, records: Vec<S::Record>) {
         if !records.is_empty() {
@@ -103,6 +115,7 @@ impl<'a, S: Shard> Step<'a, S> {
     }
 
     fn respond_after_commit(&mut self, response: PendingResponse<S>) {
+        self.writes.renew_expired_deadline(self.now.instant);
         match self.writes.last_batch_responses() {
             Some(waiting) => waiting.push(response),
             None => self.ready_responses.push(response),

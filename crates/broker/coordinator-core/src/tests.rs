@@ -254,3 +254,44 @@ fn acknowledged_writes_survive_random_failovers() {
         assert!(highest > 10, "seed {seed} made too little progress");
     }
 }
+
+#[test]
+fn failed_batch_fails_only_the_batches_that_depend_on_it() {
+    /// Rejects every batch that contains counter `bad`.
+    struct SelectiveLog(MemoryLog);
+
+    impl Log<Counters> for SelectiveLog {
+        fn append(&mut self, records: &[CounterRecord]) -> Result<AppendedBatch, WriteFailure> {
+            if records.iter().any(|(name, _)| *name == "bad") {
+                return Err(WriteFailure::Rejected);
+            }
+            self.0.append(records)
+        }
+    }
+
+    let mut coordinator = Coordinator::new(Counters::default(), TIMEOUT);
+    let mut log = SelectiveLog(MemoryLog::default());
+    let responses = coordinator.execute(at_second(0), &mut log, |_, step| {
+        step.append_in_order([vec![("a", 1)], vec![("bad", 1)], vec![], vec![("b", 1)]]);
+        step.respond(Ticket(1), Ok(1));
+        step.append_in_order([vec![("c", 1)], vec![("d", 1)]]);
+    });
+    assert_eq!(responses, [(Ticket(1), Err(WriteFailure::Rejected))]);
+    assert_eq!(log.0.records, [("a", 1), ("c", 1), ("d", 1)]);
+    let failure = Some(WriteFailure::Rejected);
+    let outcomes = &coordinator.shard().outcomes;
+    assert_eq!(outcomes, &[(("bad", 1), failure), (("b", 1), failure)]);
+}
+
+#[test]
+fn response_that_waits_for_timed_out_batch_also_times_out() {
+    let mut fixture = Fixture::new();
+    fixture.increment(1, "a");
+    let Fixture { coordinator, log } = &mut fixture;
+    let timed_out = |ticket| [(Ticket(ticket), Err(WriteFailure::TimedOut))];
+    assert_eq!(coordinator.tick(at_second(5), log), timed_out(1));
+    coordinator.execute(at_second(6), log, |_, step| step.respond(Ticket(2), Ok(1)));
+    assert_eq!(coordinator.next_deadline(), at_second(11).instant);
+    assert_eq!(coordinator.tick(at_second(11), log), timed_out(2));
+    assert_eq!(coordinator.shard().outcomes.len(), 1);
+}

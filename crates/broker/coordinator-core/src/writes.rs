@@ -34,6 +34,10 @@ pub(crate) struct Batch<S: Shard> {
     deadline: Instant,
     /// Offset that follows the batch, or `None` until it has been appended.
     end_offset: Option<Offset>,
+    /// Whether the batch fails without an append if the preceding batch has failed.
+    depends_on_previous: bool,
+    /// Whether the shard has been told that the batch has timed out.
+    pub(crate) has_timed_out: bool,
 }
 
 /// All uncommitted batches, in log order.
@@ -56,7 +60,24 @@ impl<S: Shard> PendingWrites<S> {
             waiting_responses: Vec::new(),
             deadline: now + self.timeout,
             end_offset: None,
+            depends_on_previous: false,
+            has_timed_out: false,
         });
+    }
+
+    pub(crate) fn make_last_batch_dependent(&mut self) {
+        if let Some(batch) = self.batches.back_mut() {
+            batch.depends_on_previous = true;
+        }
+    }
+
+    /// Gives the newest batch a new deadline if it has timed out, so that a response that starts to
+    /// wait for it now does not wait forever.
+    pub(crate) fn renew_expired_deadline(&mut self, now: Instant) {
+        let last = self.batches.back_mut();
+        if let Some(batch) = last.filter(|batch| batch.deadline == Instant::NEVER) {
+            batch.deadline = now + self.timeout;
+        }
     }
 
     /// Returns the responses that wait for the newest batch, or `None` if everything is committed.
@@ -91,9 +112,12 @@ impl<S: Shard> PendingWrites<S> {
         }
     }
 
-    /// Removes the first unwritten batch after its append has failed.
-    pub(crate) fn remove_unwritten(&mut self) -> Option<Batch<S>> {
-        self.batches.remove(self.first_unwritten_index())
+    /// Removes the first unwritten batch after its append has failed, and those that depend on it.
+    pub(crate) fn remove_unwritten(&mut self) -> Vec<Batch<S>> {
+        let first = self.first_unwritten_index();
+        let later = self.batches.iter().skip(first + 1);
+        let dependents = later.take_while(|batch| batch.depends_on_previous).count();
+        self.batches.drain(first..=first + dependents).collect()
     }
 
     /// Removes and returns the oldest batch if it ends at or below the high watermark.
@@ -102,8 +126,8 @@ impl<S: Shard> PendingWrites<S> {
             .pop_front_if(|batch| batch.end_offset.is_some_and(|end| end <= high_watermark))
     }
 
-    /// Returns the batches that have just timed out, with their waiting responses. Each batch is
-    /// reported once and stays queued, because it may still be committed.
+    /// Returns the batches that have just timed out, with their waiting responses. Each batch stays
+    /// queued, because it may still be committed.
     pub(crate) fn expire(&mut self, now: Instant) -> Vec<Batch<S>> {
         let overdue = self.batches.iter_mut();
         let overdue = overdue.filter(|batch| batch.deadline <= now);
@@ -112,6 +136,7 @@ impl<S: Shard> PendingWrites<S> {
             Batch {
                 content: batch.content.clone(),
                 waiting_responses: std::mem::take(&mut batch.waiting_responses),
+                has_timed_out: std::mem::replace(&mut batch.has_timed_out, true),
                 ..*batch
             }
         });

@@ -1,24 +1,34 @@
 //! The groups of one coordinator partition: request entry points and commit callbacks.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::sync::Arc;
 
 use coordinator_core::{Shard, Step, Ticket, WriteFailure};
 use types::{Instant, ProducerId, Timestamp};
 
 use crate::classic::{Group, GroupStep, Timer, Timers, reject_join, unknown_group_outcomes};
+use crate::cluster::EmptyCluster;
+use crate::consumer::ConsumerGroups;
 use crate::offsets::{Offsets, RecordOrigin, tombstones};
 use crate::records::append_in_batches;
 use crate::settings::milliseconds;
 use crate::{
-    DescribedGroup, DescribedMember, Generation, GroupError, GroupId, GroupRecord, GroupResponse,
-    GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, Sync,
+    ClusterView, DescribedGroup, DescribedMember, Generation, GroupError, GroupId, GroupRecord,
+    GroupResponse, GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, ListedState,
+    Sync,
 };
 
 /// The groups of one coordinator partition that this broker leads.
 #[derive(Debug)]
 pub struct Groups {
     pub(crate) settings: GroupSettings,
+    pub(crate) cluster: Arc<dyn ClusterView>,
+    /// The classic groups. None of them has the ID of an existing consumer group.
     pub(crate) groups: BTreeMap<GroupId, Group>,
+    /// Classic groups that a consumer group has replaced, oldest first. Each is kept until its
+    /// tombstone is committed, and is restored if the tombstone cannot be appended.
+    pub(crate) replaced_groups: BTreeMap<GroupId, VecDeque<Group>>,
+    pub(crate) consumer: ConsumerGroups,
     pub(crate) offsets: Offsets,
     timers: Timers,
     next_expiry_check: Instant,
@@ -30,7 +40,10 @@ impl Groups {
     pub fn new(settings: GroupSettings) -> Self {
         Self {
             settings,
+            cluster: Arc::new(EmptyCluster),
             groups: BTreeMap::new(),
+            replaced_groups: BTreeMap::new(),
+            consumer: ConsumerGroups::default(),
             offsets: Offsets::default(),
             timers: Timers::default(),
             next_expiry_check: Instant::NEVER,
@@ -55,6 +68,9 @@ impl Groups {
         if let Err(error) = self.validate_join(&request) {
             return reject_join(step, ticket, request.member, error);
         }
+        if self.consumer.has_members(&request.group) {
+            return self.join_consumer_group(ticket, request, step);
+        }
         let id = request.group.clone();
         let is_new = !self.groups.contains_key(&id);
         if is_new {
@@ -72,7 +88,7 @@ impl Groups {
             self.groups.remove(&id);
         } else if !group.step.has_appended() {
             let record = group.group.empty_record();
-            step.append(vec![record]);
+            self.append_new_classic_group(&id, record, step);
         }
     }
 
@@ -89,7 +105,9 @@ impl Groups {
                 max_ms: limits.session_timeout_max.as_millis(),
             });
         }
-        if !request.member.is_empty() && !self.groups.contains_key(&request.group) {
+        let id = &request.group;
+        let may_have_members = self.groups.contains_key(id) || self.consumer.has_members(id);
+        if !request.member.is_empty() && !may_have_members {
             return Err(GroupError::UnknownMember);
         }
         Ok(())
@@ -99,6 +117,9 @@ impl Groups {
         if request.group.is_empty() {
             return step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::InvalidGroupId)));
         }
+        if self.consumer.has_members(&request.group) {
+            return self.sync_consumer_group(ticket, &request, step);
+        }
         match self.group_step(&request.group, step) {
             Some(mut group) => group.sync(ticket, request),
             None => step.respond_now(ticket, GroupResponse::Sync(Err(GroupError::UnknownMember))),
@@ -106,6 +127,9 @@ impl Groups {
     }
 
     pub fn heartbeat(&mut self, ticket: Ticket, request: &Heartbeat, step: &mut Step<'_, Self>) {
+        if self.consumer.has_members(&request.group) {
+            return self.classic_heartbeat_to_consumer_group(ticket, request, step);
+        }
         let outcome = if request.group.is_empty() {
             Err(GroupError::InvalidGroupId)
         } else {
@@ -124,6 +148,9 @@ impl Groups {
                 GroupResponse::Leave(Err(GroupError::InvalidGroupId)),
             );
         }
+        if self.consumer.has_members(&request.group) {
+            return self.leave_consumer_group(ticket, request, step);
+        }
         let outcomes = match self.group_step(&request.group, step) {
             Some(mut group) => group.leave(request),
             None => unknown_group_outcomes(request),
@@ -133,48 +160,80 @@ impl Groups {
 
     /// Deletes an empty group and its offsets.
     pub fn delete_group(&mut self, ticket: Ticket, group: &GroupId, step: &mut Step<'_, Self>) {
-        let existing = self
-            .groups
-            .get_mut(group)
-            .filter(|existing| existing.state != GroupState::Dead);
-        let Some(existing) = existing else {
-            return step.respond_now(
-                ticket,
-                GroupResponse::DeleteGroup(Err(GroupError::GroupNotFound)),
-            );
-        };
-        if existing.state != GroupState::Empty {
-            return step.respond_now(
-                ticket,
-                GroupResponse::DeleteGroup(Err(GroupError::NonEmptyGroup)),
-            );
+        if let Err(error) = self.check_delete_group(group) {
+            return step.respond_now(ticket, GroupResponse::DeleteGroup(Err(error)));
         }
-        existing.transition_to(GroupState::Dead, step.now.wall);
         let mut records = tombstones(group, self.offsets.group_offsets(group));
-        records.push(GroupRecord::Group {
-            group: group.clone(),
-            value: None,
-        });
-        append_in_batches(records, step);
+        if self.consumer.get(group).is_some() {
+            self.delete_consumer_group(group, records, step);
+        } else {
+            records.extend(self.delete_classic_group(group, step.now.wall));
+            append_in_batches(records, step);
+        }
         step.respond(ticket, GroupResponse::DeleteGroup(Ok(())));
     }
 
-    /// Lists all groups, sorted by ID.
-    pub fn list(&self) -> impl Iterator<Item = ListedGroup> {
-        self.groups
-            .values()
-            .filter(|group| group.is_durable)
-            .map(|group| ListedGroup {
-                group: group.id.clone(),
-                protocol_type: group.protocol_type.clone().unwrap_or_default(),
-                state: visible_state(group.state),
-            })
+    fn check_delete_group(&self, id: &GroupId) -> Result<(), GroupError> {
+        let classic_state = self.groups.get(id).map(|group| group.state);
+        let is_empty = match (self.consumer.get(id), classic_state) {
+            (Some(group), _) => !group.has_members(),
+            (None, None | Some(GroupState::Dead)) => return Err(GroupError::GroupNotFound),
+            (None, Some(state)) => state == GroupState::Empty,
+        };
+        if is_empty {
+            Ok(())
+        } else {
+            Err(GroupError::NonEmptyGroup)
+        }
     }
 
-    /// Describes a group and its members, or returns `None` if it does not exist.
+    /// Marks an empty classic group as dead and returns the tombstones to append.
+    pub(crate) fn delete_classic_group(
+        &mut self,
+        id: &GroupId,
+        now: Timestamp,
+    ) -> Vec<GroupRecord> {
+        if let Some(group) = self.groups.get_mut(id) {
+            group.transition_to(GroupState::Dead, now);
+        }
+        let mut records = vec![GroupRecord::Group {
+            group: id.clone(),
+            value: None,
+        }];
+        records.extend(self.consumer.missing_tombstones(id));
+        records
+    }
+
+    /// Lists the classic groups and then the consumer groups, each sorted by ID.
+    pub fn list(&self) -> impl Iterator<Item = ListedGroup> {
+        let ids: BTreeSet<&GroupId> = self
+            .groups
+            .keys()
+            .chain(self.replaced_groups.keys())
+            .collect();
+        let classic = ids
+            .into_iter()
+            .filter_map(|id| self.visible_classic_group(id));
+        let classic = classic.map(|group| ListedGroup {
+            group: group.id.clone(),
+            protocol_type: group.protocol_type.clone().unwrap_or_default(),
+            state: ListedState::Classic(visible_state(group.state)),
+        });
+        classic.chain(self.consumer.list())
+    }
+
+    /// Returns the classic group that read-only requests see. A group changes its type for them when
+    /// the conversion is committed.
+    pub(crate) fn visible_classic_group(&self, id: &GroupId) -> Option<&Group> {
+        let replaced = self.replaced_groups.get(id).and_then(VecDeque::front);
+        let group = replaced.or_else(|| self.groups.get(id))?;
+        (group.is_durable && !self.consumer.is_committed(id)).then_some(group)
+    }
+
+    /// Describes a classic group and its members, or returns `None` if there is no such group.
     #[must_use]
     pub fn describe(&self, group: &GroupId) -> Option<DescribedGroup> {
-        let group = self.groups.get(group).filter(|group| group.is_durable)?;
+        let group = self.visible_classic_group(group)?;
         let protocol = group
             .protocol
             .clone()
@@ -212,6 +271,7 @@ impl Groups {
             value: Some(_),
             ..
         } = record
+            && !self.consumer.contains(group)
         {
             let entry = self.groups.entry(group.clone());
             entry
@@ -220,6 +280,22 @@ impl Groups {
         }
     }
 
+    /// Removes the oldest or newest replaced group with this ID, as chosen by `take`.
+    fn take_replaced_group(
+        &mut self,
+        id: &GroupId,
+        take: fn(&mut VecDeque<Group>) -> Option<Group>,
+    ) -> Option<Group> {
+        let replaced = self.replaced_groups.get_mut(id)?;
+        let group = take(replaced);
+        if replaced.is_empty() {
+            self.replaced_groups.remove(id);
+        }
+        group
+    }
+
+    /// Applies a record during loading. If a group ID has records of both types, the last value
+    /// decides, because the tombstones between them may be missing.
     fn replay_committed(&mut self, record: &GroupRecord) {
         match record {
             GroupRecord::Offset { .. } => {
@@ -232,9 +308,16 @@ impl Groups {
             } => {
                 let loaded = Group::from_record(group.clone(), value.clone());
                 self.groups.insert(group.clone(), loaded);
+                self.consumer.discard_superseded(group);
             }
             GroupRecord::Group { group, value: None } => {
                 self.groups.remove(group);
+            }
+            GroupRecord::Consumer { group, record } => {
+                if !record.is_tombstone() {
+                    self.groups.remove(group);
+                }
+                self.consumer.replay(group, record);
             }
         }
     }
@@ -276,7 +359,8 @@ impl Shard for Groups {
         }
     }
 
-    /// Restarts all sessions and rebalances groups that exceed `group.max.size`.
+    /// Restarts all sessions and rebalances classic groups that exceed `group.max.size` or were
+    /// downgraded without a complete assignment.
     fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
         self.next_expiry_check = step.now.instant + self.settings.offsets_retention_check_interval;
         let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
@@ -284,18 +368,21 @@ impl Shard for Groups {
             let Some(mut group) = self.group_step(&id, step) else {
                 continue;
             };
-            let members: Vec<_> = group.group.members.keys().cloned().collect();
-            for member in &members {
-                group.restart_session(member);
-            }
-            if members.len() > group.settings.members_max {
+            group.restart_all_sessions();
+            let is_too_large = group.group.members.len() > group.settings.members_max;
+            if is_too_large || group.group.was_loaded_without_leader {
                 group.prepare_rebalance();
             }
         }
+        self.resume_consumer_groups(step);
     }
 
     fn next_deadline(&self) -> Instant {
-        self.timers.next_deadline().min(self.next_expiry_check)
+        let timers = self
+            .timers
+            .next_deadline()
+            .min(self.consumer.next_deadline());
+        timers.min(self.next_expiry_check)
     }
 
     /// Runs expired session and rebalance timers, and expires offsets.
@@ -308,6 +395,7 @@ impl Shard for Groups {
                 group.on_timer(at, timer);
             }
         }
+        self.expire_consumers(step);
         if self.next_expiry_check <= now {
             self.next_expiry_check = now + self.settings.offsets_retention_check_interval;
             self.expire_offsets(step);
@@ -318,6 +406,11 @@ impl Shard for Groups {
     /// state.
     fn on_written(&mut self, records: &[GroupRecord]) {
         self.offsets.mark_pending(records);
+        for record in records {
+            if let GroupRecord::Consumer { group, record } = record {
+                self.consumer.on_written(group, record);
+            }
+        }
     }
 
     fn on_committed(&mut self, records: &[GroupRecord], step: &mut Step<'_, Self>) {
@@ -328,15 +421,23 @@ impl Shard for Groups {
                     group,
                     value: Some(value),
                 } => {
-                    if let Some(mut group) = self.group_step(group, step) {
+                    // A record that precedes a pending tombstone belongs to the replaced group.
+                    let replaced = self.replaced_groups.get_mut(group);
+                    if let Some(replaced) = replaced.and_then(VecDeque::front_mut) {
+                        replaced.is_durable = true;
+                    } else if let Some(mut group) = self.group_step(group, step) {
                         group.group.is_durable = true;
                         group.on_committed(value);
                     }
                 }
                 GroupRecord::Group { group, value: None } => {
-                    if self.dead_group(group).is_some() {
+                    let replaced = self.take_replaced_group(group, VecDeque::pop_front);
+                    if replaced.is_none() && self.dead_group(group).is_some() {
                         self.groups.remove(group);
                     }
+                }
+                GroupRecord::Consumer { group, record } => {
+                    self.consumer.on_committed(group, record)
                 }
             }
             self.offsets.replay(record, RecordOrigin::PendingWrite);
@@ -355,10 +456,12 @@ impl Shard for Groups {
                 continue;
             };
             match value {
-                // The deletion failed, so the group still exists.
+                // The deletion or upgrade failed, so the group still exists.
                 None if is_rejected => {
                     if let Some(group) = self.dead_group(id) {
                         group.state = GroupState::Empty;
+                    } else if let Some(group) = self.take_replaced_group(id, VecDeque::pop_back) {
+                        self.groups.insert(id.clone(), group);
                     }
                 }
                 // The group's first record failed, so undo its creation.
@@ -376,6 +479,9 @@ impl Shard for Groups {
                 // A write that timed out may still be committed.
                 None | Some(_) => {}
             }
+        }
+        if is_rejected {
+            self.undo_consumer_records(records, failure, step.now.instant);
         }
     }
 

@@ -54,7 +54,7 @@ name! {
     GroupId
 }
 name! {
-    /// A member ID, assigned by the coordinator. Empty in requests from clients that have none yet.
+    /// A member ID. Empty in requests from clients that have none yet.
     MemberId
 }
 name! {
@@ -63,6 +63,11 @@ name! {
 }
 
 impl MemberId {
+    /// Returns the ID that the coordinator generates for a member of a consumer group.
+    pub(crate) fn from_uuid(random: Uuid) -> Self {
+        Self::new(&random.to_string())
+    }
+
     /// Generates a member ID from the instance ID (or else the client ID) and a random UUID.
     #[must_use]
     pub fn generate(client_id: &str, instance: Option<&InstanceId>, random: Uuid) -> Self {
@@ -95,6 +100,28 @@ impl Generation {
 }
 
 impl fmt::Display for Generation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// An epoch of a consumer group. The group, its target assignment and each member have one, and the
+/// latter two catch up with the group's.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
+pub struct GroupEpoch(pub i32);
+
+impl GroupEpoch {
+    /// Sent by a member to join or rejoin the group.
+    pub const JOIN: Self = Self(0);
+    /// Sent by a member to leave the group.
+    pub const LEAVE: Self = Self(-1);
+    /// Sent by a static member that will return and keeps its partitions until its session expires.
+    pub const LEAVE_TEMPORARILY: Self = Self(-2);
+    /// The epoch of a new group and of its empty target assignment.
+    pub(crate) const INITIAL: Self = Self(1);
+}
+
+impl fmt::Display for GroupEpoch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.fmt(f)
     }

@@ -5,11 +5,17 @@
 //! and responses that depend on a record wait for that commit. Pending joins and sessions are soft
 //! state: they change immediately, and a new coordinator rebuilds them from the members' requests.
 //!
-//! This crate contains no serialization, clock access or randomness; member IDs are derived from a
-//! [`types::Uuid`] that the caller supplies. KIP-848 consumer groups and share groups are not
-//! implemented yet, so the caller must skip their records.
+//! A group is either a *classic group*, whose members compute the assignment, or a *consumer group*
+//! (KIP-848), for which the coordinator does. Consumer groups need the cluster's topics as a
+//! [`ClusterView`], and hand expensive work to the caller as a [`GroupJob`].
+//!
+//! This crate contains no record serialization, clock access or randomness; member IDs are derived
+//! from a [`types::Uuid`] that the caller supplies. Share groups and streams groups are not
+//! implemented, so the caller must skip their records.
 
 mod classic;
+mod cluster;
+mod consumer;
 mod groups;
 mod ids;
 mod offsets;
@@ -21,9 +27,17 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
+pub use assignor_core::{Assignment, Assignor, TopicSpec};
 pub use classic::GroupState;
+pub use cluster::ClusterView;
+pub use consumer::{
+    AssignmentJob, ClassicMetadata, ConsumerGroupState, ConsumerHeartbeat, ConsumerHeartbeatError,
+    ConsumerHeartbeatSuccess, ConsumerMetadata, ConsumerRecord, CurrentAssignment,
+    DescribedConsumer, DescribedConsumerGroup, EpochMetadata, GroupJob, JobResult, MemberState,
+    PartitionEpochs, RegexJob, Requester, ResolvedRegex, TargetMetadata,
+};
 pub use groups::Groups;
-pub use ids::{Generation, GroupId, InstanceId, MemberId};
+pub use ids::{Generation, GroupEpoch, GroupId, InstanceId, MemberId};
 pub use records::{CommittedOffset, GroupMetadata, GroupRecord, MemberMetadata};
 pub use requests::{
     Commit, DeleteOffsets, FetchOffsets, Heartbeat, Join, JoinProtocol, Leave, LeavingMember,
@@ -31,7 +45,7 @@ pub use requests::{
 };
 pub use responses::{
     DescribedGroup, DescribedMember, FetchedOffset, FetchedTopic, GroupError, GroupResponse,
-    JoinFailure, JoinSuccess, JoinedMember, LeaveOutcome, ListedGroup, PartitionOutcome,
-    SyncSuccess,
+    JoinFailure, JoinSuccess, JoinedMember, LeaveOutcome, ListedGroup, ListedState,
+    PartitionOutcome, SyncSuccess, UpgradeObstacle,
 };
-pub use settings::GroupSettings;
+pub use settings::{GroupSettings, GroupTiming, MigrationPolicy};

@@ -6,7 +6,11 @@ use bytes::Bytes;
 use coordinator_core::Step;
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
-use crate::{Generation, GroupId, Groups, InstanceId, MemberId};
+use crate::{ConsumerRecord, Generation, GroupId, Groups, InstanceId, MemberId};
+
+/// Maximum size of a batch whose records can be split, well below any reasonable
+/// `max.message.bytes`.
+pub(crate) const BATCH_BYTES_MAX: usize = 256 * 1024;
 
 /// A group's committed position in one partition.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -65,10 +69,15 @@ pub enum GroupRecord {
         partition: PartitionIndex,
         value: Option<CommittedOffset>,
     },
-    /// A generation was completed, or the group was deleted.
+    /// A classic group has completed a generation or was deleted.
     Group {
         group: GroupId,
         value: Option<GroupMetadata>,
+    },
+    /// A part of a consumer group's state has changed.
+    Consumer {
+        group: GroupId,
+        record: ConsumerRecord,
     },
 }
 
@@ -95,14 +104,15 @@ impl GroupRecord {
                     .sum();
                 OVERHEAD_BYTES + group.as_str().len() + members
             }
+            Self::Consumer { group, record } => {
+                OVERHEAD_BYTES + group.as_str().len() + record.size_estimate()
+            }
         }
     }
 }
 
 /// Appends records, split into batches that stay below the log's size limit.
 pub(crate) fn append_in_batches(records: Vec<GroupRecord>, step: &mut Step<'_, Groups>) {
-    /// Maximum batch size, well below any reasonable `max.message.bytes`.
-    const BATCH_BYTES_MAX: usize = 256 * 1024;
     let mut batch = Vec::new();
     let mut bytes = 0;
     for record in records {

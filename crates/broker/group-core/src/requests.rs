@@ -5,7 +5,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId, TopicName, Uuid};
 
-use crate::{Generation, GroupId, InstanceId, MemberId};
+use crate::{Generation, GroupEpoch, GroupId, InstanceId, MemberId};
 
 /// An assignment protocol that a member supports, with the metadata it sends to the leader.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -99,8 +99,11 @@ pub struct Commit {
     /// Empty if the client is not a group member.
     pub member: MemberId,
     pub instance_id: Option<InstanceId>,
-    /// [`Generation::NONE`] if the client is not a group member.
+    /// The generation or member epoch, or [`Generation::NONE`] if the client is not a group member.
     pub generation: Generation,
+    /// Whether the request version can carry a member epoch: OffsetCommit version 9 and later, and
+    /// every version of TxnOffsetCommit.
+    pub supports_member_epoch: bool,
     /// Retention time of these offsets. Only older clients specify it.
     pub retention_ms: Option<i64>,
     pub offsets: Vec<OffsetToCommit>,
@@ -117,6 +120,10 @@ pub struct TopicToFetch {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct FetchOffsets {
     pub group: GroupId,
+    /// `None` unless the client is a member of a consumer group.
+    pub member: Option<MemberId>,
+    /// Negative unless the client is a member of a consumer group.
+    pub member_epoch: GroupEpoch,
     /// The topics to fetch, or `None` for all topics with committed offsets.
     pub topics: Option<Vec<TopicToFetch>>,
     /// Whether to wait for pending writes and flag offsets of open transactions (KIP-447).

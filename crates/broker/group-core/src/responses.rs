@@ -6,7 +6,10 @@ use bytes::Bytes;
 use coordinator_core::WriteFailure;
 use types::{PartitionIndex, TopicName};
 
-use crate::{CommittedOffset, Generation, GroupId, GroupState, InstanceId, MemberId};
+use crate::{
+    CommittedOffset, ConsumerGroupState, ConsumerHeartbeatError, ConsumerHeartbeatSuccess,
+    Generation, GroupEpoch, GroupId, GroupState, InstanceId, MemberId,
+};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum GroupError {
@@ -72,6 +75,65 @@ pub enum GroupError {
     /// A newer transaction coordinator has taken over.
     #[error("A newer transaction coordinator has taken over")]
     TransactionCoordinatorFenced,
+    #[error(
+        "The consumer group protocol is disabled; set the feature group.version to 1 with \
+         `highwater cluster features`, or set group.protocol=classic on the client"
+    )]
+    ConsumerProtocolDisabled,
+    /// Reported to clients as `GROUP_ID_NOT_FOUND`.
+    #[error("The group is a classic group, not a consumer group")]
+    NotConsumerGroup,
+    /// Reported to clients as `GROUP_ID_NOT_FOUND`.
+    #[error("The classic group cannot be converted to a consumer group: {0}")]
+    UpgradeRejected(UpgradeObstacle),
+    /// Reported to clients as `INCONSISTENT_GROUP_PROTOCOL`.
+    #[error(
+        "A classic member cannot join a consumer group while group.consumer.migration.policy is \
+         disabled; set group.protocol=consumer on the client"
+    )]
+    MigrationDisabled,
+    #[error(
+        "The group has reached group.consumer.max.size ({members_max} members); raise it on the \
+         broker"
+    )]
+    ConsumerGroupFull { members_max: usize },
+    #[error(
+        "The member epoch is {received}, but the coordinator expects {current}; the member must \
+         give up its partitions and rejoin"
+    )]
+    FencedMemberEpoch {
+        received: GroupEpoch,
+        current: GroupEpoch,
+    },
+    /// The member may retry once a heartbeat has returned its current epoch.
+    #[error("The member epoch is {received}, but the coordinator expects {current}")]
+    StaleMemberEpoch {
+        received: GroupEpoch,
+        current: GroupEpoch,
+    },
+    #[error(
+        "Another member still uses this group.instance.id; stop it, wait until its session \
+         expires, or choose a different ID"
+    )]
+    UnreleasedInstance,
+    /// Reported to clients as `UNSUPPORTED_VERSION`.
+    #[error("Members of a consumer group must use OffsetCommit version 9 or later")]
+    CommitVersionTooOld,
+}
+
+/// The reason why a classic group with members cannot become a consumer group.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum UpgradeObstacle {
+    #[error("group.consumer.migration.policy forbids it; stop the classic members first")]
+    Policy,
+    #[error("its members are not consumers; choose a different group.id")]
+    ProtocolType,
+    #[error("it has {members} members, more than group.consumer.max.size ({members_max})")]
+    Size { members: usize, members_max: usize },
+    #[error("a member's subscription or assignment is malformed; stop the classic members first")]
+    MalformedMetadata,
+    #[error("its assignor stores custom data; switch the members to a built-in assignor first")]
+    CustomAssignor,
 }
 
 impl From<WriteFailure> for GroupError {
@@ -165,6 +227,7 @@ pub enum GroupResponse {
     Join(Result<JoinSuccess, JoinFailure>),
     Sync(Result<SyncSuccess, GroupError>),
     Heartbeat(Result<(), GroupError>),
+    ConsumerHeartbeat(Result<ConsumerHeartbeatSuccess, ConsumerHeartbeatError>),
     Leave(Result<Vec<LeaveOutcome>, GroupError>),
     /// Lists the partitions in request order.
     Commit(Result<Vec<PartitionOutcome>, GroupError>),
@@ -185,6 +248,7 @@ impl GroupResponse {
             })),
             Self::Sync(_) => Self::Sync(Err(error)),
             Self::Heartbeat(_) => Self::Heartbeat(Err(error)),
+            Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(error.into())),
             Self::Leave(_) => Self::Leave(Err(error)),
             Self::Commit(_) => Self::Commit(Err(error)),
             Self::Fetch(_) => Self::Fetch(Err(error)),
@@ -200,7 +264,34 @@ pub struct ListedGroup {
     pub group: GroupId,
     /// The protocol type, or empty if the group has never had members.
     pub protocol_type: Arc<str>,
-    pub state: GroupState,
+    pub state: ListedState,
+}
+
+/// The type and state of a group.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum ListedState {
+    Classic(GroupState),
+    Consumer(ConsumerGroupState),
+}
+
+impl ListedState {
+    /// Returns Kafka's name for the state.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Classic(state) => state.name(),
+            Self::Consumer(state) => state.name(),
+        }
+    }
+
+    /// Returns the name of the group type, as in a ListGroups response.
+    #[must_use]
+    pub fn group_type(self) -> &'static str {
+        match self {
+            Self::Classic(_) => "classic",
+            Self::Consumer(_) => "consumer",
+        }
+    }
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

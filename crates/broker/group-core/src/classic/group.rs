@@ -8,7 +8,7 @@ use bytes::Bytes;
 use coordinator_core::Ticket;
 use types::{Instant, Timestamp, TopicName};
 
-use super::member::{Member, Session};
+use super::member::{Member, Session, distinct_protocols};
 use super::subscription::{CONSUMER_PROTOCOL_TYPE, subscribed_topics};
 use crate::{
     Generation, GroupError, GroupId, GroupMetadata, GroupRecord, InstanceId, JoinProtocol,
@@ -95,6 +95,9 @@ pub(crate) struct Group {
     pub(crate) sync_deadline: Option<Instant>,
     /// Whether a record for the group has been committed. The group is hidden until then.
     pub(crate) is_durable: bool,
+    /// Whether the group was loaded from a record without a leader, which means that nobody has
+    /// computed an assignment for its members.
+    pub(crate) was_loaded_without_leader: bool,
     awaiting_join_count: usize,
     /// Number of members that support each protocol.
     protocol_counts: BTreeMap<Arc<str>, usize>,
@@ -120,6 +123,7 @@ impl Group {
             join_wait: None,
             sync_deadline: None,
             is_durable: false,
+            was_loaded_without_leader: false,
             awaiting_join_count: 0,
             protocol_counts: BTreeMap::new(),
         }
@@ -167,6 +171,7 @@ impl Group {
         group.protocol_type = (!value.protocol_type.is_empty()).then_some(value.protocol_type);
         group.protocol = value.protocol;
         group.generation = value.generation;
+        group.was_loaded_without_leader = value.leader.is_none() && !group.members.is_empty();
         // Replace a leader that is not a member, because it could never send an assignment.
         let leader = value
             .leader
@@ -175,6 +180,26 @@ impl Group {
         group.subscribed_topics = group.read_subscriptions();
         group.is_durable = true;
         group
+    }
+
+    /// Creates the group that replaces a consumer group. Unlike a record, `protocols` has all the
+    /// protocols of each member. Returns `None` if the members have none in common.
+    pub(crate) fn from_consumer_group(
+        id: GroupId,
+        value: GroupMetadata,
+        protocols: Vec<(MemberId, Vec<JoinProtocol>)>,
+    ) -> Option<Self> {
+        let mut group = Self::from_record(id, value);
+        for (id, protocols) in protocols {
+            let member = group.members.get(&id)?;
+            let (rebalance_ms, session_ms) =
+                (member.rebalance_timeout_ms, member.session_timeout_ms);
+            group.update(&id, distinct_protocols(protocols), rebalance_ms, session_ms);
+        }
+        group.protocol = Some(group.select_protocol()?);
+        group.subscribed_topics = group.read_subscriptions();
+        group.is_durable = false;
+        Some(group)
     }
 
     pub(crate) fn transition_to(&mut self, state: GroupState, now: Timestamp) {

@@ -17,6 +17,10 @@ use crate::{
 
 pub(crate) use group::Group;
 pub use group::GroupState;
+pub(crate) use member::{Member, distinct_protocols};
+pub(crate) use subscription::{
+    CONSUMER_PROTOCOL_TYPE, ClassicAssignment, Subscription, encode_assignment,
+};
 pub(crate) use sync::unknown_group_outcomes;
 pub(crate) use timers::{Timer, Timers};
 

@@ -223,6 +223,13 @@ impl GroupStep<'_, '_> {
         }
     }
 
+    pub(crate) fn restart_all_sessions(&mut self) {
+        let members: Vec<MemberId> = self.group.members.keys().cloned().collect();
+        for member in &members {
+            self.restart_session(member);
+        }
+    }
+
     /// Restarts a member's session with its own session timeout.
     pub(crate) fn restart_session(&mut self, id: &MemberId) {
         if let Some(timeout) = self

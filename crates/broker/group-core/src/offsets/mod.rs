@@ -12,6 +12,7 @@ use types::{PartitionIndex, TopicName};
 
 use crate::{CommittedOffset, FetchedOffset, FetchedTopic, GroupId, GroupRecord, TopicToFetch};
 
+pub(crate) use requests::CommitKind;
 use transactions::TransactionalOffsets;
 
 /// Offset state of one group and partition. It exists while there is a committed offset, an open

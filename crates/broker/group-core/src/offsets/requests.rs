@@ -10,20 +10,14 @@ use crate::classic::Group;
 use crate::groups::respond_after_own_writes;
 use crate::records::append_in_batches;
 use crate::{
-    Commit, CommittedOffset, DeleteOffsets, FetchOffsets, Generation, GroupError, GroupRecord,
-    GroupResponse, GroupState, Groups, OffsetToCommit, PartitionOutcome,
+    Commit, CommittedOffset, DeleteOffsets, FetchOffsets, Generation, GroupError, GroupId,
+    GroupRecord, GroupResponse, GroupState, Groups, OffsetToCommit, PartitionOutcome,
 };
 
 impl Groups {
     /// Handles an OffsetCommit request from a member or a standalone consumer.
     pub fn commit(&mut self, ticket: Ticket, request: Commit, step: &mut Step<'_, Self>) {
-        let check = match self.groups.get(&request.group) {
-            Some(group) => check_commit(group, &request, CommitKind::Plain),
-            // A standalone consumer's first commit creates the group.
-            None if request.generation < Generation(0) => Ok(()),
-            None => Err(GroupError::GroupNotFound),
-        };
-        if let Err(error) = check {
+        if let Err(error) = self.check_commit(&request, CommitKind::Plain) {
             return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
         }
         let now = step.now.wall;
@@ -49,11 +43,10 @@ impl Groups {
         request: Commit,
         step: &mut Step<'_, Self>,
     ) {
-        let check = match self.groups.get(&request.group) {
-            _ if request.group.is_empty() => Err(GroupError::InvalidGroupId),
-            Some(group) => check_commit(group, &request, CommitKind::Transactional),
-            None if request.generation < Generation(0) => Ok(()),
-            None => Err(GroupError::IllegalGeneration),
+        let check = if request.group.is_empty() {
+            Err(GroupError::InvalidGroupId)
+        } else {
+            self.check_commit(&request, CommitKind::Transactional)
         };
         if let Err(error) = check {
             return step.respond_now(ticket, GroupResponse::Commit(Err(error)));
@@ -61,6 +54,18 @@ impl Groups {
         let (outcomes, records) = self.build_offset_records(request, step.now.wall);
         step.append_in_transaction(producer, records);
         respond_after_own_writes(ticket, GroupResponse::Commit(Ok(outcomes)), step);
+    }
+
+    fn check_commit(&self, request: &Commit, kind: CommitKind) -> Result<(), GroupError> {
+        if let Some(group) = self.consumer.get(&request.group) {
+            return group.check_commit(request, kind, &*self.cluster);
+        }
+        match self.groups.get(&request.group) {
+            Some(group) => check_classic_commit(group, request, kind),
+            // A standalone consumer's first commit creates the group.
+            None if request.generation < Generation(0) => Ok(()),
+            None => Err(GroupError::GroupNotFound),
+        }
     }
 
     /// Returns the per-partition results and the records of an offset commit.
@@ -115,7 +120,10 @@ impl Groups {
         let read = move |groups: &Self| {
             let topics = request.topics.as_deref();
             let stable = request.require_stable;
-            GroupResponse::Fetch(Ok(groups.offsets.fetch(&request.group, topics, stable)))
+            let check = groups.consumer.check_fetch(&request);
+            GroupResponse::Fetch(
+                check.map(|()| groups.offsets.fetch(&request.group, topics, stable)),
+            )
         };
         if require_stable {
             step.respond_with(ticket, read);
@@ -130,17 +138,14 @@ impl Groups {
         request: &DeleteOffsets,
         step: &mut Step<'_, Self>,
     ) {
-        let group = match self.check_delete_offsets(request) {
-            Ok(group) => group,
-            Err(error) => {
-                return step.respond_now(ticket, GroupResponse::DeleteOffsets(Err(error)));
-            }
-        };
+        if let Err(error) = self.check_delete_offsets(request) {
+            return step.respond_now(ticket, GroupResponse::DeleteOffsets(Err(error)));
+        }
         let mut outcomes = Vec::new();
         let mut records = Vec::new();
         for (topic, partitions) in &request.topics {
-            let error = group
-                .is_subscribed(topic)
+            let error = self
+                .is_subscribed(&request.group, topic)
                 .then_some(GroupError::SubscribedToTopic);
             for &partition in partitions {
                 outcomes.push(PartitionOutcome {
@@ -157,20 +162,34 @@ impl Groups {
         respond_after_own_writes(ticket, GroupResponse::DeleteOffsets(Ok(outcomes)), step);
     }
 
-    fn check_delete_offsets(&self, request: &DeleteOffsets) -> Result<&Group, GroupError> {
+    /// Returns whether a member of the group may be consuming the topic.
+    pub(super) fn is_subscribed(&self, id: &GroupId, topic: &TopicName) -> bool {
+        match self.consumer.get(id) {
+            Some(group) => group.is_subscribed(topic),
+            None => self
+                .groups
+                .get(id)
+                .is_some_and(|group| group.is_subscribed(topic)),
+        }
+    }
+
+    fn check_delete_offsets(&self, request: &DeleteOffsets) -> Result<(), GroupError> {
         if request.group.is_empty() {
             return Err(GroupError::InvalidGroupId);
+        }
+        if self.consumer.get(&request.group).is_some() {
+            return Ok(());
         }
         let group = self
             .groups
             .get(&request.group)
             .filter(|group| group.state != GroupState::Dead);
         let group = group.ok_or(GroupError::GroupNotFound)?;
-        // Subscriptions are known only for consumer groups.
+        // Subscriptions are known only if the members are consumers.
         if group.state != GroupState::Empty && !group.is_consumer_group() {
             return Err(GroupError::NonEmptyGroup);
         }
-        Ok(group)
+        Ok(())
     }
 
     /// Deletes all offsets of deleted topics.
@@ -187,14 +206,18 @@ impl Groups {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum CommitKind {
+pub(crate) enum CommitKind {
     Plain,
     Transactional,
 }
 
 /// Checks that the client may commit offsets now. Transactional commits are also accepted during a
 /// rebalance, and without a member ID, which older producers do not send.
-fn check_commit(group: &Group, request: &Commit, kind: CommitKind) -> Result<(), GroupError> {
+fn check_classic_commit(
+    group: &Group,
+    request: &Commit,
+    kind: CommitKind,
+) -> Result<(), GroupError> {
     if group.state == GroupState::Dead {
         return Err(GroupError::NotAvailable);
     }

@@ -139,6 +139,7 @@ fn oversized_metadata_fails_only_its_partition() {
         member: "".into(),
         instance_id: None,
         generation: Generation::NONE,
+        supports_member_epoch: true,
         retention_ms: None,
         offsets: vec![long, wide],
     };
@@ -348,6 +349,7 @@ fn client_retention_overrides_broker_retention() {
         member: "".into(),
         instance_id: None,
         generation: Generation::NONE,
+        supports_member_epoch: true,
         retention_ms: Some(60_000),
         offsets: vec![offset_to_commit("t", 0, 1)],
     };

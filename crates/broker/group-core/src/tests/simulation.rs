@@ -302,6 +302,7 @@ impl Simulation {
             member: member.into(),
             instance_id: None,
             generation: Generation(generation),
+            supports_member_epoch: true,
             retention_ms: None,
             offsets: offsets
                 .iter()
@@ -325,6 +326,7 @@ impl Simulation {
             member: member.into(),
             instance_id: None,
             generation: Generation(generation),
+            supports_member_epoch: true,
             retention_ms: None,
             offsets: vec![offset_to_commit(offset.0, offset.1, offset.2)],
         };
@@ -385,6 +387,8 @@ impl Simulation {
         }];
         let request = FetchOffsets {
             group: GROUP.into(),
+            member: None,
+            member_epoch: GroupEpoch(-1),
             topics: Some(topics),
             require_stable,
         };

@@ -125,7 +125,7 @@ fn transactional_commit_from_stale_generation_is_rejected() {
     let unknown = simulation.commit_in_transaction(7, ("a", 1), ("t", 0, 1));
     assert_eq!(
         simulation.commit_result(unknown),
-        Some(Err(GroupError::IllegalGeneration))
+        Some(Err(GroupError::GroupNotFound))
     );
     let members = simulation.form_stable_group(&["a"]);
     let member = members[0].member.as_str();

@@ -1,0 +1,73 @@
+//! The cluster metadata that consumer groups depend on.
+
+use std::fmt::Debug;
+
+use assignor_core::TopicSpec;
+use types::{TopicId, TopicName};
+
+use crate::{GroupId, GroupTiming};
+
+/// An immutable snapshot of the cluster's topics, group settings and features. Every method except
+/// [`ClusterView::topic_spec`] is called while the coordinator is locked, so it must be cheap.
+pub trait ClusterView: Debug + Send + Sync {
+    /// Returns the offset of the snapshot in the metadata log.
+    fn version(&self) -> i64;
+
+    /// Returns whether `group.version` enables the consumer group protocol.
+    fn is_consumer_protocol_enabled(&self) -> bool;
+
+    /// Returns the group's own settings, or else the broker's defaults.
+    fn group_timing(&self, group: &GroupId) -> GroupTiming;
+
+    fn topic_id(&self, name: &TopicName) -> Option<TopicId>;
+
+    fn topic_name(&self, id: TopicId) -> Option<TopicName>;
+
+    /// Returns zero if the topic does not exist.
+    fn partition_count(&self, name: &TopicName) -> usize;
+
+    /// Returns the partition count and replica racks of a topic, for an assignor.
+    fn topic_spec(&self, id: TopicId) -> Option<TopicSpec>;
+
+    /// Returns Kafka's hash of the IDs, names, partition counts and racks of `topics`, which are
+    /// sorted. Topics that do not exist are skipped, and the hash of no topics is zero.
+    fn metadata_hash(&self, topics: &mut dyn Iterator<Item = &TopicName>) -> i64;
+}
+
+/// The view of a shard that has not received any metadata yet.
+#[derive(Debug)]
+pub(crate) struct EmptyCluster;
+
+impl ClusterView for EmptyCluster {
+    fn version(&self) -> i64 {
+        -1
+    }
+
+    fn is_consumer_protocol_enabled(&self) -> bool {
+        false
+    }
+
+    fn group_timing(&self, _group: &GroupId) -> GroupTiming {
+        GroupTiming::default()
+    }
+
+    fn topic_id(&self, _name: &TopicName) -> Option<TopicId> {
+        None
+    }
+
+    fn topic_name(&self, _id: TopicId) -> Option<TopicName> {
+        None
+    }
+
+    fn partition_count(&self, _name: &TopicName) -> usize {
+        0
+    }
+
+    fn topic_spec(&self, _id: TopicId) -> Option<TopicSpec> {
+        None
+    }
+
+    fn metadata_hash(&self, _topics: &mut dyn Iterator<Item = &TopicName>) -> i64 {
+        0
+    }
+}
