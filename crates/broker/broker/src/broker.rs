@@ -39,6 +39,7 @@ use crate::cluster::metadata_log::MetadataFetcher;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::{dispatch, versions};
+use crate::groups::jobs::GroupJobs;
 use crate::groups::{self, GroupCoordinator};
 use crate::lag::{LagExporter, LeaderLag};
 use crate::records::fetch::FetchHandler;
@@ -99,6 +100,7 @@ pub struct Broker {
 
     pub(crate) coordinators: Coordinators,
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
+    pub(crate) group_jobs: GroupJobs,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
     pub(crate) rejected_transactions: RejectedTransactions,
@@ -200,6 +202,7 @@ impl Broker {
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
             lag_exporter: LagExporter::new(&shared, &replicas, &groups, &calls),
+            group_jobs: GroupJobs::new(&shared, &groups),
             group_coordinator: groups,
             txn_coordinator: transactions,
             coordinators,
@@ -247,6 +250,7 @@ impl Broker {
             }
             if effects.coordinators_have_work {
                 self.markers.send(cx);
+                self.group_jobs.start_new(&self.replicas, cx);
             }
             if effects.leader_became_reachable {
                 leader_queries::recheck(&self.discovery, cx);

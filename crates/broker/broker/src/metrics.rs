@@ -2,7 +2,7 @@
 //!
 //! Updating a counter takes no lock. A scrape briefly locks each partition in turn.
 
-use group_core::GroupState;
+use group_core::{GroupState, ListedState};
 use metadata::Image;
 use metrics::{Exposition, metric};
 
@@ -52,6 +52,7 @@ fn expose_groups(broker: &Broker, text: &mut Exposition) {
         (&metric::GROUPS_EMPTY, GroupState::Empty),
         (&metric::GROUPS_DEAD, GroupState::Dead),
     ] {
+        let state = ListedState::Classic(state);
         let count = states.iter().filter(|it| **it == state).count();
         text.value(metric, count);
     }

@@ -6,11 +6,11 @@ use crate::test_client::send_request;
 use environment_sim::SimulationSettings;
 use protocol::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
-use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
 use simulator::{Cluster, ClusterSettings};
 use types::Uuid;
 
@@ -28,7 +28,7 @@ fn start_cluster() -> Cluster {
 #[test]
 fn unsupported_group_protocol_and_sasl_return_errors() {
     let cluster = &mut start_cluster();
-    let response = send_request(cluster, 0, 1, &ConsumerGroupHeartbeatRequest::default());
+    let response = send_request(cluster, 0, 0, &StreamsGroupHeartbeatRequest::default());
     assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
     let message = response.error_message.expect("a remedy");
     assert!(message.contains("group.protocol=classic"), "{message}");

@@ -16,11 +16,11 @@ use records::{Batch, Compression};
 use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
 use crate::test_client::start_request;
 
-const GROUP: &str = "billing";
+pub(crate) const GROUP: &str = "billing";
 const SINGLE_OFFSETS_PARTITION: &str = "offsets.topic.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates the group.
-fn start_coordinator(properties: &str) -> Fixture {
+pub(crate) fn start_coordinator(properties: &str) -> Fixture {
     let properties = format!("{SINGLE_OFFSETS_PARTITION}{properties}");
     let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
     find_coordinator(&mut fixture);
@@ -70,7 +70,7 @@ fn join(fixture: &mut Fixture, session_timeout_ms: i32) -> JoinGroupResponse {
     fixture.send(3, &join_request(session_timeout_ms))
 }
 
-fn commit_request(metadata: &str) -> OffsetCommitRequest {
+pub(crate) fn commit_request(metadata: &str) -> OffsetCommitRequest {
     OffsetCommitRequest {
         group_id: GROUP.into(),
         generation_id_or_member_epoch: -1,

@@ -3,6 +3,7 @@
 
 mod audit;
 mod compaction;
+mod consumer_group_apis;
 mod controllers;
 mod disks;
 mod dynamic_configs;

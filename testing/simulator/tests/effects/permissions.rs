@@ -302,6 +302,20 @@ fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
             };
             check.send(5, &request, GROUP_DENIED);
         }
+        ApiKey::ConsumerGroupHeartbeat => {
+            let request = consumer_group_heartbeat::ConsumerGroupHeartbeatRequest {
+                group_id: group_id(),
+                ..Default::default()
+            };
+            check.send(1, &request, GROUP_DENIED);
+        }
+        ApiKey::ConsumerGroupDescribe => {
+            let request = consumer_group_describe::ConsumerGroupDescribeRequest {
+                group_ids: vec![group_id()],
+                ..Default::default()
+            };
+            check.send(1, &request, GROUP_DENIED);
+        }
         ApiKey::DeleteGroups => {
             let groups_names = vec![group_id()];
             let request = delete_groups::DeleteGroupsRequest { groups_names };
@@ -495,7 +509,7 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
 }
 
 /// APIs that need no permission or are not supported yet.
-const UNCHECKED_APIS: [ApiKey; 13] = [
+const UNCHECKED_APIS: [ApiKey; 12] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -508,7 +522,6 @@ const UNCHECKED_APIS: [ApiKey; 13] = [
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
     ApiKey::DescribeDelegationToken,
-    ApiKey::ConsumerGroupHeartbeat,
     ApiKey::ShareGroupHeartbeat,
     ApiKey::StreamsGroupHeartbeat,
 ];

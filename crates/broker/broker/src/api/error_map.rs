@@ -1,6 +1,6 @@
 //! Maps internal errors to Kafka error codes.
 
-use group_core::GroupError;
+use group_core::{ConsumerHeartbeatError, GroupError};
 use log_state::SequenceError;
 use partition_log::LogError;
 use protocol::ErrorCode;
@@ -137,11 +137,17 @@ pub(crate) fn group_error(error: GroupError) -> ErrorCode {
         GroupError::UnknownMember => ErrorCode::UnknownMemberId,
         GroupError::FencedInstance => ErrorCode::FencedInstanceId,
         GroupError::IllegalGeneration => ErrorCode::IllegalGeneration,
-        GroupError::InconsistentProtocol => ErrorCode::InconsistentGroupProtocol,
+        GroupError::InconsistentProtocol | GroupError::MigrationDisabled => {
+            ErrorCode::InconsistentGroupProtocol
+        }
         GroupError::RebalanceInProgress => ErrorCode::RebalanceInProgress,
         GroupError::MemberIdRequired => ErrorCode::MemberIdRequired,
-        GroupError::GroupFull { .. } => ErrorCode::GroupMaxSizeReached,
-        GroupError::GroupNotFound => ErrorCode::GroupIdNotFound,
+        GroupError::GroupFull { .. } | GroupError::ConsumerGroupFull { .. } => {
+            ErrorCode::GroupMaxSizeReached
+        }
+        GroupError::GroupNotFound
+        | GroupError::NotConsumerGroup
+        | GroupError::UpgradeRejected(_) => ErrorCode::GroupIdNotFound,
         GroupError::NonEmptyGroup => ErrorCode::NonEmptyGroup,
         GroupError::SubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
         GroupError::OffsetMetadataTooLarge { .. } => ErrorCode::OffsetMetadataTooLarge,
@@ -151,6 +157,21 @@ pub(crate) fn group_error(error: GroupError) -> ErrorCode {
         GroupError::ProducerFenced => ErrorCode::InvalidProducerEpoch,
         GroupError::NotInTransaction => ErrorCode::InvalidTxnState,
         GroupError::TransactionCoordinatorFenced => ErrorCode::TransactionCoordinatorFenced,
+        GroupError::ConsumerProtocolDisabled | GroupError::CommitVersionTooOld => {
+            ErrorCode::UnsupportedVersion
+        }
+        GroupError::FencedMemberEpoch { .. } => ErrorCode::FencedMemberEpoch,
+        GroupError::StaleMemberEpoch { .. } => ErrorCode::StaleMemberEpoch,
+        GroupError::UnreleasedInstance => ErrorCode::UnreleasedInstanceId,
+    }
+}
+
+pub(crate) fn consumer_heartbeat_error(error: &ConsumerHeartbeatError) -> ErrorCode {
+    match error {
+        ConsumerHeartbeatError::Group(error) => group_error(*error),
+        ConsumerHeartbeatError::InvalidRequest(_) => ErrorCode::InvalidRequest,
+        ConsumerHeartbeatError::UnsupportedAssignor { .. } => ErrorCode::UnsupportedAssignor,
+        ConsumerHeartbeatError::InvalidRegex(_) => ErrorCode::InvalidRegularExpression,
     }
 }
 

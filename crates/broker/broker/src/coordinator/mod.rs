@@ -13,6 +13,7 @@
 
 mod loading;
 mod log;
+mod parked;
 mod runtime;
 
 use std::sync::Arc;
@@ -42,6 +43,9 @@ pub(crate) trait StoredShard: Shard {
     /// Description of the topic's contents, for log messages.
     const CONTENT_DESCRIPTION: &'static str;
 
+    /// A snapshot of the cluster metadata that the shards depend on. All shards share it.
+    type Metadata: Send + Sync;
+
     /// Returns the settings for reading and writing the topic.
     fn storage_config(config: &BrokerConfig) -> StorageConfig;
 
@@ -51,11 +55,23 @@ pub(crate) trait StoredShard: Shard {
     /// downgrade.
     fn decode(key: Bytes, value: Option<Bytes>) -> Result<Option<Self::Record>, DecodeError>;
 
-    /// Updates the finalized feature levels. Called after loading and whenever they change.
-    fn set_features(&mut self, _image: &Image) {}
+    /// Returns the snapshot of a broker that has not received any metadata yet.
+    fn initial_metadata(shared: &Shared) -> Self::Metadata;
+
+    /// Returns the snapshot that follows `previous` after the changes in `delta`.
+    fn next_metadata(
+        previous: &Self::Metadata,
+        shared: &Shared,
+        image: &Arc<Image>,
+        delta: &Delta,
+    ) -> Self::Metadata;
+
+    /// Replaces the shard's snapshot, possibly skipping several. The first call follows loading,
+    /// and passes the same snapshot twice.
+    fn set_metadata(&mut self, previous: &Self::Metadata, current: &Arc<Self::Metadata>);
 
     /// Returns whether the shard has pending work for the broker, such as transaction markers to
-    /// send.
+    /// send or assignments to compute.
     fn has_work(&self) -> bool {
         false
     }
@@ -106,11 +122,12 @@ impl Coordinators {
         runtime
     }
 
-    /// Applies leadership changes of the internal topics, feature changes and topic deletions.
+    /// Publishes the shards' metadata, and applies leadership changes of the internal topics and
+    /// topic deletions.
     pub(crate) fn apply(
         &self,
         cx: &mut Context<'_>,
-        image: &Image,
+        image: &Arc<Image>,
         delta: &Delta,
         partitions: &PartitionTable,
     ) {
@@ -158,7 +175,7 @@ trait AnyRuntime {
     fn apply(
         &self,
         cx: &mut Context<'_>,
-        image: &Image,
+        image: &Arc<Image>,
         delta: &Delta,
         partitions: &PartitionTable,
     );

@@ -5,11 +5,11 @@
 //! the coordinator returns a result for that ticket, which may happen immediately, on a commit or
 //! on a timeout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use coordinator_core::{Coordinator, Responses, Step, Ticket};
-use environment::{Output, Reply, RequestId};
+use environment::Reply;
 use log_state::Verification;
 use metadata::{Delta, Image, RemovalCause};
 use protocol::{ErrorCode, Message};
@@ -17,11 +17,12 @@ use replicas::locked;
 use replicas::partitions::{HostedPartition, PartitionTable};
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
-use replicas::runtime::sync::Mutex;
+use replicas::runtime::sync::{Mutex, Swap};
 use types::{LeaderEpoch, Now, Offset, PartitionIndex, TopicName};
 
 use super::loading::{LOAD_STEP_INTERVAL, LoadProgress, ShardLoader};
 use super::log::PartitionWriter;
+use super::parked::ParkedRequests;
 use super::{AnyRuntime, CoordinatorTimer, StoredShard};
 
 /// The reason why this broker cannot currently serve a group or transactional ID.
@@ -42,16 +43,17 @@ impl Unavailable {
     }
 }
 
-/// Builds the reply from a coordinator's result. Returns [`Reply::Later`] while other parts of the
-/// request are outstanding.
-type ReplyBuilder<A> = Box<dyn FnOnce(Result<A, Unavailable>) -> Reply + Send>;
-
 /// The coordinators for the partitions of one internal topic that this broker leads.
 pub(crate) struct CoordinatorRuntime<S: StoredShard> {
     schedule: Arc<CoordinatorTimer>,
     new_shard: Box<dyn Fn() -> S + Send + Sync>,
     /// A leaf lock.
     partitions: Mutex<BTreeMap<PartitionIndex, Arc<PartitionCoordinator<S>>>>,
+    /// The partitions whose shards have pending work. A leaf lock.
+    partitions_with_work: Mutex<BTreeSet<PartitionIndex>>,
+    /// The latest snapshot. Each shard receives it at the start of its next operation, so that a
+    /// metadata update does not wait for the coordinators' locks.
+    metadata: Swap<S::Metadata>,
 }
 
 /// The coordinator of one partition for one leader epoch.
@@ -78,49 +80,8 @@ enum State<S: StoredShard> {
 struct ActiveCoordinator<S: StoredShard> {
     coordinator: Coordinator<S>,
     waiting: ParkedRequests<S::Response>,
-}
-
-struct ParkedRequests<A> {
-    last_ticket: u64,
-    requests: BTreeMap<Ticket, (RequestId, ReplyBuilder<A>)>,
-}
-
-impl<A> ParkedRequests<A> {
-    fn park(&mut self, request: RequestId, respond: ReplyBuilder<A>) -> Ticket {
-        self.last_ticket += 1;
-        let ticket = Ticket(self.last_ticket);
-        self.requests.insert(ticket, (request, respond));
-        ticket
-    }
-
-    /// Sends a response for each result. The reply to the `current` request is returned instead of
-    /// being sent.
-    fn respond(
-        &mut self,
-        results: Vec<(Ticket, A)>,
-        current: Option<Ticket>,
-        out: &mut Vec<Output>,
-    ) -> Reply {
-        let mut current_reply = Reply::Later;
-        for (ticket, result) in results {
-            let Some((request, respond)) = self.requests.remove(&ticket) else {
-                continue;
-            };
-            let reply = respond(Ok(result));
-            if Some(ticket) == current {
-                current_reply = reply;
-            } else {
-                send_reply(request, reply, out);
-            }
-        }
-        current_reply
-    }
-}
-
-fn send_reply(request: RequestId, reply: Reply, out: &mut Vec<Output>) {
-    if !matches!(reply, Reply::Later) {
-        out.push(Output::Reply(request, reply));
-    }
+    /// The snapshot that the shard received last.
+    metadata: Arc<S::Metadata>,
 }
 
 /// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
@@ -143,6 +104,8 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
             schedule: Arc::clone(schedule),
             new_shard: Box::new(new_shard),
             partitions: Mutex::default(),
+            partitions_with_work: Mutex::default(),
+            metadata: Swap::from_pointee(S::initial_metadata(&schedule.shared)),
         }
     }
 
@@ -323,8 +286,19 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                 .map_or(Verification::NotRequested, |(_, verification)| verification),
         };
         let requester = current.map(|(ticket, _)| ticket);
-        let results = call(&mut active.coordinator, cx.now, &mut log);
-        cx.effects.coordinators_have_work |= active.coordinator.shard().has_work();
+        let mut results = Vec::new();
+        let latest = self.metadata.load();
+        if !Arc::ptr_eq(&active.metadata, &latest) {
+            let previous = std::mem::replace(&mut active.metadata, Arc::clone(&latest));
+            results = active.coordinator.execute(cx.now, &mut log, |shard, _| {
+                shard.set_metadata(&previous, &latest);
+            });
+        }
+        results.extend(call(&mut active.coordinator, cx.now, &mut log));
+        if active.coordinator.shard().has_work() {
+            locked(&self.partitions_with_work).insert(led.partition.name.partition);
+            cx.effects.coordinators_have_work = true;
+        }
         let reply = active.waiting.respond(results, requester, cx.out);
         let deadline = active.coordinator.next_deadline();
         self.schedule.wake_at(deadline, cx.out);
@@ -337,14 +311,24 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
         cx: &mut Context<'_>,
         mut act: impl FnMut(Leadership, &mut S),
     ) {
-        for led in self.coordinators() {
-            if let State::Active(active) = &mut *locked(&led.state)
+        let indexes = std::mem::take(&mut *locked(&self.partitions_with_work));
+        for index in indexes {
+            let led = locked(&self.partitions).get(&index).cloned();
+            if let Some(led) = led
+                && let State::Active(active) = &mut *locked(&led.state)
                 && active.coordinator.shard().has_work()
             {
                 let leadership = led.leadership();
                 self.run_internal(cx, &led, active, |shard, _| act(leadership, shard));
             }
         }
+    }
+
+    /// Returns whether the leader epoch of `leadership` is still current.
+    pub(crate) fn has_leadership(&self, leadership: Leadership) -> bool {
+        let all = locked(&self.partitions);
+        let led = all.get(&leadership.partition);
+        led.is_some_and(|led| led.leadership() == leadership)
     }
 
     /// Runs `act` on the coordinator for `leadership`, unless that leader epoch has ended.
@@ -426,18 +410,14 @@ impl<S: StoredShard> CoordinatorRuntime<S> {
                     "loaded the {} of a partition", S::CONTENT_DESCRIPTION
                 );
                 let commit_timeout = S::storage_config(&shared.config).commit_timeout;
+                let (mut shard, metadata) = (loading.into_shard(), self.metadata.load_full());
+                shard.set_metadata(&metadata, &metadata);
                 let mut active = ActiveCoordinator {
-                    coordinator: Coordinator::new(loading.into_shard(), commit_timeout),
-                    waiting: ParkedRequests {
-                        last_ticket: 0,
-                        requests: BTreeMap::new(),
-                    },
+                    coordinator: Coordinator::new(shard, commit_timeout),
+                    waiting: ParkedRequests::new(),
+                    metadata,
                 };
-                let image = shared.image.load_full();
-                self.run_internal(cx, led, &mut active, |shard, step| {
-                    shard.set_features(&image);
-                    shard.on_loaded(step);
-                });
+                self.run_internal(cx, led, &mut active, S::on_loaded);
                 *state = State::Active(active);
                 drop(state);
                 self.log_if_all_loaded();
@@ -476,10 +456,14 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
     fn apply(
         &self,
         cx: &mut Context<'_>,
-        image: &Image,
+        image: &Arc<Image>,
         delta: &Delta,
         partitions: &PartitionTable,
     ) {
+        if !delta.is_empty() {
+            let next = S::next_metadata(&self.metadata.load(), &self.schedule.shared, image, delta);
+            self.metadata.store(Arc::new(next));
+        }
         let topic = image.topic(S::TOPIC);
         let mut removed = delta.removed_topics.values();
         let is_removed = removed.any(|removal| removal.last_state.name.as_str() == S::TOPIC);
@@ -495,13 +479,6 @@ impl<S: StoredShard> AnyRuntime for CoordinatorRuntime<S> {
                 }
             }
             self.update_leaderships(cx, led);
-        }
-        if !delta.features.is_empty() {
-            for led in self.coordinators() {
-                if let State::Active(active) = &mut *locked(&led.state) {
-                    self.run_internal(cx, &led, active, |shard, _| shard.set_features(image));
-                }
-            }
         }
         let removed = delta.removed_topics.values();
         let removed = removed.filter(|removal| removal.cause == RemovalCause::ByRecord);
@@ -585,14 +562,13 @@ impl<S: StoredShard> PartitionCoordinator<S> {
         let State::Active(ActiveCoordinator {
             coordinator,
             mut waiting,
+            ..
         }) = state
         else {
             return;
         };
         waiting.respond(coordinator.resign(cx.now), None, cx.out);
-        for (request, respond) in waiting.requests.into_values() {
-            send_reply(request, respond(Err(Unavailable::NotCoordinator)), cx.out);
-        }
+        waiting.fail_all(Unavailable::NotCoordinator, cx.out);
     }
 }
 

@@ -19,8 +19,8 @@ use crate::api::request::{Body, Request};
 use crate::broker::Broker;
 use crate::discovery::{describe_cluster, describe_topic_partitions, find_coordinator, metadata};
 use crate::groups::{
-    delete_groups, describe_groups, heartbeat, join_group, leave_group, list_groups, offset_commit,
-    offset_delete, offset_fetch, sync_group,
+    consumer_group_describe, consumer_group_heartbeat, delete_groups, describe_groups, heartbeat,
+    join_group, leave_group, list_groups, offset_commit, offset_delete, offset_fetch, sync_group,
 };
 use crate::lag;
 use crate::records::fetch::FetchHandler;
@@ -216,7 +216,16 @@ pub(crate) const APIS: &[Api] = &[
         [shared, txn_coordinator]
     ),
     api!(ListTransactions, here list_transactions::list_transactions, [shared, txn_coordinator]),
-    api!(ConsumerGroupHeartbeat, here not_supported::consumer_group_heartbeat),
+    api!(
+        ConsumerGroupHeartbeat,
+        here consumer_group_heartbeat::consumer_group_heartbeat,
+        [shared, group_coordinator]
+    ),
+    api!(
+        ConsumerGroupDescribe,
+        here consumer_group_describe::consumer_group_describe,
+        [shared, group_coordinator]
+    ),
     api!(ListConfigResources, here describe_configs::list_config_resources, [shared]),
     api!(
         DescribeTopicPartitions,

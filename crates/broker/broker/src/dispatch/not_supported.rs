@@ -3,9 +3,6 @@
 
 use environment::Reply;
 use protocol::ErrorCode;
-use protocol::messages::consumer_group_heartbeat::{
-    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
-};
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
 use protocol::messages::share_group_heartbeat::{
@@ -32,12 +29,6 @@ macro_rules! reject_group_type {
     };
 }
 
-reject_group_type!(
-    consumer_group_heartbeat,
-    ConsumerGroupHeartbeatRequest,
-    ConsumerGroupHeartbeatResponse,
-    "this cluster does not support group.protocol=consumer: set group.protocol=classic"
-);
 reject_group_type!(
     share_group_heartbeat,
     ShareGroupHeartbeatRequest,

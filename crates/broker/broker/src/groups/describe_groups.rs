@@ -1,4 +1,4 @@
-//! Handles DescribeGroups.
+//! Handles DescribeGroups, which describes only classic groups.
 
 use codec::Text;
 use environment::Reply;
@@ -10,7 +10,7 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 
 use super::GroupCoordinator;
-use super::convert::instance_text;
+use super::convert::{error_message, instance_text};
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
@@ -60,7 +60,7 @@ fn describe_group(
     let group =
         match group_coordinator.read(group_id, |groups| groups.describe(&(&**group_id).into())) {
             Ok(Some(group)) => group,
-            Ok(None) => return not_found_response(version, group_id),
+            Ok(None) => return not_found_response(group_coordinator, version, group_id),
             Err(error) => {
                 let error_code = error.error_code().code();
                 return DescribedGroup {
@@ -91,7 +91,11 @@ fn describe_group(
     }
 }
 
-fn not_found_response(version: i16, group_id: &Text) -> DescribedGroup {
+fn not_found_response(
+    group_coordinator: &GroupCoordinator,
+    version: i16,
+    group_id: &Text,
+) -> DescribedGroup {
     let described = DescribedGroup {
         group_id: group_id.clone(),
         group_state: Text::from("Dead"),
@@ -100,9 +104,18 @@ fn not_found_response(version: i16, group_id: &Text) -> DescribedGroup {
     if version < NOT_FOUND_VERSION {
         return described;
     }
+    let is_consumer_group = group_coordinator.read(group_id, |groups| {
+        groups
+            .describe_consumer_group(&(&**group_id).into())
+            .is_ok()
+    });
+    let reason = match is_consumer_group {
+        Ok(true) => "is not a classic group",
+        _ => "not found",
+    };
     DescribedGroup {
         error_code: ErrorCode::GroupIdNotFound.code(),
-        error_message: Some(Text::from(format!("Group {group_id} not found."))),
+        error_message: error_message(format_args!("Group {group_id} {reason}.")),
         ..described
     }
 }

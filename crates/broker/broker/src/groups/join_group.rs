@@ -1,7 +1,5 @@
 //! Handles JoinGroup, with which a member joins a group or rejoins it during a rebalance.
 
-use std::sync::Arc;
-
 use codec::Text;
 use environment::Reply;
 use group_core::{GroupResponse, Join, JoinProtocol, JoinSuccess};
@@ -13,7 +11,9 @@ use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 
 use super::GroupCoordinator;
-use super::convert::{copy_bytes, instance_text, release_buffer, shared_str, to_instance_id};
+use super::convert::{
+    client_host, client_id, copy_bytes, instance_text, release_buffer, shared_str, to_instance_id,
+};
 use crate::api::access::{Operation, Resource};
 use crate::api::error_map;
 use crate::api::request::Request;
@@ -48,12 +48,8 @@ pub(crate) fn join_group(
         group: (&*body.group_id).into(),
         member: (&*body.member_id).into(),
         instance_id: to_instance_id(body.group_instance_id.as_ref()),
-        client_id: request
-            .client_id
-            .as_ref()
-            .map_or_else(|| Arc::from(""), shared_str),
-        // Matches the format of Java's `InetAddress.toString`.
-        client_host: format!("/{}", request.from.host).into(),
+        client_id: client_id(request),
+        client_host: client_host(request),
         session_timeout_ms: body.session_timeout_ms,
         rebalance_timeout_ms: if has_rebalance_timeout {
             body.rebalance_timeout_ms

@@ -11,9 +11,6 @@ use super::GroupCoordinator;
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
 
-/// The only supported group type.
-const CLASSIC_GROUP_TYPE: &str = "classic";
-
 pub(crate) fn list_groups(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
@@ -38,14 +35,14 @@ pub(crate) fn list_groups(
         let groups = groups.list();
         let matching = groups.filter(|group| {
             matches_filter(&body.states_filter, group.state.name())
-                && matches_filter(&body.types_filter, CLASSIC_GROUP_TYPE)
+                && matches_filter(&body.types_filter, group.state.group_type())
                 && may_describe(group.group.as_str())
         });
         listed.extend(matching.map(|group| ListedGroup {
             group_id: Text::from(group.group.as_str()),
             protocol_type: Text::from(&*group.protocol_type),
             group_state: Text::from(group.state.name()),
-            group_type: Text::from(CLASSIC_GROUP_TYPE),
+            group_type: Text::from(group.state.group_type()),
         }));
     });
     let response = match result {

@@ -1,17 +1,23 @@
 //! Consumer groups: the handlers of the group and offset APIs, and the records of
 //! `__consumer_offsets`. The group state machine is in `group-core`.
 
+mod cluster_snapshot;
+pub(crate) mod consumer_group_describe;
+pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod convert;
 pub(crate) mod delete_groups;
 mod deletion_audit;
 pub(crate) mod describe_groups;
 pub(crate) mod heartbeat;
+pub(crate) mod jobs;
 pub(crate) mod join_group;
 pub(crate) mod leave_group;
 pub(crate) mod list_groups;
 pub(crate) mod offset_commit;
 pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
+mod pattern;
+mod regex_resolution;
 pub(crate) mod storage;
 pub(crate) mod sync_group;
 

@@ -25,6 +25,8 @@ use crate::coordinator::Unavailable;
 /// First version that returns GROUP_ID_NOT_FOUND instead of ILLEGAL_GENERATION for an unknown
 /// group.
 const NOT_FOUND_VERSION: i16 = 9;
+/// First version that members of a consumer group may use.
+const MEMBER_EPOCH_VERSION: i16 = 9;
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 10;
 
@@ -84,6 +86,7 @@ pub(crate) fn offset_commit(
         member: (&*body.member_id).into(),
         instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
+        supports_member_epoch: version >= MEMBER_EPOCH_VERSION,
         retention_ms: (body.retention_time_ms >= 0).then_some(body.retention_time_ms),
         offsets,
     };

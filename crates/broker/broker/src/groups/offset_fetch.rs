@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use codec::Text;
 use environment::Reply;
-use group_core::{FetchOffsets, FetchedOffset, FetchedTopic, GroupResponse, TopicToFetch};
+use group_core::{
+    FetchOffsets, FetchedOffset, FetchedTopic, GroupEpoch, GroupResponse, MemberId, TopicToFetch,
+};
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::offset_fetch::{
@@ -105,6 +107,8 @@ fn fetch_group(
     let (requester, config) = (request.requester.clone(), shared.config.clone());
     let fetch = FetchOffsets {
         group: (&*group_request.group_id).into(),
+        member: group_request.member_id.as_deref().map(MemberId::new),
+        member_epoch: GroupEpoch(group_request.member_epoch),
         topics,
         require_stable,
     };

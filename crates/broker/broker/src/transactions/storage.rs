@@ -5,14 +5,15 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Reader, Text};
-use metadata::Image;
 use metadata::internal_topics::TRANSACTION_STATE;
+use metadata::{Delta, Image};
 use protocol::Message;
 use protocol::records::transaction::transaction_log::{
     PartitionsSchema, TransactionLogKey, TransactionLogValue,
 };
 use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
 use records::Compression;
+use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
 use transaction_core::{
     Producer, ProducerIds, State, Transaction, TransactionRecord, TransactionSettings,
@@ -39,6 +40,8 @@ pub(crate) fn new(config: &BrokerConfig, ids: Box<dyn ProducerIds>) -> Transacti
 impl StoredShard for Transactions {
     const TOPIC: &'static str = TRANSACTION_STATE;
     const CONTENT_DESCRIPTION: &'static str = "transactions";
+
+    type Metadata = TransactionVersion;
 
     fn storage_config(config: &BrokerConfig) -> StorageConfig {
         StorageConfig {
@@ -77,9 +80,21 @@ impl StoredShard for Transactions {
         }))
     }
 
-    fn set_features(&mut self, image: &Image) {
-        let version = image.transaction_version().unwrap_or_default();
-        self.set_version(TransactionVersion(version));
+    fn initial_metadata(_: &Shared) -> TransactionVersion {
+        TransactionVersion(0)
+    }
+
+    fn next_metadata(
+        _: &TransactionVersion,
+        _: &Shared,
+        image: &Arc<Image>,
+        _: &Delta,
+    ) -> TransactionVersion {
+        TransactionVersion(image.transaction_version().unwrap_or_default())
+    }
+
+    fn set_metadata(&mut self, _: &TransactionVersion, current: &Arc<TransactionVersion>) {
+        self.set_version(**current);
     }
 
     fn has_work(&self) -> bool {

@@ -34,6 +34,9 @@ use crate::groups::offset_commit::offset_to_commit;
 
 /// First version that identifies topics by ID.
 const TOPIC_ID_VERSION: i16 = 6;
+/// First version that returns GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH instead of
+/// ILLEGAL_GENERATION.
+const GROUP_ERRORS_VERSION: i16 = 6;
 /// First version in which the group coordinator adds the offsets partition to the transaction.
 const IMPLICIT_ADD_VERSION: i16 = 5;
 /// First version that supports `TRANSACTION_ABORTABLE`.
@@ -67,6 +70,7 @@ pub(crate) fn txn_offset_commit(
         member: (&*body.member_id).into(),
         instance_id: to_instance_id(body.group_instance_id.as_ref()),
         generation: Generation(body.generation_id_or_member_epoch),
+        supports_member_epoch: true,
         retention_ms: None,
         offsets,
     };
@@ -255,6 +259,11 @@ fn error_for_version(error: ErrorCode, version: i16) -> ErrorCode {
     match error {
         ErrorCode::CoordinatorLoadInProgress if version < LOADING_ERROR_VERSION => {
             ErrorCode::CoordinatorNotAvailable
+        }
+        ErrorCode::GroupIdNotFound | ErrorCode::StaleMemberEpoch
+            if version < GROUP_ERRORS_VERSION =>
+        {
+            ErrorCode::IllegalGeneration
         }
         other => other,
     }

@@ -520,6 +520,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | OffsetFetch
         | OffsetForLeaderEpoch
         | DescribeGroups
+        | ConsumerGroupDescribe
         | ListGroups
         | DescribeAcls
         | DescribeConfigs

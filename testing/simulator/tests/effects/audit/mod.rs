@@ -203,8 +203,10 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         CreatePartitions => topics("ALTER"),
         DescribeConfigs => topics("DESCRIBE_CONFIGS"),
         AlterConfigs | IncrementalAlterConfigs => topics("ALTER_CONFIGS"),
-        OffsetCommit | JoinGroup | Heartbeat | LeaveGroup | SyncGroup => group("READ"),
-        OffsetFetch | FindCoordinator | DescribeGroups => group("DESCRIBE"),
+        OffsetCommit | JoinGroup | Heartbeat | LeaveGroup | SyncGroup | ConsumerGroupHeartbeat => {
+            group("READ")
+        }
+        OffsetFetch | FindCoordinator | DescribeGroups | ConsumerGroupDescribe => group("DESCRIBE"),
         DeleteGroups | OffsetDelete => group("DELETE"),
         AddPartitionsToTxn => [transaction("WRITE"), cluster("CLUSTER_ACTION")].concat(),
         AddOffsetsToTxn | EndTxn | TxnOffsetCommit => transaction("WRITE"),
@@ -238,7 +240,6 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | RenewDelegationToken
         | ExpireDelegationToken
         | DescribeDelegationToken
-        | ConsumerGroupHeartbeat
         | ShareGroupHeartbeat
         | StreamsGroupHeartbeat => Vec::new(),
         _ => panic!("{api} is served but missing from the table of denials"),

@@ -1,0 +1,80 @@
+//! The format of committed offsets: record types 0 and 1.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use codec::{DecodeError, EncodeError, Reader, Text};
+use group_core::{CommittedOffset, GroupId, GroupRecord};
+use protocol::Message;
+use protocol::records::group::offset_commit::{OffsetCommitKey, OffsetCommitValue};
+use protocol::records::{decode_value, encode_key, encode_value};
+use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
+
+use super::EncodedRecord;
+
+/// Version in which committed offsets are written.
+const OFFSET_COMMIT_VERSION: i16 = 4;
+/// Version for offsets with an explicit expiry timestamp. Later versions do not have that field.
+const OFFSET_COMMIT_EXPIRING_VERSION: i16 = 1;
+
+pub(super) fn encode(
+    group: &GroupId,
+    topic: &TopicName,
+    partition: PartitionIndex,
+    value: Option<&CommittedOffset>,
+) -> Result<EncodedRecord, EncodeError> {
+    let key = OffsetCommitKey {
+        group: Text::from(group.as_str()),
+        topic: Text::from(topic.as_str()),
+        partition: partition.0,
+    };
+    Ok((encode_key(&key)?, value.map(encode_offset).transpose()?))
+}
+
+/// Decodes either record type. They have the same key format, and the value has its own version.
+pub(super) fn decode(key: &mut Reader, value: Option<Bytes>) -> Result<GroupRecord, DecodeError> {
+    let key = OffsetCommitKey::decode(key, 0)?;
+    let value = value.map(decode_value::<OffsetCommitValue>).transpose()?;
+    Ok(GroupRecord::Offset {
+        group: (&*key.group).into(),
+        topic: TopicName::trusted(&key.topic),
+        partition: PartitionIndex(key.partition),
+        value: value.map(committed_offset),
+    })
+}
+
+fn encode_offset(offset: &CommittedOffset) -> Result<Bytes, EncodeError> {
+    let expires = offset.expire_timestamp.is_some();
+    let mut value = OffsetCommitValue {
+        offset: offset.offset.0,
+        metadata: Text::from(&*offset.metadata),
+        commit_timestamp: offset.commit_timestamp.0,
+        ..OffsetCommitValue::default()
+    };
+    if let Some(expiry) = offset.expire_timestamp {
+        value.expire_timestamp = expiry.0;
+    } else {
+        value.leader_epoch = offset.leader_epoch.0;
+        value.topic_id = offset.topic_id;
+    }
+    encode_value(
+        &value,
+        if expires {
+            OFFSET_COMMIT_EXPIRING_VERSION
+        } else {
+            OFFSET_COMMIT_VERSION
+        },
+    )
+}
+
+fn committed_offset(value: OffsetCommitValue) -> CommittedOffset {
+    CommittedOffset {
+        offset: Offset(value.offset),
+        leader_epoch: LeaderEpoch(value.leader_epoch),
+        metadata: Arc::from(&*value.metadata),
+        commit_timestamp: Timestamp(value.commit_timestamp),
+        expire_timestamp: (value.expire_timestamp >= 0)
+            .then_some(Timestamp(value.expire_timestamp)),
+        topic_id: value.topic_id,
+    }
+}
