@@ -222,8 +222,8 @@ impl Groups {
         classic.chain(self.consumer.list())
     }
 
-    /// Returns the classic group that read-only requests see. A group changes its type for them when
-    /// the conversion is committed.
+    /// Returns the classic group that read-only requests see. A group changes its type for them
+    /// when the conversion is committed.
     pub(crate) fn visible_classic_group(&self, id: &GroupId) -> Option<&Group> {
         let replaced = self.replaced_groups.get(id).and_then(VecDeque::front);
         let group = replaced.or_else(|| self.groups.get(id))?;

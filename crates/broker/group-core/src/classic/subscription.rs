@@ -1,6 +1,6 @@
 //! The consumer protocol: the subscriptions and assignments that classic consumers exchange through
-//! JoinGroup and SyncGroup. Each version only adds fields at the end, so the known fields of a newer
-//! version can still be read.
+//! JoinGroup and SyncGroup. Each version only adds fields at the end, so the known fields of a
+//! newer version can still be read.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -13,7 +13,8 @@ use crate::{
     JobResult, MemberId, ResolvedRegex, TargetMetadata,
 };
 
-/// The computation of a target assignment that is too expensive to run under the coordinator's lock.
+/// The computation of a target assignment that is too expensive to run under the coordinator's
+/// lock.
 #[derive(Debug)]
 pub struct AssignmentJob {
     pub(super) group: GroupId,

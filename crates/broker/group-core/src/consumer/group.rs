@@ -29,8 +29,8 @@ pub(crate) struct ConsumerGroup {
     pub(super) is_metadata_current: bool,
     pub(super) assignment_job: Option<PendingJob>,
     pub(super) regex_job: Option<PendingJob>,
-    /// Delays new jobs after the log has rejected a batch, because it will probably reject their
-    /// results too.
+    /// Delays new jobs after the log has rejected the result of one, because it will probably
+    /// reject theirs too.
     pub(super) jobs_paused_until: Instant,
     /// Whether the log has rejected a downgrade, usually because the batch was too large.
     pub(super) was_downgrade_rejected: bool,

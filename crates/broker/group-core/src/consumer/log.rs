@@ -11,7 +11,7 @@ use types::{Instant, TopicName};
 use super::ConsumerGroups;
 use crate::{ClusterView, ConsumerRecord, GroupId, GroupRecord, Groups, MemberId};
 
-/// Time for which a group starts no jobs after the log has rejected one of its batches.
+/// Time for which a group starts no jobs after the log has rejected the result of one.
 const JOB_PAUSE_AFTER_REJECTION: Duration = Duration::from_secs(10);
 
 impl ConsumerGroups {
@@ -38,8 +38,8 @@ impl ConsumerGroups {
     }
 
     /// Returns the tombstones of a superseded consumer group, which would come back once the
-    /// classic group's record is gone. They must follow that record's tombstone, because Kafka fails
-    /// to load a log in which they apply to a classic group.
+    /// classic group's record is gone. They must follow that record's tombstone, because Kafka
+    /// fails to load a log in which they apply to a classic group.
     pub(crate) fn missing_tombstones(&self, id: &GroupId) -> impl Iterator<Item = GroupRecord> {
         let tombstones = self.missing_tombstones.get(id).into_iter().flatten();
         tombstones.map(|tombstone| GroupRecord::Consumer {
@@ -59,19 +59,6 @@ impl ConsumerGroups {
     pub(crate) fn on_committed(&mut self, id: &GroupId, record: &ConsumerRecord) {
         if let Some(group) = self.groups.get_mut(id) {
             group.on_committed(record);
-        }
-        self.remove_if_unused(id);
-    }
-
-    /// Undoes a group's unwritten records after an append has failed.
-    fn on_append_failed(&mut self, id: &GroupId, failure: WriteFailure, now: Instant) {
-        let Some(group) = self.groups.get_mut(id) else {
-            return;
-        };
-        group.undo_unwritten(0);
-        self.jobs.cancel_queued(id, group);
-        if failure == WriteFailure::Rejected {
-            group.jobs_paused_until = now + JOB_PAUSE_AFTER_REJECTION;
         }
         self.remove_if_unused(id);
     }
@@ -112,7 +99,8 @@ impl Groups {
         self.consumer.regex_version_min = self.cluster.version();
     }
 
-    /// Starts the timers of all loaded members. No epoch changes, so a failover causes no rebalance.
+    /// Starts the timers of all loaded members. No epoch changes, so a failover causes no
+    /// rebalance.
     pub(crate) fn resume_consumer_groups(&mut self, step: &mut Step<'_, Self>) {
         // Topics may have been added while the partition had no coordinator.
         self.invalidate_regexes();
@@ -143,15 +131,31 @@ impl Groups {
             GroupRecord::Consumer { group, .. } => Some(group),
             GroupRecord::Offset { .. } | GroupRecord::Group { .. } => None,
         });
+        let is_rejected = failure == WriteFailure::Rejected;
         for id in ids.collect::<BTreeSet<&GroupId>>() {
-            self.consumer.on_append_failed(id, failure, now);
-            // If the consumer group is back, the classic group that was to replace it must go.
-            let restored = self.consumer.groups.get_mut(id);
-            if let Some(group) = restored.filter(|group| group.exists())
-                && self.groups.remove(id).is_some()
-            {
-                group.was_downgrade_rejected = failure == WriteFailure::Rejected;
+            let Some(group) = self.consumer.groups.get_mut(id) else {
+                continue;
+            };
+            group.undo_unwritten(0);
+            self.consumer.jobs.cancel_queued(id, group);
+            if is_rejected && records.first().is_some_and(is_job_result) {
+                group.jobs_paused_until = now + JOB_PAUSE_AFTER_REJECTION;
             }
+            // If the consumer group is back, the classic group that was to replace it must go.
+            if group.exists() && self.groups.remove(id).is_some() {
+                group.was_downgrade_rejected = is_rejected && group.has_members();
+            }
+            self.consumer.remove_if_unused(id);
         }
     }
+}
+
+fn is_job_result(record: &GroupRecord) -> bool {
+    matches!(
+        record,
+        GroupRecord::Consumer {
+            record: ConsumerRecord::Target(_, Some(_)) | ConsumerRecord::Regex(_, Some(_)),
+            ..
+        }
+    )
 }

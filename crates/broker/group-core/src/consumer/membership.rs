@@ -1,4 +1,5 @@
-//! Adds, updates, replaces and removes the members of a consumer group, whichever protocol they use.
+//! Adds, updates, replaces and removes the members of a consumer group, whichever protocol they
+//! use.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

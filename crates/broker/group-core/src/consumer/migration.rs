@@ -1,7 +1,8 @@
 //! Conversions between classic groups and consumer groups.
 //!
-//! A conversion is one batch with the tombstones of the old group and the records of the new one, so
-//! a group ID never has both types or neither. If the batch is rejected, the old group is restored.
+//! A conversion is one batch with the tombstones of the old group and the records of the new one,
+//! so a group ID never has both types or neither. If the batch is rejected, the old group is
+//! restored.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -68,9 +69,8 @@ impl Groups {
                 group.write(tombstone);
             }
             if let Some((generation, state)) = classic.filter(|_| !members.is_empty()) {
-                group.write_upgraded_members(members, GroupEpoch(generation.0));
-                if state != GroupState::Stable {
-                    // The interrupted rebalance may have left partitions without an owner.
+                group.write_upgraded_members(members, generation);
+                if state != GroupState::Stable || group.has_unassigned_partitions() {
                     group.bump_epoch(RebalanceCause::MemberJoined, None);
                 }
             }
@@ -225,10 +225,10 @@ fn upgrade_assignments(members: &[UpgradedMember], epoch: GroupEpoch) -> Vec<Cur
 
 impl ConsumerStep<'_> {
     /// Writes the members of a classic group, whose generation becomes the group epoch.
-    fn write_upgraded_members(&mut self, members: Vec<UpgradedMember>, epoch: GroupEpoch) {
+    fn write_upgraded_members(&mut self, members: Vec<UpgradedMember>, generation: Generation) {
+        // A group in its first rebalance has generation zero, which as a member epoch means "join".
+        let epoch = GroupEpoch(generation.0).max(GroupEpoch::INITIAL);
         let assignments = upgrade_assignments(&members, epoch);
-        let is_revoking = |current: &CurrentAssignment| current.state != MemberState::Stable;
-        let has_unassigned_partitions = assignments.iter().any(is_revoking);
         for (member, current) in members.into_iter().zip(assignments) {
             let id = member.id;
             let target = current.assigned_partitions();
@@ -246,9 +246,23 @@ impl ConsumerStep<'_> {
             epoch,
             timestamp: Timestamp(0),
         })));
-        if has_unassigned_partitions {
-            self.bump_epoch(RebalanceCause::MemberJoined, None);
-        }
+    }
+
+    /// Returns whether the classic leader has left out subscribed partitions, because they are new
+    /// or their owner has yet to revoke them.
+    fn has_unassigned_partitions(&self) -> bool {
+        let assigned: usize = self
+            .group
+            .latest
+            .targets
+            .values()
+            .map(Assignment::len)
+            .sum();
+        let topics = self.group.index.topics.keys();
+        assigned
+            < topics
+                .map(|topic| self.cluster.partition_count(topic))
+                .sum()
     }
 
     /// Returns whether the members other than `leaving` may form a classic group.
@@ -303,8 +317,8 @@ impl ConsumerStep<'_> {
         true
     }
 
-    /// Returns `None` if the members have no protocol in common. Each member's assignment is what it
-    /// owns rather than its target, because other members may still own parts of the target.
+    /// Returns `None` if the members have no protocol in common. Each member's assignment is what
+    /// it owns rather than its target, because other members may still own parts of the target.
     fn build_classic_group(&self, leaving: &BTreeMap<MemberId, RebalanceCause>) -> Option<Group> {
         let latest = &self.group.latest;
         let mut members = Vec::new();

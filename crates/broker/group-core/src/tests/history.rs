@@ -12,29 +12,9 @@ use std::collections::BTreeMap;
 use coordinator_core::{Ticket, WriteFailure};
 use types::Uuid;
 
+use super::random::Random;
 use super::simulation::*;
 use crate::*;
-
-/// A SplitMix64 pseudo-random number generator.
-struct Random(u64);
-
-impl Random {
-    fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut z = self.0;
-        z = (z ^ (z >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        z = (z ^ (z >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        z ^ (z >> 31)
-    }
-
-    fn below(&mut self, limit: u64) -> u64 {
-        self.next() % limit
-    }
-
-    fn one_in(&mut self, chance: u64) -> bool {
-        self.below(chance) == 0
-    }
-}
 
 #[derive(Clone, Debug)]
 enum ClientState {

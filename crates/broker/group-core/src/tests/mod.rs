@@ -1,7 +1,10 @@
 //! Scenario tests and seeded random tests of the group coordinator.
 
+mod cluster;
+mod consumer;
 mod history;
 mod membership;
 mod offsets;
+mod random;
 mod simulation;
 mod transactions;

@@ -14,6 +14,7 @@ use types::{
     TopicName, Uuid,
 };
 
+use super::cluster::TestCluster;
 use crate::*;
 
 pub(super) const GROUP: &str = "readers";
@@ -35,6 +36,12 @@ pub(super) struct MemoryLog {
     transactions: BTreeMap<usize, TransactionalEntry>,
     /// If set, every append fails with this error.
     pub(super) append_error: Option<WriteFailure>,
+    /// If set, the number of appends that succeed before the log becomes unavailable.
+    pub(super) appends_left: Option<usize>,
+    /// If set, batches with a larger estimated size are rejected.
+    pub(super) batch_bytes_max: Option<usize>,
+    /// The index in `records` that follows each batch.
+    pub(super) batch_ends: Vec<usize>,
 }
 
 impl Log<Groups> for MemoryLog {
@@ -42,7 +49,15 @@ impl Log<Groups> for MemoryLog {
         if let Some(failure) = self.append_error {
             return Err(failure);
         }
+        let bytes: usize = records.iter().map(GroupRecord::size_estimate).sum();
+        if self.batch_bytes_max.is_some_and(|limit| bytes > limit) {
+            return Err(WriteFailure::Rejected);
+        }
+        if let Some(left) = &mut self.appends_left {
+            *left = left.checked_sub(1).ok_or(WriteFailure::NotAvailable)?;
+        }
         self.records.extend_from_slice(records);
+        self.batch_ends.push(self.records.len());
         Ok(self.last_append())
     }
 
@@ -89,6 +104,7 @@ fn offset(records: usize) -> Offset {
 pub(super) struct Simulation {
     pub(super) coordinator: Coordinator<Groups>,
     pub(super) settings: GroupSettings,
+    pub(super) cluster: TestCluster,
     pub(super) now: Now,
     pub(super) log: MemoryLog,
     /// Number of committed records.
@@ -110,6 +126,7 @@ impl Simulation {
         let mut simulation = Self {
             coordinator: Coordinator::new(Groups::new(settings.clone()), COMMIT_TIMEOUT),
             settings,
+            cluster: TestCluster::default(),
             now: Now {
                 instant: Instant(1_000_000_000),
                 wall: Timestamp(1_700_000_000_000),
@@ -121,7 +138,7 @@ impl Simulation {
             generations: Vec::new(),
             next_ticket: 0,
         };
-        simulation.run(Groups::on_loaded);
+        simulation.restart();
         simulation
     }
 
@@ -190,7 +207,7 @@ impl Simulation {
         self.advance(Duration::from_secs(seconds));
     }
 
-    fn new_ticket(&mut self) -> Ticket {
+    pub(super) fn new_ticket(&mut self) -> Ticket {
         self.next_ticket += 1;
         Ticket(self.next_ticket)
     }
@@ -207,7 +224,11 @@ impl Simulation {
     /// Reloads the shard from the committed part of the log, as a new leader would.
     pub(super) fn restart(&mut self) {
         self.log.records.truncate(self.high_watermark);
+        self.log
+            .batch_ends
+            .retain(|end| *end <= self.high_watermark);
         let mut groups = Groups::new(self.settings.clone());
+        groups.update_cluster(Arc::new(self.cluster.clone()), &[]);
         for (index, record) in self.log.records.iter().enumerate() {
             match self.log.transactions.get(&index) {
                 None => groups.replay(record, None),
