@@ -98,3 +98,33 @@ tests:
     alert_rule_test:
       - {alertname: CertificateExpiring, eval_time: 4m}
       - {alertname: CertificateExpiring, eval_time: 5m, exp_alerts: [{exp_labels: {listener: CLIENTS}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'highwater_group_lag_seconds{group="stuck",topic="t"}', values: 0x4 400x20}
+      - {series: 'highwater_group_catch_up_seconds{group="stuck",topic="t"}', values: 0x4 Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf}
+      - {series: 'highwater_group_lag_seconds{group="draining",topic="t"}', values: 900x20}
+      - {series: 'highwater_group_catch_up_seconds{group="draining",topic="t"}', values: 600x20}
+    alert_rule_test:
+      - {alertname: ConsumerBehind, eval_time: 14m}
+      - {alertname: ConsumerBehind, eval_time: 16m, exp_alerts: [{exp_labels: {group: stuck, topic: t}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'highwater_group_retention_remaining_seconds{group="late",topic="t"}', values: 90000x4 3000x10}
+      - {series: 'highwater_group_lag_seconds{group="late",topic="t"}', values: 80000x14}
+      - {series: 'highwater_group_retention_remaining_seconds{group="current",topic="t"}', values: 3600x14}
+      - {series: 'highwater_group_lag_seconds{group="current",topic="t"}', values: 5x14}
+    alert_rule_test:
+      - {alertname: UnreadRecordsExpireSoon, eval_time: 4m}
+      - {alertname: UnreadRecordsExpireSoon, eval_time: 7m, exp_alerts: [{exp_labels: {group: late, topic: t}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'highwater_group_lost_records{group="g",topic="t"}', values: 0x4 9x10}
+    alert_rule_test:
+      - {alertname: UnreadRecordsDeleted, eval_time: 4m}
+      - {alertname: UnreadRecordsDeleted, eval_time: 5m, exp_alerts: [{exp_labels: {group: g, topic: t}}]}
+  - interval: 1m
+    input_series:
+      - {series: 'highwater_group_lag_unknown_partitions{group="g",topic="t"}', values: _x5 1x20}
+    alert_rule_test:
+      - {alertname: ConsumerLagUnknown, eval_time: 19m}
+      - {alertname: ConsumerLagUnknown, eval_time: 21m, exp_alerts: [{exp_labels: {group: g, topic: t}}]}

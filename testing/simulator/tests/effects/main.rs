@@ -11,6 +11,7 @@ mod fixture;
 mod groups;
 mod hanging_transactions;
 mod identity;
+mod lag;
 mod limits;
 mod metadata_fetches;
 mod permissions;

@@ -17,7 +17,7 @@ use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single
 use crate::test_client::single_batch_fetch;
 
 /// Sets the default user quota.
-fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
+pub(crate) fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
     let default_user = EntityData {
         entity_type: "user".into(),
         entity_name: None,

@@ -1,0 +1,160 @@
+//! Consumer lag: the queries that leaders and coordinators answer, and the metrics built on them.
+
+mod coordinator;
+mod gauges;
+mod leader;
+mod permissions;
+
+use lag_core::{OffsetQuery, PartitionStatus};
+use metrics::Exposition;
+use protocol::messages::describe_configs::{
+    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
+};
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
+use records::BatchBuilder;
+use types::{Offset, PartitionIndex, Timestamp};
+
+use crate::fixture::{Fixture, Layout, TOPIC};
+use crate::test_client::send_request;
+
+const GROUP: &str = "billing";
+const TOPIC_RESOURCE: i8 = 2;
+const GROUP_RESOURCE: i8 = 32;
+/// Long enough for a refresh of the metrics to start and finish.
+const REFRESH_MS: u64 = 17_000;
+
+/// Starts a cluster in which the first broker leads [`TOPIC`] and all brokers replicate it.
+fn start_cluster(layout: Layout, properties: &str, configs: &[(&str, &str)]) -> Fixture {
+    let (Layout::Combined(brokers) | Layout::Separate(brokers)) = layout;
+    let properties = format!(
+        "offsets.topic.num.partitions=1\noffsets.topic.replication.factor={brokers}\n{properties}"
+    );
+    let mut fixture = Fixture::start_new(layout, &properties);
+    fixture.create_topic(TOPIC, brokers.try_into().unwrap(), configs);
+    fixture.run_for_ms(1000);
+    fixture
+}
+
+/// Returns the index of the node that coordinates all groups, once it has loaded them.
+fn find_coordinator(fixture: &mut Fixture) -> usize {
+    let request = FindCoordinatorRequest {
+        key: GROUP.into(),
+        ..FindCoordinatorRequest::default()
+    };
+    for _ in 0..100 {
+        let response = fixture.send(3, &request);
+        fixture.run_for_ms(500);
+        if response.error_code == 0 {
+            return usize::try_from(response.node_id - 1).unwrap();
+        }
+    }
+    panic!("there is no coordinator");
+}
+
+fn commit(fixture: &mut Fixture, coordinator: usize, (group, topic): (&str, &str), offset: i64) {
+    let request = OffsetCommitRequest {
+        group_id: group.into(),
+        generation_id_or_member_epoch: -1,
+        retention_time_ms: -1,
+        topics: vec![OffsetCommitRequestTopic {
+            name: topic.into(),
+            partitions: vec![OffsetCommitRequestPartition {
+                committed_offset: offset,
+                ..OffsetCommitRequestPartition::default()
+            }],
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    };
+    let response = send_request(&mut fixture.cluster, coordinator, 8, &request);
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+}
+
+fn now_ms(fixture: &Fixture) -> i64 {
+    fixture.cluster.simulation.wall().0
+}
+
+/// Writes a batch of `count` records to [`TOPIC`], with the current time.
+fn write_records(fixture: &mut Fixture, count: usize) {
+    let mut batch = BatchBuilder::new(Offset::ZERO);
+    for _ in 0..count {
+        batch.append(Timestamp(now_ms(fixture)), None, Some(&[b'.'; 1000]), &[]);
+    }
+    assert_eq!(fixture.produce(TOPIC, batch.build()).error_code, 0);
+}
+
+fn resource(resource_type: i8, name: &str, keys: &[&str]) -> DescribeConfigsResource {
+    DescribeConfigsResource {
+        resource_type,
+        resource_name: name.into(),
+        configuration_keys: Some(keys.iter().map(|key| (*key).into()).collect()),
+    }
+}
+
+fn describe(
+    fixture: &mut Fixture,
+    member: usize,
+    resources: Vec<DescribeConfigsResource>,
+) -> Vec<DescribeConfigsResult> {
+    let request = DescribeConfigsRequest {
+        resources,
+        ..DescribeConfigsRequest::default()
+    };
+    send_request(&mut fixture.cluster, member, 4, &request).results
+}
+
+/// Returns the items of a key whose entries form a list.
+fn describe_list<T>(
+    fixture: &mut Fixture,
+    member: usize,
+    resource: DescribeConfigsResource,
+    decode: fn(&str) -> Option<T>,
+) -> Vec<T> {
+    let result = describe(fixture, member, vec![resource]).remove(0);
+    assert_eq!(result.error_code, 0, "{result:?}");
+    let mut values = result.configs.iter().map(|it| it.value.as_deref().unwrap());
+    assert_eq!(values.next(), Some(""));
+    values.map(|value| decode(value).unwrap()).collect()
+}
+
+fn offset_key(offset: i64) -> String {
+    let (partition, offset) = (PartitionIndex(0), Offset(offset));
+    OffsetQuery { partition, offset }.encode()
+}
+
+/// Asks a node for the status of [`TOPIC`] at an offset.
+fn query_status(fixture: &mut Fixture, member: usize, offset: i64) -> Option<PartitionStatus> {
+    let topic = resource(TOPIC_RESOURCE, TOPIC, &[&offset_key(offset)]);
+    let result = describe(fixture, member, vec![topic]).remove(0);
+    assert_eq!((result.error_code, result.configs.len()), (0, 1));
+    PartitionStatus::decode(result.configs[0].value.as_deref().unwrap())
+}
+
+fn scrape(fixture: &Fixture, member: usize) -> String {
+    let mut text = Exposition::default();
+    fixture.cluster.broker(member).unwrap().expose(&mut text);
+    text.finish()
+}
+
+/// Scrapes a node, waits for the next refresh and scrapes it again.
+fn scrape_after_refresh(fixture: &mut Fixture, member: usize) -> String {
+    scrape(fixture, member);
+    fixture.run_for_ms(REFRESH_MS);
+    scrape(fixture, member)
+}
+
+/// Returns the value of `highwater_group_NAME` for [`GROUP`] and [`TOPIC`].
+fn gauge(text: &str, name: &str) -> Option<f64> {
+    let series = format!("highwater_group_{name}{{group=\"{GROUP}\",topic=\"{TOPIC}\"}} ");
+    let value = text.lines().find_map(|line| line.strip_prefix(&series));
+    value.map(|value| value.parse().unwrap())
+}
+
+#[track_caller]
+fn assert_near(actual: Option<f64>, expected: f64, tolerance: f64) {
+    let is_near = actual.is_some_and(|actual| (actual - expected).abs() <= tolerance);
+    assert!(is_near, "{actual:?} is not {expected} ± {tolerance}");
+}
