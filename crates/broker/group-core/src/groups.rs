@@ -371,7 +371,7 @@ impl Shard for Groups {
             group.restart_all_sessions();
             let is_too_large = group.group.members.len() > group.settings.members_max;
             if is_too_large || group.group.was_loaded_without_leader {
-                group.prepare_rebalance();
+                group.force_rebalance();
             }
         }
         self.resume_consumer_groups(step);

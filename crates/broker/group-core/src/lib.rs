@@ -19,6 +19,7 @@ mod consumer;
 mod groups;
 mod ids;
 mod offsets;
+mod rebalances;
 mod records;
 mod requests;
 mod responses;

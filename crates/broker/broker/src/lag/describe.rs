@@ -9,7 +9,9 @@ use std::sync::Arc;
 use codec::Text;
 use environment::Reply;
 use group_core::GroupId;
-use lag_core::{KEY_PREFIX, KEYS_PER_REQUEST_MAX, OffsetQuery, PROGRESS_KEY, THROTTLED_KEY};
+use lag_core::{
+    KEY_PREFIX, KEYS_PER_REQUEST_MAX, OffsetQuery, PROGRESS_KEY, REBALANCES_KEY, THROTTLED_KEY,
+};
 use metadata::{ConfigResourceType, Image};
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
@@ -197,9 +199,9 @@ impl<'a> Handler<'a> {
         let (group, now) = (GroupId::new(name), self.now.wall);
         let state = self.groups.read(name, |groups| {
             let progress: Vec<_> = groups.progress(&group, now).collect();
-            progress
+            (progress, groups.rebalances(&group, now))
         });
-        let progress = state.map_err(|unavailable| {
+        let (progress, rebalances) = state.map_err(|unavailable| {
             let message = "This broker does not coordinate the group, or is still loading it.";
             (unavailable.error_code(), message.into())
         })?;
@@ -209,11 +211,10 @@ impl<'a> Handler<'a> {
                 Resource::topic(partition.topic.as_str()),
             )
         });
-        Ok(list_entries(
-            keys,
-            PROGRESS_KEY,
-            visible.map(|it| it.encode()),
-        ))
+        let mut entries = list_entries(keys, PROGRESS_KEY, visible.map(|it| it.encode()));
+        let rebalances = rebalances.iter().map(|it| it.encode());
+        entries.extend(list_entries(keys, REBALANCES_KEY, rebalances));
+        Ok(entries)
     }
 
     /// Lists the throttled consumers. Those of other users need the permission to describe quotas.

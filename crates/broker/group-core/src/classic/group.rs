@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use coordinator_core::Ticket;
+use lag_core::RebalanceHistory;
 use types::{Instant, Timestamp, TopicName};
 
 use super::member::{Member, Session, distinct_protocols};
@@ -98,6 +99,7 @@ pub(crate) struct Group {
     /// Whether the group was loaded from a record without a leader, which means that nobody has
     /// computed an assignment for its members.
     pub(crate) was_loaded_without_leader: bool,
+    pub(crate) rebalances: RebalanceHistory,
     awaiting_join_count: usize,
     /// Number of members that support each protocol.
     protocol_counts: BTreeMap<Arc<str>, usize>,
@@ -124,6 +126,7 @@ impl Group {
             sync_deadline: None,
             is_durable: false,
             was_loaded_without_leader: false,
+            rebalances: RebalanceHistory::default(),
             awaiting_join_count: 0,
             protocol_counts: BTreeMap::new(),
         }

@@ -1,13 +1,17 @@
 //! JoinGroup handling for new, pending, rejoining and restarted static members.
 
 use coordinator_core::Ticket;
+use lag_core::RebalanceCause;
 use types::Instant;
 
 use super::GroupStep;
 use super::member::{Member, MemberReplacement, Session, distinct_protocols};
+use super::subscription::subscribed_topics;
 use super::timers::Timer;
 use crate::settings::milliseconds;
-use crate::{GroupError, GroupResponse, GroupState, InstanceId, Join, JoinSuccess, MemberId};
+use crate::{
+    GroupError, GroupResponse, GroupState, InstanceId, Join, JoinProtocol, JoinSuccess, MemberId,
+};
 
 impl GroupStep<'_, '_> {
     pub(crate) fn join(&mut self, ticket: Ticket, mut request: Join) {
@@ -20,7 +24,7 @@ impl GroupStep<'_, '_> {
             .has_room_for(&request.member, self.settings.members_max)
         {
             let member = std::mem::take(&mut request.member);
-            self.remove_member(&member, GroupError::UnknownMember);
+            self.remove_member(&member, RebalanceCause::Other);
             Some(GroupError::GroupFull {
                 members_max: self.settings.members_max,
             })
@@ -116,6 +120,7 @@ impl GroupStep<'_, '_> {
         self.park_join(&id, ticket);
         // A new member cannot send heartbeats yet and its client may have died, so limit the wait.
         self.extend_session(&id, self.settings.new_member_join_timeout);
+        self.record_join(&id, RebalanceCause::MemberJoined);
         self.rebalance_or_complete_join();
     }
 
@@ -137,6 +142,8 @@ impl GroupStep<'_, '_> {
                 self.send_join_response(ticket, &request.member)
             }
             GroupState::CompletingRebalance | GroupState::Stable => {
+                let cause = rejoin_cause(&member.protocols, &request.protocols);
+                self.record_join(&request.member, cause);
                 self.update_member(ticket, request)
             }
             GroupState::Empty | GroupState::Dead => {
@@ -220,10 +227,12 @@ impl GroupStep<'_, '_> {
                 }
                 self.step.append(vec![record]);
             }
-            GroupState::Stable => self.rebalance_or_complete_join(),
             // The leader may already be computing an assignment for the old member ID, so the new
-            // ID would get none.
-            GroupState::CompletingRebalance => self.prepare_rebalance(),
+            // ID would get none. A stable group needs a new assignment for its new protocol.
+            GroupState::CompletingRebalance | GroupState::Stable => {
+                self.record_join(&new, RebalanceCause::MemberRejoined);
+                self.prepare_rebalance();
+            }
             GroupState::PreparingRebalance => self.complete_join_phase_if_all_joined(),
             GroupState::Empty | GroupState::Dead => {
                 unreachable!("group {}: a static member in an empty group", self.group.id)
@@ -286,5 +295,15 @@ impl GroupStep<'_, '_> {
                 .change_static_member_id(&instance, id, &replacement.old_id);
             self.restart_session(&replacement.old_id);
         }
+    }
+}
+
+/// Compares only the topics, because the rest of a member's metadata changes with its assignment.
+fn rejoin_cause(previous: &[JoinProtocol], new: &[JoinProtocol]) -> RebalanceCause {
+    let topics = |protocols: &[JoinProtocol]| subscribed_topics(&protocols.first()?.metadata);
+    if topics(previous) == topics(new) {
+        RebalanceCause::MemberRejoined
+    } else {
+        RebalanceCause::SubscriptionChanged
     }
 }

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use lag_core::RebalanceCause;
 use types::Instant;
 
 use super::GroupStep;
@@ -103,7 +104,7 @@ impl GroupStep<'_, '_> {
         let absent = members.filter(|member| member.awaiting_join.is_none() && !member.is_static());
         let absent: Vec<MemberId> = absent.map(|member| member.id.clone()).collect();
         for member in &absent {
-            self.remove_member(member, GroupError::UnknownMember);
+            self.remove_member(member, RebalanceCause::RebalanceTimeout);
         }
         if !self.group.elect_joined_leader() && !self.group.members.is_empty() {
             // Only absent static members remain. Wait until they rejoin or their sessions expire.
@@ -183,7 +184,7 @@ impl GroupStep<'_, '_> {
             return;
         }
         for member in &unsynced {
-            self.remove_member(member, GroupError::UnknownMember);
+            self.remove_member(member, RebalanceCause::RebalanceTimeout);
         }
         self.prepare_rebalance();
     }
@@ -208,7 +209,7 @@ impl GroupStep<'_, '_> {
             // No timer is needed: completing the pending request restarts the session.
             member.session.timer_at = Instant::NEVER;
         } else {
-            self.remove_member(id, GroupError::UnknownMember);
+            self.remove_member(id, RebalanceCause::SessionExpired);
             self.on_members_removed();
         }
     }
@@ -277,8 +278,9 @@ impl GroupStep<'_, '_> {
     }
 
     /// Removes a member and fails its pending requests, so that a live client rejoins.
-    pub(crate) fn remove_member(&mut self, id: &MemberId, error: GroupError) {
-        self.fail_member(id, error);
+    pub(crate) fn remove_member(&mut self, id: &MemberId, cause: RebalanceCause) {
+        self.record_rebalance(id, cause);
+        self.fail_member(id, GroupError::UnknownMember);
         self.group.remove(id);
     }
 

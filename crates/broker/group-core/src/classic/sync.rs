@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use coordinator_core::Ticket;
+use lag_core::RebalanceCause;
 
 use super::GroupStep;
 use crate::{
@@ -111,7 +112,7 @@ impl GroupStep<'_, '_> {
     pub(super) fn on_assignment_failed(&mut self, generation: Generation, error: GroupError) {
         if self.awaits_assignment(generation) {
             self.fail_assignments(error);
-            self.prepare_rebalance();
+            self.force_rebalance();
         }
     }
 
@@ -195,7 +196,7 @@ impl GroupStep<'_, '_> {
             }
             leaving.member.clone()
         };
-        self.remove_member(&id, GroupError::UnknownMember);
+        self.remove_member(&id, RebalanceCause::MemberLeft);
         Ok(())
     }
 }

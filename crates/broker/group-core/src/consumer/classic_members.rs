@@ -8,9 +8,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use coordinator_core::{Step, Ticket};
+use lag_core::RebalanceCause;
 
 use super::membership::MemberProtocol;
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::classic::{CONSUMER_PROTOCOL_TYPE, Subscription, distinct_protocols, encode_assignment};
 use crate::{
     ClassicMetadata, ConsumerMetadata, CurrentAssignment, Generation, GroupError, GroupResponse,

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use lag_core::RebalanceHistory;
 use types::{Instant, TopicName};
 
 use super::index::{Change, GroupIndex};
@@ -34,6 +35,7 @@ pub(crate) struct ConsumerGroup {
     pub(super) jobs_paused_until: Instant,
     /// Whether the log has rejected a downgrade, usually because the batch was too large.
     pub(super) was_downgrade_rejected: bool,
+    pub(crate) rebalances: RebalanceHistory,
 }
 
 impl ConsumerGroup {

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use assignor_core::Assignment;
 use coordinator_core::{Step, Ticket};
+use lag_core::RebalanceCause;
 
 use super::membership::{MemberProtocol, SubscriptionChange};
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::{
     ConsumerHeartbeat, ConsumerHeartbeatError, ConsumerHeartbeatSuccess, ConsumerMetadata,
     ConsumerRecord, CurrentAssignment, GroupEpoch, GroupError, GroupResponse, Groups, MemberId,

@@ -4,9 +4,10 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use lag_core::RebalanceCause;
 use types::Timestamp;
 
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::{
     ConsumerMetadata, ConsumerRecord, CurrentAssignment, GroupEpoch, GroupError, InstanceId,
     MemberId, TargetMetadata,
@@ -127,7 +128,7 @@ impl ConsumerStep<'_> {
             || (has_regex_changed && is_regex_resolved)
             || previous_assignor != self.preferred_assignor()
         {
-            self.bump_epoch(cause, Some(member));
+            self.bump_epoch(cause, self.identify_member(member));
         }
         if have_topics_changed || has_regex_changed {
             SubscriptionChange::Changed
@@ -150,11 +151,12 @@ impl ConsumerStep<'_> {
     fn remove_member(&mut self, member: &MemberId, cause: RebalanceCause) {
         let metadata = self.group.latest.members.get(member);
         let regex = metadata.and_then(|metadata| metadata.regex.clone());
+        let identity = self.identify_member(member);
         self.write_member_tombstones(member);
         if let Some(regex) = &regex {
             self.delete_regex_if_unused(regex);
         }
-        self.bump_epoch(cause, Some(member));
+        self.bump_epoch(cause, identity);
         if !self.group.has_members() {
             // The target assignment of an empty group is trivial. It has no timestamp, so that the
             // next member does not have to wait for the assignment interval.

@@ -9,10 +9,11 @@ use std::sync::Arc;
 
 use assignor_core::Assignment;
 use coordinator_core::Step;
+use lag_core::RebalanceCause;
 use types::{PartitionIndex, Timestamp, TopicId};
 
 use super::heartbeat::HeartbeatResult;
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::classic::{
     CONSUMER_PROTOCOL_TYPE, ClassicAssignment, Group, Member, Subscription, encode_assignment,
 };
@@ -56,10 +57,12 @@ impl Groups {
             members = upgrade_members(classic, &self.settings, &*self.cluster)
                 .map_err(GroupError::UpgradeRejected)?;
         }
+        let rebalances = classic.map(|classic| classic.rebalances.clone());
         let classic = classic.map(|classic| (classic.generation, classic.state));
         let missing_tombstones = self.consumer.missing_tombstones.get(id).cloned();
         let response = self.try_update_consumer_group(id, step, |group| {
-            if classic.is_some() {
+            if let Some(rebalances) = rebalances {
+                group.group.rebalances = rebalances;
                 group.add_to_batch(GroupRecord::Group {
                     group: id.clone(),
                     value: None,
@@ -71,7 +74,7 @@ impl Groups {
             if let Some((generation, state)) = classic.filter(|_| !members.is_empty()) {
                 group.write_upgraded_members(members, generation);
                 if state != GroupState::Stable || group.has_unassigned_partitions() {
-                    group.bump_epoch(RebalanceCause::MemberJoined, None);
+                    group.bump_epoch(RebalanceCause::Other, None);
                 }
             }
             group.heartbeat(request)
@@ -294,9 +297,14 @@ impl ConsumerStep<'_> {
         {
             return false;
         }
-        let Some(group) = self.build_classic_group(leaving) else {
+        let Some(mut group) = self.build_classic_group(leaving) else {
             return false;
         };
+        group.rebalances = self.group.rebalances.clone();
+        for (member, cause) in leaving {
+            let member = self.identify_member(member);
+            group.rebalances.record(self.now.wall, *cause, member);
+        }
         let needs_rebalance =
             !leaving.is_empty() || self.group.latest.state() != ConsumerGroupState::Stable;
         let mut record = group.metadata_record(|member| member.assignment.clone());

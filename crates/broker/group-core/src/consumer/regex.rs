@@ -5,10 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
+use lag_core::RebalanceCause;
 use types::{Timestamp, TopicName};
 
 use super::jobs::{JobId, JobOutput};
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::{ConsumerRecord, GroupId, GroupJob, JobResult, Requester, ResolvedRegex};
 
 /// Minimum time between two resolutions of a group's expressions, as in Kafka.

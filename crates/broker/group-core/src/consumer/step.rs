@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use assignor_core::Assignor;
 use coordinator_core::{Step, Ticket};
+use lag_core::{RebalanceCause, RebalanceMember};
 use types::{Now, Timestamp};
 
 use super::ConsumerGroup;
@@ -17,19 +18,6 @@ use crate::{
     ClusterView, ConsumerRecord, EpochMetadata, GroupEpoch, GroupId, GroupRecord, GroupResponse,
     GroupSettings, Groups, MemberId,
 };
-
-/// The reason for a new group epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum RebalanceCause {
-    MemberJoined,
-    MemberLeft,
-    SessionExpired,
-    RebalanceTimeout,
-    /// A member has changed its topics, its regular expression or its assignor.
-    SubscriptionChanged,
-    /// A subscribed topic has changed, or a regular expression matches different topics.
-    MetadataChanged,
-}
 
 /// Mutable access to one consumer group and the shared state that an operation on it needs.
 pub(super) struct ConsumerStep<'a> {
@@ -150,10 +138,21 @@ impl ConsumerStep<'_> {
 
     /// Increments the group epoch, which makes the target assignment outdated. Every rebalance
     /// starts here.
-    pub(super) fn bump_epoch(&mut self, _cause: RebalanceCause, _member: Option<&MemberId>) {
+    pub(super) fn bump_epoch(&mut self, cause: RebalanceCause, member: Option<RebalanceMember>) {
+        self.group.rebalances.record(self.now.wall, cause, member);
         let latest = &self.group.latest;
         let previous = latest.group_epoch().max(latest.assignment_epoch());
         self.write_epoch(GroupEpoch(previous.0.saturating_add(1)));
+    }
+
+    /// Returns a current member's entry for the rebalance history.
+    pub(super) fn identify_member(&self, id: &MemberId) -> Option<RebalanceMember> {
+        let member = self.group.latest.members.get(id)?;
+        Some(RebalanceMember::new(
+            id.as_str(),
+            &member.client_id,
+            &member.client_host,
+        ))
     }
 
     /// Writes the group epoch together with the hash of the currently subscribed topics.

@@ -7,10 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use coordinator_core::Step;
+use lag_core::RebalanceCause;
 use types::Instant;
 
 use super::ConsumerGroups;
-use super::step::{ConsumerStep, RebalanceCause};
+use super::step::ConsumerStep;
 use crate::settings::milliseconds;
 use crate::{GroupId, Groups, MemberId};
 

@@ -4,6 +4,7 @@ mod coordinator;
 mod gauges;
 mod leader;
 mod permissions;
+mod rebalances;
 
 use lag_core::{OffsetQuery, PartitionStatus};
 use metrics::Exposition;
