@@ -299,6 +299,7 @@ mod tests {
         let change = |replicas: Option<Vec<i32>>| {
             vec![Record::from(PartitionChangeRecord {
                 topic_id: ORDERS_ID,
+                partition_id: 0,
                 isr: Some(vec![1]),
                 replicas,
                 ..Default::default()

@@ -105,13 +105,27 @@ impl GroupJobs {
     }
 }
 
+impl QueuedJob {
+    /// Logs a warning if the coordinator has queued `newer` because this job took too long.
+    fn warn_if_restarted(&self, newer: &Self) {
+        if self.leadership == newer.leadership && matches!(self.work, Work::Regex(_)) {
+            tracing::warn!(
+                group = ?self.group,
+                "matching the regular expressions of a group took too long and starts again: \
+                 simplify the expressions, or subscribe to topics by name"
+            );
+        }
+    }
+}
+
 impl QueueState {
     /// Adds a job at the end, or in the place of its group's previous job.
     fn push(&mut self, job: QueuedJob) {
-        let group = job.group.clone();
-        if self.jobs.insert(group.clone(), job).is_none() {
-            self.order.push_back(group);
+        match self.jobs.remove(&job.group) {
+            Some(replaced) => replaced.warn_if_restarted(&job),
+            None => self.order.push_back(job.group.clone()),
         }
+        self.jobs.insert(job.group.clone(), job);
     }
 
     /// Removes the first job. If there is none, the queue stops running.
@@ -141,10 +155,12 @@ impl JobQueue {
         match progress {
             ControlFlow::Break(result) => self.deliver_result(replicas, cx, job.leadership, result),
             ControlFlow::Continue(resolution) => {
+                let work = Work::Regex(resolution);
+                let job = QueuedJob { work, ..job };
                 let mut state = locked(&self.state);
-                if !state.jobs.contains_key(&job.group) {
-                    let work = Work::Regex(resolution);
-                    state.push(QueuedJob { work, ..job });
+                match state.jobs.get(&job.group) {
+                    Some(newer) => job.warn_if_restarted(newer),
+                    None => state.push(job),
                 }
                 drop(state);
                 self.start_next(replicas, cx);
