@@ -19,10 +19,11 @@ use protocol::messages::produce::{
     PartitionProduceData, PartitionProduceResponse, ProduceRequest, TopicProduceData,
 };
 use records::BatchBuilder;
-use settings::{UpdateMode, broker_setting, topic_setting};
+use settings::{UpdateMode, broker_setting, group_setting, topic_setting};
 use simulator::{Cluster, ClusterSettings, NodeObservations};
 use types::{Offset, Timestamp};
 
+use crate::groups::GROUP;
 use crate::test_client::{PendingRequest, send_request, start_request};
 
 /// Unix time in milliseconds at the start of a simulation.
@@ -31,6 +32,7 @@ pub(crate) const TOPIC: &str = "orders";
 const HOUR_MS: i64 = 3_600_000;
 const TOPIC_RESOURCE: i8 = 2;
 pub(crate) const BROKER_RESOURCE: i8 = 4;
+pub(crate) const GROUP_RESOURCE: i8 = 32;
 
 /// A setting and where it is configured.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -45,6 +47,8 @@ pub(crate) enum ConfigSource {
     OneBroker(String, String),
     /// A topic setting.
     Topic(String, String),
+    /// A setting of the group [`GROUP`].
+    Group(String, String),
 }
 
 impl ConfigSource {
@@ -80,6 +84,17 @@ impl ConfigSource {
                 _ => value.to_owned(),
             };
             sources.extend(Self::for_broker_setting(synonym, &value));
+        }
+        sources
+    }
+
+    /// Returns every way in which a group setting can be configured: on the group, or through its
+    /// broker synonym.
+    pub(crate) fn for_group_setting(key: &str, value: &str) -> Vec<Self> {
+        let setting = group_setting(key).expect("a group setting");
+        let mut sources = vec![Self::Group(key.to_owned(), value.to_owned())];
+        for (synonym, _) in setting.synonyms {
+            sources.extend(Self::for_broker_setting(synonym, value));
         }
         sources
     }
@@ -213,6 +228,9 @@ impl Fixture {
             }
             ConfigSource::Topic(key, value) => {
                 self.alter_config((TOPIC_RESOURCE, TOPIC), key, value)
+            }
+            ConfigSource::Group(key, value) => {
+                self.alter_config((GROUP_RESOURCE, GROUP), key, value)
             }
         }
         // Wait for the change to reach the brokers.

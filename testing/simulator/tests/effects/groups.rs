@@ -51,7 +51,7 @@ fn first_broker_id(fixture: &Fixture) -> i32 {
     i32::try_from(fixture.first_broker).expect("a small number") + 1
 }
 
-fn join_request(session_timeout_ms: i32) -> JoinGroupRequest {
+pub(crate) fn join_request(session_timeout_ms: i32) -> JoinGroupRequest {
     JoinGroupRequest {
         group_id: GROUP.into(),
         session_timeout_ms,

@@ -4,10 +4,12 @@
 mod audit;
 mod compaction;
 mod consumer_group_apis;
+mod consumer_groups;
 mod controllers;
 mod disks;
 mod dynamic_configs;
 mod fixture;
+mod group_configs;
 mod groups;
 mod hanging_transactions;
 mod identity;

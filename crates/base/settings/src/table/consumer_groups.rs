@@ -110,7 +110,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(10000)
     .internal()
-    .doc("How often subscription patterns are resolved again, so that ACL changes take effect."),
+    .doc("How often subscription patterns are resolved again if no topic or ACL has changed."),
     Setting::broker(
         "group.consumer.assignor.offload.enable",
         Kind::Boolean,

@@ -1,6 +1,7 @@
 //! Checks that the effect of every supported setting is tested for each way of setting it (see
 //! `Level`). The other modules list the tests.
 
+mod consumer_groups;
 mod permissions;
 mod proof;
 mod quotas;
@@ -12,7 +13,9 @@ use std::fs;
 use std::path::Path;
 
 use proof::Coverage;
-use settings::{Scope, Setting, Treatment, UpdateMode, broker_settings, topic_settings};
+use settings::{
+    Scope, Setting, Treatment, UpdateMode, broker_settings, group_settings, topic_settings,
+};
 use table::COVERAGE;
 
 /// A level at which a setting can be set.
@@ -34,9 +37,11 @@ enum Level {
 fn every_supported_setting_has_test_of_its_effect() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../..");
     let read = |path: &str| fs::read_to_string(root.join(path)).ok();
-    let settings: Vec<&Setting> = broker_settings().chain(topic_settings()).collect();
+    let overrides = topic_settings().chain(group_settings());
+    let settings: Vec<&Setting> = broker_settings().chain(overrides).collect();
     let proofs = [
         COVERAGE,
+        consumer_groups::COVERAGE,
         permissions::COVERAGE,
         quotas::COVERAGE,
         security::COVERAGE,
@@ -123,7 +128,7 @@ fn check_coverage_entry(
                 .any(|level| levels(setting).contains(level));
             setting.name == *key && has_level
         };
-        // The test of a topic setting also covers its broker synonyms.
+        // The test of a topic or group setting also covers its broker synonyms.
         let is_synonym = |setting: &&Setting| {
             let mut synonyms = setting.synonyms.iter();
             synonyms.any(|(synonym, _)| synonym == key) && mentions_key(&texts, setting.name)

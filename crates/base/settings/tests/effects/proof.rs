@@ -1,6 +1,6 @@
 //! The entries of the coverage table.
 
-use super::Level::{self, AllBrokers, File, OneBroker, Topic};
+use super::Level::{self, AllBrokers, File, Group, OneBroker, Topic};
 
 /// A set of tests and the settings whose effect they verify.
 #[derive(Clone)]
@@ -43,6 +43,18 @@ pub(super) const fn topic_overrides(
     Coverage {
         tests,
         levels: &[Topic],
+        keys,
+    }
+}
+
+/// Creates an entry for group settings and their broker synonyms, tested on all of their levels.
+pub(super) const fn group_overrides(
+    tests: &'static [&'static str],
+    keys: &'static [&'static str],
+) -> Coverage {
+    Coverage {
+        tests,
+        levels: &[File, AllBrokers, OneBroker, Group],
         keys,
     }
 }

@@ -24,7 +24,7 @@ const BROKER_PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Store {
+pub(crate) enum Store {
     Kraft,
     Zookeeper,
 }
@@ -51,7 +51,7 @@ fn start_fixture(mut cluster: Cluster) -> Fixture {
 }
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
-fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
+pub(crate) fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
     let common = format!(
         "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n"
     );

@@ -1,0 +1,76 @@
+//! The tests that cover the settings of the consumer group protocol.
+
+use super::proof::{Coverage, group_overrides, static_settings};
+
+pub(super) const COVERAGE: &[Coverage] = &[
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::consumer_protocol_can_be_disabled_in_the_properties_file",
+        ],
+        &["group.coordinator.rebalance.protocols"],
+    ),
+    group_overrides(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::silent_member_is_removed_after_the_session_timeout",
+        ],
+        &[
+            "consumer.session.timeout.ms",
+            "group.consumer.session.timeout.ms",
+        ],
+    ),
+    group_overrides(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::members_receive_the_configured_heartbeat_interval",
+        ],
+        &[
+            "consumer.heartbeat.interval.ms",
+            "group.consumer.heartbeat.interval.ms",
+        ],
+    ),
+    group_overrides(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::next_assignment_waits_for_the_assignment_interval",
+        ],
+        &[
+            "consumer.assignment.interval.ms",
+            "group.consumer.assignment.interval.ms",
+        ],
+    ),
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::broker_limits_determine_the_valid_group_overrides",
+        ],
+        &[
+            "group.consumer.min.session.timeout.ms",
+            "group.consumer.max.session.timeout.ms",
+            "group.consumer.min.heartbeat.interval.ms",
+            "group.consumer.max.heartbeat.interval.ms",
+            "group.consumer.min.assignment.interval.ms",
+            "group.consumer.max.assignment.interval.ms",
+        ],
+    ),
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::full_consumer_group_rejects_new_members",
+        ],
+        &["group.consumer.max.size"],
+    ),
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::member_can_select_only_an_enabled_assignor",
+        ],
+        &["group.consumer.assignors"],
+    ),
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::migration_policy_decides_whether_a_classic_group_is_upgraded",
+        ],
+        &["group.consumer.migration.policy"],
+    ),
+    static_settings(
+        &[
+            "testing/simulator/tests/effects/consumer_groups.rs::subscription_pattern_is_resolved_again_at_the_refresh_interval",
+        ],
+        &["group.consumer.regex.refresh.interval.ms"],
+    ),
+];
