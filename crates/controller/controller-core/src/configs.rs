@@ -63,9 +63,10 @@ pub enum AlterConfigError {
     UnknownTopic(String),
     UnsupportedResource(ConfigResource),
     NotABrokerId(String),
-    /// The group ID is empty or exceeds [`VALUE_BYTES_MAX`].
+    /// The group ID is empty or longer than `limit`.
     InvalidGroupId {
         bytes: usize,
+        limit: usize,
     },
     DuplicateResource,
     DuplicateKey(String),
@@ -101,13 +102,14 @@ impl fmt::Display for AlterConfigError {
                 "Unable to parse broker name '{name}' as a base 10 number. Name a broker by its \
                  node.id, or leave the name empty for all brokers."
             ),
-            Self::InvalidGroupId { bytes: 0 } => f.write_str(
+            Self::InvalidGroupId { bytes: 0, .. } => f.write_str(
                 "Default group resources are not allowed. Name a group, or set the group.* \
                  settings of the brokers.",
             ),
-            Self::InvalidGroupId { bytes } => write!(
+            Self::InvalidGroupId { bytes, limit } => write!(
                 f,
-                "The group ID has {bytes} bytes, but the maximum is {VALUE_BYTES_MAX}."
+                "The group ID has {bytes} bytes, but settings can be stored only for IDs of up to \
+                 {limit} bytes. Use a shorter ID."
             ),
             Self::DuplicateResource => f.write_str("Each resource must appear at most once."),
             Self::DuplicateKey(what) => write!(f, "Error due to duplicate config keys: {what}"),
@@ -241,7 +243,7 @@ fn decide_alterations<Operation>(
         if is_duplicate {
             return Err(AlterConfigError::DuplicateResource);
         }
-        check_resource(cluster.image, resource)?;
+        check_resource(cluster, resource)?;
         check_keys(&alteration.keys)?;
         let current = cluster.image.config(resource).unwrap_or(&empty_config);
         let values = new_values(resource, current, &alteration.keys)?;
@@ -272,19 +274,26 @@ fn decide_alterations<Operation>(
     Decision::atomic(records, results)
 }
 
-fn check_resource(image: &Image, resource: &ConfigResource) -> Result<(), AlterConfigError> {
+fn check_resource(cluster: Cluster<'_>, resource: &ConfigResource) -> Result<(), AlterConfigError> {
     match resource.resource_type {
-        ConfigResourceType::TOPIC if image.topic(&resource.name).is_some() => Ok(()),
+        ConfigResourceType::TOPIC if cluster.image.topic(&resource.name).is_some() => Ok(()),
         ConfigResourceType::TOPIC => Err(AlterConfigError::UnknownTopic(resource.name.to_string())),
         ConfigResourceType::BROKER if resource.name.is_empty() => Ok(()),
         ConfigResourceType::BROKER => match resource.name.parse::<i32>() {
             Ok(0..) => Ok(()),
             _ => Err(AlterConfigError::NotABrokerId(resource.name.to_string())),
         },
-        ConfigResourceType::GROUP => match resource.name.len() {
-            1..=VALUE_BYTES_MAX => Ok(()),
-            bytes => Err(AlterConfigError::InvalidGroupId { bytes }),
-        },
+        ConfigResourceType::GROUP => {
+            let bytes = resource.name.len();
+            let limit = cluster
+                .settings
+                .group_id_bytes_max
+                .unwrap_or(VALUE_BYTES_MAX);
+            match (1..=limit).contains(&bytes) {
+                true => Ok(()),
+                false => Err(AlterConfigError::InvalidGroupId { bytes, limit }),
+            }
+        }
         _ => Err(AlterConfigError::UnsupportedResource(resource.clone())),
     }
 }

@@ -31,6 +31,8 @@ pub struct ClusterSettings {
     pub delete_topics: bool,
     /// The limits that group configurations are validated against.
     pub group_limits: GroupLimits,
+    /// Maximum length of the ID of a group with a configuration, if the store limits it.
+    pub group_id_bytes_max: Option<usize>,
     /// Maximum size of one topic's assignment as JSON, if the store writes it as a single value.
     pub topic_bytes_max: Option<usize>,
     /// Whether a reassignment completes only when all target replicas are in the ISR, as in

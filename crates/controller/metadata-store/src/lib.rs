@@ -31,8 +31,8 @@ pub use store::{
     CommittedBatch, Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket,
     TrackedReplica,
 };
-pub use zookeeper::TOPIC_BYTES_MAX;
 pub use zookeeper::{
     BrokerAddress, ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, Zookeeper,
     ZookeeperSettings, plan_import, secure_access,
 };
+pub use zookeeper::{GROUP_ID_BYTES_MAX, TOPIC_BYTES_MAX};

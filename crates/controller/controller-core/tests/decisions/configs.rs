@@ -149,11 +149,13 @@ fn invalid_group_config_is_rejected() {
             "{result:?}"
         );
     }
-    for bytes in [0, 32_768] {
+    for (bytes, store_limit) in [(0, None), (32_768, None), (256, Some(255))] {
+        simulation.settings.group_id_bytes_max = store_limit;
+        let limit = store_limit.unwrap_or(32_767);
         let group = ConfigResource::group(&"g".repeat(bytes));
         assert_eq!(
             set_config(&mut simulation, &group, key, "50000", false),
-            Err(AlterConfigError::InvalidGroupId { bytes })
+            Err(AlterConfigError::InvalidGroupId { bytes, limit })
         );
     }
 }

@@ -121,6 +121,7 @@ impl State {
             formatted_features: formatted.features,
             formatted_users: formatted.scram_users,
             topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
+            group_id_bytes_max: on_zookeeper.then_some(metadata_store::GROUP_ID_BYTES_MAX),
             reassignment_waits_for_all: on_zookeeper,
             cluster_id: settings.cluster_id.clone().unwrap_or_default(),
             default_replication_factor: settings.default_replication_factor,

@@ -30,6 +30,9 @@ const UNSPLITTABLE_WRITE_BYTES_MAX: usize = 1_000_000;
 /// changes one partition.
 pub const TOPIC_BYTES_MAX: usize = 990_000;
 const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < UNSPLITTABLE_WRITE_BYTES_MAX);
+/// Maximum length of the ID of a group with a configuration. The ID is the name of a znode, and the
+/// names of all such znodes must fit into one response.
+pub const GROUP_ID_BYTES_MAX: usize = 255;
 /// Estimated size of one znode operation, excluding its path and data.
 const OPERATION_OVERHEAD_BYTES: usize = 48;
 /// Maximum number of records per write.

@@ -36,7 +36,7 @@ use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timest
 use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket};
 use id_conflict::{IdOwner, SessionFiles};
 pub use import::{ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, plan_import};
-pub use leader_state::TOPIC_BYTES_MAX;
+pub use leader_state::{GROUP_ID_BYTES_MAX, TOPIC_BYTES_MAX};
 use leader_state::{LeaderState, Term};
 use operations::OperationPurpose;
 use sessions::BrokerSession;

@@ -49,6 +49,7 @@ pub(crate) fn settings() -> ClusterSettings {
         min_in_sync_replicas: None,
         unclean_leader_election_enabled: false,
         delete_topics: true,
+        group_id_bytes_max: None,
         group_limits: Default::default(),
     }
 }
