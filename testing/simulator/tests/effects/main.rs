@@ -4,7 +4,7 @@
 mod audit;
 mod compaction;
 mod consumer_group_apis;
-mod consumer_groups;
+mod consumer_group_settings;
 mod controllers;
 mod disks;
 mod dynamic_configs;
