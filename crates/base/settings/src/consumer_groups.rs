@@ -103,7 +103,7 @@ pub struct EffectiveGroupConfig {
     pub assignment_interval: Duration,
 }
 
-/// A default duration in milliseconds, and the non-empty range within which a group may override it.
+/// A default duration in milliseconds, and the non-empty range of valid group overrides.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct BoundedMillis {
     pub(crate) default: i64,

@@ -45,7 +45,8 @@ pub enum CreateAclError {
     /// The cluster's `metadata.version` is too old for address ranges.
     #[error(
         "Ranges of addresses need metadata.version {RANGES_LEVEL}, the cluster has {0}: upgrade \
-         all brokers, then run `highwater cluster features upgrade metadata.version={RANGES_LEVEL}`."
+         all brokers, then run `highwater cluster features upgrade \
+         metadata.version={RANGES_LEVEL}`."
     )]
     RangesNeedLevel(i16),
 }
