@@ -9,7 +9,7 @@ use super::*;
 fn count_queries(text: &str) -> u64 {
     let series = "kafka_network_requestmetrics_requests_total{request=\"DescribeConfigs\"} ";
     let value = text.lines().find_map(|line| line.strip_prefix(series));
-    value.map_or(0, |value| value.parse().unwrap())
+    value.map_or(0, |value| value.parse().expect("a number"))
 }
 
 #[test]

@@ -19,7 +19,7 @@ const FREQUENT_RETENTION: &str =
     "log.initial.task.delay.ms=100\nlog.retention.check.interval.ms=500\n";
 
 fn status_at(fixture: &mut Fixture, offset: i64) -> PartitionStatus {
-    query_status(fixture, fixture.first_broker, offset).unwrap()
+    query_status(fixture, fixture.first_broker, offset).expect("a leader")
 }
 
 fn age_seconds(fixture: &mut Fixture, offset: i64) -> Option<f64> {

@@ -34,7 +34,7 @@ fn start_cluster(layout: Layout, properties: &str, configs: &[(&str, &str)]) -> 
         "offsets.topic.num.partitions=1\noffsets.topic.replication.factor={brokers}\n{properties}"
     );
     let mut fixture = Fixture::start_new(layout, &properties);
-    fixture.create_topic(TOPIC, brokers.try_into().unwrap(), configs);
+    fixture.create_topic(TOPIC, brokers.try_into().expect("a small number"), configs);
     fixture.run_for_ms(1000);
     fixture
 }
@@ -49,7 +49,7 @@ fn find_coordinator(fixture: &mut Fixture) -> usize {
         let response = fixture.send(3, &request);
         fixture.run_for_ms(500);
         if response.error_code == 0 {
-            return usize::try_from(response.node_id - 1).unwrap();
+            return usize::try_from(response.node_id - 1).expect("a broker ID");
         }
     }
     panic!("there is no coordinator");
@@ -116,9 +116,14 @@ fn describe_list<T>(
 ) -> Vec<T> {
     let result = describe(fixture, member, vec![resource]).remove(0);
     assert_eq!(result.error_code, 0, "{result:?}");
-    let mut values = result.configs.iter().map(|it| it.value.as_deref().unwrap());
+    let mut values = result
+        .configs
+        .iter()
+        .map(|it| it.value.as_deref().expect("a value"));
     assert_eq!(values.next(), Some(""));
-    values.map(|value| decode(value).unwrap()).collect()
+    values
+        .map(|value| decode(value).expect("a valid item"))
+        .collect()
 }
 
 fn offset_key(offset: i64) -> String {
@@ -131,12 +136,16 @@ fn query_status(fixture: &mut Fixture, member: usize, offset: i64) -> Option<Par
     let topic = resource(TOPIC_RESOURCE, TOPIC, &[&offset_key(offset)]);
     let result = describe(fixture, member, vec![topic]).remove(0);
     assert_eq!((result.error_code, result.configs.len()), (0, 1));
-    PartitionStatus::decode(result.configs[0].value.as_deref().unwrap())
+    PartitionStatus::decode(result.configs[0].value.as_deref().expect("a value"))
 }
 
 fn scrape(fixture: &Fixture, member: usize) -> String {
     let mut text = Exposition::default();
-    fixture.cluster.broker(member).unwrap().expose(&mut text);
+    fixture
+        .cluster
+        .broker(member)
+        .expect("a running broker")
+        .expose(&mut text);
     text.finish()
 }
 
@@ -151,7 +160,7 @@ fn scrape_after_refresh(fixture: &mut Fixture, member: usize) -> String {
 fn gauge(text: &str, name: &str) -> Option<f64> {
     let series = format!("highwater_group_{name}{{group=\"{GROUP}\",topic=\"{TOPIC}\"}} ");
     let value = text.lines().find_map(|line| line.strip_prefix(&series));
-    value.map(|value| value.parse().unwrap())
+    value.map(|value| value.parse().expect("a number"))
 }
 
 #[track_caller]

@@ -49,7 +49,7 @@ fn join(fixture: &mut Fixture, member: &str, topic: &str) -> JoinGroupResponse {
     let mut subscription = Vec::new();
     subscription.put_i16(0);
     subscription.put_i32(1);
-    subscription.put_i16(topic.len().try_into().unwrap());
+    subscription.put_i16(topic.len().try_into().expect("a short name"));
     subscription.put_slice(topic.as_bytes());
     subscription.put_i32(-1);
     let request = JoinGroupRequest {
