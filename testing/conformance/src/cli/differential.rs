@@ -18,6 +18,9 @@ pub(super) struct Options {
     /// Run only these steps of the seed
     #[arg(long, value_delimiter = ',')]
     steps: Option<Vec<usize>>,
+    /// Run only the seeds that exercise consumer groups (KIP-848)
+    #[arg(long)]
+    consumer_groups: bool,
     /// Cluster layouts, which share the time
     #[arg(long, default_values = Topology::ALL.map(Topology::name))]
     brokers: Vec<Topology>,
@@ -41,6 +44,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
             time,
             seed: options.seed,
             steps: options.steps.clone(),
+            only_consumer_groups: options.consumer_groups,
         };
         let summary = differential::run(&kafka, &ours, &run_options)?;
         print_summary(*topology, run_options.seed, &summary);

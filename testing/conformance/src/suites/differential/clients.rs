@@ -55,6 +55,7 @@ impl Clients {
     pub(crate) fn execute(&mut self, steps: &[&Step]) -> Result<Vec<Exchange>, Failure> {
         match steps {
             [Step::Join(join)] => self.join(join),
+            [Step::Member(action)] => self.execute_member_action(action),
             [Step::Compact(seed)] => self.compact(*seed),
             [
                 Step::Corrupted {
@@ -76,7 +77,7 @@ impl Clients {
                         spec: request_spec,
                         ..
                     } => Some((*version, request_spec)),
-                    Step::Join(_) | Step::Compact(_) | Step::Corrupted { .. } => None,
+                    Step::Join(_) | Step::Member(_) | Step::Compact(_) | Step::Corrupted { .. } => None,
                 });
                 let requests: Vec<(i16, &RequestSpec)> = requests.collect();
                 self.send(*client, broker % self.brokers.len(), &requests)

@@ -36,11 +36,14 @@ pub(crate) struct Producer {
 pub(crate) struct Member {
     /// Member ID assigned by the coordinator.
     pub(crate) id: String,
+    /// Generation of a classic member, or member epoch in a consumer group.
     pub(crate) generation: i32,
     /// Protocol selected by the coordinator.
     pub(crate) protocol: String,
     /// IDs of all members if this member is the leader, otherwise empty.
     pub(crate) member_ids: Vec<String>,
+    /// Topic IDs and partitions from the last ConsumerGroupHeartbeat response that had any.
+    pub(crate) assignment: Vec<(String, Vec<i32>)>,
 }
 
 /// State collected from one cluster's responses during a run.

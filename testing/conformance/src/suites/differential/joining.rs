@@ -20,7 +20,7 @@ use crate::Failure;
 use crate::harness::cluster::until;
 
 /// Error code of the response that assigns a new member its ID.
-const MEMBER_ID_REQUIRED: i16 = 79;
+pub(super) const MEMBER_ID_REQUIRED: i16 = 79;
 /// First client number reserved for group membership requests.
 const FIRST_MEMBER_CLIENT: u8 = 100;
 /// Timeout for the coordinator to process a JoinGroup request.
@@ -29,7 +29,7 @@ const JOIN_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(15);
 const EXPIRY_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(60);
 
 /// Session timeout of rejoining members.
-const SESSION_TIMEOUT_MS: i32 = 600_000;
+pub(super) const SESSION_TIMEOUT_MS: i32 = 600_000;
 
 /// An in-flight JoinGroup request and the connection on which its response arrives.
 struct PendingJoin {
@@ -286,7 +286,7 @@ impl Clients {
         Ok(members.map(|member| member.member_id.to_string()).collect())
     }
 
-    fn call_coordinator(
+    pub(super) fn call_coordinator(
         &mut self,
         group: u8,
         key: ApiKey,
@@ -325,7 +325,7 @@ fn client_number(member_ref: MemberRef) -> u8 {
     FIRST_MEMBER_CLIENT + 1 + member_ref.group * 10 + member_ref.index
 }
 
-fn member_from_response(response: &JoinGroupResponse) -> Member {
+pub(super) fn member_from_response(response: &JoinGroupResponse) -> Member {
     let protocol = response.protocol_name.as_ref().map(ToString::to_string);
     Member {
         id: response.member_id.to_string(),
@@ -336,5 +336,6 @@ fn member_from_response(response: &JoinGroupResponse) -> Member {
             .iter()
             .map(|member| member.member_id.to_string())
             .collect(),
+        assignment: Vec::new(),
     }
 }

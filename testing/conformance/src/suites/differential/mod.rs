@@ -10,6 +10,7 @@ mod clients;
 mod compacted;
 mod compare;
 mod connection;
+mod consumer_groups;
 mod context;
 mod generator;
 mod intended;
@@ -40,7 +41,7 @@ use spec::{RequestSpec, Step};
 /// Maximum number of replays while shrinking a sequence.
 const MAX_SHRINK_ATTEMPTS: usize = 40;
 /// Settings for both clusters. Nothing may be created or deleted automatically.
-const SETTINGS: [&str; 12] = [
+const SETTINGS: [&str; 17] = [
     "log.retention.check.interval.ms=86400000",
     "auto.create.topics.enable=false",
     // Compact logs as early as possible.
@@ -48,6 +49,13 @@ const SETTINGS: [&str; 12] = [
     "log.initial.task.delay.ms=100",
     // The first member of a group joins immediately, without waiting for others.
     "group.initial.rebalance.delay.ms=0",
+    // Consumer groups compute assignments immediately and deterministically, and keep silent
+    // members.
+    "group.consumer.assignment.interval.ms=0",
+    "group.consumer.assignor.offload.enable=false",
+    "group.consumer.assignors=range,uniform",
+    "group.consumer.max.session.timeout.ms=600000",
+    "group.consumer.session.timeout.ms=600000",
     // Highwater's default differs for topics with several replicas.
     "min.insync.replicas=1",
     // Enable ACLs without restricting the test clients.
@@ -64,7 +72,7 @@ const SETTINGS: [&str; 12] = [
 /// UnregisterController.
 const UNENCODABLE_APIS: [i16; 2] = [88, 94];
 /// Disables the Kafka features that Highwater does not support.
-const DISABLED_FEATURES: [&str; 3] = ["group.version=0", "share.version=0", "streams.version=0"];
+const DISABLED_FEATURES: [&str; 2] = ["share.version=0", "streams.version=0"];
 
 /// Topology of both clusters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -109,6 +117,8 @@ pub struct RunOptions {
     /// How long to keep running consecutive seeds, or `None` for a single seed.
     pub time: Option<Duration>,
     pub topology: Topology,
+    /// Whether to skip the seeds whose sequences are not about consumer groups.
+    pub only_consumer_groups: bool,
 }
 
 /// An unintended difference and how to reproduce it.
@@ -164,6 +174,9 @@ pub fn run(
     let mut summary = Summary::default();
     let mut seed = options.seed;
     loop {
+        while options.only_consumer_groups && !generator::is_consumer_group_seed(seed) {
+            seed += 1;
+        }
         let steps = generator::generate_sequence(seed, options.topology);
         let is_supported = |at: &usize| {
             let key = steps.get(*at).map(Step::key);

@@ -33,7 +33,7 @@ fn normalize_field(name: &str, value: Value, context: &RunContext) -> Value {
                 .collect();
             // Brokers return most lists in hash table order. Only the order of records and replicas
             // is significant.
-            let is_any_order = ["isr_nodes", PARTITIONS_FIELD].contains(&name)
+            let is_any_order = ["isr_nodes", "subscribed_topic_names", PARTITIONS_FIELD].contains(&name)
                 || items.iter().all(|item| matches!(item, Value::Fields(_)));
             if name != "records" && is_any_order {
                 items = merge_topics(items);

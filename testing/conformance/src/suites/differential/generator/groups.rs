@@ -10,7 +10,7 @@ const PROTOCOLS: [&[&str]; 3] = [
     &["roundrobin", "range"],
 ];
 
-fn random_number(random: &mut Random, end: usize) -> u8 {
+pub(super) fn random_number(random: &mut Random, end: usize) -> u8 {
     u8::try_from(random.below(end)).unwrap_or(0)
 }
 
@@ -86,21 +86,40 @@ pub(super) fn request(random: &mut Random) -> GroupRequest {
 }
 
 pub(super) fn read_only_request(random: &mut Random) -> GroupRequest {
-    match random.below(6) {
+    match random.below(7) {
         0 => GroupRequest::FindCoordinator(random_groups(random)),
         1 => GroupRequest::Describe {
             groups: random_groups(random),
             operations: random.chance_percent(30),
         },
-        2 => GroupRequest::List(random.choose(&[
-            vec![],
-            vec!["Stable"],
-            vec!["Empty", "stable"],
-            vec!["Odd"],
-        ])),
+        2 => list_request(random),
+        3 => GroupRequest::DescribeConsumerGroups {
+            groups: random_groups(random),
+            operations: random.chance_percent(30),
+        },
         _ => GroupRequest::FetchOffsets {
             group: random_number(random, 3),
             partitions: random.chance_percent(60).then(|| random_partitions(random)),
+            member: None,
         },
+    }
+}
+
+pub(super) fn list_request(random: &mut Random) -> GroupRequest {
+    GroupRequest::List {
+        states: random.choose(&[
+            vec![],
+            vec!["Stable"],
+            vec!["Empty", "stable"],
+            vec!["Assigning", "reconciling"],
+            vec!["Odd"],
+        ]),
+        types: random.choose(&[
+            vec![],
+            vec!["consumer"],
+            vec!["Classic"],
+            vec!["CONSUMER", "classic"],
+            vec!["odd"],
+        ]),
     }
 }

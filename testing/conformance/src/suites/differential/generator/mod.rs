@@ -3,6 +3,7 @@
 
 mod admin;
 mod brokers;
+mod consumer_groups;
 mod groups;
 mod multi_broker;
 mod security;
@@ -28,6 +29,9 @@ const CLIENTS: usize = 3;
 /// requests about replicas.
 pub(crate) fn generate_sequence(seed: u64, topology: Topology) -> Vec<Step> {
     let mut random = Random::new(seed);
+    if is_consumer_group_seed(seed) {
+        return consumer_groups::generate_sequence(&mut random, topology);
+    }
     let mut steps: Vec<Step> = (0..TOPIC_COUNT)
         .map(|topic| {
             let spec = admin::create_topic(&mut random, topic);
@@ -58,6 +62,12 @@ pub(crate) fn generate_sequence(seed: u64, topology: Topology) -> Vec<Step> {
     steps
 }
 
+/// Returns whether the sequence for `seed` exercises consumer groups. They get their own sequences,
+/// because a rebalance takes many consecutive heartbeats.
+pub(crate) fn is_consumer_group_seed(seed: u64) -> bool {
+    seed.is_multiple_of(5)
+}
+
 /// Makes all fetches in a session use one version, as a real client does after version negotiation.
 fn keep_session_versions(steps: &mut [Step]) {
     let mut versions: BTreeMap<u8, i16> = BTreeMap::new();
@@ -79,7 +89,7 @@ fn keep_session_versions(steps: &mut [Step]) {
 pub(crate) fn covered_api_keys() -> BTreeSet<i16> {
     let steps = (0..2000).flat_map(|seed| generate_sequence(seed, alternating_topology(seed)));
     let specs = steps.filter_map(|step| step.spec().map(|request_spec| request_spec.key() as i16));
-    let members = [ApiKey::JoinGroup, ApiKey::SyncGroup].map(|key| key as i16);
+    let members = [ApiKey::JoinGroup, ApiKey::SyncGroup, ApiKey::ConsumerGroupHeartbeat].map(|key| key as i16);
     specs.chain(members).collect()
 }
 
@@ -134,6 +144,8 @@ fn random_broker(random: &mut Random, specs: &[RequestSpec]) -> usize {
 fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usize)) -> Step {
     let version = match (&spec, client) {
         _ if random.chance_percent(5) => random_version(random, spec.key()),
+        // Only version 9 and later support member epochs.
+        (RequestSpec::Group(request), _) if request.has_member_epoch() && random.chance_percent(70) => 9,
         // A fetch session uses either topic names or topic IDs, depending on the version that
         // created it.
         (RequestSpec::Fetch { .. }, 0) => random.version(4, 12),

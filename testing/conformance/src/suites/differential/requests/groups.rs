@@ -14,7 +14,7 @@ use kafka_protocol::messages::offset_fetch_request::{
 };
 use kafka_protocol::messages::sync_group_request::SyncGroupRequestAssignment;
 use kafka_protocol::messages::{
-    DeleteGroupsRequest, DescribeGroupsRequest, FindCoordinatorRequest, GroupId, HeartbeatRequest,
+    ConsumerGroupDescribeRequest, DeleteGroupsRequest, DescribeGroupsRequest, FindCoordinatorRequest, GroupId, HeartbeatRequest,
     JoinGroupRequest, LeaveGroupRequest, ListGroupsRequest, OffsetCommitRequest,
     OffsetDeleteRequest, OffsetFetchRequest, RequestKind, SyncGroupRequest, TopicName,
 };
@@ -25,7 +25,7 @@ use crate::suites::differential::context::{Member, RunContext};
 use crate::suites::differential::spec::{GroupRequest, Join, MemberRef, PartitionRef};
 
 /// Rebalance timeout: how long the coordinator waits for members to rejoin.
-const REBALANCE_TIMEOUT_MS: i32 = 60_000;
+pub(super) const REBALANCE_TIMEOUT_MS: i32 = 60_000;
 const CONSUMER_PROTOCOL: StrBytes = StrBytes::from_static_str("consumer");
 
 pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -> RequestKind {
@@ -54,7 +54,8 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
         GroupRequest::FetchOffsets {
             group,
             partitions: entries,
-        } => offset_fetch(*group, entries.as_deref(), version, context),
+            member,
+        } => offset_fetch(*group, entries.as_deref(), *member, version, context),
         GroupRequest::DeleteOffsets {
             group,
             partitions: entries,
@@ -81,14 +82,14 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
                 .with_groups(groups.iter().map(group).collect())
                 .with_include_authorized_operations(*operations && version >= 3),
         ),
-        GroupRequest::List(states) => {
-            let states = states.iter().map(|state| StrBytes::from_static_str(state));
-            let request = ListGroupsRequest::default();
-            RequestKind::ListGroups(match version < 4 {
-                true => request,
-                false => request.with_states_filter(states.collect()),
-            })
+        GroupRequest::DescribeConsumerGroups { groups, operations } => {
+            RequestKind::ConsumerGroupDescribe(
+                ConsumerGroupDescribeRequest::default()
+                    .with_group_ids(groups.iter().map(group).collect())
+                    .with_include_authorized_operations(*operations),
+            )
         }
+        GroupRequest::List { states, types } => list_request(states, types, version),
         GroupRequest::Delete(groups) => RequestKind::DeleteGroups(
             DeleteGroupsRequest::default().with_groups_names(groups.iter().map(group).collect()),
         ),
@@ -96,9 +97,21 @@ pub(super) fn request(spec: &GroupRequest, version: i16, context: &RunContext) -
 }
 
 /// Returns the group instance ID of a static member, or `None` for a dynamic member.
-fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
+pub(super) fn instance_id(member_ref: MemberRef) -> Option<StrBytes> {
     let name = || StrBytes::from_string(format!("instance-{}", member_ref.index));
     member_ref.is_static().then(name)
+}
+
+fn list_request(states: &[&'static str], types: &[&'static str], version: i16) -> RequestKind {
+    let to_filter = |names: &[&'static str], version_min: i16| {
+        let names = names.iter().filter(|_| version >= version_min);
+        names.map(|name| StrBytes::from_static_str(name)).collect()
+    };
+    RequestKind::ListGroups(
+        ListGroupsRequest::default()
+            .with_states_filter(to_filter(states, 4))
+            .with_types_filter(to_filter(types, 5)),
+    )
 }
 
 fn leave_request(members: &[MemberRef], version: i16, context: &RunContext) -> RequestKind {
@@ -159,6 +172,7 @@ fn commit_request(spec: &GroupRequest, version: i16, context: &RunContext) -> Re
 fn offset_fetch(
     group: u8,
     entries: Option<&[PartitionRef]>,
+    member: Option<(MemberRef, i32)>,
     version: i16,
     context: &RunContext,
 ) -> RequestKind {
@@ -181,9 +195,14 @@ fn offset_fetch(
             });
             topics.collect()
         });
-        let group = OffsetFetchRequestGroup::default()
+        let mut group = OffsetFetchRequestGroup::default()
             .with_group_id(id)
             .with_topics(topics);
+        if let Some((member_ref, epoch_delta)) = member.filter(|_| version >= 9) {
+            let member = context.member(member_ref);
+            group.member_epoch = member.generation + epoch_delta;
+            group.member_id = Some(StrBytes::from_string(member.id));
+        }
         return RequestKind::OffsetFetch(request.with_groups(vec![group]));
     }
     let topics = topics.map(|topics| {

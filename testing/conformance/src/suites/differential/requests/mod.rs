@@ -1,6 +1,7 @@
 //! Converts request specs to `kafka-protocol` messages, using the IDs in one cluster's run context.
 
 mod brokers;
+mod consumer_groups;
 mod groups;
 mod records;
 mod security;
@@ -18,6 +19,7 @@ use super::context::RunContext;
 use super::spec::{PartitionRef, RequestSpec};
 use crate::Failure;
 
+pub(super) use consumer_groups::{consumer_heartbeat, sync_sole_member};
 pub(super) use groups::{join, sync};
 
 /// Timeout field of requests. It exceeds any broker stall on a loaded machine.

@@ -2,7 +2,7 @@
 
 use kafka_protocol::messages::ApiKey;
 
-use super::PartitionRef;
+use super::{PartitionRef, SHARED_TOPICS_GROUP};
 
 /// A group member, identified by group number and member number.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -38,6 +38,8 @@ pub(crate) enum GroupRequest {
         group: u8,
         /// `None` means all partitions.
         partitions: Option<Vec<PartitionRef>>,
+        /// The fetching member and the delta added to its epoch, if the version has these fields.
+        member: Option<(MemberRef, i32)>,
     },
     DeleteOffsets {
         group: u8,
@@ -48,12 +50,30 @@ pub(crate) enum GroupRequest {
         /// Whether to include authorized operations.
         operations: bool,
     },
-    /// Lists the groups in these states, or all if empty.
-    List(Vec<&'static str>),
+    DescribeConsumerGroups {
+        groups: Vec<u8>,
+        /// Whether to include authorized operations.
+        operations: bool,
+    },
+    /// Lists groups. An empty filter matches all groups.
+    List {
+        states: Vec<&'static str>,
+        types: Vec<&'static str>,
+    },
     Delete(Vec<u8>),
 }
 
 impl GroupRequest {
+    /// Returns whether this is an offset request from a member of a consumer group.
+    #[must_use]
+    pub(crate) fn has_member_epoch(&self) -> bool {
+        match self {
+            Self::Commit { member, .. } => member.group >= SHARED_TOPICS_GROUP,
+            Self::FetchOffsets { member, .. } => member.is_some(),
+            _ => false,
+        }
+    }
+
     #[must_use]
     pub(crate) fn key(&self) -> ApiKey {
         match self {
@@ -64,7 +84,8 @@ impl GroupRequest {
             Self::FetchOffsets { .. } => ApiKey::OffsetFetch,
             Self::DeleteOffsets { .. } => ApiKey::OffsetDelete,
             Self::Describe { .. } => ApiKey::DescribeGroups,
-            Self::List(_) => ApiKey::ListGroups,
+            Self::DescribeConsumerGroups { .. } => ApiKey::ConsumerGroupDescribe,
+            Self::List { .. } => ApiKey::ListGroups,
             Self::Delete(_) => ApiKey::DeleteGroups,
         }
     }

@@ -2,6 +2,7 @@
 //! broker-assigned IDs, so that both clusters get equivalent requests.
 
 mod brokers;
+mod consumer_groups;
 mod groups;
 mod security;
 mod transactions;
@@ -11,6 +12,10 @@ use std::collections::BTreeSet;
 use kafka_protocol::messages::ApiKey;
 
 pub(crate) use brokers::BrokerRequest;
+pub(crate) use consumer_groups::{
+    ClassicJoin, ConsumerHeartbeat, DISJOINT_TOPICS_GROUP, EpochSpec, Identity, MemberAction,
+    OwnedPartitions, RegexSpec, SHARED_TOPICS_GROUP, STABLE_TOPIC_PARTITIONS,
+};
 pub(crate) use groups::{GroupRequest, Join, MemberRef};
 pub(crate) use security::{Acl, Credential, Entity, Name, Quota, SecurityRequest};
 pub(crate) use transactions::{ProducerRef, TransactionRequest};
@@ -335,6 +340,8 @@ pub(crate) enum Step {
         spec: RequestSpec,
     },
     Join(Join),
+    /// A member of a consumer group sends requests to its coordinator.
+    Member(MemberAction),
     /// Writes a compacted topic from this seed, waits for the cleaner and reads the result.
     Compact(u64),
     /// Sends a corrupted request on a new connection.
@@ -365,7 +372,7 @@ impl Step {
     pub(crate) fn spec(&self) -> Option<&RequestSpec> {
         match self {
             Self::Send { spec: ask, .. } => Some(ask),
-            Self::Join(_) | Self::Compact(_) | Self::Corrupted { .. } => None,
+            Self::Join(_) | Self::Member(_) | Self::Compact(_) | Self::Corrupted { .. } => None,
         }
     }
 
@@ -373,7 +380,7 @@ impl Step {
     pub(crate) fn key(&self) -> Option<ApiKey> {
         match self {
             Self::Send { spec, .. } | Self::Corrupted { spec, .. } => Some(spec.key()),
-            Self::Join(_) | Self::Compact(_) => None,
+            Self::Join(_) | Self::Member(_) | Self::Compact(_) => None,
         }
     }
 
@@ -381,7 +388,7 @@ impl Step {
     pub(crate) fn is_pipelined_after(&self, before: &Self) -> bool {
         let connection = |step: &Self| match step {
             Self::Send { client, broker, .. } => Some((*client, *broker)),
-            Self::Join(_) | Self::Compact(_) | Self::Corrupted { .. } => None,
+            Self::Join(_) | Self::Member(_) | Self::Compact(_) | Self::Corrupted { .. } => None,
         };
         matches!(
             self,
