@@ -90,6 +90,8 @@ impl ConsumerStep<'_> {
 
         let stored = self.group.latest.members.get(&member).cloned();
         let metadata = merge_metadata(&stored.unwrap_or_default(), request, subscription);
+        let group_epoch = self.group.latest.group_epoch();
+        let member_epoch = self.group.latest.current_assignment(&member).epoch;
         let change = self.update_member(&member, metadata);
         self.refresh_metadata();
         // A downgrade must be a single batch, so it cannot follow a large target assignment.
@@ -100,11 +102,17 @@ impl ConsumerStep<'_> {
         let current = self.reconcile(&member, Some(&owned), change);
         self.restart_session(&member);
         self.expect_sync(&member);
+        let is_target_outdated = self.group.latest.is_target_outdated();
         if replaces_consumer {
-            self.downgrade_without(&BTreeMap::new());
+            self.downgrade_without(&BTreeMap::new(), group_epoch);
         }
 
         let (generation, protocol) = match &self.downgraded {
+            // The member must rejoin for the classic rebalance, so it stays in its epoch.
+            Some(downgraded) if is_target_outdated => (
+                Generation(member_epoch.0),
+                downgraded.group.protocol.clone(),
+            ),
             Some(downgraded) => (
                 downgraded.group.generation,
                 downgraded.group.protocol.clone(),

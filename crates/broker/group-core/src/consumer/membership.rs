@@ -76,6 +76,7 @@ impl ConsumerStep<'_> {
         if predecessor != *member && self.group.latest.members.contains_key(member) {
             // The client gives up its former identity, whose partitions need a new owner.
             self.remove_member(member, RebalanceCause::MemberLeft);
+            self.bump_epoch_after_removal();
         }
         let target = self.group.latest.target_assignment(&predecessor);
         let current = CurrentAssignment {
@@ -139,24 +140,34 @@ impl ConsumerStep<'_> {
 
     /// Removes members. If only classic members remain, the group becomes a classic group.
     pub(super) fn remove_members(&mut self, members: &BTreeMap<MemberId, RebalanceCause>) {
-        if members.is_empty() || self.downgrade_without(members) {
+        let group_epoch = self.group.latest.group_epoch();
+        if members.is_empty() || self.downgrade_without(members, group_epoch) {
             return;
         }
-        for (member, cause) in members {
+        for (position, (member, cause)) in (1..).zip(members) {
             self.remove_member(member, *cause);
-            self.end_batch_if_full();
+            // Each batch ends with a new epoch, because the later batches may be lost.
+            if position == members.len() || self.is_batch_full() {
+                self.bump_epoch_after_removal();
+                self.end_batch_if_full();
+            }
         }
     }
 
+    /// Deletes a member. The caller must bump the group epoch in the same batch.
     fn remove_member(&mut self, member: &MemberId, cause: RebalanceCause) {
         let metadata = self.group.latest.members.get(member);
         let regex = metadata.and_then(|metadata| metadata.regex.clone());
         let identity = self.identify_member(member);
+        self.group.rebalances.record(self.now.wall, cause, identity);
         self.write_member_tombstones(member);
         if let Some(regex) = &regex {
             self.delete_regex_if_unused(regex);
         }
-        self.bump_epoch(cause, identity);
+    }
+
+    fn bump_epoch_after_removal(&mut self) {
+        self.write_next_epoch();
         if !self.group.has_members() {
             // The target assignment of an empty group is trivial. It has no timestamp, so that the
             // next member does not have to wait for the assignment interval.

@@ -286,10 +286,12 @@ impl ConsumerStep<'_> {
     }
 
     /// Converts the group to a classic group of the members other than `leaving`. Returns `false`,
-    /// and changes nothing, if that is not possible.
+    /// and changes nothing, if that is not possible. `epoch` is the group epoch before the current
+    /// request, which becomes the generation.
     pub(super) fn downgrade_without(
         &mut self,
         leaving: &BTreeMap<MemberId, RebalanceCause>,
+        epoch: GroupEpoch,
     ) -> bool {
         // After a rejected attempt, the membership change must succeed without the downgrade.
         if !self.may_downgrade_without(leaving)
@@ -297,7 +299,7 @@ impl ConsumerStep<'_> {
         {
             return false;
         }
-        let Some(mut group) = self.build_classic_group(leaving) else {
+        let Some(mut group) = self.build_classic_group(leaving, epoch) else {
             return false;
         };
         group.rebalances = self.group.rebalances.clone();
@@ -327,7 +329,11 @@ impl ConsumerStep<'_> {
 
     /// Returns `None` if the members have no protocol in common. Each member's assignment is what
     /// it owns rather than its target, because other members may still own parts of the target.
-    fn build_classic_group(&self, leaving: &BTreeMap<MemberId, RebalanceCause>) -> Option<Group> {
+    fn build_classic_group(
+        &self,
+        leaving: &BTreeMap<MemberId, RebalanceCause>,
+        epoch: GroupEpoch,
+    ) -> Option<Group> {
         let latest = &self.group.latest;
         let mut members = Vec::new();
         let mut protocols = Vec::new();
@@ -352,7 +358,7 @@ impl ConsumerStep<'_> {
         }
         let metadata = GroupMetadata {
             protocol_type: CONSUMER_PROTOCOL_TYPE.into(),
-            generation: Generation(latest.group_epoch().0),
+            generation: Generation(epoch.0),
             protocol: None,
             leader: members.first().map(|member| member.member.clone()),
             current_state_timestamp: self.now.wall,

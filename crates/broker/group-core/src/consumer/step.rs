@@ -136,10 +136,14 @@ impl ConsumerStep<'_> {
         }
     }
 
-    /// Increments the group epoch, which makes the target assignment outdated. Every rebalance
-    /// starts here.
+    /// Starts a rebalance and records its cause.
     pub(super) fn bump_epoch(&mut self, cause: RebalanceCause, member: Option<RebalanceMember>) {
         self.group.rebalances.record(self.now.wall, cause, member);
+        self.write_next_epoch();
+    }
+
+    /// Increments the group epoch, which makes the target assignment outdated.
+    pub(super) fn write_next_epoch(&mut self) {
         let latest = &self.group.latest;
         let previous = latest.group_epoch().max(latest.assignment_epoch());
         self.write_epoch(GroupEpoch(previous.0.saturating_add(1)));

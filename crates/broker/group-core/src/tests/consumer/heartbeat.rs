@@ -390,3 +390,15 @@ fn group_uses_assignor_that_most_members_prefer() {
     assert_eq!(vote("b", "uniform"), (Assignor::Uniform, 3));
     assert_eq!(vote("b", "range"), (Assignor::Range, 4));
 }
+
+#[test]
+fn removing_several_members_at_once_bumps_group_epoch_once() {
+    let mut simulation = simulation_with_topic(4);
+    for member in ["a", "b", "c"] {
+        simulation.expect_success(join(member));
+    }
+    let before = simulation.consumer_group().group_epoch;
+    assert_eq!(simulation.leave(&[("a", None), ("b", None)]), [None, None]);
+    assert_eq!(simulation.consumer_ids(), ["c"]);
+    assert_eq!(simulation.consumer_group().group_epoch.0, before.0 + 1);
+}

@@ -369,6 +369,21 @@ fn static_classic_member_downgrades_stable_group_without_rebalance() {
 }
 
 #[test]
+fn downgrade_with_new_subscription_continues_from_previous_group_epoch() {
+    let mut simulation = simulation_with_topic(2);
+    let joined = simulation.expect_success(ConsumerHeartbeat {
+        topics: Some(topic_names(&["other"])),
+        ..with_instance("i", join("a"))
+    });
+    let mut request = simulation.classic_join_request("a", &Assignment::new());
+    request.instance_id = Some("i".into());
+    for generation in [joined.member_epoch.0, joined.member_epoch.0 + 1] {
+        let ticket = simulation.join(request.clone());
+        assert_eq!(simulation.expect_joined(ticket).generation.0, generation);
+    }
+}
+
+#[test]
 fn classic_members_rebalance_in_consumer_group_if_downgrade_is_disabled() {
     let mut simulation = simulation_with_policy(MigrationPolicy::Upgrade);
     let classic = simulation.form_mixed_group();
