@@ -77,7 +77,9 @@ impl Clients {
                         spec: request_spec,
                         ..
                     } => Some((*version, request_spec)),
-                    Step::Join(_) | Step::Member(_) | Step::Compact(_) | Step::Corrupted { .. } => None,
+                    Step::Join(_) | Step::Member(_) | Step::Compact(_) | Step::Corrupted { .. } => {
+                        None
+                    }
                 });
                 let requests: Vec<(i16, &RequestSpec)> = requests.collect();
                 self.send(*client, broker % self.brokers.len(), &requests)

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use kafka_protocol::messages::consumer_group_describe_response::DescribedGroup;
 use kafka_protocol::messages::{
-    ApiKey, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatResponse, GroupId, RequestKind,
-    ResponseKind,
+    ApiKey, ConsumerGroupDescribeRequest, ConsumerGroupHeartbeatResponse, DescribeGroupsRequest,
+    GroupId, RequestKind, ResponseKind,
 };
 
 use super::clients::Clients;
@@ -14,7 +14,7 @@ use super::joining::{MEMBER_ID_REQUIRED, SESSION_TIMEOUT_MS, member_from_respons
 use super::normalization::normalize;
 use super::requests;
 use super::response::{Exchange, RequestOutcome, to_tree};
-use super::spec::{ClassicJoin, ConsumerHeartbeat, Join, MemberAction, MemberRef};
+use super::spec::{ClassicJoin, ConsumerHeartbeat, EpochSpec, Join, MemberAction, MemberRef};
 use super::tree::Value;
 use crate::Failure;
 use crate::harness::cluster::until;
@@ -28,6 +28,14 @@ impl Clients {
         action: &MemberAction,
     ) -> Result<Vec<Exchange>, Failure> {
         let (member, mut exchanges) = match action {
+            // An upgrade during a classic rebalance differs by design: Kafka does not finish that
+            // rebalance, which can leave partitions without an owner.
+            MemberAction::Heartbeat(spec)
+                if matches!(spec.epoch, EpochSpec::Join(_))
+                    && self.is_classic_rebalance_pending(spec.member.group)? =>
+            {
+                (spec.member, Vec::new())
+            }
             MemberAction::Heartbeat(spec) => (spec.member, vec![self.send_heartbeat(spec)?]),
             MemberAction::ClassicJoin(join) => (join.member, self.join_classic_member(join)?),
         };
@@ -138,6 +146,21 @@ impl Clients {
                 Ok(response.groups.remove(0))
             }
             response => Err(format!("unexpected response to {key:?}: {response:?}")),
+        }
+    }
+
+    fn is_classic_rebalance_pending(&mut self, group: u8) -> Result<bool, Failure> {
+        let request =
+            DescribeGroupsRequest::default().with_groups(vec![GroupId(self.context.group(group))]);
+        let request = RequestKind::DescribeGroups(request);
+        match self.call_coordinator(group, ApiKey::DescribeGroups, 4, &request)? {
+            ResponseKind::DescribeGroups(response) => {
+                let mut groups = response.groups.iter();
+                Ok(groups.any(|group| group.group_state.ends_with("Rebalance")))
+            }
+            response => Err(format!(
+                "unexpected response to DescribeGroups: {response:?}"
+            )),
         }
     }
 

@@ -12,6 +12,8 @@ const MESSAGE_FIELDS: [&str; 3] = [
     "batch_index_error_message",
     "documentation",
 ];
+/// Length of a member ID that a consumer group generates.
+const BASE64_UUID_LENGTH: usize = 22;
 /// Common prefix of the resource names of all runs.
 pub(crate) const RUN_PREFIX: &str = "run";
 
@@ -33,7 +35,8 @@ fn normalize_field(name: &str, value: Value, context: &RunContext) -> Value {
                 .collect();
             // Brokers return most lists in hash table order. Only the order of records and replicas
             // is significant.
-            let is_any_order = ["isr_nodes", "subscribed_topic_names", PARTITIONS_FIELD].contains(&name)
+            let is_any_order = ["isr_nodes", "subscribed_topic_names", PARTITIONS_FIELD]
+                .contains(&name)
                 || items.iter().all(|item| matches!(item, Value::Fields(_)));
             if name != "records" && is_any_order {
                 items = merge_topics(items);
@@ -194,6 +197,10 @@ fn normalize_leaf(name: &str, text: String, context: &RunContext) -> String {
                 .find(|(_, member)| is_match(&member.id))
             {
                 return format!("<member {} of g{}>", member_ref.index, member_ref.group);
+            }
+            // After a static member is replaced, JoinGroup names its former ID as the leader.
+            if name == "leader" && text.trim_matches('"').len() == BASE64_UUID_LENGTH {
+                return "<uuid>".to_owned();
             }
             mask_uuid(&text.replace(&context.prefix, ""))
         }

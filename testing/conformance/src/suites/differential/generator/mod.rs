@@ -89,7 +89,12 @@ fn keep_session_versions(steps: &mut [Step]) {
 pub(crate) fn covered_api_keys() -> BTreeSet<i16> {
     let steps = (0..2000).flat_map(|seed| generate_sequence(seed, alternating_topology(seed)));
     let specs = steps.filter_map(|step| step.spec().map(|request_spec| request_spec.key() as i16));
-    let members = [ApiKey::JoinGroup, ApiKey::SyncGroup, ApiKey::ConsumerGroupHeartbeat].map(|key| key as i16);
+    let members = [
+        ApiKey::JoinGroup,
+        ApiKey::SyncGroup,
+        ApiKey::ConsumerGroupHeartbeat,
+    ]
+    .map(|key| key as i16);
     specs.chain(members).collect()
 }
 
@@ -145,7 +150,11 @@ fn send_step(random: &mut Random, spec: RequestSpec, (client, broker): (u8, usiz
     let version = match (&spec, client) {
         _ if random.chance_percent(5) => random_version(random, spec.key()),
         // Only version 9 and later support member epochs.
-        (RequestSpec::Group(request), _) if request.has_member_epoch() && random.chance_percent(70) => 9,
+        (RequestSpec::Group(request), _)
+            if request.has_member_epoch() && random.chance_percent(70) =>
+        {
+            9
+        }
         // A fetch session uses either topic names or topic IDs, depending on the version that
         // created it.
         (RequestSpec::Fetch { .. }, 0) => random.version(4, 12),

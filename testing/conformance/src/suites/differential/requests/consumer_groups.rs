@@ -76,7 +76,10 @@ fn member_id(spec: &ConsumerHeartbeat, context: &RunContext) -> String {
     }
 }
 
-fn owned_partitions(spec: &ConsumerHeartbeat, context: &RunContext) -> Option<Vec<TopicPartitions>> {
+fn owned_partitions(
+    spec: &ConsumerHeartbeat,
+    context: &RunContext,
+) -> Option<Vec<TopicPartitions>> {
     let owned = match spec.owned? {
         OwnedPartitions::Empty => Vec::new(),
         OwnedPartitions::Assigned => context.member(spec.member).assignment,
