@@ -255,6 +255,7 @@ func checks(bootstrap, prefix string, smoke bool) {
 		{"committed offsets are fetched again", commits},
 		{"at least once over a consumer's crash", atLeastOnce},
 		{"fetch sessions over many partitions", manyPartitions},
+		{"consumer protocol: regex, commit, static member and rebalance", consumerProtocol},
 	}
 	if smoke {
 		all = []check{all[4], all[6], all[14]}

@@ -65,6 +65,7 @@ public class Checks {
             checks.put("log directories, cluster and quorum are described", Checks::cluster);
             checks.put("producers are described", Checks::producers);
             checks.put("at least once over a consumer's crash", Checks::atLeastOnce);
+            checks.put("consumer protocol: regex, commit, static member and rebalance", Checks::consumerProtocol);
         }
         int number = 0;
         for (Map.Entry<String, Check> check : checks.entrySet()) {
@@ -125,10 +126,13 @@ public class Checks {
         all.put("group.id", group);
         all.put("auto.offset.reset", "earliest");
         all.put("enable.auto.commit", "false");
-        all.put("session.timeout.ms", "6000");
-        all.put("heartbeat.interval.ms", "500");
         for (int n = 0; n < settings.length; n += 2)
             all.put(settings[n], settings[n + 1]);
+        // With the consumer protocol, the broker sets these intervals.
+        if (!"consumer".equals(all.get("group.protocol"))) {
+            all.putIfAbsent("session.timeout.ms", "6000");
+            all.putIfAbsent("heartbeat.interval.ms", "500");
+        }
         return new KafkaConsumer<>(all, new StringDeserializer(), new StringDeserializer());
     }
 
@@ -358,6 +362,42 @@ public class Checks {
         expect(!read(again, 10).containsKey("9"), "started from the wrong place");
         expect(again.groupMetadata().generationId() == generation, "rebalanced");
         again.close();
+    }
+
+    static KafkaConsumer<String, String> startStaticRegexMember(String topic) {
+        KafkaConsumer<String, String> member = consumer(topic, "group.protocol", "consumer", "group.instance.id", "one");
+        member.subscribe(new SubscriptionPattern(topic + "[.].*"));
+        return member;
+    }
+
+    static int groupEpoch(String group) throws Exception {
+        return get(admin.describeConsumerGroups(List.of(group)).all()).get(group).groupEpoch().orElseThrow();
+    }
+
+    static int pollAndCountPartitions(KafkaConsumer<String, String> member) {
+        member.poll(Duration.ofMillis(50));
+        return member.assignment().size();
+    }
+
+    static void consumerProtocol(String topic) throws Exception {
+        create(topic + ".a", 4, Map.of());
+        produce(topic + ".a", 0, 100);
+        try (KafkaConsumer<String, String> member = startStaticRegexMember(topic)) {
+            read(member, 100);
+            member.commitSync();
+        }
+        int epoch = groupEpoch(topic);
+        produce(topic + ".a", 100, 200);
+        try (KafkaConsumer<String, String> member = startStaticRegexMember(topic)) {
+            expect(read(member, 100).keySet().stream().allMatch(value -> Integer.parseInt(value) >= 100), "the commit was lost");
+            expect(groupEpoch(topic) == epoch, "the restart of a static member caused a rebalance");
+            try (KafkaConsumer<String, String> second = consumer(topic, "group.protocol", "consumer")) {
+                second.subscribe(List.of(topic + ".a"));
+                eventually("both members own two partitions",
+                    () -> List.of(pollAndCountPartitions(member), pollAndCountPartitions(second)).equals(List.of(2, 2)));
+            }
+            eventually("the remaining member takes over", () -> pollAndCountPartitions(member) == 4);
+        }
     }
 
     static void autoCreation(String topic) throws Exception {

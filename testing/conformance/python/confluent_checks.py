@@ -63,13 +63,15 @@ def produce(topic, numbers, source=None, **config):
 
 def consumer(group, **config):
     config = {name.replace("_", "."): value for name, value in config.items()}
+    # With the consumer protocol, the broker sets the session timeout.
+    if config.get("group.protocol") != "consumer":
+        config.setdefault("session.timeout.ms", 6000)
     return Consumer(
         {
             "bootstrap.servers": BOOTSTRAP,
             "group.id": group,
             "auto.offset.reset": "earliest",
             "enable.auto.commit": False,
-            "session.timeout.ms": 6000,
             **config,
         }
     )
@@ -283,6 +285,41 @@ def regex(topic):
     source.close()
 
 
+def wait_for_assignments(members, sizes):
+    deadline = time.time() + 60
+    while [len(member.assignment()) for member in members] != sizes:
+        assert time.time() < deadline, [member.assignment() for member in members]
+        for member in members:
+            member.poll(0.1)
+
+
+def consumer_protocol(topic):
+    def start_static_member():
+        member = consumer(topic, group_protocol="consumer", group_instance_id="one")
+        member.subscribe([f"^{topic}[.].*"])
+        return member
+
+    create(topic + ".a", 4)
+    produce(topic + ".a", range(100))
+    static = start_static_member()
+    read(static, 100)
+    static.commit(asynchronous=False)
+    static.close()
+    described = result(admin().describe_consumer_groups([topic]))
+    assert described.type.name == "CONSUMER", described.type
+    assert len(described.members) == 1, "the static member was removed from the group"
+
+    produce(topic + ".a", range(100, 200))
+    static = start_static_member()
+    assert set(read(static, 100)) == {str(n).encode() for n in range(100, 200)}, "the commit was lost"
+    dynamic = consumer(topic, group_protocol="consumer")
+    dynamic.subscribe([topic + ".a"])
+    wait_for_assignments([static, dynamic], [2, 2])
+    dynamic.close()
+    wait_for_assignments([static], [4])
+    static.close()
+
+
 def asynchronous_commits(topic):
     create(topic)
     produce(topic, range(100))
@@ -359,6 +396,7 @@ CHECKS = {
     "asynchronous commits": asynchronous_commits,
     "a record above max.message.bytes is refused": too_large,
     "at least once over a consumer's crash": at_least_once,
+    "consumer protocol: regex, commit, static member and rebalance": consumer_protocol,
 }
 
 if sys.argv[1] == "crash":
