@@ -1,5 +1,5 @@
 //! `cargo xtask conformance interop`: runs a Highwater broker in a Kafka cluster, and a Kafka
-//! broker under a Highwater controller.
+//! broker under a Highwater controller. Also moves running groups from Kafka to Highwater and back.
 
 use std::fmt::Write as _;
 
@@ -14,24 +14,35 @@ use crate::write_report;
 
 use super::is_selected;
 
-/// Name of the experiment that must succeed.
-const REQUIRED_EXPERIMENT: &str = "among Java brokers";
+type Experiment = fn(&BrokerKind, &BrokerKind, &Clients) -> Result<Vec<Outcome>, String>;
 
-/// Runs both experiments with the selected Kafka releases (all by default) and writes a report.
-pub(super) fn run(selected: &[String]) -> Result<(), String> {
+/// Name of the only experiment that may fail.
+const OPTIONAL_EXPERIMENT: &str = "under our controller";
+const EXPERIMENTS: [(&str, Experiment); 3] = [
+    ("among Java brokers", interop::in_kafka_cluster),
+    (OPTIONAL_EXPERIMENT, interop::in_highwater_cluster),
+    ("live groups", interop::move_live_groups),
+];
+
+/// Runs the experiments whose names contain `filter` with the selected Kafka releases (all by
+/// default), and writes a report.
+pub(super) fn run(selected: &[String], filter: &str) -> Result<(), String> {
     let is_selected = |version: &&str| is_selected(selected, version);
     let versions = KAFKA_4_VERSIONS.into_iter().filter(is_selected);
     let clients = Clients::find();
     let ours = highwater()?;
     let mut outcomes = Vec::new();
     for version in versions {
-        outcomes.extend(run_experiments(version, &ours, &clients)?);
+        outcomes.extend(run_experiments(version, filter, &ours, &clients)?);
+    }
+    if outcomes.is_empty() {
+        return Err(format!("no experiment has {filter:?} in its name"));
     }
     let mut missed = 0;
     for outcome in &outcomes {
         // A Kafka broker under a Highwater controller is not supported, so that experiment may
         // fail.
-        let is_required = outcome.name.contains(REQUIRED_EXPERIMENT);
+        let is_required = !outcome.name.contains(OPTIONAL_EXPERIMENT);
         let passed = outcome.status == CheckStatus::Passed;
         missed += usize::from(is_required && !passed);
         let goal = if is_required {
@@ -53,26 +64,18 @@ pub(super) fn run(selected: &[String]) -> Result<(), String> {
     }
 }
 
-/// Runs both experiments with one Kafka release.
+/// Runs the matching experiments with one Kafka release.
 fn run_experiments(
     version: &'static str,
+    filter: &str,
     ours: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, String> {
     let kafka = BrokerKind::Kafka(kafka_4(version).map_err(|missing| missing.to_string())?);
-    let experiments = [
-        (
-            REQUIRED_EXPERIMENT,
-            interop::in_kafka_cluster(ours, &kafka, clients),
-        ),
-        (
-            "under our controller",
-            interop::in_highwater_cluster(ours, &kafka, clients),
-        ),
-    ];
+    let experiments = EXPERIMENTS.iter().filter(|(name, _)| name.contains(filter));
     let mut outcomes = Vec::new();
-    for (name, results) in experiments {
-        let results = results.unwrap_or_else(|reason| {
+    for (name, experiment) in experiments {
+        let results = experiment(ours, &kafka, clients).unwrap_or_else(|reason| {
             let name = format!("{name}: the cluster comes up");
             vec![Outcome::of::<()>(name, Err(reason))]
         });
@@ -88,7 +91,8 @@ fn render_report(clients: &Clients, outcomes: &[Outcome]) -> String {
     let mut text = format!(
         "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a \
          Highwater broker joins one Java controller and two Java brokers. Then a Java broker \
-         joins a Highwater controller and broker. Each step builds on the previous one, so a \
+         joins a Highwater controller and broker. Finally, Highwater and Kafka replace each \
+         other on one node while consumers run. Each step builds on the previous one, so a \
          failure skips the rest. All nodes have the same `server.properties` except for IDs and \
          ports.\n\nGenerated on {} with {}.\n\n| step | |\n|---|---|\n",
         today(),

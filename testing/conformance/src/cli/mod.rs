@@ -55,6 +55,9 @@ enum Command {
         /// Kafka releases [default: all]
         #[arg(value_parser = KAFKA_4_VERSIONS)]
         versions: Vec<String>,
+        /// Run only the experiments whose names contain this text, such as "live groups"
+        #[arg(long, value_name = "TEXT")]
+        only: Option<String>,
     },
     /// Fetch Kafka's jars and print their directory
     Jars,
@@ -125,7 +128,9 @@ impl Cli {
             Command::ClusterInput => print_outcomes(cluster_input::run(&highwater()?)?),
             Command::Differential(options) => differential::run(&options),
             Command::Faults(options) => faults::run(&options),
-            Command::Interop { versions } => interop::run(&versions),
+            Command::Interop { versions, only } => {
+                interop::run(&versions, &only.unwrap_or_default())
+            }
             Command::Jars => {
                 let java = tools::java().map_err(|missing| missing.to_string())?;
                 println!("{}", java.jar_directory().display());

@@ -1,6 +1,8 @@
 //! Mixed clusters. A Highwater broker registers with a Kafka controller, follows, leads and hands
 //! leadership back. A Kafka broker also runs under a Highwater controller.
 
+mod live_groups;
+
 use std::time::Duration;
 
 use crate::Failure;
@@ -9,6 +11,8 @@ use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER_ID, Layout, NewTopic, until};
 use crate::harness::process::Output;
 use crate::report::Outcome;
+
+pub use live_groups::move_live_groups;
 
 const TOPIC: &str = "shared";
 /// ID of the Highwater broker in the Kafka cluster.
@@ -131,7 +135,11 @@ pub fn in_highwater_cluster(
     ))
 }
 
-fn run_steps(prefix: &str, steps: &[Step], mut fixture: Fixture<'_>) -> Vec<Outcome> {
+fn run_steps<F>(
+    prefix: &str,
+    steps: &[(&str, impl Fn(&mut F) -> Result<(), Failure>)],
+    mut fixture: F,
+) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for (name, step) in steps {
         let result = step(&mut fixture);
