@@ -32,7 +32,7 @@ impl GroupType {
 pub struct GroupState {
     pub group_type: GroupType,
     pub state: String,
-    /// The assignor's name, which the classic protocol calls the group's protocol. Empty if unknown.
+    /// The assignor's name, which a classic group calls its protocol. Empty if unknown.
     pub assignor: String,
     pub coordinator: i32,
     /// `None` for a classic group, whose generation the coordinator does not report.

@@ -1,4 +1,4 @@
-//! Asks partition leaders about the log at committed offsets, with one batch of requests per broker.
+//! Queries partition leaders for the log at committed offsets, in one batch per broker.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::thread;

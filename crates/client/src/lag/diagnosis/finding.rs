@@ -74,6 +74,21 @@ impl Finding {
         }
     }
 
+    /// Appends this finding, or merges it into an earlier one with the same cause, so that a large
+    /// group does not get a finding for each member.
+    pub(super) fn add_to(self, findings: &mut Vec<Self>) {
+        let Some(first) = findings.iter_mut().find(|other| other.cause == self.cause) else {
+            return findings.push(self);
+        };
+        if first.evidence.len() < 2 * EVIDENCE_LINES_MAX {
+            first.evidence.push(format!("also: {}", self.summary));
+        } else if first.evidence.len() == 2 * EVIDENCE_LINES_MAX {
+            first.evidence.push("and more".to_owned());
+        }
+        first.client_ids.extend(self.client_ids);
+        first.partitions.extend(self.partitions);
+    }
+
     /// Adds the first few of `lines`, and a count of the rest.
     pub(super) fn with_evidence(mut self, lines: impl IntoIterator<Item = String>) -> Self {
         let mut lines = lines.into_iter();

@@ -7,10 +7,12 @@
 mod backlog;
 mod blockers;
 mod finding;
+mod imbalance;
 mod rebalances;
 #[cfg(test)]
 mod tests;
 mod throughput;
+mod workload;
 
 use std::time::Duration;
 
@@ -20,7 +22,7 @@ use super::format::{format_count, format_duration, join_names};
 use crate::GroupState;
 use backlog::Backlog;
 pub use finding::{Cause, Finding};
-use throughput::Trend;
+use workload::Trend;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Status {
@@ -88,7 +90,7 @@ pub fn diagnose(facts: &GroupFacts, max_lag: Duration) -> Diagnosis {
     }
     causes.extend(blockers::find_unassigned_partitions(&mut backlog));
     causes.extend(blockers::find_stuck_members(&mut backlog));
-    let trend = throughput::analyze(&backlog, &mut causes, &mut warnings);
+    let trend = throughput::analyze_rates(&backlog, &mut causes, &mut warnings);
     warnings.extend(blockers::find_lost_records(facts));
     warnings.extend(blockers::find_offsets_beyond_end(facts));
     let (status, summary) = match causes.is_empty() {
@@ -136,6 +138,13 @@ fn summarize_without_backlog(facts: &GroupFacts, group: &GroupState) -> (Status,
             Status::Unknown,
             "No backlog was found, but some partitions were not checked.",
         )
+    } else if facts.lag.partitions.iter().any(has_records_without_commit) {
+        (
+            Status::Unknown,
+            "Some partitions have records but no committed offset. Their consumer has just \
+             started, is stuck at its first record, started at the end of the log, or stores its \
+             offsets elsewhere.",
+        )
     } else if facts.lag.summary().is_none() {
         (
             Status::Unknown,
@@ -177,11 +186,13 @@ fn list_unchecked(facts: &GroupFacts, group: &GroupState) -> Vec<String> {
     add_partitions("the request to the leader failed", |partition| {
         matches!(partition.log, Err(Unavailable::Failed(_)))
     });
-    add_partitions("no committed offset", |partition| {
-        let has_records = partition
-            .status()
-            .is_some_and(|log| log.log_start < log.high_watermark);
-        has_records && partition.committed.is_none()
-    });
+    add_partitions("no committed offset", has_records_without_commit);
     unchecked
+}
+
+fn has_records_without_commit(partition: &PartitionLag) -> bool {
+    let has_records = partition
+        .status()
+        .is_some_and(|log| log.log_start < log.high_watermark);
+    has_records && partition.committed.is_none()
 }

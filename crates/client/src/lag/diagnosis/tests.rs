@@ -290,6 +290,11 @@ fn status_without_a_cause_matches_the_backlog() {
             group(&[&[current(9.0), unavailable(Unavailable::Denied)]]),
             Status::Unknown,
         ),
+        (
+            "one partition without a commit",
+            group(&[&[uncommitted(0.0), current(9.0)]]),
+            Status::Unknown,
+        ),
         ("hidden members", hidden, Status::Unknown),
     ];
     for (description, facts, expected) in cases {
@@ -583,6 +588,46 @@ fn rates_tell_slow_members_skew_and_group_size_apart() {
             &[],
         ),
     ]);
+}
+
+#[test]
+fn record_counts_replace_rates_after_a_bulk_load() {
+    let loaded =
+        |consumed: i64, lag| with_status(lag, |log| log.log_start = Offset(COMMITTED - consumed));
+    let working = || loaded(1000, behind(5.0, 0.0));
+    let finished = |records| loaded(records, current(0.0));
+    assert_causes(vec![
+        (
+            "equal partitions",
+            group(&[&[working()], &[finished(20_000)]]),
+            &[SlowMember],
+        ),
+        (
+            "one large partition",
+            group(&[&[working()], &[finished(2000)]]),
+            &[SkewedPartition],
+        ),
+        (
+            "a double share",
+            group(&[&[working(), working()], &[finished(21_000)]]),
+            &[FewerMembersThanPartitions],
+        ),
+        (
+            "all are working",
+            group(&[&[working()], &[working()]]),
+            &[InsufficientCapacity],
+        ),
+    ]);
+}
+
+#[test]
+fn many_slow_members_share_one_finding() {
+    let (slow, fast) = ([behind(10.0, 100.0)], [current(100.0)]);
+    let assignments = [vec![&slow[..]; 30], vec![&fast[..]; 70]].concat();
+    let causes = diagnose(&group(&assignments), MAX_LAG).causes;
+    assert_eq!(list_causes(&causes), [SlowMember]);
+    assert_eq!(causes[0].client_ids.len(), 30);
+    assert_eq!(causes[0].evidence.last().unwrap(), "and more");
 }
 
 #[test]
