@@ -47,29 +47,8 @@ pub struct GroupFacts {
     pub throttling: Option<Vec<Throttling>>,
     /// The transactions that the group has read up to, as far as the user may describe them.
     pub transactions: BTreeMap<PartitionName, BlockingTransaction>,
-}
-
-impl GroupFacts {
-    /// Returns whether a diagnosis needs figures that the brokers did not report, and that
-    /// [`GroupFacts::compare_with`] can derive from a second sample.
-    pub fn needs_second_sample(&self) -> bool {
-        let lacks_figures = |partition: &PartitionLag| {
-            let has_lag = partition.summary().is_some_and(|lag| lag.records > 0);
-            let is_detailed = partition.log.as_ref().is_ok_and(|log| log.is_detailed);
-            has_lag && !(is_detailed && partition.activity.is_some())
-        };
-        self.lag.partitions.iter().any(lacks_figures)
-    }
-
-    /// Fills in missing rates and ages from a sample that was taken `elapsed` earlier.
-    pub fn compare_with(&mut self, earlier: &Self, elapsed: Duration) {
-        let earlier = &earlier.lag.partitions;
-        for partition in &mut self.lag.partitions {
-            if let Ok(index) = earlier.binary_search_by(|other| other.name.cmp(&partition.name)) {
-                partition.compare_with(&earlier[index], elapsed);
-            }
-        }
-    }
+    /// Whether members joined or left between two samples.
+    pub has_membership_changed: bool,
 }
 
 /// Returns whether the group has read everything before an open transaction, and nothing of it.

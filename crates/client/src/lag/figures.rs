@@ -82,36 +82,6 @@ impl PartitionLag {
             |log: &PartitionLog| log.is_detailed || log.status.first_unread == FirstUnread::None;
         self.committed.is_some() && self.log.as_ref().is_ok_and(is_known)
     }
-
-    /// Fills in the figures that the brokers did not report from a sample taken `elapsed` earlier.
-    pub(super) fn compare_with(&mut self, earlier: &Self, elapsed: Duration) {
-        let (Ok(log), Some(earlier_status)) = (&mut self.log, earlier.status()) else {
-            return;
-        };
-        let rate_of = |offsets: i64| (offsets >= 0).then(|| offsets as f64 / elapsed.as_secs_f64());
-        let produced = log.status.high_watermark - earlier_status.high_watermark;
-        log.status.produce_rate = log.status.produce_rate.or(rate_of(produced));
-        let (Some(committed), Some(earlier_committed)) = (self.committed, earlier.committed) else {
-            return;
-        };
-        // Offsets alone cannot tell a record from the marker that ends a transaction, and consumers
-        // usually commit the marker's offset.
-        if Offset(committed).next() < earlier_status.high_watermark {
-            self.unread_for = Some(elapsed);
-        } else {
-            self.unread_for = Some(Duration::ZERO);
-        }
-        let has_advanced = committed != earlier_committed;
-        self.activity.get_or_insert(CommitActivity {
-            consume_rate: rate_of(committed.saturating_sub(earlier_committed)),
-            since_advance: if has_advanced {
-                Duration::ZERO
-            } else {
-                elapsed
-            },
-            commit_interval: None,
-        });
-    }
 }
 
 /// The lag of one group.

@@ -14,6 +14,7 @@ mod figures;
 mod format;
 mod leaders;
 mod queries;
+mod sampling;
 
 pub use diagnosis::{Cause, Diagnosis, Finding, Status, diagnose};
 pub use facts::{BlockingTransaction, GroupFacts, Throttling};

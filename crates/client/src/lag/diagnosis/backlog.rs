@@ -86,7 +86,10 @@ impl<'a> Backlog<'a> {
 
     /// Returns the time since the last rebalance began, if one is known.
     pub(super) fn since_rebalance(&self) -> Option<Duration> {
-        Some(self.facts.rebalances.as_ref()?.last()?.age)
+        match &self.facts.rebalances {
+            Some(history) => Some(history.last()?.age),
+            None => self.facts.has_membership_changed.then_some(Duration::ZERO),
+        }
     }
 
     /// Returns whether the committed offset has not changed for longer than is normal.

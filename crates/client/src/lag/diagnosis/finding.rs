@@ -29,6 +29,18 @@ pub enum Cause {
 }
 
 impl Cause {
+    /// Returns whether the cause is concluded from a comparison of consume and produce rates.
+    pub(in crate::lag) fn depends_on_rates(self) -> bool {
+        matches!(
+            self,
+            Self::SlowMember
+                | Self::SkewedPartition
+                | Self::FewerMembersThanPartitions
+                | Self::MoreMembersThanPartitions
+                | Self::InsufficientCapacity
+        )
+    }
+
     /// Returns a stable identifier for scripts.
     pub fn name(self) -> &'static str {
         match self {

@@ -74,10 +74,9 @@ fn compare_finished_work(workload: &Workload, peers: &[&Workload]) -> Option<Str
 
 /// The median load of a topic's partitions, not counting the busiest one.
 #[derive(Clone, Copy)]
-enum TypicalLoad {
-    ProduceRate(f64),
-    /// The size of the logs, if the topic receives no records at present.
-    RetainedRecords(f64),
+struct TypicalLoad {
+    produce_rate: f64,
+    retained_records: f64,
 }
 
 pub(super) struct TypicalLoads<'a>(BTreeMap<&'a str, TypicalLoad>);
@@ -92,9 +91,9 @@ impl<'a> TypicalLoads<'a> {
                 values.sort_by(f64::total_cmp);
                 values.get(values.len().checked_sub(2)? / 2).copied()
             };
-            let load = match topic.iter().all(|lag| lag.produce_rate() == Some(0.0)) {
-                true => TypicalLoad::RetainedRecords(median(count_retained_records)?),
-                false => TypicalLoad::ProduceRate(median(PartitionLag::produce_rate)?),
+            let load = TypicalLoad {
+                produce_rate: median(PartitionLag::produce_rate)?,
+                retained_records: median(count_retained_records)?,
             };
             Some((topic[0].name.topic.as_str(), load))
         });
@@ -129,22 +128,17 @@ pub(super) fn find_skewed_partition(workload: &Workload, loads: &TypicalLoads) -
 /// because otherwise more members would help.
 fn compare_load(lag: &PartitionLag, typical: TypicalLoad, owner: &Workload) -> Option<String> {
     let is_skewed = |load: f64, typical: f64, owner_load: f64| {
-        load > 0.0 && load >= typical * SKEW_FACTOR && load * 2.0 >= owner_load
+        load >= typical * SKEW_FACTOR && load * 2.0 >= owner_load
     };
     let name = &lag.name;
-    match typical {
-        TypicalLoad::ProduceRate(typical) => {
-            let rate = lag.produce_rate()?;
-            is_skewed(rate, typical, owner.produce_rate()).then(|| {
-                let (rate, typical) = (format_rate(rate), format_rate(typical));
-                format!("{name} receives {rate}, and a typical partition of the topic {typical}")
-            })
-        }
-        TypicalLoad::RetainedRecords(typical) => {
-            let records = count_retained_records(lag)?;
-            is_skewed(records, typical, owner.retained_records()).then(|| {
-                format!("{name} holds {records} records, and a typical partition {typical}")
-            })
-        }
+    let rate = lag.produce_rate()?;
+    if rate > 0.0 {
+        return is_skewed(rate, typical.produce_rate, owner.produce_rate()).then(|| {
+            let (rate, typical) = (format_rate(rate), format_rate(typical.produce_rate));
+            format!("{name} receives {rate}, and a typical partition of the topic {typical}")
+        });
     }
+    let (records, typical) = (count_retained_records(lag)?, typical.retained_records);
+    is_skewed(records, typical, owner.retained_records())
+        .then(|| format!("{name} holds {records} records, and a typical partition {typical}"))
 }

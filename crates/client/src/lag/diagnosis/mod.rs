@@ -95,7 +95,7 @@ pub fn diagnose(facts: &GroupFacts, max_lag: Duration) -> Diagnosis {
     warnings.extend(blockers::find_offsets_beyond_end(facts));
     let (status, summary) = match causes.is_empty() {
         true if has_backlog => summarize_backlog(group, trend),
-        true => summarize_without_backlog(facts, group),
+        true => summarize_without_backlog(facts, group, max_lag),
         false => (Status::Behind, "The group is behind.".to_owned()),
     };
     Diagnosis {
@@ -131,8 +131,15 @@ fn summarize_backlog(group: &GroupState, trend: Trend) -> (Status, String) {
     }
 }
 
-fn summarize_without_backlog(facts: &GroupFacts, group: &GroupState) -> (Status, String) {
-    let is_empty = group.members.is_empty() && !group.are_members_hidden;
+fn summarize_without_backlog(
+    facts: &GroupFacts,
+    group: &GroupState,
+    max_lag: Duration,
+) -> (Status, String) {
+    let healthy = format!(
+        "The group is healthy: it has no backlog older than {}.",
+        format_duration(max_lag)
+    );
     let (status, summary) = if facts.lag.is_partial() || group.are_members_hidden {
         (
             Status::Unknown,
@@ -150,13 +157,8 @@ fn summarize_without_backlog(facts: &GroupFacts, group: &GroupState) -> (Status,
             Status::Unknown,
             "The lag is unknown, because no committed offsets were found.",
         )
-    } else if is_empty {
-        (Status::Healthy, "The group has no members and no backlog.")
     } else {
-        (
-            Status::Healthy,
-            "The group is healthy: it keeps up with its producers.",
-        )
+        (Status::Healthy, healthy.as_str())
     };
     (status, summary.to_owned())
 }

@@ -679,7 +679,7 @@ fn two_samples_replace_the_figures_that_kafka_lacks() {
     };
     let compare = |committed: [i64; 2], ends: [i64; 2]| {
         let earlier = sample(committed[0], ends[0]);
-        assert!(earlier.needs_second_sample());
+        assert_eq!(earlier.second_sample_delay(MAX_LAG), Some(MAX_LAG));
         let mut later = sample(committed[1], ends[1]);
         later.compare_with(&earlier, MAX_LAG);
         later
@@ -695,6 +695,47 @@ fn two_samples_replace_the_figures_that_kafka_lacks() {
             &[InsufficientCapacity],
         ),
     ]);
+}
+
+#[test]
+fn burst_that_has_ended_is_not_an_overload() {
+    let resample = |age_seconds: u64, produced: i64| {
+        let sample = |records| group(&[&[partition(records, age_seconds, 50.0, 300.0)]]);
+        let (earlier, mut later) = (sample(5000), sample(5000 + produced));
+        if let Some(delay) = earlier.second_sample_delay(MAX_LAG) {
+            later.compare_with(&earlier, delay);
+        }
+        later
+    };
+    assert_causes(vec![
+        ("the burst has ended", resample(20, 10), &[]),
+        (
+            "the load continues",
+            resample(20, 1400),
+            &[InsufficientCapacity],
+        ),
+        (
+            "a pause in a long overload",
+            resample(600, 0),
+            &[InsufficientCapacity],
+        ),
+    ]);
+    assert_eq!(group(&[&[current(9.0)]]).second_sample_delay(MAX_LAG), None);
+}
+
+#[test]
+fn member_whose_commit_is_overdue_is_not_called_slow() {
+    let overdue = with_activity(stalled(17), |commits| commits.since_advance = seconds(12));
+    let diagnosis = diagnose(&group(&[&[overdue], &[current(100.0)]]), MAX_LAG);
+    assert_eq!(diagnosis.status, Status::Unknown);
+}
+
+#[test]
+fn member_that_joined_between_two_samples_is_not_stuck() {
+    let mut facts = group(&[&[stalled(60)]]);
+    facts.rebalances = None;
+    facts.compare_with(&group(&[]), MAX_LAG);
+    assert_eq!(diagnose(&facts, MAX_LAG).status, Status::Unknown);
 }
 
 #[test]

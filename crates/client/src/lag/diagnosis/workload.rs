@@ -11,6 +11,8 @@ use crate::lag::format::format_count;
 
 /// A backlog that takes longer than this to consume needs an explanation, although it shrinks.
 const CATCH_UP_TIME_MAX: Duration = Duration::from_secs(10 * 60);
+/// The time within which no commit is overdue, however frequent the previous ones were.
+const COMMIT_DELAY_MIN: Duration = Duration::from_secs(8);
 
 /// The development of a backlog. Worse trends sort last.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -56,8 +58,7 @@ impl Workload<'_> {
             return Trend::CatchingUp(Duration::ZERO);
         }
         let lacks_produce_rate = self.behind.iter().any(|lag| lag.produce_rate().is_none());
-        let advances = |lag: &&PartitionLag| lag.consume_rate().is_some_and(|rate| rate > 0.0);
-        if lacks_produce_rate || !self.behind.iter().any(advances) {
+        if lacks_produce_rate || !self.behind.iter().any(|lag| is_advancing(lag)) {
             return Trend::Unmeasured;
         }
         let summaries = self.behind.iter().filter_map(|lag| lag.summary());
@@ -110,6 +111,17 @@ pub(super) fn split_by_owner<'a>(backlog: &Backlog<'a>) -> Vec<Workload<'a>> {
         }
     }
     workloads.into_values().collect()
+}
+
+/// Returns whether a partition has a consume rate that still applies. A consumer whose commit is
+/// overdue may have become stuck, and must not be called slow in the meantime.
+fn is_advancing(partition: &PartitionLag) -> bool {
+    partition.activity.is_some_and(|activity| {
+        let is_overdue = activity.commit_interval.is_some_and(|interval| {
+            activity.since_advance > interval.saturating_add(interval / 2).max(COMMIT_DELAY_MIN)
+        });
+        !is_overdue && activity.consume_rate.is_some_and(|rate| rate > 0.0)
+    })
 }
 
 pub(super) fn count_retained_records(partition: &PartitionLag) -> Option<f64> {

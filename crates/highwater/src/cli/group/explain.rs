@@ -41,17 +41,17 @@ fn gather_facts(
     cluster: &mut Cluster,
 ) -> Result<GroupFacts, ClientError> {
     let first = cluster.group_facts(name)?;
-    if !first.needs_second_sample() {
+    let Some(delay) = first.second_sample_delay(max_lag) else {
         return Ok(first);
-    }
+    };
     let sampled_at = Instant::now();
     // A failure to write to standard error cannot be reported.
     let _ = writeln!(
         io::stderr(),
-        "The brokers report no rates. Measuring them for {}.",
-        format_duration(max_lag)
+        "Measuring rates for {}...",
+        format_duration(delay)
     );
-    thread::sleep(max_lag);
+    thread::sleep(delay);
     let mut second = cluster.group_facts(name)?;
     second.compare_with(&first, sampled_at.elapsed());
     Ok(second)

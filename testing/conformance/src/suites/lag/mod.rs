@@ -32,6 +32,12 @@ const STOPPED_BROKER: i32 = 1;
 /// Exit code of the command line for partial success.
 const PARTIAL_EXIT_CODE: i32 = 4;
 
+/// The clients of one group, whose topic has the same name.
+struct Workload {
+    group: String,
+    clients: Worker,
+}
+
 struct Fixture<'a> {
     cluster: Cluster,
     cli: &'a Path,
@@ -95,11 +101,7 @@ pub fn run(
 impl Fixture<'_> {
     fn check_scenario(&self, scenario: &Scenario) -> Result<(), Failure> {
         let mut workload = self.start_workload(scenario.name, scenario, SURVIVING_BROKER)?;
-        let result = self.await_diagnosis(scenario.name, scenario.expected, STABLE_PERIOD);
-        if !workload.is_alive() {
-            return Err(format!("the client exited: {}", workload.output()));
-        }
-        result?;
+        self.await_diagnosis(&mut workload, scenario.expected, STABLE_PERIOD)?;
         match scenario.name == HEALTHY.name {
             true => self.check_figures(scenario),
             false => Ok(()),
@@ -149,20 +151,18 @@ impl Fixture<'_> {
     fn check_offline_broker(&mut self) -> Result<(), Failure> {
         let without_leader = self.find_group_name("no-leader", SURVIVING_BROKER)?;
         let without_coordinator = self.find_group_name("no-coordinator", STOPPED_BROKER)?;
-        let _workloads = [
+        let mut workloads = [
             self.start_workload(&without_leader, &HEALTHY, STOPPED_BROKER)?,
             self.start_workload(&without_coordinator, &HEALTHY, SURVIVING_BROKER)?,
         ];
-        for group in [&without_leader, &without_coordinator] {
-            self.await_diagnosis(group, Expectation::HEALTHY, Duration::ZERO)?;
+        for workload in &mut workloads {
+            self.await_diagnosis(workload, Expectation::HEALTHY, Duration::ZERO)?;
         }
         self.cluster.node(STOPPED_BROKER)?.stop()?;
-        for (group, evidence) in [
-            (&without_leader, "-0 has no leader"),
-            (&without_coordinator, "no coordinator"),
-        ] {
+        let evidence = ["-0 has no leader", "no coordinator"];
+        for (workload, evidence) in workloads.iter_mut().zip(evidence) {
             let expected = Expectation::behind("offline_partition", evidence);
-            self.await_diagnosis(group, expected, Duration::ZERO)?;
+            self.await_diagnosis(workload, expected, Duration::ZERO)?;
         }
         let described = self.query_json(&["group", "describe", &without_leader])?;
         if !described["lag"].is_null() || described["lag_is_partial"] != true {
@@ -195,7 +195,7 @@ impl Fixture<'_> {
         group: &str,
         scenario: &Scenario,
         leader: i32,
-    ) -> Result<Worker, Failure> {
+    ) -> Result<Workload, Failure> {
         let replicas = [leader];
         let assignment = vec![&replicas[..]; scenario.rates.len()];
         self.cluster
@@ -209,28 +209,37 @@ impl Fixture<'_> {
             .args(["--members"])
             .args(scenario.members)
             .args(scenario.arguments);
-        Worker::start(run, &self.cluster.dir().join(format!("{group}.log")))
+        let log = self.cluster.dir().join(format!("{group}.log"));
+        Ok(Workload {
+            group: group.to_owned(),
+            clients: Worker::start(run, &log)?,
+        })
     }
 
     /// Waits until the diagnosis has been as expected for `period`.
     fn await_diagnosis(
         &self,
-        group: &str,
+        Workload { group, clients }: &mut Workload,
         expected: Expectation,
         period: Duration,
     ) -> Result<(), Failure> {
         let deadline = Instant::now() + TIMEOUT;
         let mut matching_since = None;
         loop {
+            if !clients.is_alive() {
+                return Err(format!("the clients exited: {}", clients.output()));
+            }
             let output = self.run_cli(&["-o", "json", "group", "explain", group])?;
             // The command prints no diagnosis until the group exists.
             let diagnosis: Value = serde_json::from_str(&output.text()).unwrap_or_default();
             let mut causes = diagnosis["causes"].as_array().into_iter().flatten();
-            if let Some(wrong) = causes.find(|cause| cause["cause"].as_str() != expected.cause) {
+            let wrong = causes.find(|cause| cause["cause"].as_str() != expected.cause);
+            // Two samples of Kafka's offsets cannot tell when a member stopped between them.
+            if let Some(wrong) = wrong.filter(|_| self.cluster.kind().is_highwater()) {
                 return Err(format!("a wrong cause was named: {wrong}"));
             }
             let has_evidence = diagnosis["causes"].to_string().contains(expected.evidence);
-            if diagnosis["status"] != expected.status || !has_evidence {
+            if diagnosis["status"] != expected.status || !has_evidence || wrong.is_some() {
                 matching_since = None;
             } else if matching_since.get_or_insert_with(Instant::now).elapsed() >= period {
                 return Ok(());
