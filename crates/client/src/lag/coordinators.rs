@@ -34,6 +34,7 @@ impl Cluster {
         }
         let logs = self.query_logs(&list_positions(&offsets).collect())?;
         let mut lag = join_with_logs(offsets, &logs);
+        lag.has_hidden_topics = group.are_members_hidden;
         self.add_commit_activity(group.coordinator, &mut [(name, &mut lag)]);
         Ok(lag)
     }
@@ -165,5 +166,6 @@ fn join_with_logs(offsets: GroupOffsets, logs: &Logs) -> GroupLag {
     });
     GroupLag {
         partitions: partitions.collect(),
+        has_hidden_topics: false,
     }
 }

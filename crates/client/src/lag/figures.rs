@@ -89,6 +89,8 @@ impl PartitionLag {
 pub struct GroupLag {
     /// The committed and the assigned partitions, ordered by name.
     pub partitions: Vec<PartitionLag>,
+    /// Whether the group is known to read further topics, which the user may not describe.
+    pub has_hidden_topics: bool,
 }
 
 impl GroupLag {
@@ -110,7 +112,7 @@ impl GroupLag {
     /// Returns whether the summary omits an unavailable partition, which makes it a lower bound.
     pub fn is_partial(&self) -> bool {
         let mut logs = self.partitions.iter().map(|partition| &partition.log);
-        logs.any(|log| !matches!(log, Ok(_) | Err(Unavailable::Deleted)))
+        self.has_hidden_topics || logs.any(|log| !matches!(log, Ok(_) | Err(Unavailable::Deleted)))
     }
 
     /// Returns whether a missing retention deadline in the summary means that there is none.

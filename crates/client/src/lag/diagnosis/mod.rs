@@ -95,7 +95,7 @@ pub fn diagnose(facts: &GroupFacts, max_lag: Duration) -> Diagnosis {
     warnings.extend(blockers::find_offsets_beyond_end(facts));
     let (status, summary) = match causes.is_empty() {
         true if has_backlog => summarize_backlog(group, trend),
-        true => summarize_without_backlog(facts, group, max_lag),
+        true => summarize_without_backlog(facts, max_lag),
         false => (Status::Behind, "The group is behind.".to_owned()),
     };
     Diagnosis {
@@ -131,16 +131,12 @@ fn summarize_backlog(group: &GroupState, trend: Trend) -> (Status, String) {
     }
 }
 
-fn summarize_without_backlog(
-    facts: &GroupFacts,
-    group: &GroupState,
-    max_lag: Duration,
-) -> (Status, String) {
+fn summarize_without_backlog(facts: &GroupFacts, max_lag: Duration) -> (Status, String) {
     let healthy = format!(
         "The group is healthy: it has no backlog older than {}.",
         format_duration(max_lag)
     );
-    let (status, summary) = if facts.lag.is_partial() || group.are_members_hidden {
+    let (status, summary) = if facts.lag.is_partial() {
         (
             Status::Unknown,
             "No backlog was found, but some partitions were not checked.",

@@ -119,7 +119,10 @@ fn group(assignments: &[&[PartitionLag]]) -> GroupFacts {
             members,
             ..GroupState::default()
         }),
-        lag: GroupLag { partitions },
+        lag: GroupLag {
+            partitions,
+            has_hidden_topics: false,
+        },
         rebalances: Some(Vec::new()),
         throttling: Some(Vec::new()),
         ..GroupFacts::default()

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::lag::{GroupLag, PartitionLag};
+use client::lag::{GroupLag, PartitionLag, Unavailable};
 use client::{ClientError, Cluster, GroupMember, GroupState, GroupType, PartitionName};
 use serde_json::{Value, json};
 
@@ -163,7 +163,10 @@ impl<'a> Description<'a> {
             let mut row: Vec<Value> = vec![
                 escape_controls(&lag.name.topic).into(),
                 lag.name.index.into(),
-                lag.committed.into(),
+                match lag.log {
+                    Err(Unavailable::Denied) => UNKNOWN.into(),
+                    _ => lag.committed.into(),
+                },
                 end.map_or(UNKNOWN.into(), Value::from),
             ];
             row.extend(Figures::of_partition(lag).cells(shows_lost));
@@ -308,8 +311,6 @@ fn convert_member_to_json(member: &GroupMember) -> Value {
 
 #[cfg(test)]
 mod tests {
-    use client::lag::Unavailable;
-
     use super::*;
 
     /// Describes a group whose only partition is offline and moves to the second member.
@@ -341,7 +342,10 @@ mod tests {
         present(&Description::new(
             "billing",
             &group,
-            &GroupLag { partitions },
+            &GroupLag {
+                partitions,
+                has_hidden_topics: false,
+            },
         ))
     }
 
