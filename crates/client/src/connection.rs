@@ -82,10 +82,7 @@ impl Connection {
         negotiated.map_err(|error| match error {
             // A TLS listener closes a plaintext connection without sending an error.
             ClientError::Disconnected { address, reason } if options.tls_config.is_none() => {
-                let reason = format!(
-                    "{reason}. If the listener has TLS, set security.protocol to SSL, or to \
-                     SASL_SSL where it asks for a login, in the file of --command-config"
-                );
+                let reason = format!("{reason}. {}", crate::error::TLS_HINT);
                 ClientError::Disconnected { address, reason }
             }
             error => error,

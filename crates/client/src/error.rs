@@ -4,6 +4,11 @@ use std::time::Duration;
 
 use protocol::ErrorCode;
 
+/// Ends the reason of a plaintext connection that the broker closed before its first response.
+pub(crate) const TLS_HINT: &str = "If the listener has TLS, set security.protocol to SSL, or to \
+                                   SASL_SSL if it requires authentication, in the file of \
+                                   --command-config";
+
 /// A failed request.
 #[derive(Clone, Debug, thiserror::Error)]
 pub enum ClientError {
@@ -96,6 +101,8 @@ impl ClientError {
     /// Returns a suggested remedy, if one is known.
     pub fn remedy(&self) -> Option<&'static str> {
         let code = match self {
+            // A broker is running, and the reason already contains the remedy.
+            Self::Unreachable { reason, .. } if reason.ends_with(TLS_HINT) => return None,
             Self::Unreachable { .. } => {
                 return Some(
                     "Start a broker with `highwater dev`, or specify a running one with \
@@ -180,6 +187,16 @@ fn format_error_code(code: ErrorCode, message: Option<&str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn tls_hint_is_not_followed_by_advice_to_start_broker() {
+        let unreachable = |reason: &str| ClientError::Unreachable {
+            addresses: "localhost:9092".to_owned(),
+            reason: reason.to_owned(),
+        };
+        assert!(unreachable("connection refused").remedy().is_some());
+        assert_eq!(unreachable(&format!("closed. {TLS_HINT}")).remedy(), None);
+    }
 
     #[test]
     fn unknown_topic_error_counts_as_rejection() {

@@ -322,6 +322,8 @@ fn topic_rows(plan: &ImportPlan) -> Vec<Vec<Value>> {
     plan.image.topics().iter().map(|topic| row(topic)).collect()
 }
 
+/// Maximum number of partitions in the text report. More would bury the notes and the verdict.
+const PARTITIONS_LISTED_MAX: usize = 20;
 const PARTITION_COLUMNS: [&str; 7] = [
     "partition",
     "replicas",
@@ -474,7 +476,12 @@ fn print_report(
     );
     text.push_str(&output::format_table(&TOPIC_COLUMNS, &topic_rows(plan)));
     text.push('\n');
-    text.push_str(&output::format_table(&PARTITION_COLUMNS, &partitions));
+    match partitions.len() {
+        ..=PARTITIONS_LISTED_MAX => {
+            text.push_str(&output::format_table(&PARTITION_COLUMNS, &partitions));
+        }
+        _ => text.push_str("Use -o json to list the partitions.\n"),
+    }
     text.push('\n');
     for note in notes {
         text.push_str(&format!("{note}\n"));

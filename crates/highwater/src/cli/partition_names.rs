@@ -6,7 +6,7 @@ use std::fmt::Display;
 
 use client::{PartitionName, TopicState};
 
-use super::failure::REJECTED;
+use super::failure::{REJECTED, USAGE};
 use super::{Failure, humanize};
 
 /// Resolves arguments to partitions. An existing topic name takes precedence over
@@ -42,12 +42,19 @@ pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<Partiti
             "`highwater topic list` shows the topics.",
         )
     };
-    let Some(name) = parse_partition_name(argument) else {
-        return Err(unknown(argument));
-    };
-    let Some(topic) = topics.iter().find(|topic| topic.name == name.topic) else {
-        return Err(unknown(&name.topic));
-    };
+    let find_topic = |name: &str| topics.iter().find(|topic| topic.name == name);
+    let name = parse_partition_name(argument);
+    let topic = name.as_ref().and_then(|name| find_topic(&name.topic));
+    if let (None, Some(whole_topic)) = (topic, find_topic(argument)) {
+        let count = humanize::count(whole_topic.partitions.len(), "partition");
+        return Err(Failure::new(
+            USAGE,
+            format!("topic {argument} has {count}; specify one, such as {argument}-0"),
+            format!("`highwater topic describe {argument}` shows the state of all of them."),
+        ));
+    }
+    let name = name.ok_or_else(|| unknown(argument))?;
+    let topic = topic.ok_or_else(|| unknown(&name.topic))?;
     if topic.partitions.iter().any(|it| it.index == name.index) {
         return Ok(name);
     }
@@ -117,6 +124,15 @@ mod tests {
         assert_eq!(resolve_names(&["a-0", "a:1", "a-0"]), ["a-0", "a-1"]);
         // `a-1` is also a topic name, which takes precedence.
         assert_eq!(resolve_names(&["a-1"]), ["a-1-0"]);
+    }
+
+    #[test]
+    fn topic_without_partition_index_is_not_reported_as_missing() {
+        for name in ["orders", "orders-2026"] {
+            let failure = partition(name, &[topic(name, 3)]).expect_err("no index");
+            let expected = format!("topic {name} has 3 partitions; specify one, such as {name}-0");
+            assert_eq!(failure.to_string(), expected);
+        }
     }
 
     #[test]

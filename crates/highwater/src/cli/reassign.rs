@@ -47,6 +47,7 @@ pub(crate) fn run(
         );
     }
     if command.dry_run {
+        check_brokers_registered(&moves, cluster)?;
         return print_plan(&moves, &current, output);
     }
     start_reassignment(command, &moves, &current, cluster, output)
@@ -135,6 +136,26 @@ fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBr
         )),
     };
     distinct.into_iter().map(to_target).collect()
+}
+
+/// Fails if the plan contains a broker that the controller would reject as unknown.
+fn check_brokers_registered(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
+    let brokers = cluster.registered_brokers()?;
+    let registered: Vec<i32> = brokers.iter().map(|member| member.broker.id).collect();
+    for (partition, replicas) in moves {
+        if let Some(broker) = replicas.iter().find(|broker| !registered.contains(broker)) {
+            return Err(Failure::new(
+                REJECTED,
+                format!(
+                    "cannot assign {partition} to broker {broker}, which is not registered. \
+                     Registered brokers: {}",
+                    humanize::list(&registered)
+                ),
+                "`highwater cluster describe` shows the brokers.",
+            ));
+        }
+    }
+    Ok(())
 }
 
 fn change_rows(moves: &Plan, current: &Plan) -> Vec<Vec<Value>> {

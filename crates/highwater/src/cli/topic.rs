@@ -90,12 +90,11 @@ fn create(
             } else {
                 "created"
             };
+            // The response omits both numbers if the user may not describe the topic's configs.
+            let partitions = usize::try_from(partitions.max(topic.partitions)).ok();
+            let replicas = usize::try_from(replicas.max(topic.replication_factor)).ok();
             output.print_result(
-                &format!(
-                    "topic {name} {verb}: {}, {} each",
-                    humanize::count(usize::try_from(partitions).unwrap_or(0), "partition"),
-                    humanize::count(usize::try_from(replicas).unwrap_or(0), "replica"),
-                ),
+                &format!("topic {name} {verb}{}", describe_size(partitions, replicas)),
                 &json!({
                     "topic": name,
                     "partitions": partitions,
@@ -109,6 +108,18 @@ fn create(
             output.print_result(&format!("topic {name} already exists"), &value)
         }
         Err(error) => Err(error.into()),
+    }
+}
+
+/// Formats the known dimensions of a new topic as the end of a sentence.
+fn describe_size(partitions: Option<usize>, replicas: Option<usize>) -> String {
+    let partitions = partitions.map(|count| humanize::count(count, "partition"));
+    let replicas = replicas.map(|count| humanize::count(count, "replica"));
+    match (partitions, replicas) {
+        (Some(partitions), Some(replicas)) => format!(": {partitions}, {replicas} each"),
+        (Some(partitions), None) => format!(": {partitions}"),
+        (None, Some(replicas)) => format!(": {replicas} per partition"),
+        (None, None) => String::new(),
     }
 }
 

@@ -1,12 +1,15 @@
 //! `highwater cluster health`: prints the findings, and reports the verdict in the exit code.
 
-use client::Cluster;
+use client::{Cluster, TopicState};
 use serde_json::json;
 
 use super::merge_json;
 use super::status::{ClusterStatus, Verdict};
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, failure};
+
+/// Maximum number of unreplicated topics that are named.
+const TOPICS_LISTED_MAX: usize = 5;
 
 pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
     let status = ClusterStatus::collect(cluster)?;
@@ -43,6 +46,7 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         text.push_str(&findings.as_text());
         if let Some(tolerance) = tolerance {
             text.push_str(&format!("{}\n", tolerance.summary()));
+            text.push_str(&describe_unreplicated_topics(&status.topics));
         }
         text.push_str(&status.quorum.tolerance_as_text());
         output::print_text(&text)?;
@@ -52,4 +56,22 @@ pub(super) fn run(cluster: &mut Cluster, output: &Output) -> Result<(), Failure>
         Verdict::Unhealthy | Verdict::Unknown => Err(Failure::silent(failure::FAILED)),
         Verdict::Denied => Err(Failure::silent(failure::REJECTED)),
     }
+}
+
+/// Returns a line that names the topics with a single replica, which tolerate no broker failure.
+/// It is empty if there are none.
+fn describe_unreplicated_topics(topics: &[TopicState]) -> String {
+    let unreplicated = topics.iter().filter(|topic| {
+        let mut partitions = topic.partitions.iter();
+        partitions.any(|partition| partition.replicas.len() == 1)
+    });
+    let mut names: Vec<String> = unreplicated.map(|topic| topic.name.clone()).collect();
+    if names.is_empty() {
+        return String::new();
+    }
+    if names.len() > TOPICS_LISTED_MAX {
+        let omitted = names.split_off(TOPICS_LISTED_MAX).len();
+        names.push(format!("and {omitted} more"));
+    }
+    format!("Topics with only one replica: {}\n", names.join(", "))
 }

@@ -1,6 +1,6 @@
 //! Decides whether there is an active controller, and which voters keep up with it.
 
-use client::{BrokerReports, ClientError, Quorum, QuorumReplica};
+use client::{BrokerReports, ClientError, Quorum, QuorumReplica, RegisteredBroker};
 
 /// A voter that has not fetched or caught up for this long is not counted toward the majority. A
 /// healthy voter fetches at least every 500 ms.
@@ -52,6 +52,19 @@ impl QuorumStatus {
                 context: "DescribeQuorum".to_owned(),
                 reason: "all brokers are fenced".to_owned(),
             }),
+        }
+    }
+
+    /// Removes observers that are not registered brokers and have stopped fetching. The leader
+    /// keeps reporting a broker after it was unregistered.
+    pub(super) fn remove_departed_observers(&mut self, brokers: &[RegisteredBroker]) {
+        if let Self::Active(quorum) = self
+            && let Some(now) = leader_time(quorum)
+        {
+            quorum.observers.retain(|observer| {
+                let is_fetching = observer.last_fetch >= now.saturating_sub(VOTER_TIMEOUT_MS);
+                is_fetching || brokers.iter().any(|member| member.broker.id == observer.id)
+            });
         }
     }
 

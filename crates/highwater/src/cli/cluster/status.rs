@@ -104,9 +104,11 @@ impl ClusterStatus {
         let unfenced = members.iter().filter(|member| !member.fenced);
         let reports = cluster.inspect(unfenced.map(|member| &member.broker), &names);
         mark_fenced(&mut members, &reports);
+        let mut quorum = QuorumStatus::from_reports(&reports, cluster.controller_id());
+        quorum.remove_departed_observers(&members);
         Ok(Self {
             partition_counts: PartitionCounts::from_topics(&topics, &min_isr_by_topic),
-            quorum: QuorumStatus::from_reports(&reports, cluster.controller_id()),
+            quorum,
             topics,
             members,
             reports,

@@ -156,7 +156,7 @@ pub(crate) fn assign_replicas(
     }
     builder.balance();
     let mut plan = builder.plan;
-    spread_leaders(&mut plan, brokers);
+    spread_leaders(&mut plan);
     Ok(plan)
 }
 
@@ -259,26 +259,28 @@ impl<'a> PlanBuilder<'a> {
     }
 }
 
-/// Balances the preferred leaders. Each broker keeps its current leaderships up to its fair share.
-/// In the remaining partitions, the replica with the fewest leaderships becomes the preferred
-/// leader.
-fn spread_leaders(plan: &mut Plan, targets: &[TargetBroker]) {
-    let share = plan.len().div_ceil(targets.len().max(1));
-    let mut leads: BTreeMap<i32, usize> = BTreeMap::new();
-    for replicas in plan.values_mut() {
-        let count = |broker: &i32| leads.get(broker).copied().unwrap_or(0);
-        let stays = replicas.first().is_some_and(|first| count(first) < share);
-        if !stays {
-            let least = replicas.iter().copied().min_by_key(|it| count(it));
-            let position = least.and_then(|least| replicas.iter().position(|it| *it == least));
-            if let Some(position) = position
-                && let Some(head) = replicas.get_mut(..=position)
+/// Balances the preferred leaders. A follower becomes the preferred leader if it leads at least two
+/// partitions fewer than the current one. Each change reduces the imbalance, so the loop ends.
+fn spread_leaders(plan: &mut Plan) {
+    let mut leader_counts: BTreeMap<i32, usize> = BTreeMap::new();
+    for &leader in plan.values().filter_map(|replicas| replicas.first()) {
+        *leader_counts.entry(leader).or_default() += 1;
+    }
+    let mut has_changed = true;
+    while std::mem::take(&mut has_changed) {
+        for replicas in plan.values_mut() {
+            let count = |broker: i32| leader_counts.get(&broker).copied().unwrap_or(0);
+            let candidates = replicas.iter().copied().enumerate();
+            let least_loaded = candidates.min_by_key(|&(_, broker)| count(broker));
+            if let (Some(&leader), Some((position, successor))) = (replicas.first(), least_loaded)
+                && count(leader) >= count(successor) + 2
             {
-                head.rotate_right(1);
+                replicas.remove(position);
+                replicas.insert(0, successor);
+                *leader_counts.entry(leader).or_default() -= 1;
+                *leader_counts.entry(successor).or_default() += 1;
+                has_changed = true;
             }
-        }
-        if let Some(&first) = replicas.first() {
-            *leads.entry(first).or_default() += 1;
         }
     }
 }
@@ -399,6 +401,16 @@ mod tests {
             })
             .sum();
         assert_eq!(moved, 6);
+    }
+
+    #[test]
+    fn new_broker_gets_its_share_of_preferred_leaders() {
+        let brokers = target_brokers(&[(1, ""), (2, ""), (3, ""), (4, "")]);
+        let plan = assign_replicas(&round_robin(12, 3, 3), &brokers, None).expect("enough brokers");
+        for broker in 1..=4 {
+            let led = plan.values().filter(|replicas| replicas[0] == broker);
+            assert_eq!(led.count(), 3, "broker {broker} in {plan:?}");
+        }
     }
 
     #[test]

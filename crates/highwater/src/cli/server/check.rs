@@ -53,6 +53,12 @@ impl Report {
             warnings: Vec::new(),
             errors: Vec::new(),
         };
+        if properties.iter().next().is_none() {
+            let empty = "the file contains no settings. With the defaults, the node starts its own \
+                         cluster, stores its data in /tmp, and accepts unauthenticated \
+                         connections on all addresses";
+            report.warnings.push(empty.to_owned());
+        }
         let applied = super::resolve_with_errors(&properties);
         let mut properties = applied.properties.clone();
         if broker_id::add_placeholder_id(&mut properties) {
@@ -193,6 +199,18 @@ mod tests {
         assert!(text.contains("ssl.provider has no effect: "), "{text}");
         assert!(text.contains("Highwater would start with "), "{text}");
         assert!(!dir.path().join("data").exists());
+    }
+
+    #[test]
+    fn file_without_settings_causes_warning() {
+        let has_warning = |text| {
+            let file = tempfile::NamedTempFile::new().expect("a file");
+            std::fs::write(&file, text).expect("written");
+            let report = Report::check_file(file.path(), &[]).expect("read");
+            report.as_text().contains("contains no settings")
+        };
+        assert!(has_warning("") && has_warning("# node.id=1\n"));
+        assert!(!has_warning("node.id=1"));
     }
 
     #[test]

@@ -234,3 +234,14 @@ fn broker_is_reported_as_fenced_if_any_broker_says_so() {
     mark_fenced(&mut status.members, &status.reports);
     assert_findings(&status, Verdict::Unhealthy, &["fenced: broker 4;"]);
 }
+
+#[test]
+fn unregistered_observer_is_removed_once_it_stops_fetching() {
+    let mut described = quorum(&[0, 0, 9000, 9000]);
+    described.observers = described.voters.split_off(1);
+    let mut status = QuorumStatus::Active(described);
+    status.remove_departed_observers(&[registered_broker(3, true)]);
+    let observers = &status.description().expect("active").observers;
+    let ids: Vec<i32> = observers.iter().map(|observer| observer.id).collect();
+    assert_eq!(ids, [2, 3]);
+}
