@@ -30,7 +30,7 @@ pub struct NewTopic {
 }
 
 /// The partition count and replication factor of a new topic, after the broker has applied its
-/// defaults.
+/// defaults. Both are -1 if the user may not describe the topic's configs.
 #[derive(Clone, Copy, Debug)]
 pub struct CreatedTopic {
     pub partitions: i32,
@@ -68,6 +68,28 @@ pub struct PartitionState {
     /// The last known ELR: replicas that were the leader or in the ELR before both the ISR and the
     /// ELR became empty.
     pub last_known_eligible: Vec<i32>,
+}
+
+/// Offsets by topic name and partition index.
+pub type TopicOffsets = BTreeMap<String, BTreeMap<i32, i64>>;
+
+/// Partition indexes by topic name.
+pub type TopicPartitions = BTreeMap<String, Vec<i32>>;
+
+/// Whether a consumer sees the records of open and aborted transactions.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum IsolationLevel {
+    ReadUncommitted,
+    ReadCommitted,
+}
+
+impl IsolationLevel {
+    pub(crate) fn id(self) -> i8 {
+        match self {
+            Self::ReadUncommitted => 0,
+            Self::ReadCommitted => 1,
+        }
+    }
 }
 
 /// A way to specify an offset in a partition.
@@ -200,25 +222,34 @@ impl Cluster {
         partitions: &[i32],
         spec: OffsetSpec,
     ) -> Result<BTreeMap<i32, i64>, ClientError> {
+        self.visible_offsets(topic, partitions, spec, IsolationLevel::ReadUncommitted)
+    }
+
+    /// Like [`Cluster::offsets`], but with `ReadCommitted`, [`OffsetSpec::Latest`] and
+    /// [`OffsetSpec::BeforeEnd`] refer to the last stable offset.
+    pub fn visible_offsets(
+        &mut self,
+        topic: &str,
+        partitions: &[i32],
+        spec: OffsetSpec,
+        isolation: IsolationLevel,
+    ) -> Result<BTreeMap<i32, i64>, ClientError> {
         match spec {
             OffsetSpec::At(offset) => Ok(partitions.iter().map(|&index| (index, offset)).collect()),
-            OffsetSpec::Earliest => self.list_offsets(topic, partitions, -2),
-            OffsetSpec::Latest => self.list_offsets(topic, partitions, -1),
+            OffsetSpec::Earliest => self.list_offsets(topic, partitions, -2, isolation),
+            OffsetSpec::Latest => self.list_offsets(topic, partitions, -1, isolation),
             OffsetSpec::AtTime(time) => {
-                let mut found = self.list_offsets(topic, partitions, time)?;
-                let unmatched: Vec<i32> = found
-                    .iter()
-                    .filter(|(_, offset)| **offset < 0)
-                    .map(|(&index, _)| index)
-                    .collect();
-                if !unmatched.is_empty() {
-                    found.extend(self.list_offsets(topic, &unmatched, -1)?);
-                }
-                Ok(found)
+                // Search beyond the last stable offset, which may precede older records. Get the
+                // end first, so that a record appended between the requests is not skipped.
+                let isolation = IsolationLevel::ReadUncommitted;
+                let mut offsets = self.list_offsets(topic, partitions, -1, isolation)?;
+                let found = self.list_offsets(topic, partitions, time, isolation)?;
+                offsets.extend(found.into_iter().filter(|(_, offset)| *offset >= 0));
+                Ok(offsets)
             }
             OffsetSpec::BeforeEnd(count) => {
-                let first = self.list_offsets(topic, partitions, -2)?;
-                let mut found = self.list_offsets(topic, partitions, -1)?;
+                let first = self.list_offsets(topic, partitions, -2, isolation)?;
+                let mut found = self.list_offsets(topic, partitions, -1, isolation)?;
                 for (index, offset) in &mut found {
                     let first = first.get(index).copied().unwrap_or(0);
                     *offset = offset.saturating_sub(count).max(first);
@@ -233,6 +264,7 @@ impl Cluster {
         topic: &str,
         partitions: &[i32],
         timestamp: i64,
+        isolation: IsolationLevel,
     ) -> Result<BTreeMap<i32, i64>, ClientError> {
         self.with_retries(|cluster| {
             let mut by_leader: BTreeMap<i32, Vec<i32>> = BTreeMap::new();
@@ -249,7 +281,10 @@ impl Cluster {
                     let code = ErrorCode::LeaderNotAvailable.code();
                     return Err(ClientError::rejected(format!("topic {topic}"), code, None));
                 }
-                let request = offsets_request(topic, &partitions, timestamp);
+                let request = ListOffsetsRequest {
+                    isolation_level: isolation.id(),
+                    ..offsets_request(topic, &partitions, timestamp)
+                };
                 let response = cluster.call(leader, &request, i16::MAX)?;
                 for result in response.topics.iter().flat_map(|topic| &topic.partitions) {
                     if result.error_code != 0 {

@@ -20,7 +20,7 @@ use protocol::records::consumer::{ConsumerProtocolAssignment, ConsumerProtocolSu
 use protocol::records::encode_value;
 use protocol::{ErrorCode, Message, Reader, Request};
 
-use crate::{ClientError, Cluster};
+use crate::{ClientError, Cluster, TopicOffsets, TopicPartitions};
 
 const ASSIGNOR_NAME: &str = "range";
 /// The last OffsetCommit version that identifies topics by name.
@@ -29,28 +29,32 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(45);
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(60);
 const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(3);
 
-/// A consumer group member that subscribes to one topic.
+/// A consumer group member that subscribes to a fixed set of topics.
 #[derive(Debug)]
 pub struct Membership {
     group: String,
-    topic: String,
+    topics: Vec<String>,
     coordinator: i32,
     member_id: String,
     generation: i32,
-    assigned: Vec<i32>,
+    assigned: TopicPartitions,
     next_heartbeat: Instant,
 }
 
 impl Membership {
     /// Joins the group and waits for its assignment.
-    pub fn join(cluster: &mut Cluster, group: &str, topic: &str) -> Result<Self, ClientError> {
+    pub fn join(
+        cluster: &mut Cluster,
+        group: &str,
+        topics: &[String],
+    ) -> Result<Self, ClientError> {
         let mut membership = Self {
             group: group.to_owned(),
-            topic: topic.to_owned(),
+            topics: topics.to_vec(),
             coordinator: -1,
             member_id: String::new(),
             generation: -1,
-            assigned: Vec::new(),
+            assigned: TopicPartitions::new(),
             next_heartbeat: Instant::now(),
         };
         membership.rejoin(cluster)?;
@@ -58,7 +62,7 @@ impl Membership {
     }
 
     /// Returns the partitions assigned to this member.
-    pub fn assigned(&self) -> &[i32] {
+    pub fn assigned(&self) -> &TopicPartitions {
         &self.assigned
     }
 
@@ -72,7 +76,15 @@ impl Membership {
                         std::thread::sleep(Duration::from_millis(100));
                     }
                 }
-                other => return other,
+                Err(error) => {
+                    // The other members may be waiting for this member's assignment. If leaving
+                    // fails too, the session timeout releases them.
+                    if !self.member_id.is_empty() {
+                        let _ = self.leave(cluster);
+                    }
+                    return Err(error);
+                }
+                Ok(()) => return Ok(()),
             }
         }
     }
@@ -116,14 +128,14 @@ impl Membership {
         };
         let synced = self.call_with_rebalance_timeout(cluster, &request)?;
         self.check_error("joining", synced.error_code)?;
-        self.assigned = self.own_partitions(synced.assignment)?;
+        self.assigned = decode_own_partitions(synced.assignment)?;
         self.next_heartbeat = Instant::now() + HEARTBEAT_INTERVAL;
         Ok(())
     }
 
     fn send_join(&self, cluster: &mut Cluster) -> Result<JoinGroupResponse, ClientError> {
         let subscription = ConsumerProtocolSubscription {
-            topics: vec![self.topic.as_str().into()],
+            topics: self.topics.iter().map(Into::into).collect(),
             ..Default::default()
         };
         let millis = |duration: Duration| i32::try_from(duration.as_millis()).unwrap_or(i32::MAX);
@@ -181,7 +193,7 @@ impl Membership {
             .collect();
         for (topic, mut members) in by_topic {
             members.sort_unstable();
-            let partitions = cluster.find_topic(&topic).unwrap_or(0);
+            let partitions = count_assignable_partitions(cluster.find_topic(&topic))?;
             for (member, range) in members
                 .iter()
                 .zip(assignment_ranges(partitions, members.len()))
@@ -210,20 +222,6 @@ impl Membership {
         assignments.into_iter().map(assignment).collect()
     }
 
-    fn own_partitions(&self, assignment: Bytes) -> Result<Vec<i32>, ClientError> {
-        if assignment.is_empty() {
-            return Ok(Vec::new());
-        }
-        let assigned: ConsumerProtocolAssignment = decode(assignment)?;
-        let topic_assignments = assigned
-            .assigned_partitions
-            .iter()
-            .filter(|part| part.topic == self.topic.as_str());
-        Ok(topic_assignments
-            .flat_map(|part| part.partitions.iter().copied())
-            .collect())
-    }
-
     /// Sends a heartbeat if one is due. Returns `false` if this member must rejoin the group.
     pub fn heartbeat(&mut self, cluster: &mut Cluster) -> Result<bool, ClientError> {
         if Instant::now() < self.next_heartbeat {
@@ -244,15 +242,15 @@ impl Membership {
     pub fn commit(
         &mut self,
         cluster: &mut Cluster,
-        offsets: &BTreeMap<i32, i64>,
+        offsets: &TopicOffsets,
     ) -> Result<bool, ClientError> {
-        if offsets.is_empty() {
+        if offsets.values().all(BTreeMap::is_empty) {
             return Ok(true);
         }
         let request = OffsetCommitRequest {
             generation_id_or_member_epoch: self.generation,
             member_id: self.member_id.as_str().into(),
-            ..commit_request(&self.group, &self.topic, offsets)
+            ..commit_request(&self.group, offsets)
         };
         let response = cluster.call(self.coordinator, &request, COMMIT_VERSION);
         let code = response.map(|response| {
@@ -296,6 +294,28 @@ impl Membership {
     }
 }
 
+/// Returns the number of partitions to assign, given the result of a topic lookup.
+///
+/// Members may subscribe to topics that do not exist. Any other failure must fail the assignment,
+/// because the topic would otherwise stay unassigned until the next rebalance.
+fn count_assignable_partitions(lookup: Result<usize, ClientError>) -> Result<usize, ClientError> {
+    match lookup.as_ref().err().and_then(ClientError::code) {
+        Some(ErrorCode::UnknownTopicOrPartition | ErrorCode::InvalidTopicException) => Ok(0),
+        _ => lookup,
+    }
+}
+
+fn decode_own_partitions(assignment: Bytes) -> Result<TopicPartitions, ClientError> {
+    let mut assigned = TopicPartitions::new();
+    if !assignment.is_empty() {
+        for entry in decode::<ConsumerProtocolAssignment>(assignment)?.assigned_partitions {
+            let partitions = assigned.entry(entry.topic.to_string()).or_default();
+            partitions.extend(entry.partitions);
+        }
+    }
+    Ok(assigned)
+}
+
 fn is_rebalance(code: ErrorCode) -> bool {
     matches!(
         code,
@@ -317,25 +337,24 @@ fn assignment_ranges(
 }
 
 /// Builds an OffsetCommit request without a generation or member ID.
-pub(crate) fn commit_request(
-    group: &str,
-    topic: &str,
-    offsets: &BTreeMap<i32, i64>,
-) -> OffsetCommitRequest {
+pub(crate) fn commit_request(group: &str, offsets: &TopicOffsets) -> OffsetCommitRequest {
     let partition = |(&partition_index, &committed_offset)| OffsetCommitRequestPartition {
         partition_index,
         committed_offset,
         committed_leader_epoch: -1,
         committed_metadata: Some("".into()),
     };
-    OffsetCommitRequest {
-        group_id: group.into(),
-        generation_id_or_member_epoch: -1,
-        topics: vec![OffsetCommitRequestTopic {
+    let topics = offsets
+        .iter()
+        .map(|(topic, offsets)| OffsetCommitRequestTopic {
             name: topic.into(),
             partitions: offsets.iter().map(partition).collect(),
             ..Default::default()
-        }],
+        });
+    OffsetCommitRequest {
+        group_id: group.into(),
+        generation_id_or_member_epoch: -1,
+        topics: topics.collect(),
         ..Default::default()
     }
 }
@@ -368,6 +387,16 @@ mod tests {
         let read: ConsumerProtocolAssignment =
             decode(Bytes::from_static(bytes)).expect("known fields");
         assert_eq!(read.assigned_partitions[0].partitions, [7]);
+    }
+
+    #[test]
+    fn failed_topic_lookup_fails_assignment_unless_topic_is_missing() {
+        let count = |code: ErrorCode| {
+            count_assignable_partitions(Err(ClientError::rejected("topic t", code.code(), None)))
+        };
+        assert_eq!(count(ErrorCode::UnknownTopicOrPartition).ok(), Some(0));
+        assert!(count(ErrorCode::LeaderNotAvailable).is_err());
+        assert!(count(ErrorCode::TopicAuthorizationFailed).is_err());
     }
 
     #[test]

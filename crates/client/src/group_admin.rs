@@ -138,7 +138,7 @@ impl Cluster {
         topic: &str,
         offsets: &BTreeMap<i32, i64>,
     ) -> Result<(), ClientError> {
-        let request = commit_request(group, topic, offsets);
+        let request = commit_request(group, &[(topic.to_owned(), offsets.clone())].into());
         self.with_retries(|cluster| {
             let node = cluster.coordinator(group)?;
             let response = cluster.call(node, &request, COMMIT_VERSION)?;

@@ -33,12 +33,15 @@ mod stream;
 mod transactions;
 mod users;
 
-pub use admin::{ChangeMode, CreatedTopic, NewTopic, OffsetSpec, PartitionState, TopicState};
+pub use admin::{
+    ChangeMode, CreatedTopic, IsolationLevel, NewTopic, OffsetSpec, PartitionState, TopicOffsets,
+    TopicPartitions, TopicState,
+};
 pub use cluster::{Broker, Cluster, Options};
 pub use configs::{ConfigChange, ConfigEntry, Resource};
 pub use error::ClientError;
 pub use features::{ClusterFeatures, FeatureDirection};
-pub use fetcher::{FetchedRecord, Fetcher};
+pub use fetcher::{FetchedRecord, Fetcher, PositionReset};
 pub use group::Membership;
 pub use group_admin::{GroupListing, ListedGroup};
 pub use group_description::{GroupMember, GroupState, GroupType};
@@ -49,7 +52,7 @@ pub use nodes::{LogDirectoryState, RegisteredBroker, StoredReplica};
 pub use partitions::{Election, PartitionName, PartitionResults, Reassignment};
 pub use probe::{EpochEnd, ReplicaLog};
 pub use problems::ReplicaProblem;
-pub use producer::{DeliveryStats, Producer, ProducerOptions};
+pub use producer::{DeliveryStats, NewRecord, Producer, ProducerOptions};
 pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{EntityPart, Quota, QuotaChange};
 pub use transactions::{ReadableOffsets, TransactionState};

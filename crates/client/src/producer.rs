@@ -24,6 +24,10 @@ const PRODUCE_VERSION: i16 = 12;
 /// Maximum number of in-flight requests per broker. Brokers detect duplicates only among a
 /// producer's last five batches.
 const IN_FLIGHT_MAX: usize = 5;
+/// Maximum size in bytes of a record's lengths, deltas and attributes.
+const RECORD_OVERHEAD_MAX: usize = 36;
+/// Maximum size in bytes of a header's two lengths.
+const HEADER_OVERHEAD_MAX: usize = 10;
 
 #[derive(Clone, Debug)]
 pub struct ProducerOptions {
@@ -34,6 +38,29 @@ pub struct ProducerOptions {
     pub batch_bytes: usize,
     /// Timeout for retrying a failed batch.
     pub delivery_timeout: Duration,
+}
+
+/// A record to send.
+#[derive(Clone, Copy, Debug)]
+pub struct NewRecord<'r> {
+    /// The partition, or `None` to choose one from the key.
+    pub partition: Option<usize>,
+    /// Unix time in milliseconds, or `None` for the current time.
+    pub timestamp_ms: Option<i64>,
+    pub key: Option<&'r [u8]>,
+    pub value: Option<&'r [u8]>,
+    /// Header keys and values. Keys may repeat.
+    pub headers: &'r [(&'r [u8], Option<&'r [u8]>)],
+}
+
+impl NewRecord<'_> {
+    /// Returns an upper bound for the encoded size in bytes.
+    fn estimated_size(&self) -> usize {
+        let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
+        let headers = self.headers.iter();
+        let headers = headers.map(|(key, value)| key.len() + length(*value) + HEADER_OVERHEAD_MAX);
+        length(self.key) + length(self.value) + headers.sum::<usize>() + RECORD_OVERHEAD_MAX
+    }
 }
 
 /// Totals of the acknowledged batches.
@@ -105,19 +132,14 @@ impl<'c> Producer<'c> {
     }
 
     /// Appends a record, first sending the partition's open batch if the record does not fit.
-    /// Panics if `partition` is out of range.
-    pub fn send(
-        &mut self,
-        partition: Option<usize>,
-        key: Option<&[u8]>,
-        value: Option<&[u8]>,
-    ) -> Result<(), ClientError> {
-        let index = match (partition, key) {
+    /// Panics if the record's partition is out of range.
+    pub fn send(&mut self, record: NewRecord<'_>) -> Result<(), ClientError> {
+        let index = match (record.partition, record.key) {
             (Some(partition), _) => partition,
             (None, Some(key)) => partitioner::partition_for_key(key, self.open_batches.len()),
             (None, None) => self.sticky_partition,
         };
-        let size = key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len) + 32;
+        let size = record.estimated_size();
         let would_overflow =
             |batch: &BatchBuilder, more| batch.size_in_bytes() + more > self.options.batch_bytes;
         if self
@@ -130,7 +152,8 @@ impl<'c> Producer<'c> {
         let Some(batch) = self.open_batches.get_mut(index) else {
             panic!("partition {index} of {}", self.next_sequence.len());
         };
-        batch.append(now(), key, value, &[]);
+        let timestamp = record.timestamp_ms.map_or_else(now, Timestamp);
+        batch.append(timestamp, record.key, record.value, record.headers);
         Ok(())
     }
 

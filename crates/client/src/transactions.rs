@@ -3,20 +3,13 @@
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
-};
 use protocol::messages::list_transactions::ListTransactionsRequest;
 
 use crate::admin::{check_error_code, empty_response_error};
-use crate::{ClientError, Cluster, OffsetSpec, PartitionName};
+use crate::{ClientError, Cluster, IsolationLevel, OffsetSpec, PartitionName};
 
 /// The state of a transactional ID with an open transaction.
 const ONGOING: &str = "Ongoing";
-/// The `read_committed` isolation level.
-const READ_COMMITTED: i8 = 1;
-/// The ListOffsets timestamp that selects the latest offset.
-const LATEST_TIMESTAMP: i64 = -1;
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct TransactionState {
@@ -145,37 +138,14 @@ impl Cluster {
         partition: i32,
     ) -> Result<ReadableOffsets, ClientError> {
         self.find_topic(topic)?;
-        let end = self.offsets(topic, &[partition], OffsetSpec::Latest)?;
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            isolation_level: READ_COMMITTED,
-            topics: vec![ListOffsetsTopic {
-                name: topic.into(),
-                partitions: vec![ListOffsetsPartition {
-                    partition_index: partition,
-                    timestamp: LATEST_TIMESTAMP,
-                    ..Default::default()
-                }],
-            }],
-            ..Default::default()
+        let mut find_end = |isolation| {
+            let ends = self.visible_offsets(topic, &[partition], OffsetSpec::Latest, isolation)?;
+            let end = ends.get(&partition).copied();
+            end.ok_or_else(|| empty_response_error("ListOffsets"))
         };
-        let stable = self.with_retries(|cluster| {
-            let response = cluster.call(cluster.leader(topic, partition), &request, i16::MAX)?;
-            let result = response
-                .topics
-                .first()
-                .and_then(|topic| topic.partitions.first());
-            let result = result.ok_or_else(|| empty_response_error("ListOffsets"))?;
-            check_error_code(
-                format!("offsets of {topic}-{partition}"),
-                result.error_code,
-                None,
-            )?;
-            Ok(result.offset)
-        })?;
         Ok(ReadableOffsets {
-            stable,
-            end: end.get(&partition).copied().unwrap_or(stable),
+            stable: find_end(IsolationLevel::ReadCommitted)?,
+            end: find_end(IsolationLevel::ReadUncommitted)?,
         })
     }
 

@@ -8,6 +8,7 @@ mod features;
 mod lag;
 mod operating;
 mod quota;
+mod records;
 #[cfg(test)]
 mod reference;
 mod user;
@@ -24,6 +25,9 @@ pub(crate) use operating::{
     ReassignCommand, TransactionCommand,
 };
 pub(crate) use quota::{EntityName, QuotaCommand};
+pub(crate) use records::{
+    Acks, Codec, ConsumeCommand, InputFormat, ProduceCommand, ResetOffsetsCommand,
+};
 pub(crate) use user::{ScramMechanism, UserCommand};
 
 const GLOBAL_OPTIONS: &str = "Global options";
@@ -103,7 +107,7 @@ pub(crate) enum Command {
     Topic(TopicCommand),
     /// Send each line of standard input to a topic as a record.
     Produce(ProduceCommand),
-    /// Print the records of a topic.
+    /// Print the records of one or more topics.
     Consume(ConsumeCommand),
     /// List, describe and delete consumer groups, and reset their offsets.
     #[command(subcommand)]
@@ -267,102 +271,6 @@ pub(crate) enum TopicCommand {
     },
 }
 
-#[derive(Args, Debug)]
-#[command(
-    after_help = "Examples:\n  seq 1000 | highwater produce numbers\n  printf 'a:1\\nb:2\\n' | \
-                  highwater produce pairs --key-separator :"
-)]
-pub(crate) struct ProduceCommand {
-    /// Topic to write to.
-    pub(crate) topic: String,
-    /// Split each line into key and value at this text. Lines without it have no key.
-    #[arg(short, long, value_name = "TEXT")]
-    pub(crate) key_separator: Option<String>,
-    /// Send an empty value after a key as null (a tombstone), which deletes the key in a compacted
-    /// topic.
-    #[arg(long, requires = "key_separator")]
-    pub(crate) empty_is_null: bool,
-    /// Send all records to this partition.
-    #[arg(short, long)]
-    pub(crate) partition: Option<usize>,
-    /// Replicas that must store a batch before it is acknowledged. With `all`, the producer is
-    /// idempotent, so records are neither lost nor duplicated.
-    #[arg(long, value_enum, default_value_t = Acks::All)]
-    pub(crate) acks: Acks,
-    /// Compression codec.
-    #[arg(short = 'z', long, value_enum, default_value_t = Codec::None)]
-    pub(crate) compression: Codec,
-    /// Batch size in bytes.
-    #[arg(long, default_value_t = 128 * 1024,
-        value_parser = clap::value_parser!(u32).range(1..=100 << 20))]
-    pub(crate) batch_bytes: u32,
-    /// Timeout for delivering a batch, including retries, in seconds.
-    #[arg(long, default_value = "120", value_parser = seconds, value_name = "SECONDS")]
-    pub(crate) delivery_timeout: f64,
-}
-
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Acks {
-    /// All in-sync replicas.
-    All,
-    /// The leader only.
-    #[value(name = "1")]
-    Leader,
-    /// None; the broker sends no acknowledgement.
-    #[value(name = "0")]
-    None,
-}
-
-#[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Codec {
-    None,
-    Gzip,
-    Snappy,
-    Lz4,
-    Zstd,
-}
-
-#[derive(Args, Debug)]
-#[command(
-    after_help = "Format placeholders: %s value, %k key, %o offset, %p partition, %t topic, \
-    %T\n\
-    timestamp in ms, %h headers, %S value length, %K key length, %% percent sign.\n\
-    Escapes: \\n newline, \\t tab.\n\n\
-    Examples:\n  highwater consume orders --from-beginning --exit-at-end\n  highwater consume \
-    orders --group billing --format '%p %o %k %s\\n'\n  highwater consume orders --offset -10 \
-    --max 10 -o json"
-)]
-pub(crate) struct ConsumeCommand {
-    /// Topic to read from.
-    pub(crate) topic: String,
-    /// Start at the first record of each partition.
-    #[arg(long, conflicts_with = "offset")]
-    pub(crate) from_beginning: bool,
-    /// Start offset: a number, earliest, latest, -N for the last N records of each partition, or
-    /// @TIME with a Unix time in milliseconds. Defaults to latest.
-    #[arg(long, allow_hyphen_values = true, value_name = "OFFSET")]
-    pub(crate) offset: Option<String>,
-    /// Read only this partition. May be repeated.
-    #[arg(short, long, conflicts_with = "group")]
-    pub(crate) partition: Vec<i32>,
-    /// Join this consumer group, resume from its committed offsets, and commit the offsets of
-    /// printed records.
-    #[arg(short, long)]
-    pub(crate) group: Option<String>,
-    /// Exit after this many records.
-    #[arg(short = 'n', long, value_name = "COUNT")]
-    pub(crate) max: Option<u64>,
-    /// Exit after this many seconds without a record.
-    #[arg(long, value_parser = seconds, value_name = "SECONDS")]
-    pub(crate) timeout: Option<f64>,
-    /// Exit after reaching the end of all partitions.
-    #[arg(short, long)]
-    pub(crate) exit_at_end: bool,
-    /// Format string for each record. Defaults to the value and a newline.
-    #[arg(short, long, value_name = "FORMAT")]
-    pub(crate) format: Option<String>,
-}
-
 #[derive(Subcommand, Debug)]
 #[command(
     after_help = "Examples:\n  highwater group describe billing\n  highwater group reset-offsets \
@@ -389,23 +297,7 @@ pub(crate) enum GroupCommand {
         names: Vec<String>,
     },
     /// Reset the committed offsets of a group that has no members.
-    ResetOffsets {
-        /// Group ID.
-        name: String,
-        /// Topic to reset the offsets for.
-        #[arg(long)]
-        topic: String,
-        /// Reset only this partition. May be repeated.
-        #[arg(short, long)]
-        partition: Vec<i32>,
-        /// New offset: a number, earliest, latest, -N for N records before the end, or @TIME with a
-        /// Unix time in milliseconds.
-        #[arg(long, allow_hyphen_values = true, value_name = "OFFSET")]
-        to: String,
-        /// Show the new offsets without committing them.
-        #[arg(long)]
-        dry_run: bool,
-    },
+    ResetOffsets(ResetOffsetsCommand),
 }
 
 #[derive(Subcommand, Debug)]

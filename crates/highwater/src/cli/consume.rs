@@ -1,25 +1,28 @@
-//! `highwater consume`: prints the records of a topic.
+//! `highwater consume`: prints the records of one or more topics.
 //!
 //! A group member commits an offset only after the record has been written to standard output.
 //! Writes have a timeout, so a slow reader does not block heartbeats or signal handling.
 
 mod format;
 mod printer;
+mod range;
 
-use std::collections::BTreeMap;
 use std::io;
 use std::thread;
 use std::time::{Duration, Instant};
 
-use client::{ClientError, Cluster, Fetcher, Membership, OffsetSpec};
+use client::{
+    ClientError, Cluster, Fetcher, Membership, PositionReset, TopicOffsets, TopicPartitions,
+};
+use protocol::ErrorCode;
 
 use self::format::Format;
-use super::Failure;
+use self::range::ReadRange;
 use super::arguments::ConsumeCommand;
 use super::output::{self, Output};
-use super::partition_names;
 use super::progress::Progress;
 use super::signals::StopSignal;
+use super::{Failure, offsets};
 use printer::{Printer, StandardOutput};
 
 /// Timeout for one fetch, and for one attempt to print.
@@ -36,16 +39,12 @@ pub(crate) fn run(
         (None, true) => Format::Json,
         (None, false) => Format::parse("%s\\n")?,
     };
-    let start = match (&command.offset, command.from_beginning) {
-        (Some(text), _) => parse_offset(text)?,
-        (None, true) => OffsetSpec::Earliest,
-        (None, false) => OffsetSpec::Latest,
-    };
+    let partitions = offsets::select_partitions(cluster, &command.topics, &command.partition)?;
     let mut consumer = Consumer {
         command,
-        start,
+        range: ReadRange::from_command(command, &partitions, cluster)?,
+        topics: partitions.keys().cloned().collect(),
         printer: Printer::new(
-            &command.topic,
             format,
             StandardOutput::open()?,
             command.max.unwrap_or(u64::MAX),
@@ -59,7 +58,7 @@ pub(crate) fn run(
     };
     let outcome = match &command.group {
         Some(group) => consumer.run_in_group(cluster, group),
-        None => consumer.run_standalone(cluster),
+        None => consumer.run_standalone(cluster, &partitions),
     };
     consumer
         .progress
@@ -69,8 +68,10 @@ pub(crate) fn run(
 
 struct Consumer<'c> {
     command: &'c ConsumeCommand,
-    start: OffsetSpec,
-    printer: Printer<'c, StandardOutput>,
+    range: ReadRange,
+    /// The requested topics, without duplicates.
+    topics: Vec<String>,
+    printer: Printer<StandardOutput>,
     /// `false` once standard output has been closed by its reader.
     has_reader: bool,
     /// Whether the printer accepted all records of the last fetch.
@@ -82,12 +83,14 @@ struct Consumer<'c> {
 }
 
 impl Consumer<'_> {
-    fn run_standalone(&mut self, cluster: &mut Cluster) -> Result<(), Failure> {
-        let count = cluster.find_topic(&self.command.topic)?;
-        let all: Vec<i32> = (0..).take(count).collect();
-        let partitions = select_partitions(&self.command.topic, &all, &self.command.partition)?;
-        let start_offsets = cluster.offsets(&self.command.topic, &partitions, self.start)?;
-        let mut fetcher = Fetcher::new(&self.command.topic, start_offsets, self.reset_position());
+    fn run_standalone(
+        &mut self,
+        cluster: &mut Cluster,
+        partitions: &TopicPartitions,
+    ) -> Result<(), Failure> {
+        let mut fetcher = self
+            .range
+            .create_fetcher(cluster, partitions, &TopicOffsets::new())?;
         let mut printed = fetcher.positions();
         while !self.is_finished(&fetcher) {
             self.poll(cluster, &mut fetcher, &mut printed)?;
@@ -96,32 +99,15 @@ impl Consumer<'_> {
     }
 
     fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
-        cluster.find_topic(&self.command.topic)?;
-        let mut membership = Membership::join(cluster, group, &self.command.topic)?;
-        let mut fetcher = self.resume_fetcher(cluster, group, &membership)?;
-        let mut printed = fetcher.positions();
-        let mut last_commit = Instant::now();
-        let outcome = loop {
-            if self.is_finished(&fetcher) {
-                break Ok(());
-            }
-            if let Err(failure) = self.poll(cluster, &mut fetcher, &mut printed) {
-                break Err(failure);
-            }
-            let mut is_member = membership.heartbeat(cluster)?;
-            if is_member && last_commit.elapsed() >= COMMIT_INTERVAL {
-                last_commit = Instant::now();
-                is_member = membership.commit(cluster, &printed)?;
-            }
-            if !is_member {
-                // Members may still commit with the old generation during the rebalance.
-                let _ = membership.commit(cluster, &printed);
-                self.printer.discard_pending();
-                membership.rejoin(cluster)?;
-                fetcher = self.resume_fetcher(cluster, group, &membership)?;
-                printed = fetcher.positions();
-            }
-        };
+        let lookup = cluster.describe_group(group);
+        if lookup.is_err_and(|error| error.code() == Some(ErrorCode::GroupIdNotFound)) {
+            output::print_warning(&format!(
+                "group {group:?} does not exist and will be created"
+            ));
+        }
+        let mut membership = Membership::join(cluster, group, &self.topics)?;
+        let mut printed = TopicOffsets::new();
+        let outcome = self.consume_assignments(cluster, group, &mut membership, &mut printed);
         // Commit even after a failure, so that printed records are not redelivered. Report the
         // first error.
         let commit = membership.commit(cluster, &printed);
@@ -131,42 +117,46 @@ impl Consumer<'_> {
         Ok(leave?)
     }
 
-    /// Creates a fetcher for the assigned partitions, starting at the committed offsets.
-    fn resume_fetcher(
-        &self,
+    /// Prints the assigned partitions until the command is finished, and rejoins after each
+    /// rebalance. `printed` is left with the offsets to commit for the current assignment.
+    fn consume_assignments(
+        &mut self,
         cluster: &mut Cluster,
         group: &str,
-        membership: &Membership,
-    ) -> Result<Fetcher, Failure> {
-        let topic = &self.command.topic;
-        let mut committed = cluster
-            .committed_offsets(group)?
-            .remove(topic)
-            .unwrap_or_default();
-        committed.retain(|partition, _| membership.assigned().contains(partition));
-        let mut start_offsets = committed;
-        let uncommitted: Vec<i32> = membership
-            .assigned()
-            .iter()
-            .copied()
-            .filter(|index| !start_offsets.contains_key(index))
-            .collect();
-        if !uncommitted.is_empty() {
-            cluster.refresh(topic)?;
-            start_offsets.extend(cluster.offsets(topic, &uncommitted, self.start)?);
+        membership: &mut Membership,
+        printed: &mut TopicOffsets,
+    ) -> Result<(), Failure> {
+        loop {
+            self.refresh_topics(cluster)?;
+            let committed = cluster.committed_offsets(group)?;
+            let mut fetcher =
+                self.range
+                    .create_fetcher(cluster, membership.assigned(), &committed)?;
+            *printed = fetcher.positions();
+            let mut last_commit = Instant::now();
+            let mut is_member = true;
+            while is_member {
+                if self.is_finished(&fetcher) {
+                    return Ok(());
+                }
+                self.poll(cluster, &mut fetcher, printed)?;
+                is_member = membership.heartbeat(cluster)?;
+                if is_member && last_commit.elapsed() >= COMMIT_INTERVAL {
+                    last_commit = Instant::now();
+                    is_member = membership.commit(cluster, printed)?;
+                }
+            }
+            // Members may still commit with the old generation during the rebalance.
+            let _ = membership.commit(cluster, &std::mem::take(printed));
+            self.printer.discard_pending();
+            membership.rejoin(cluster)?;
         }
-        Ok(Fetcher::new(topic, start_offsets, self.reset_position()))
     }
 
-    /// Returns the position to reset to after an out-of-range error. An absolute start offset is
-    /// not reused, because it would be out of range again.
-    fn reset_position(&self) -> OffsetSpec {
-        match self.start {
-            OffsetSpec::Latest | OffsetSpec::BeforeEnd(_) => OffsetSpec::Latest,
-            OffsetSpec::Earliest | OffsetSpec::AtTime(_) | OffsetSpec::At(_) => {
-                OffsetSpec::Earliest
-            }
-        }
+    fn refresh_topics(&self, cluster: &mut Cluster) -> Result<(), ClientError> {
+        self.topics
+            .iter()
+            .try_for_each(|topic| cluster.refresh(topic))
     }
 
     fn is_finished(&self, fetcher: &Fetcher) -> bool {
@@ -174,6 +164,7 @@ impl Consumer<'_> {
         let is_done = || {
             self.printer.is_limit_reached()
                 || (self.command.exit_at_end && fetcher.is_at_end())
+                || (self.command.until.is_some() && fetcher.has_stopped())
                 || timeout.is_some_and(|timeout| self.last_record.elapsed() >= timeout)
         };
         self.stop.is_requested() || !self.has_reader || (!self.printer.has_pending() && is_done())
@@ -183,19 +174,30 @@ impl Consumer<'_> {
         &mut self,
         cluster: &mut Cluster,
         fetcher: &mut Fetcher,
-        printed: &mut BTreeMap<i32, i64>,
+        printed: &mut TopicOffsets,
     ) -> Result<(), Failure> {
         if self.printer.has_pending() {
             return self.print(fetcher, printed);
         }
-        if fetcher.positions().is_empty() {
+        if fetcher.has_stopped() {
             thread::sleep(POLL_TIMEOUT);
             return Ok(());
         }
         let wait = self.command.timeout.map_or(POLL_TIMEOUT, |seconds| {
             POLL_TIMEOUT.min(Duration::from_secs_f64(seconds))
         });
-        match fetcher.poll(cluster, wait) {
+        let outcome = fetcher.poll(cluster, wait);
+        for PositionReset {
+            partition,
+            from,
+            to,
+        } in fetcher.take_resets()
+        {
+            output::print_warning(&format!(
+                "offset {from} is out of range for {partition}; continuing at offset {to}"
+            ));
+        }
+        match outcome {
             Ok(fetched) => {
                 self.last_success = Instant::now();
                 if !fetched.is_empty() {
@@ -207,7 +209,7 @@ impl Consumer<'_> {
             Err(error) if self.should_retry(&error, cluster) => {
                 thread::sleep(Duration::from_millis(100));
                 // If the metadata refresh fails, the next fetch error triggers another.
-                let _ = cluster.refresh(&self.command.topic);
+                let _ = self.refresh_topics(cluster);
                 Ok(())
             }
             Err(error) => Err(error.into()),
@@ -216,11 +218,7 @@ impl Consumer<'_> {
 
     /// Prints buffered records for up to `POLL_TIMEOUT`, and updates `printed` with the offset
     /// after the last record written.
-    fn print(
-        &mut self,
-        fetcher: &Fetcher,
-        printed: &mut BTreeMap<i32, i64>,
-    ) -> Result<(), Failure> {
+    fn print(&mut self, fetcher: &Fetcher, printed: &mut TopicOffsets) -> Result<(), Failure> {
         match self.printer.print(printed, POLL_TIMEOUT) {
             Ok(()) => {}
             Err(error) if error.kind() == io::ErrorKind::BrokenPipe => self.has_reader = false,
@@ -241,61 +239,5 @@ impl Consumer<'_> {
 
     fn should_retry(&self, error: &ClientError, cluster: &Cluster) -> bool {
         error.is_retriable() && self.last_success.elapsed() < cluster.timeout()
-    }
-}
-
-/// Parses the value of an offset option.
-pub(crate) fn parse_offset(text: &str) -> Result<OffsetSpec, Failure> {
-    let number = |text: &str| text.parse::<i64>().ok().filter(|&number| number >= 0);
-    let spec = match text {
-        "earliest" | "beginning" => Some(OffsetSpec::Earliest),
-        "latest" | "end" => Some(OffsetSpec::Latest),
-        _ => match (text.strip_prefix('-'), text.strip_prefix('@')) {
-            (Some(count), _) => number(count).map(OffsetSpec::BeforeEnd),
-            (None, Some(time)) => number(time).map(OffsetSpec::AtTime),
-            (None, None) => number(text).map(OffsetSpec::At),
-        },
-    };
-    spec.ok_or_else(|| {
-        Failure::usage(format!(
-            "invalid offset: {text}. Expected a number, earliest, latest, -N or @MILLISECONDS"
-        ))
-    })
-}
-
-/// Returns the requested partitions, or all partitions if none is requested. Fails if one does not
-/// exist.
-pub(crate) fn select_partitions(
-    topic: &str,
-    all: &[i32],
-    requested: &[i32],
-) -> Result<Vec<i32>, Failure> {
-    match requested.iter().find(|index| !all.contains(index)) {
-        Some(missing) => Err(partition_names::unknown_partition_error(
-            topic,
-            missing,
-            all.len(),
-        )),
-        None if requested.is_empty() => Ok(all.to_vec()),
-        None => Ok(requested.to_vec()),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn absolute_relative_time_and_keyword_offsets_are_parsed() {
-        assert_eq!(parse_offset("7").expect("number"), OffsetSpec::At(7));
-        assert_eq!(
-            parse_offset("-7").expect("distance"),
-            OffsetSpec::BeforeEnd(7)
-        );
-        assert_eq!(parse_offset("@7").expect("time"), OffsetSpec::AtTime(7));
-        assert_eq!(parse_offset("end").expect("word"), OffsetSpec::Latest);
-        assert!(
-            parse_offset("--7").is_err() && parse_offset("").is_err() && parse_offset("x").is_err()
-        );
     }
 }

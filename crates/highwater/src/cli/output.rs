@@ -1,6 +1,6 @@
 //! Prints results as tables or as JSON.
 
-use std::io;
+use std::io::{self, Write as _};
 
 use serde_json::{Map, Value};
 
@@ -47,6 +47,12 @@ impl Output {
 /// reflects its own result.
 pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
     write_text(&mut io::stdout().lock(), text)
+}
+
+/// Prints a warning to standard error.
+pub(crate) fn print_warning(message: &str) {
+    // A failure to write to standard error cannot be reported.
+    let _ = writeln!(io::stderr(), "warning: {message}");
 }
 
 fn write_text(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use client::FetchedRecord;
 use serde_json::{Map, Value, json};
 
-use crate::cli::Failure;
+use crate::cli::{Failure, humanize};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Format {
@@ -26,6 +26,7 @@ pub(crate) enum Part {
     Partition,
     Offset,
     Time,
+    Date,
     ValueLength,
     KeyLength,
 }
@@ -58,6 +59,7 @@ impl Format {
                     Some('p') => Part::Partition,
                     Some('o') => Part::Offset,
                     Some('T') => Part::Time,
+                    Some('D') => Part::Date,
                     Some('S') => Part::ValueLength,
                     Some('K') => Part::KeyLength,
                     Some('%') => {
@@ -82,23 +84,16 @@ impl Format {
         Ok(Self::Parts(parts))
     }
 
-    pub(crate) fn write(
-        &self,
-        out: &mut impl Write,
-        topic: &str,
-        fetched: &FetchedRecord,
-    ) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut impl Write, fetched: &FetchedRecord) -> io::Result<()> {
         match self {
-            Self::Json => writeln!(out, "{}", as_json(topic, fetched)),
-            Self::Parts(parts) => parts
-                .iter()
-                .try_for_each(|part| part.write(out, topic, fetched)),
+            Self::Json => writeln!(out, "{}", as_json(fetched)),
+            Self::Parts(parts) => parts.iter().try_for_each(|part| part.write(out, fetched)),
         }
     }
 }
 
 impl Part {
-    fn write(&self, out: &mut impl Write, topic: &str, fetched: &FetchedRecord) -> io::Result<()> {
+    fn write(&self, out: &mut impl Write, fetched: &FetchedRecord) -> io::Result<()> {
         let record = &fetched.record;
         let length = |bytes: &Option<bytes::Bytes>| {
             bytes
@@ -109,10 +104,11 @@ impl Part {
             Self::Text(text) => out.write_all(text),
             Self::Value => out.write_all(record.value.as_deref().unwrap_or_default()),
             Self::Key => out.write_all(record.key.as_deref().unwrap_or_default()),
-            Self::Topic => out.write_all(topic.as_bytes()),
+            Self::Topic => out.write_all(fetched.topic.as_bytes()),
             Self::Partition => write!(out, "{}", fetched.partition),
             Self::Offset => write!(out, "{}", record.offset.0),
             Self::Time => write!(out, "{}", record.timestamp.0),
+            Self::Date => out.write_all(humanize::timestamp(record.timestamp.0).as_bytes()),
             Self::ValueLength => out.write_all(length(&record.value).as_bytes()),
             Self::KeyLength => out.write_all(length(&record.key).as_bytes()),
             Self::Headers => {
@@ -137,10 +133,10 @@ fn unknown_sequence_error(prefix: char, letter: Option<char>) -> Failure {
     ))
 }
 
-fn as_json(topic: &str, fetched: &FetchedRecord) -> Value {
+fn as_json(fetched: &FetchedRecord) -> Value {
     let record = &fetched.record;
     let mut object = Map::new();
-    object.insert("topic".to_owned(), topic.into());
+    object.insert("topic".to_owned(), (*fetched.topic).into());
     object.insert("partition".to_owned(), fetched.partition.into());
     object.insert("offset".to_owned(), record.offset.0.into());
     object.insert("timestamp".to_owned(), record.timestamp.0.into());
@@ -194,6 +190,7 @@ mod tests {
             headers: vec![header],
         };
         FetchedRecord {
+            topic: "t".into(),
             partition: 3,
             record,
         }
@@ -202,7 +199,7 @@ mod tests {
     fn format_record(format: &Format, value: &'static [u8]) -> String {
         let mut out = Vec::new();
         format
-            .write(&mut out, "t", &fetched_record(value))
+            .write(&mut out, &fetched_record(value))
             .expect("memory");
         String::from_utf8(out).expect("text")
     }
@@ -214,6 +211,8 @@ mod tests {
             format_record(&format, b"v"),
             "t-3@7 9 [|v] -1 1 h=NULL 100%\t\\\n"
         );
+        let date = Format::parse("%D").expect("known");
+        assert_eq!(format_record(&date, b"v"), "1970-01-01T00:00:00.009Z");
         assert!(Format::parse("%z").is_err() && Format::parse("%").is_err());
     }
 

@@ -1,12 +1,13 @@
 //! Prints records without blocking, and tracks which of them have been written completely.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::fd::AsFd as _;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use client::FetchedRecord;
+use client::{FetchedRecord, TopicOffsets};
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 
 use super::format::Format;
@@ -65,6 +66,7 @@ impl Sink for StandardOutput {
 struct PendingRecord {
     /// The end of the record's text in the buffer.
     end: usize,
+    topic: Arc<str>,
     partition: i32,
     /// The offset that follows the record.
     next_offset: i64,
@@ -72,8 +74,7 @@ struct PendingRecord {
 }
 
 /// Buffers, prints and counts records.
-pub(super) struct Printer<'c, S> {
-    topic: &'c str,
+pub(super) struct Printer<S> {
     format: Format,
     out: S,
     text: Vec<u8>,
@@ -88,10 +89,9 @@ pub(super) struct Printer<'c, S> {
     remaining: u64,
 }
 
-impl<'c, S: Sink> Printer<'c, S> {
-    pub(super) fn new(topic: &'c str, format: Format, out: S, max: u64) -> Self {
+impl<S: Sink> Printer<S> {
+    pub(super) fn new(format: Format, out: S, max: u64) -> Self {
         Self {
-            topic,
             format,
             out,
             text: Vec::new(),
@@ -126,10 +126,11 @@ impl<'c, S: Sink> Printer<'c, S> {
             if self.is_limit_reached() {
                 return Ok(false);
             }
-            self.format.write(&mut self.text, self.topic, read)?;
+            self.format.write(&mut self.text, read)?;
             self.remaining -= 1;
             self.pending.push_back(PendingRecord {
                 end: self.text.len(),
+                topic: Arc::clone(&read.topic),
                 partition: read.partition,
                 next_offset: read.record.offset.0 + 1,
                 bytes: read.record.value.as_ref().map_or(0, |it| it.len() as u64),
@@ -139,12 +140,8 @@ impl<'c, S: Sink> Printer<'c, S> {
     }
 
     /// Writes buffered output until `timeout`, and stores the offset after each printed record in
-    /// `next`.
-    pub(super) fn print(
-        &mut self,
-        next: &mut BTreeMap<i32, i64>,
-        timeout: Duration,
-    ) -> io::Result<()> {
+    /// `next`, which must have an entry for each topic.
+    pub(super) fn print(&mut self, next: &mut TopicOffsets, timeout: Duration) -> io::Result<()> {
         let deadline = Instant::now() + timeout;
         self.advance_printed_offsets(next);
         while self.written < self.text.len() {
@@ -168,10 +165,12 @@ impl<'c, S: Sink> Printer<'c, S> {
         ends.take_while(|&end| end <= limit).last().unwrap_or(limit)
     }
 
-    fn advance_printed_offsets(&mut self, next: &mut BTreeMap<i32, i64>) {
+    fn advance_printed_offsets(&mut self, next: &mut TopicOffsets) {
         let written = self.written;
         while let Some(pending) = self.pending.pop_front_if(|pending| pending.end <= written) {
-            next.insert(pending.partition, pending.next_offset);
+            if let Some(offsets) = next.get_mut(&*pending.topic) {
+                offsets.insert(pending.partition, pending.next_offset);
+            }
             self.complete_end = pending.end;
             self.records += 1;
             self.bytes += pending.bytes;
@@ -249,6 +248,7 @@ mod tests {
 
     fn fetched_records(values: &[&str]) -> Vec<FetchedRecord> {
         let records = (0..).zip(values).map(|(offset, value)| FetchedRecord {
+            topic: "orders".into(),
             partition: 3,
             record: Record {
                 offset: Offset(offset),
@@ -261,15 +261,15 @@ mod tests {
         records.collect()
     }
 
-    fn printer(pipe: &mut FakePipe, max: u64) -> Printer<'static, &mut FakePipe> {
+    fn printer(pipe: &mut FakePipe, max: u64) -> Printer<&mut FakePipe> {
         let format = Format::parse("%s\\n").expect("a format");
-        Printer::new("orders", format, pipe, max)
+        Printer::new(format, pipe, max)
     }
 
-    fn print(printer: &mut Printer<'_, &mut FakePipe>) -> (Option<i64>, bool) {
-        let mut next = BTreeMap::new();
+    fn print(printer: &mut Printer<&mut FakePipe>) -> (Option<i64>, bool) {
+        let mut next = TopicOffsets::from([("orders".to_owned(), [].into())]);
         let outcome = printer.print(&mut next, Duration::ZERO);
-        (next.get(&3).copied(), outcome.is_ok())
+        (next["orders"].get(&3).copied(), outcome.is_ok())
     }
 
     #[test]

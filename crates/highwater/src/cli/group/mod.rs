@@ -28,13 +28,7 @@ pub(crate) fn run(
         }),
         GroupCommand::Explain(arguments) => explain::run(arguments, cluster, output),
         GroupCommand::Delete { names } => delete(names, cluster, output),
-        GroupCommand::ResetOffsets {
-            name,
-            topic,
-            partition,
-            to,
-            dry_run,
-        } => reset_offsets::run(name, topic, partition, to, *dry_run, cluster, output),
+        GroupCommand::ResetOffsets(command) => reset_offsets::run(command, cluster, output),
     }
 }
 

@@ -1,38 +1,139 @@
 //! `highwater group reset-offsets`: moves the committed offsets of a group.
+//!
+//! All new offsets are resolved and validated before the first one is committed.
 
-use client::Cluster;
+use std::collections::BTreeMap;
+
+use client::{Cluster, IsolationLevel, TopicOffsets, TopicPartitions};
+use protocol::ErrorCode;
 use serde_json::Value;
 
-use crate::cli::output::Output;
-use crate::cli::{Failure, consume};
+use crate::cli::arguments::ResetOffsetsCommand;
+use crate::cli::failure::REJECTED;
+use crate::cli::output::{self, Output};
+use crate::cli::{Failure, humanize, offsets, position};
 
 pub(super) fn run(
-    name: &str,
-    topic: &str,
-    requested_partitions: &[i32],
-    to: &str,
-    dry_run: bool,
+    command: &ResetOffsetsCommand,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let spec = consume::parse_offset(to)?;
-    let count = cluster.find_topic(topic)?;
-    let all: Vec<i32> = (0..).take(count).collect();
-    let partitions = consume::select_partitions(topic, &all, requested_partitions)?;
-    let before = cluster.committed_offsets(name)?;
-    let after = cluster.offsets(topic, &partitions, spec)?;
-    if !dry_run {
-        cluster.reset_offsets(name, topic, &after)?;
+    let group = &command.name;
+    let parse = |text| position::parse_position("--to", text, position::now_ms());
+    let target = command.to.as_deref().map(parse).transpose()?;
+    let before = cluster.committed_offsets(group)?;
+    let topics = match command.all_topics {
+        true => before.keys().cloned().collect(),
+        false => command.topic.clone(),
+    };
+    let partitions = offsets::select_partitions(cluster, &topics, &command.partition)?;
+    let is_new_group = check_group(command, cluster)? == GroupPresence::Missing;
+    if partitions.is_empty() {
+        let message = format!("group {group:?} has no committed offsets");
+        return Err(Failure::new(
+            REJECTED,
+            message,
+            "Name the topics with --topic.",
+        ));
     }
-    let rows = after.iter().map(|(partition, offset)| -> Vec<Value> {
-        let before = before.get(topic).and_then(|offsets| offsets.get(partition));
-        vec![
-            topic.into(),
-            (*partition).into(),
-            before.map_or(Value::Null, |&before| before.into()),
-            (*offset).into(),
-        ]
-    });
-    let after = if dry_run { "would be" } else { "now" };
-    output.print_rows(&["topic", "partition", "before", after], rows.collect())
+    let mut after = match target {
+        Some(spec) => {
+            offsets::resolve_position(cluster, &partitions, spec, IsolationLevel::ReadUncommitted)?
+        }
+        None => shift_offsets(cluster, &partitions, &before, command.shift_by.unwrap_or(0))?,
+    };
+    let mut failures = Vec::new();
+    if !command.dry_run {
+        after.retain(|topic, offsets| {
+            let outcome = cluster.reset_offsets(group, topic, offsets);
+            outcome.map_err(|error| failures.push(error.into())).is_ok()
+        });
+    }
+    if !after.is_empty() {
+        if is_new_group {
+            let verb = if command.dry_run { "would be" } else { "was" };
+            output::print_warning(&format!(
+                "group {group:?} did not exist and {verb} created. If the name is a typo, see \
+                 `highwater group list`; --no-create makes this an error."
+            ));
+        }
+        let after_column = if command.dry_run { "would be" } else { "now" };
+        let columns = ["topic", "partition", "before", after_column];
+        output.print_rows(&columns, change_rows(&before, &after))?;
+    }
+    Failure::combine(after.len(), failures)
+}
+
+#[derive(PartialEq, Eq)]
+enum GroupPresence {
+    Exists,
+    Missing,
+}
+
+/// Fails if the group has members, or if it is missing and may not be created.
+fn check_group(
+    command: &ResetOffsetsCommand,
+    cluster: &mut Cluster,
+) -> Result<GroupPresence, Failure> {
+    let group = &command.name;
+    let may_create = !command.no_create && !command.all_topics && command.to.is_some();
+    let members = match cluster.describe_group(group) {
+        Ok(state) => state.members.len(),
+        Err(error) if may_create && error.code() == Some(ErrorCode::GroupIdNotFound) => {
+            return Ok(GroupPresence::Missing);
+        }
+        Err(error) => return Err(error.into()),
+    };
+    if members > 0 {
+        let members = humanize::count(members, "active member");
+        let message = format!("group {group:?} has {members}, so its offsets cannot be reset");
+        if !command.dry_run {
+            let remedy = "Stop the group's consumers first; `highwater group describe` shows them.";
+            return Err(Failure::new(REJECTED, message, remedy));
+        }
+        output::print_warning(&message);
+    }
+    Ok(GroupPresence::Exists)
+}
+
+/// Adds `distance` to the committed offset of each partition. Fails if a result is out of range.
+fn shift_offsets(
+    cluster: &mut Cluster,
+    partitions: &TopicPartitions,
+    committed: &TopicOffsets,
+    distance: i64,
+) -> Result<TopicOffsets, Failure> {
+    let mut shifted = TopicOffsets::new();
+    for (topic, indexes) in partitions {
+        let mut topic_offsets = BTreeMap::new();
+        for index in indexes {
+            let Some(offset) = committed.get(topic).and_then(|offsets| offsets.get(index)) else {
+                return Err(Failure::new(
+                    REJECTED,
+                    format!("the group has no committed offset for {topic}-{index} to shift"),
+                    "Select other partitions with --partition, or set an offset with --to.",
+                ));
+            };
+            topic_offsets.insert(*index, offset.saturating_add(distance));
+        }
+        offsets::check_in_range(cluster, topic, &topic_offsets)?;
+        shifted.insert(topic.clone(), topic_offsets);
+    }
+    Ok(shifted)
+}
+
+fn change_rows(before: &TopicOffsets, after: &TopicOffsets) -> Vec<Vec<Value>> {
+    let mut rows = Vec::new();
+    for (topic, offsets) in after {
+        for (partition, offset) in offsets {
+            let previous = before.get(topic).and_then(|offsets| offsets.get(partition));
+            rows.push(vec![
+                topic.as_str().into(),
+                (*partition).into(),
+                previous.copied().into(),
+                (*offset).into(),
+            ]);
+        }
+    }
+    rows
 }
