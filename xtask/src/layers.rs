@@ -36,6 +36,7 @@ const LAYERS: [&[&str]; 12] = [
         "peers",
         "logins",
         "client",
+        "group-workload",
     ],
     &["metadata-store", "environment-os", "environment-sim"],
     &["replicas"],

@@ -8,9 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 use clap::Parser;
+use group_workload::Check;
 
 use crate::histories::{
-    Fault, LATEST_EDITION, LIVENESS_CHECKED, LastingFault, Outcome, Plan, run, shrink,
+    FIRST_GROUPS_EDITION, Fault, LATEST_EDITION, LIVENESS_CHECKED, LastingFault, Outcome, Plan,
+    TopicChange, run, shrink,
 };
 use crate::{branches, logging};
 
@@ -248,7 +250,8 @@ fn median(numbers: &mut [u64]) -> u64 {
     numbers.get(numbers.len() / 2).copied().unwrap_or(0)
 }
 
-/// Prints the summary. Returns the fault classes and recovery branches that no history reached.
+/// Prints the summary. Returns the fault classes, recovery branches and group checks that no
+/// history reached.
 fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<&'static str> {
     let minutes = elapsed.as_secs_f64() / 60.0;
     println!(
@@ -272,12 +275,16 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     for (name, count) in &summary.counters {
         println!("  {count:>8} x {name}");
     }
+    let mut group_counters = Check::ALL.map(Check::name).to_vec();
+    group_counters.push(Fault::SubscribedTopic(TopicChange::Delete).class());
     let unreached: Vec<&'static str> = Fault::classes()
         .into_iter()
         .filter(|class| {
             edition >= LastingFault::FIRST_EDITION || !LastingFault::CLASSES.contains(class)
         })
         .chain(branches::BRANCHES)
+        .chain(Check::ALL.map(Check::name))
+        .filter(|class| edition >= FIRST_GROUPS_EDITION || !group_counters.contains(class))
         .filter(|class| !summary.counters.contains_key(class))
         .collect();
     if !unreached.is_empty() {

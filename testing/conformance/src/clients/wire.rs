@@ -2,13 +2,13 @@
 //! clients hide.
 
 use std::fmt;
-use std::io::{Read, Write};
+use std::io::{self, Read, Write};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use protocol::{Request, decode_response, encode_request};
+use protocol::{Frame, Request, decode_response, encode_request};
 use rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use crate::Failure;
@@ -66,32 +66,40 @@ impl Connection {
         let with_context = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
         let frame = encode_request(version, self.correlation_id, Some("wire"), request)
             .map_err(|e| with_context(&e))?;
-        let bytes = frame.into_bytes().map_err(|e| with_context(&e))?;
-        let length = i32::try_from(bytes.len()).map_err(|e| with_context(&e))?;
-        self.stream
-            .write_all(&length.to_be_bytes())
-            .map_err(|e| with_context(&e))?;
-        self.stream.write_all(&bytes).map_err(|e| with_context(&e))
+        self.write_frame(frame).map_err(|e| with_context(&e))
     }
 
     /// Reads the next response and decodes it as the response to `R`.
     pub fn receive<R: Request>(&mut self, version: i16) -> Result<R::Response, Failure> {
         let with_context = |error: &dyn fmt::Display| format!("{} v{version}: {error}", R::NAME);
+        let bytes = self.read_frame().map_err(|e| with_context(&e))?;
+        let (_, response) = decode_response::<R>(version, bytes).map_err(|e| with_context(&e))?;
+        Ok(response)
+    }
+
+    /// Sends an encoded request and returns the encoded response.
+    pub fn call_encoded(&mut self, request: Frame) -> io::Result<Bytes> {
+        self.write_frame(request)?;
+        self.read_frame()
+    }
+
+    fn write_frame(&mut self, frame: Frame) -> io::Result<()> {
+        let bytes = frame.into_bytes().map_err(io::Error::other)?;
+        let length = i32::try_from(bytes.len()).map_err(io::Error::other)?;
+        self.stream.write_all(&length.to_be_bytes())?;
+        self.stream.write_all(&bytes)
+    }
+
+    fn read_frame(&mut self) -> io::Result<Bytes> {
         let mut length = [0; 4];
-        self.stream
-            .read_exact(&mut length)
-            .map_err(|e| with_context(&e))?;
-        let length = usize::try_from(i32::from_be_bytes(length)).map_err(|e| with_context(&e))?;
+        self.stream.read_exact(&mut length)?;
+        let length = usize::try_from(i32::from_be_bytes(length)).map_err(io::Error::other)?;
         if length > RESPONSE_BYTES_MAX {
-            return Err(with_context(&format!("a response of {length} bytes")));
+            return Err(io::Error::other(format!("a response of {length} bytes")));
         }
         let mut bytes = vec![0; length];
-        self.stream
-            .read_exact(&mut bytes)
-            .map_err(|e| with_context(&e))?;
-        let (_, response) =
-            decode_response::<R>(version, Bytes::from(bytes)).map_err(|e| with_context(&e))?;
-        Ok(response)
+        self.stream.read_exact(&mut bytes)?;
+        Ok(bytes.into())
     }
 
     pub fn call<R: Request>(&mut self, version: i16, request: &R) -> Result<R::Response, Failure> {
@@ -104,13 +112,13 @@ fn connect(bootstrap: &str, timeout: Duration) -> Result<(TcpStream, SocketAddr)
     let open = || {
         let address: SocketAddr = bootstrap
             .parse()
-            .map_err(|_| std::io::Error::other("not an address and a port"))?;
+            .map_err(|_| io::Error::other("not an address and a port"))?;
         let stream = TcpStream::connect_timeout(&address, timeout)?;
         stream.set_read_timeout(Some(timeout))?;
         stream.set_nodelay(true)?;
         Ok((stream, address))
     };
-    open().map_err(|error: std::io::Error| format!("{bootstrap}: {error}"))
+    open().map_err(|error: io::Error| format!("{bootstrap}: {error}"))
 }
 
 /// A log of broker responses that can be compared across runs. Random UUIDs are replaced with

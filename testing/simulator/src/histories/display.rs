@@ -53,6 +53,9 @@ impl fmt::Display for Plan {
         if let Some(table) = &self.table {
             writeln!(f, "  {table:?}")?;
         }
+        for group in &self.groups {
+            writeln!(f, "  {group:?}")?;
+        }
         if self.revokes_with_deny_acl {
             writeln!(f, "  the permission is revoked with a deny ACL")?;
         }

@@ -30,6 +30,19 @@ pub enum Target {
     TableLeader(i32),
     /// An in-sync follower of a partition of the table topic.
     TableFollower(i32),
+    /// The leader of a partition of `__consumer_offsets`.
+    Coordinator(i32),
+}
+
+/// A change to the topics that the groups subscribe to.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TopicChange {
+    /// A permanent topic grows to this number of partitions.
+    Grow(i32),
+    /// The temporary topic is deleted if it exists, and created with this number of partitions.
+    Recreate(i32),
+    /// The temporary topic is deleted.
+    Delete,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -146,6 +159,7 @@ pub enum Fault {
     DeleteRecords(Option<u8>),
     /// Grants (`true`) or revokes the write permission on the ACL-protected topic.
     Permission(bool),
+    SubscribedTopic(TopicChange),
 }
 
 impl Fault {
@@ -207,6 +221,7 @@ impl Fault {
             Self::DeleteRecords(_) => "records deleted",
             Self::Permission(true) => "permission given",
             Self::Permission(false) => "permission taken away",
+            Self::SubscribedTopic(_) => "subscribed topic changed",
         }
     }
 
@@ -263,6 +278,7 @@ impl Fault {
             Self::DeleteRecords(None),
             Self::Permission(true),
             Self::Permission(false),
+            Self::SubscribedTopic(TopicChange::Delete),
         ];
         let zookeeper = [
             ZookeeperFault::Expired(target),

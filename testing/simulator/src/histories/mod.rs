@@ -11,8 +11,10 @@
 mod availability;
 mod combination;
 mod compaction;
+mod corruption;
 mod display;
 mod fault;
+mod groups;
 mod lasting_fault;
 mod lost_members;
 mod memory;
@@ -26,7 +28,8 @@ mod transactions;
 mod zookeeper;
 
 pub use availability::{AvailabilityPlan, Episode};
-pub use fault::{Fault, Target, TransientDiskFault, ZookeeperFault};
+pub use fault::{Fault, Target, TopicChange, TransientDiskFault, ZookeeperFault};
+pub(crate) use groups::FIRST_EDITION as FIRST_GROUPS_EDITION;
 pub use lasting_fault::{Flow, LastingDiskFault, LastingFault};
 pub use plan::{Durability, LATEST_EDITION, Plan, RecreatedTopicPlan, TopicPlan};
 pub use retention::{RETENTION_TOPIC, RetainedTopic, Retention};

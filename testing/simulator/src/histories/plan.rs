@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use environment_sim::{Crash, DiskOperation, NetworkSettings, Random, SimZookeeperSettings};
+use group_workload::GroupPlan;
 use metadata_store::MemoryFaults;
 
 use super::availability::{self, AvailabilityPlan};
@@ -18,7 +19,7 @@ use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
 use super::transactions::TransactionalProducerPlan;
-use super::{memory, zookeeper};
+use super::{groups, memory, zookeeper};
 
 /// The durability model, which determines the faults that a plan may inject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -67,7 +68,7 @@ pub struct RecreatedTopicPlan {
 }
 
 /// The latest version of the plan generator, which is used by default.
-pub const LATEST_EDITION: u32 = 17;
+pub const LATEST_EDITION: u32 = 18;
 
 /// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
@@ -92,8 +93,10 @@ pub struct Plan {
     pub producers: Vec<ProducerPlan>,
     /// Whether consumers set `client.rack` and fetch from followers.
     pub follower_reads: bool,
-    /// Whether the consumer group workload runs.
+    /// Whether the workload of a classic group with opaque assignments runs.
     pub has_consumer_group: bool,
+    /// The groups whose members use the consumer protocol, the classic protocol or both.
+    pub groups: Vec<GroupPlan>,
     /// The network settings in the absence of faults.
     pub network: NetworkSettings,
     /// The minimum and maximum duration of a flush.
@@ -206,6 +209,9 @@ impl Plan {
         if edition >= 17 {
             plan.add_audited_requests(random);
         }
+        if edition >= groups::FIRST_EDITION {
+            plan.add_groups(random);
+        }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
     }
@@ -256,6 +262,7 @@ impl Plan {
             producers,
             follower_reads: random.below(2) == 0,
             has_consumer_group: random.below(3) == 0 && !unclean,
+            groups: Vec::new(),
             network,
             flush_latency: flush,
             fault_duration,
@@ -305,43 +312,6 @@ impl Plan {
                     .map(|(after, fault)| (at + after, fault)),
             );
         }
-    }
-
-    /// Adds disk corruption faults. Also makes flushes frequent, because only flushed data is
-    /// corrupted, and scrubbing frequent, so that corruption is detected within seconds.
-    fn add_corruption(&mut self, random: &mut Random) {
-        if self.allows_unclean_election || random.below(4) > 0 {
-            return;
-        }
-        for line in [
-            "highwater.scrub.interval.ms=8000",
-            "log.flush.interval.ms=1500",
-            "replica.high.watermark.checkpoint.interval.ms=2000",
-        ] {
-            self.properties.push(line.to_owned());
-        }
-        for _ in 0..2 + random.below(4) {
-            let last = self.fault_duration - Duration::from_secs(1);
-            let at = random.between(Duration::from_secs(8), last);
-            let choices = [
-                TransientDiskFault::BitFlip,
-                TransientDiskFault::Misdirected,
-                TransientDiskFault::LostWrite,
-            ];
-            let disk_fault = random_choice(random, &choices);
-            let target = random_target(random, self.nodes);
-            self.faults.push((at, Fault::Disk(target, disk_fault)));
-        }
-    }
-}
-
-impl Plan {
-    pub(super) fn has_corruption(&self) -> bool {
-        let is_corruption = |fault: &Fault| {
-            matches!(fault,
-            Fault::Disk(_, disk_fault) if disk_fault.is_corruption())
-        };
-        self.faults.iter().any(|(_, fault)| is_corruption(fault))
     }
 
     /// Adds `DeleteRecords` requests, and rolls segments often enough for files to be deleted.

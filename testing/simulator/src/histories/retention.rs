@@ -66,16 +66,23 @@ impl Plan {
                     .for_each(|(key, value)| set(key, value));
             }
         }
-        if self.has_consumer_group && !self.has_corruption() {
-            let roll_ms = random_choice(random, &[2_000, 5_000, 9_000]);
-            for line in [
-                format!("log.roll.ms={roll_ms}"),
-                "log.cleaner.min.cleanable.ratio=0.01".to_owned(),
-            ] {
-                self.properties.push(line);
-            }
-            self.compacts_offsets_topic = true;
+        if self.has_consumer_group {
+            self.compact_offsets_topic(random);
         }
+    }
+
+    /// Rolls segments often enough for the offsets topic to be compacted, unless the plan injects
+    /// corruption.
+    pub(super) fn compact_offsets_topic(&mut self, random: &mut Random) {
+        if self.compacts_offsets_topic || self.has_corruption() {
+            return;
+        }
+        let roll_ms = random_choice(random, &[2_000, 5_000, 9_000]);
+        self.properties.extend([
+            format!("log.roll.ms={roll_ms}"),
+            "log.cleaner.min.cleanable.ratio=0.01".to_owned(),
+        ]);
+        self.compacts_offsets_topic = true;
     }
 }
 

@@ -9,6 +9,7 @@ mod availability;
 mod change_detector;
 mod corruption;
 mod faults;
+mod groups;
 mod lasting_faults;
 mod network;
 mod phases;
@@ -33,7 +34,7 @@ use super::plan::Plan;
 use crate::checkers::{
     self, AuditChecker, ClusterChecker, ClusterView, NodeView, ReplicasServeSameData, SegmentCache,
 };
-use crate::clients::{Clients, GroupWorkload, Recorder};
+use crate::clients::{Clients, GroupHandle, GroupWorkload, Recorder};
 use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
 pub(crate) use availability::LIVENESS_CHECKED;
 use change_detector::ChangeDetector;
@@ -103,6 +104,9 @@ pub struct Run {
     pub(super) clients: Arc<Clients>,
     clients_process: ProcessId,
     pub(super) group: Option<Arc<GroupWorkload>>,
+    groups: Vec<GroupHandle>,
+    /// The metadata position at which the groups' topics were last updated.
+    group_topics_position: Option<Position>,
     recorder: Recorder,
     checker: ClusterChecker,
     scan_checker: ReplicasServeSameData,
@@ -181,6 +185,8 @@ impl Run {
             clients,
             clients_process,
             group: None,
+            groups: Vec::new(),
+            group_topics_position: None,
             recorder,
             checker: ClusterChecker::default(),
             scan_checker: ReplicasServeSameData::new(
@@ -342,6 +348,7 @@ impl Run {
         self.outcome.violations.extend(checked.err());
         self.recreate_during_cleaning();
         self.track_permission();
+        self.update_group_topics();
         self.trace_partition_changes();
     }
 
@@ -465,6 +472,7 @@ impl Run {
     }
 
     fn into_outcome(mut self) -> Outcome {
+        self.collect_group_results();
         let mut outcome = std::mem::take(&mut self.outcome);
         outcome
             .violations

@@ -52,6 +52,13 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
             smallest = candidate;
         }
     }
+    for index in (0..smallest.groups.len()).rev() {
+        let mut candidate = smallest.clone();
+        candidate.groups.remove(index);
+        if still_fails(&candidate) {
+            smallest = candidate;
+        }
+    }
     let mut candidate = smallest.clone();
     candidate.has_consumer_group = false;
     if still_fails(&candidate) {

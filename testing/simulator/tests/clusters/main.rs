@@ -14,6 +14,7 @@ mod duplicate_broker_id;
 mod dynamic_security;
 mod failover;
 mod follower_reads;
+mod group_failover;
 mod groups;
 mod health;
 mod histories;

@@ -5,7 +5,9 @@ use std::collections::btree_map::Entry;
 use std::fmt;
 use std::time::{Duration, Instant};
 
-use codec::Text;
+use bytes::Bytes;
+use codec::{Frame, Text};
+use group_workload::RequestFailure;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -159,14 +161,33 @@ impl<'a> Client<'a> {
         version: i16,
         request: &R,
     ) -> Result<R::Response, Error> {
-        let connection = match self.connections.entry(node) {
+        self.connection_to(node)?
+            .call(version, request)
+            .map_err(|reason| {
+                self.connections.remove(&node);
+                self.lost_responses += 1;
+                Error::NoResponse(reason)
+            })
+    }
+
+    /// Sends an encoded request once, without retries.
+    pub(super) fn send_encoded(
+        &mut self,
+        node: i32,
+        request: Frame,
+    ) -> Result<Bytes, RequestFailure> {
+        let connection = self.connection_to(node);
+        let connection = connection.map_err(|_| RequestFailure::NotSent)?;
+        connection.call_encoded(request).map_err(|_| {
+            self.connections.remove(&node);
+            RequestFailure::Unanswered
+        })
+    }
+
+    fn connection_to(&mut self, node: i32) -> Result<&mut Connection, Error> {
+        Ok(match self.connections.entry(node) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(connect(self.context, node, self.user)?),
-        };
-        connection.call(version, request).map_err(|reason| {
-            self.connections.remove(&node);
-            self.lost_responses += 1;
-            Error::NoResponse(reason)
         })
     }
 

@@ -1,4 +1,4 @@
-//! Members of a consumer group that rebalance and commit offsets.
+//! Members of a classic group whose committed offsets are compared on every replica.
 
 use std::time::Duration;
 

@@ -11,6 +11,7 @@ mod client;
 mod faults;
 mod groups;
 mod history;
+mod mixed_group;
 mod producer;
 mod reader;
 mod replicas;
@@ -24,11 +25,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
+use group_workload::Check;
+
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Store};
 use crate::suites::differential::random::Random;
 use history::History;
+use mixed_group::MixedGroup;
 use producer::Mode;
 use reader::Log;
 use setup::Deployment;
@@ -38,13 +42,16 @@ const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
-const REQUIRED_COUNTERS: [&str; 6] = [
+const REQUIRED_COUNTERS: [&str; 9] = [
     "idempotent writes",
     "v1 transactions committed",
     "offset commits",
     "reassignments",
     "topic deletions",
     "faults",
+    Check::Handover.name(),
+    Check::CommittedOffset.name(),
+    Check::StaleCommit.name(),
 ];
 
 #[derive(Clone, Copy, Debug)]
@@ -186,7 +193,12 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
 fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> Vec<Log> {
     let mut seeds = Random::new(options.seed);
     let fault_random = Random::new(seeds.next());
+    let group = &MixedGroup::new(&context.deployment.partitions);
     std::thread::scope(|scope| {
+        for member in 0..mixed_group::MEMBER_COUNT {
+            let random = Random::new(seeds.next());
+            scope.spawn(move || group.run_member(context, member, random));
+        }
         // One producer per partition, so that an unavailable partition does not stall the others.
         for partition in partitions_of(
             &context.deployment.partitions,
@@ -216,6 +228,7 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         if let Err(failure) = faults::inject(cluster, context, options.duration, fault_random) {
             context.fail(failure);
         }
+        group.settle_and_check(context);
         context.is_stopping.store(true, Ordering::Relaxed);
         consumer
             .join()

@@ -102,6 +102,9 @@ pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Cluster, Failur
         .settings
         .extend(INTERVAL_SETTINGS.map(|name| format!("{name}=1")));
     layout.settings.extend(SETTINGS.map(str::to_owned));
+    layout
+        .settings
+        .extend(group_workload::BROKER_SETTINGS.map(str::to_owned));
     layout.settings.extend([
         format!("offsets.topic.num.partitions={}", OFFSETS.partitions),
         format!(

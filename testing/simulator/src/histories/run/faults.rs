@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation};
+use metadata::internal_topics::CONSUMER_OFFSETS;
 use types::{BrokerId, PartitionIndex};
 
 use super::network::Direction;
@@ -92,13 +93,16 @@ impl Run {
         let image = view.newest_image();
         let (name, index) = match target {
             Target::TableLeader(index) | Target::TableFollower(index) => (TABLE_TOPIC, index),
+            Target::Coordinator(index) => (CONSUMER_OFFSETS, index),
             _ => (self.plan.topics[0].name.as_str(), 0),
         };
         let topic = image.and_then(|image| image.topic(name));
         let partition = topic.and_then(|topic| topic.partition(PartitionIndex(index)));
         let broker = match target {
             Target::Node(member) => return member,
-            Target::Leader | Target::TableLeader(_) => partition.map(|it| it.leader),
+            Target::Leader | Target::TableLeader(_) | Target::Coordinator(_) => {
+                partition.map(|it| it.leader)
+            }
             Target::Follower | Target::TableFollower(_) => partition.and_then(|it| {
                 let follows = |id: &&BrokerId| **id != it.leader;
                 it.in_sync.iter().find(follows).copied()
@@ -549,6 +553,7 @@ impl Run {
             }),
             Fault::DeleteRecords(percent) => self.clients.delete_records((topic, 0), *percent),
             Fault::Permission(is_granted) => self.set_permission(*is_granted),
+            Fault::SubscribedTopic(change) => self.change_subscribed_topic(*change),
             _ => return false,
         }
         true

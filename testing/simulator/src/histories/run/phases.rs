@@ -53,6 +53,7 @@ impl Run {
         self.end_faults();
         self.await_recovery();
         self.advance(Duration::from_secs(2));
+        self.await_group_convergence();
         self.read_and_verify();
     }
 
@@ -121,6 +122,7 @@ impl Run {
         self.create_guarded_topic();
         self.create_table();
         self.create_recreated_topic();
+        self.create_subscribed_topics();
         self.wait_until_resolved("topic creation", Self::unfinished_requests);
     }
 
@@ -174,6 +176,7 @@ impl Run {
         self.start_permission_probes();
         self.start_table_clients();
         self.start_recreated_topic_producers();
+        self.start_groups();
         for (number, partition) in (1..).zip(self.partitions()) {
             let rack = self.plan.follower_reads.then(|| {
                 let node = self.random.below(self.plan.nodes as u64);
