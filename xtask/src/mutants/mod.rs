@@ -8,6 +8,7 @@
 mod availability;
 mod consistency;
 mod disks;
+mod groups;
 mod permissions;
 mod table;
 mod transactions;
@@ -24,6 +25,7 @@ use devtools::{root, target};
 use availability::AVAILABILITY;
 use consistency::CONSISTENCY;
 use disks::DISKS;
+use groups::GROUPS;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use transactions::TRANSACTIONS;
@@ -53,6 +55,8 @@ const CONSISTENCY_EDITION: &str = "14";
 const STALE_EXPANSION_EDITION: &str = "15";
 /// The first simulator edition with long-lasting faults.
 const AVAILABILITY_EDITION: &str = "16";
+/// The first simulator edition with members of the consumer protocol.
+const GROUPS_EDITION: &str = "18";
 
 /// Returns all bugs with their numbers, starting at 1.
 fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
@@ -63,6 +67,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         CONSISTENCY,
         AVAILABILITY,
         DISKS,
+        GROUPS,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
@@ -125,6 +130,9 @@ fn edition_for(mutant: &Mutant) -> &'static str {
     }
     if is_in(CONSISTENCY) {
         return CONSISTENCY_EDITION;
+    }
+    if is_in(GROUPS) {
+        return GROUPS_EDITION;
     }
     if is_in(AVAILABILITY) {
         return AVAILABILITY_EDITION;
