@@ -227,7 +227,9 @@ fn json_output_piped_to_produce_copies_topic_exactly() {
     broker.run("topic create source --partitions 3");
     broker.run("topic create copy --partitions 3");
     let headers = json!([
-        {"key": "h", "value": "1"}, {"key": "h", "value": null}, {"key_hex": "ff", "value_hex": "80"}
+        {"key": "h", "value": "1"},
+        {"key": "h", "value": null},
+        {"key_hex": "ff", "value_hex": "80"}
     ]);
     let records = [
         json!({"partition": 0, "offset": 0, "timestamp": 9000, "key": "", "value": ""}),

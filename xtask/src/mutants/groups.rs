@@ -60,8 +60,8 @@ pub(super) const GROUPS: &[Mutant] = &[
         name: "KIP-848: a downgrade resets the generation",
         edits: &[edit(
             MIGRATION,
-            "Generation(latest.group_epoch().0)",
-            "Generation(if MUTATED { 1 } else { latest.group_epoch().0 })",
+            "Generation(epoch.0)",
+            "Generation(if MUTATED { 1 } else { epoch.0 })",
         )],
     },
     Mutant {

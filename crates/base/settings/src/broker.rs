@@ -377,13 +377,9 @@ impl BrokerConfig {
             .ok();
         let zookeeper = zookeeper::read_zookeeper_config(&read, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
-        let voters = quorum::resolve_voters(
-            node_id,
-            roles,
-            read.static_text("controller.quorum.voters"),
-            read.static_text("controller.quorum.bootstrap.servers"),
-            listeners.as_ref(),
-        );
+        let voters = read.static_text("controller.quorum.voters");
+        let bootstrap = read.static_text("controller.quorum.bootstrap.servers");
+        let voters = quorum::resolve_voters(node_id, roles, voters, bootstrap, listeners.as_ref());
         let voters = voters.map_err(|error| errors.push(error)).ok();
         let (listeners, voters) = (listeners?, voters?);
         require_controller_listener(&voters, &listeners, errors);

@@ -139,20 +139,7 @@ fn describe_resource(
                 config_value(cluster_defaults, key)
             }))
         }
-        BROKER if name == shared.id.to_string() => {
-            let broker_config = image.config(&ConfigResource::broker(shared.id));
-            let cluster_defaults = image.config(&ConfigResource::all_brokers());
-            let names = broker_config
-                .into_iter()
-                .chain(cluster_defaults)
-                .flat_map(Config::keys);
-            Ok(settings::describe_broker(
-                names.map(|key| &**key),
-                &|key| config_value(broker_config, key),
-                &|key| config_value(cluster_defaults, key),
-                &shared.config,
-            ))
-        }
+        BROKER if name == shared.id.to_string() => Ok(describe_local_broker(shared, image)),
         BROKER => {
             let message = format!(
                 "Unexpected broker id, expected {} or empty string, but received {name}: send the \
@@ -191,6 +178,21 @@ fn describe_resource(
             format!("Unsupported resource type: {other}"),
         )),
     }
+}
+
+fn describe_local_broker(shared: &Shared, image: &Image) -> Vec<SettingDescription> {
+    let broker_config = image.config(&ConfigResource::broker(shared.id));
+    let cluster_defaults = image.config(&ConfigResource::all_brokers());
+    let names = broker_config
+        .into_iter()
+        .chain(cluster_defaults)
+        .flat_map(Config::keys);
+    settings::describe_broker(
+        names.map(|key| &**key),
+        &|key| config_value(broker_config, key),
+        &|key| config_value(cluster_defaults, key),
+        &shared.config,
+    )
 }
 
 /// Returns the data loss reports of the local replicas whose pseudo keys are in the request. These

@@ -47,11 +47,7 @@ fn unregister_rejects_active_controller_and_old_metadata_version() {
     set_level(&mut simulation, before);
     let too_low = UnregisterControllerError::MetadataVersion(before);
     assert_eq!(unregister(&mut simulation, 2), Err(too_low));
-    assert!(
-        too_low
-            .to_string()
-            .contains("upgrade metadata.version=33")
-    );
+    assert!(too_low.to_string().contains("upgrade metadata.version=33"));
     set_level(&mut simulation, MetadataVersion::CONTROLLER_REMOVAL);
     let active = UnregisterControllerError::Active(id(1));
     assert_eq!(unregister(&mut simulation, 1), Err(active));

@@ -168,22 +168,7 @@ pub(crate) fn plan_writes(
             None => plan.remove(path),
         }
     }
-    for resource in change.delta.configs.keys() {
-        let is_topic = resource.resource_type == metadata::ConfigResourceType::TOPIC;
-        if is_topic && change.after.topic(&resource.name).is_none() {
-            // The configuration was deleted together with the topic.
-            continue;
-        }
-        let path = paths::config(resource).ok_or_else(|| {
-            format!("the configuration of {resource} cannot be stored in ZooKeeper")
-        })?;
-        let is_group = resource.resource_type == metadata::ConfigResourceType::GROUP;
-        match change.after.config(resource) {
-            // Group IDs are often short-lived, so empty znodes would accumulate.
-            None if is_group => plan.remove(path),
-            config => plan.create_or_set(path, content::encode_config(config)),
-        }
-    }
+    plan.write_configs(change)?;
     if !change.delta.features.is_empty() {
         plan.create_or_set(
             paths::FEATURES.to_owned(),
@@ -200,6 +185,26 @@ pub(crate) fn plan_writes(
 }
 
 impl PlanBuilder<'_> {
+    fn write_configs(&mut self, change: &ImageChange<'_>) -> Result<(), String> {
+        for resource in change.delta.configs.keys() {
+            let is_topic = resource.resource_type == metadata::ConfigResourceType::TOPIC;
+            if is_topic && change.after.topic(&resource.name).is_none() {
+                // The configuration was deleted together with the topic.
+                continue;
+            }
+            let path = paths::config(resource).ok_or_else(|| {
+                format!("the configuration of {resource} cannot be stored in ZooKeeper")
+            })?;
+            let is_group = resource.resource_type == metadata::ConfigResourceType::GROUP;
+            match change.after.config(resource) {
+                // Group IDs are often short-lived, so empty znodes would accumulate.
+                None if is_group => self.remove(path),
+                config => self.create_or_set(path, content::encode_config(config)),
+            }
+        }
+        Ok(())
+    }
+
     fn finish(mut self, mut shared: SharedPlan<'_>) -> WritePlan {
         self.writes.append(&mut shared.writes);
         WritePlan {
