@@ -111,7 +111,8 @@ impl ConsumerStep<'_> {
             return;
         }
         let interval = self.cluster.group_timing(self.id).assignment_interval;
-        let previous = latest.target_epoch;
+        // The first member of an empty group does not wait.
+        let previous = latest.target_epoch.filter(|_| !latest.targets.is_empty());
         if previous.is_some_and(|previous| !self.has_elapsed(interval, previous.timestamp)) {
             return;
         }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
 use lag_core::RebalanceHistory;
-use types::{Instant, TopicName};
+use types::{Instant, Timestamp, TopicName};
 
 use super::index::{Change, GroupIndex};
 use super::jobs::PendingJob;
@@ -45,6 +45,13 @@ impl ConsumerGroup {
 
     pub(crate) fn has_members(&self) -> bool {
         !self.latest.members.is_empty()
+    }
+
+    /// Returns the time at which the last member left, or `None` if the group has members. Kafka
+    /// stores zero instead of that time.
+    pub(crate) fn empty_since(&self) -> Option<Timestamp> {
+        let target = self.latest.target_epoch.filter(|_| !self.has_members());
+        target.map(|target| target.timestamp)
     }
 
     pub(crate) fn is_subscribed(&self, topic: &TopicName) -> bool {

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use lag_core::RebalanceCause;
-use types::Timestamp;
 
 use super::step::ConsumerStep;
 use crate::{
@@ -169,11 +168,11 @@ impl ConsumerStep<'_> {
     fn bump_epoch_after_removal(&mut self) {
         self.write_next_epoch();
         if !self.group.has_members() {
-            // The target assignment of an empty group is trivial. It has no timestamp, so that the
-            // next member does not have to wait for the assignment interval.
+            // The target assignment of an empty group is trivial. Its timestamp starts the
+            // retention period of the group's offsets.
             self.write(ConsumerRecord::TargetEpoch(Some(TargetMetadata {
                 epoch: self.group.latest.group_epoch(),
-                timestamp: Timestamp(0),
+                timestamp: self.now.wall,
             })));
             self.group.assignment_job = None;
         }

@@ -24,6 +24,10 @@ use crate::{
     PartitionEpochs, TargetMetadata, UpgradeObstacle,
 };
 
+/// The built-in cooperative assignor. librdkafka copies each member's user data into its assignment
+/// but never reads it from there, so an upgrade can drop it.
+const COOPERATIVE_STICKY: &str = "cooperative-sticky";
+
 /// A member of a classic group, converted for a consumer group.
 struct UpgradedMember {
     id: MemberId,
@@ -157,7 +161,8 @@ fn upgrade_member(
     if !member.assignment.is_empty() {
         let parsed = ClassicAssignment::parse(&member.assignment);
         let parsed = parsed.ok_or(UpgradeObstacle::MalformedMetadata)?;
-        if parsed.has_user_data {
+        let is_cooperative_sticky = selected_protocol.is_some_and(|it| **it == *COOPERATIVE_STICKY);
+        if parsed.has_user_data && !is_cooperative_sticky {
             return Err(UpgradeObstacle::CustomAssignor);
         }
         assignment = Some(parsed.partitions.resolve(cluster));

@@ -5,10 +5,11 @@
 //! | classic, never had members | one retention period after the commit |
 //! | classic, empty, but had members | one retention period after the group became empty |
 //! | classic, stable consumers | one retention period after the commit, if not subscribed to |
-//! | consumer group | likewise, in every state |
+//! | consumer group with members | likewise, in every state |
+//! | consumer group, empty | one retention period after both the commit and the last leave |
 //! | any other | never |
 //!
-//! If the client chose an expiry time, it replaces the retention period in the first four cases.
+//! If the client chose an expiry time, it replaces the retention period in the first five cases.
 
 use coordinator_core::Step;
 use types::Timestamp;
@@ -31,8 +32,8 @@ impl Groups {
             let is_empty = group.state == GroupState::Empty;
             let had_members = group.protocol_type.is_some();
             let empty_since = group.state_changed_at.filter(|_| had_members && is_empty);
-            let all_expired =
-                self.collect_expired_offsets(&group.id, empty_since, now, &mut records);
+            let start = |committed_at| empty_since.unwrap_or(committed_at);
+            let all_expired = self.collect_expired_offsets(&group.id, start, now, &mut records);
             if all_expired && is_empty && group.is_durable && group.pending_joins.is_empty() {
                 expired_classic.push(group.id.clone());
             }
@@ -44,7 +45,10 @@ impl Groups {
                 continue;
             }
             let mut tombstones = Vec::new();
-            let all_expired = self.collect_expired_offsets(id, None, now, &mut tombstones);
+            let empty_since = group.empty_since();
+            let start =
+                |committed_at: Timestamp| committed_at.max(empty_since.unwrap_or(committed_at));
+            let all_expired = self.collect_expired_offsets(id, start, now, &mut tombstones);
             if all_expired && !group.has_members() {
                 expired_consumer.push((id.clone(), tombstones));
             } else {
@@ -61,19 +65,19 @@ impl Groups {
         }
     }
 
-    /// Adds tombstones for a group's expired offsets to `records`. The retention period starts at
-    /// `empty_since`, or else at each commit. Returns `true` if no offsets remain.
+    /// Adds tombstones for a group's expired offsets to `records`. `retention_start` maps the time
+    /// of a commit to the start of its retention period. Returns `true` if no offsets remain.
     fn collect_expired_offsets(
         &self,
         id: &GroupId,
-        empty_since: Option<Timestamp>,
+        retention_start: impl Fn(Timestamp) -> Timestamp,
         now: Timestamp,
         records: &mut Vec<GroupRecord>,
     ) -> bool {
         let retention = self.settings.offsets_retention;
         let retention_ms = i64::try_from(retention.as_millis()).unwrap_or(i64::MAX);
         let has_expired = |offset: &CommittedOffset| {
-            let since = empty_since.unwrap_or(offset.commit_timestamp);
+            let since = retention_start(offset.commit_timestamp);
             let retained = now.0.saturating_sub(since.0) < retention_ms;
             offset
                 .expire_timestamp

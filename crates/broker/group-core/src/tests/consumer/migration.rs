@@ -162,6 +162,15 @@ fn upgrade_during_first_rebalance_never_returns_epoch_zero() {
 }
 
 #[test]
+fn cooperative_sticky_group_is_upgraded_despite_user_data() {
+    let mut simulation = simulation_with_policy(MigrationPolicy::Upgrade);
+    let mut request = simulation.classic_join_request("", &Assignment::new());
+    request.protocols[0].name = "cooperative-sticky".into();
+    simulation.form_classic_group(request, Bytes::from_static(b"\0\0\0\0\0\0\0\0\0\x01x"));
+    simulation.expect_success(join("a"));
+}
+
+#[test]
 fn unsuitable_classic_group_is_not_upgraded() {
     let with_user_data = Bytes::from_static(b"\0\0\0\0\0\0\0\0\0\x01x");
     let allowed = MigrationPolicy::Upgrade;

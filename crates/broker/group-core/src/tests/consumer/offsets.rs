@@ -175,7 +175,24 @@ fn offsets_expire_when_unsubscribed_and_then_empty_group_does() {
         (Some(1), None)
     );
     simulation.expect_success(heartbeat("a", -1));
-    simulation.advance_seconds(600);
+    simulation.advance_seconds(WEEK_SECONDS + 600);
     assert_eq!(simulation.fetch("t", 0), None);
     assert_eq!(simulation.listed_states(), []);
+}
+
+#[test]
+fn old_offset_is_kept_for_retention_period_after_last_member_leaves() {
+    let mut simulation = simulation_with_topic(1);
+    simulation.cluster.timing.session_timeout *= 30_000;
+    simulation.publish_cluster(&[]);
+    simulation.expect_success(join("a"));
+    simulation.commit("a", 2, &[("t", 0, 1)]);
+    simulation.advance_seconds(WEEK_SECONDS + 600);
+    simulation.expect_success(heartbeat("a", -1));
+    simulation.advance_seconds(WEEK_SECONDS / 2);
+    simulation.restart();
+    simulation.advance_seconds(WEEK_SECONDS / 2 - 600);
+    assert_eq!(simulation.fetch("t", 0), Some(1));
+    simulation.advance_seconds(1200);
+    assert_eq!(simulation.fetch("t", 0), None);
 }
