@@ -15,8 +15,9 @@ use crate::{
     MemberState, PartitionEpochs,
 };
 
-/// Maximum heartbeat interval while the target assignment is computed in the background, so that
-/// the member does not wait much longer for it than for one that is computed inline.
+/// Maximum heartbeat interval of a member without partitions while the target assignment is
+/// computed in the background. Other members keep their interval, because librdkafka derives its
+/// request timeout from it, and a timeout can cost a member its partitions.
 const HEARTBEAT_INTERVAL_WHILE_ASSIGNING: Duration = Duration::from_millis(500);
 
 pub(super) type HeartbeatResult = Result<ConsumerHeartbeatSuccess, ConsumerHeartbeatError>;
@@ -90,18 +91,20 @@ impl ConsumerStep<'_> {
         self.restart_session(&member);
 
         let has_changed = !Arc::ptr_eq(&before, &after) && before.assigned != after.assigned;
-        let sends_assignment = is_joining || request.is_full() || has_changed;
+        // A revocation is repeated until it is acknowledged, because a response may be lost.
+        let is_revoking = after.state == MemberState::UnrevokedPartitions;
+        let sends_assignment = is_joining || request.is_full() || has_changed || is_revoking;
         Ok(ConsumerHeartbeatSuccess {
             member,
             member_epoch: after.epoch,
-            heartbeat_interval: self.heartbeat_interval(),
+            heartbeat_interval: self.heartbeat_interval(&after),
             assignment: sends_assignment.then(|| after.assigned_partitions()),
         })
     }
 
-    fn heartbeat_interval(&self) -> Duration {
+    fn heartbeat_interval(&self, member: &CurrentAssignment) -> Duration {
         let interval = self.cluster.group_timing(self.id).heartbeat_interval;
-        if self.group.assignment_job.is_some() {
+        if self.group.assignment_job.is_some() && member.owned_partitions().next().is_none() {
             interval.min(HEARTBEAT_INTERVAL_WHILE_ASSIGNING)
         } else {
             interval

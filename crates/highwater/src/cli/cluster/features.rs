@@ -273,8 +273,9 @@ fn protocols_in_use_error(groups: &[ListedGroup], group_types: &[&str]) -> Optio
             "the downgrade disables the protocol of {count} with members: {}",
             names.join(", ")
         ),
-        "Stop these clients or restart them with group.protocol=classic. With --force, they fail \
-         with a fatal error.",
+        "Stop these clients or restart them with group.protocol=classic. If a group is still \
+         listed although all its members are classic, stop them all once. With --force, the clients \
+         fail with a fatal error.",
     ))
 }
 

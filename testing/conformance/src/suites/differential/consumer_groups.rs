@@ -50,11 +50,21 @@ impl Clients {
         let (group, key) = (spec.member.group, ApiKey::ConsumerGroupHeartbeat);
         let had_regex = has_regex(&self.describe_consumer_group(group)?);
         let request = requests::consumer_heartbeat(spec, &self.context);
-        let response = self.call_coordinator(group, key, spec.version, &request)?;
-        if let ResponseKind::ConsumerGroupHeartbeat(response) = &response
+        let mut response = self.call_coordinator(group, key, spec.version, &request)?;
+        if let ResponseKind::ConsumerGroupHeartbeat(response) = &mut response
             && response.error_code == 0
         {
+            let before = self.context.member(spec.member);
             self.update_member(spec.member, response);
+            let after = self.context.member(spec.member);
+            // By design, Highwater repeats a pending revocation and Kafka does not.
+            if after.generation == before.generation
+                && after.assignment == before.assignment
+                && !requires_assignment(&request)
+                && self.is_reconciling(group, &after.id)?
+            {
+                response.assignment = None;
+            }
         }
         // A new regular expression is resolved in the background, which bumps the group epoch.
         if !had_regex {
@@ -149,6 +159,13 @@ impl Clients {
         }
     }
 
+    fn is_reconciling(&mut self, group: u8, member_id: &str) -> Result<bool, Failure> {
+        let group = self.describe_consumer_group(group)?;
+        Ok(group.members.iter().any(|member| {
+            member.member_id.as_str() == member_id && member.member_epoch < group.group_epoch
+        }))
+    }
+
     fn is_classic_rebalance_pending(&mut self, group: u8) -> Result<bool, Failure> {
         let request =
             DescribeGroupsRequest::default().with_groups(vec![GroupId(self.context.group(group))]);
@@ -168,6 +185,19 @@ impl Clients {
         let outcome = RequestOutcome::Message(normalize(to_tree(response), &self.context));
         Exchange::new(key, version, outcome)
     }
+}
+
+/// Returns whether `request` is a join or a full heartbeat, whose response must have an assignment.
+fn requires_assignment(request: &RequestKind) -> bool {
+    let RequestKind::ConsumerGroupHeartbeat(request) = request else {
+        return false;
+    };
+    let has_subscription =
+        request.subscribed_topic_names.is_some() || request.subscribed_topic_regex.is_some();
+    let is_full = has_subscription
+        && request.rebalance_timeout_ms != -1
+        && request.topic_partitions.is_some();
+    request.member_epoch == 0 || is_full
 }
 
 fn has_regex(group: &DescribedGroup) -> bool {

@@ -124,10 +124,8 @@ fn partition_moves_only_after_its_owner_has_revoked_it() {
     let revoking = simulation.expect_success(acknowledge(&first));
     assert_eq!(epoch_and_size(&revoking), (2, Some(2)));
     for not_revoked in [heartbeat("a", 2), acknowledge(&first)] {
-        assert_eq!(
-            epoch_and_size(&simulation.expect_success(not_revoked)),
-            (2, None)
-        );
+        // The response that requested the revocation may have been lost, so it is repeated.
+        assert_eq!(simulation.expect_success(not_revoked), revoking);
         assert_eq!(
             epoch_and_size(&simulation.expect_success(heartbeat("b", 3))),
             (3, None)

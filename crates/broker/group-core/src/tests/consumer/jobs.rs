@@ -31,6 +31,19 @@ fn expensive_assignment_runs_as_one_job() {
 }
 
 #[test]
+fn member_with_partitions_keeps_its_heartbeat_interval_during_job() {
+    let mut simulation = simulation_with_topic(MANY_PARTITIONS);
+    simulation.expect_success(join("a"));
+    simulation.run_jobs();
+    simulation.expect_success(heartbeat("a", 1));
+    simulation.advance_seconds(1);
+    simulation.expect_success(join("b"));
+    assert!(simulation.groups().has_work());
+    let owner = simulation.expect_success(heartbeat("a", 2));
+    assert_eq!(owner.heartbeat_interval, Duration::from_secs(5));
+}
+
+#[test]
 fn outdated_assignment_is_stored_and_then_replaced() {
     let mut simulation = simulation_with_topic(MANY_PARTITIONS);
     simulation.expect_success(join("a"));
