@@ -19,6 +19,9 @@ const FETCH_BYTES_MAX: i32 = 16 << 20;
 const PARTITION_BYTES_MAX: i32 = 1 << 20;
 /// Maximum decompressed size of one batch.
 const DECOMPRESSED_BYTES_MAX: u64 = 1 << 30;
+/// A poll stops decoding batches once their records occupy this much memory. The remaining batches
+/// are fetched again.
+const POLL_BYTES_MAX: usize = 32 << 20;
 
 /// A record and the partition that it was fetched from.
 #[derive(Clone, Debug)]
@@ -46,6 +49,9 @@ struct Position {
     /// The last reported high watermark or, with `read_committed`, last stable offset. It is
     /// `i64::MAX` before the first response.
     readable_end: i64,
+    /// The number of the last poll that advanced `next`. Partitions that have waited longest go
+    /// first, so that a backlog in some partitions cannot starve the others.
+    last_served: u64,
 }
 
 impl Position {
@@ -54,15 +60,17 @@ impl Position {
     }
 
     /// Passes the records between `next` and `stop` to `accept`, except for control records and
-    /// aborted records, and advances past them.
+    /// aborted records, and advances past them. Subtracts the decoded size from `budget`, and
+    /// starts no batch once that is zero.
     fn read_batches(
         &mut self,
         batches: bytes::Bytes,
         mut filter: AbortedFilter,
+        budget: &mut usize,
         mut accept: impl FnMut(Record),
     ) -> Result<(), BatchError> {
         for batch in Batch::split_stored(batches) {
-            if self.has_stopped() {
+            if self.has_stopped() || *budget == 0 {
                 break;
             }
             let batch = batch?;
@@ -70,6 +78,7 @@ impl Position {
             if !filter.should_skip(&batch)? {
                 for record in batch.records(DECOMPRESSED_BYTES_MAX)? {
                     let record = record?;
+                    *budget = budget.saturating_sub(decoded_size(&record));
                     if (self.next..self.stop).contains(&record.offset.0) {
                         self.next = record.offset.0 + 1;
                         accept(record);
@@ -82,6 +91,17 @@ impl Position {
     }
 }
 
+/// Estimates the memory that a decoded record occupies.
+fn decoded_size(record: &Record) -> usize {
+    let length = |bytes: &Option<bytes::Bytes>| bytes.as_ref().map_or(0, bytes::Bytes::len);
+    let headers = record.headers.iter();
+    let headers = headers.map(|it| size_of_val(it) + it.key.len() + length(&it.value));
+    size_of::<FetchedRecord>()
+        + length(&record.key)
+        + length(&record.value)
+        + headers.sum::<usize>()
+}
+
 /// Fetches a fixed set of partitions.
 #[derive(Debug)]
 pub struct Fetcher {
@@ -90,6 +110,7 @@ pub struct Fetcher {
     reset_to: OffsetSpec,
     isolation: IsolationLevel,
     resets: Vec<PositionReset>,
+    poll_count: u64,
 }
 
 impl Fetcher {
@@ -99,6 +120,7 @@ impl Fetcher {
             next,
             stop: i64::MAX,
             readable_end: i64::MAX,
+            last_served: 0,
         };
         let positions = start.into_iter().map(|(topic, offsets)| {
             let offsets = offsets.into_iter();
@@ -110,6 +132,7 @@ impl Fetcher {
             reset_to,
             isolation,
             resets: Vec::new(),
+            poll_count: 0,
         }
     }
 
@@ -152,13 +175,16 @@ impl Fetcher {
         std::mem::take(&mut self.resets)
     }
 
-    /// Waits up to `wait` for records, and advances the positions past the returned records.
+    /// Waits up to `wait` for records, and advances the positions past the returned records. A
+    /// partition without a leader is an error only if no other partition has records.
     pub fn poll(
         &mut self,
         cluster: &mut Cluster,
         wait: Duration,
     ) -> Result<Vec<FetchedRecord>, ClientError> {
-        let requests = self.build_requests(cluster, wait)?;
+        self.poll_count += 1;
+        let mut failure = self.refresh_missing_leaders(cluster)?;
+        let requests = self.build_requests(cluster, wait);
         for (&leader, request) in &requests {
             let sent = cluster
                 .connection(leader)
@@ -173,7 +199,6 @@ impl Fetcher {
         // Receive all responses before handling any. Handling an error sends further requests,
         // which need connections without a fetch in flight.
         let mut topics = Vec::new();
-        let mut failure = None;
         for &leader in requests.keys() {
             let response = cluster
                 .connection(leader)
@@ -189,13 +214,22 @@ impl Fetcher {
                 }
             }
         }
-        let mut fetched = Vec::new();
+        let mut results = Vec::new();
         for topic in topics {
-            let name = Arc::from(topic.topic.as_str());
-            for result in topic.partitions {
-                let outcome = self.handle_partition_response(cluster, &name, result, &mut fetched);
-                failure = outcome.err().or(failure);
-            }
+            let name: Arc<str> = Arc::from(topic.topic.as_str());
+            let partitions = topic.partitions.into_iter();
+            results.extend(partitions.map(|result| (Arc::clone(&name), result)));
+        }
+        results.sort_by_key(|(topic, result)| {
+            let position = self.positions.get(&**topic)?.get(&result.partition_index)?;
+            Some(position.last_served)
+        });
+        let mut fetched = Vec::new();
+        let mut budget = POLL_BYTES_MAX;
+        for (topic, result) in results {
+            let outcome =
+                self.handle_partition_response(cluster, &topic, result, &mut budget, &mut fetched);
+            failure = outcome.err().or(failure);
         }
         match failure {
             // Return the fetched records first. A persistent error will recur in the next poll.
@@ -204,49 +238,68 @@ impl Fetcher {
         }
     }
 
-    /// Builds one request per leader for the partitions that have not stopped.
-    fn build_requests(
+    /// Refreshes the metadata of topics in which an unfinished partition has no leader. Returns the
+    /// error for a partition that still has none.
+    fn refresh_missing_leaders(
         &self,
         cluster: &mut Cluster,
-        wait: Duration,
-    ) -> Result<BTreeMap<i32, FetchRequest>, ClientError> {
-        let mut requests = BTreeMap::new();
+    ) -> Result<Option<ClientError>, ClientError> {
+        let mut failure = None;
         for (topic, positions) in &self.positions {
-            let mut by_leader: BTreeMap<i32, Vec<FetchPartition>> = BTreeMap::new();
-            for (&partition, position) in positions {
-                if position.has_stopped() {
-                    continue;
-                }
-                let leader = cluster.leader(topic, partition);
-                if leader < 0 {
-                    cluster.refresh(topic)?;
-                    let context = format!("partition {topic}-{partition}");
-                    let code = ErrorCode::LeaderNotAvailable.code();
-                    return Err(ClientError::rejected(context, code, None));
-                }
-                by_leader.entry(leader).or_default().push(FetchPartition {
-                    partition,
-                    fetch_offset: position.next,
-                    partition_max_bytes: PARTITION_BYTES_MAX,
-                    ..Default::default()
-                });
+            let find_leaderless = |cluster: &Cluster| {
+                let mut unfinished = positions.iter().filter(|(_, it)| !it.has_stopped());
+                unfinished.find(|(partition, _)| cluster.leader(topic, **partition) < 0)
+            };
+            if find_leaderless(cluster).is_some() {
+                cluster.refresh(topic)?;
             }
-            for (leader, partitions) in by_leader {
-                let request = requests.entry(leader).or_insert_with(|| FetchRequest {
-                    max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
-                    min_bytes: 1,
-                    max_bytes: FETCH_BYTES_MAX,
-                    isolation_level: self.isolation.id(),
-                    ..Default::default()
-                });
-                request.topics.push(FetchTopic {
-                    topic: topic.into(),
-                    partitions,
-                    ..Default::default()
-                });
+            if let Some((partition, _)) = find_leaderless(cluster) {
+                let context = format!("partition {topic}-{partition}");
+                let code = ErrorCode::LeaderNotAvailable.code();
+                failure = Some(ClientError::rejected(context, code, None));
             }
         }
-        Ok(requests)
+        Ok(failure)
+    }
+
+    /// Builds one request per leader for the partitions that have not stopped.
+    fn build_requests(&self, cluster: &Cluster, wait: Duration) -> BTreeMap<i32, FetchRequest> {
+        let mut unfinished = Vec::new();
+        for (topic, positions) in &self.positions {
+            let positions = positions.iter().filter(|(_, it)| !it.has_stopped());
+            unfinished.extend(positions.map(|(&partition, position)| (topic, partition, position)));
+        }
+        // A broker fills its response in the order of the request.
+        unfinished.sort_by_key(|(_, _, position)| position.last_served);
+        let mut requests = BTreeMap::new();
+        for (topic, partition, position) in unfinished {
+            let leader = cluster.leader(topic, partition);
+            if leader < 0 {
+                continue;
+            }
+            let request = requests.entry(leader).or_insert_with(|| FetchRequest {
+                max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+                min_bytes: 1,
+                max_bytes: FETCH_BYTES_MAX,
+                isolation_level: self.isolation.id(),
+                ..Default::default()
+            });
+            let entry = FetchPartition {
+                partition,
+                fetch_offset: position.next,
+                partition_max_bytes: PARTITION_BYTES_MAX,
+                ..Default::default()
+            };
+            match request.topics.last_mut() {
+                Some(last) if last.topic.as_str() == topic => last.partitions.push(entry),
+                _ => request.topics.push(FetchTopic {
+                    topic: topic.into(),
+                    partitions: vec![entry],
+                    ..Default::default()
+                }),
+            }
+        }
+        requests
     }
 
     fn handle_partition_response(
@@ -254,6 +307,7 @@ impl Fetcher {
         cluster: &mut Cluster,
         topic: &Arc<str>,
         result: PartitionData,
+        budget: &mut usize,
         fetched: &mut Vec<FetchedRecord>,
     ) -> Result<(), ClientError> {
         let partition = result.partition_index;
@@ -262,7 +316,12 @@ impl Fetcher {
             return Ok(());
         };
         let context = || format!("reading {topic}-{partition}");
-        if result.error_code == ErrorCode::OffsetOutOfRange.code() {
+        let is_out_of_range = result.error_code == ErrorCode::OffsetOutOfRange.code();
+        let ends_early = result.error_code == 0 && result.high_watermark < position.stop;
+        if position.stop != i64::MAX && (is_out_of_range || ends_early) {
+            check_stop_exists(cluster, topic, partition, position.stop)?;
+        }
+        if is_out_of_range {
             let offsets =
                 cluster.visible_offsets(topic, &[partition], self.reset_to, self.isolation)?;
             if let Some(&to) = offsets.get(&partition) {
@@ -307,10 +366,34 @@ impl Fetcher {
                 record,
             });
         };
-        position
-            .read_batches(batches.unwrap_or_default(), filter, accept)
-            .map_err(|error| protocol_error(error.to_string()))
+        let previous = position.next;
+        let outcome = position.read_batches(batches.unwrap_or_default(), filter, budget, accept);
+        if position.next > previous {
+            position.last_served = self.poll_count;
+        }
+        outcome.map_err(|error| protocol_error(error.to_string()))
     }
+}
+
+/// Fails if the partition ends before `stop`. This uses ListOffsets, because the high watermark in
+/// a Fetch response can move backward briefly after a leader change.
+fn check_stop_exists(
+    cluster: &mut Cluster,
+    topic: &str,
+    partition: i32,
+    stop: i64,
+) -> Result<(), ClientError> {
+    let ends = cluster.offsets(topic, &[partition], OffsetSpec::Latest)?;
+    let Some(end) = ends.get(&partition).filter(|&&end| end < stop) else {
+        return Ok(());
+    };
+    Err(ClientError::rejected(
+        format!("reading {topic}-{partition} until offset {stop}"),
+        ErrorCode::OffsetOutOfRange.code(),
+        Some(&format!(
+            "the partition was truncated or recreated, and now ends at offset {end}"
+        )),
+    ))
 }
 
 #[cfg(test)]
@@ -353,6 +436,7 @@ mod tests {
             next: range.start,
             stop: range.end,
             readable_end: i64::MAX,
+            last_served: 0,
         };
         let aborted = aborted
             .iter()
@@ -363,7 +447,8 @@ mod tests {
         let filter = AbortedFilter::new(aborted.collect());
         let mut offsets = Vec::new();
         let accept = |record: Record| offsets.push(record.offset.0);
-        let outcome = position.read_batches(batches.concat().into(), filter, accept);
+        let mut budget = POLL_BYTES_MAX;
+        let outcome = position.read_batches(batches.concat().into(), filter, &mut budget, accept);
         outcome.expect("valid batches");
         (offsets, position.next)
     }

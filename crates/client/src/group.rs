@@ -234,8 +234,9 @@ impl Membership {
             member_id: self.member_id.as_str().into(),
             ..Default::default()
         };
-        let response = cluster.call(self.coordinator, &request, i16::MAX);
-        self.check_membership(response.map(|response| response.error_code), "heartbeat")
+        self.call_as_member(cluster, "heartbeat", |cluster, coordinator| {
+            Ok(cluster.call(coordinator, &request, i16::MAX)?.error_code)
+        })
     }
 
     /// Commits the given offsets. Returns `false` if this member must rejoin the group.
@@ -252,22 +253,37 @@ impl Membership {
             member_id: self.member_id.as_str().into(),
             ..commit_request(&self.group, offsets)
         };
-        let response = cluster.call(self.coordinator, &request, COMMIT_VERSION);
-        let code = response.map(|response| {
+        self.call_as_member(cluster, "committing offsets", |cluster, coordinator| {
+            let response = cluster.call(coordinator, &request, COMMIT_VERSION)?;
             let partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-            partitions
-                .map(|partition| partition.error_code)
-                .find(|&code| code != 0)
-                .unwrap_or(0)
-        });
-        self.check_membership(code, "committing offsets")
+            let mut codes = partitions.map(|partition| partition.error_code);
+            Ok(codes.find(|&code| code != 0).unwrap_or(0))
+        })
     }
 
-    fn check_membership(
+    /// Calls `send`, which returns the error code of a request to the given coordinator. Returns
+    /// `false` if this member must rejoin the group.
+    ///
+    /// The generation remains valid if the coordinator restarts or moves, so the request is retried
+    /// with the new coordinator.
+    fn call_as_member(
         &mut self,
-        code: Result<i16, ClientError>,
+        cluster: &mut Cluster,
         context: &str,
+        send: impl Fn(&mut Cluster, i32) -> Result<i16, ClientError>,
     ) -> Result<bool, ClientError> {
+        let mut needs_lookup = !cluster.brokers().any(|it| it.id == self.coordinator);
+        let code = cluster.with_retries(|cluster| {
+            if std::mem::replace(&mut needs_lookup, true) {
+                self.coordinator = cluster.coordinator(&self.group)?;
+            }
+            let code = send(cluster, self.coordinator)?;
+            // Only a new assignment resolves the error for a deleted topic.
+            if code != ErrorCode::UnknownTopicOrPartition.code() {
+                self.check_error(context, code)?;
+            }
+            Ok(code)
+        });
         match code.and_then(|code| self.check_error(context, code)) {
             Ok(()) => Ok(true),
             Err(error) if self.can_rejoin_after(&error) => Ok(false),

@@ -55,7 +55,7 @@ pub struct NewRecord<'r> {
 
 impl NewRecord<'_> {
     /// Returns an upper bound for the encoded size in bytes.
-    fn estimated_size(&self) -> usize {
+    pub fn estimated_size(&self) -> usize {
         let length = |bytes: Option<&[u8]>| bytes.map_or(0, <[u8]>::len);
         let headers = self.headers.iter();
         let headers = headers.map(|(key, value)| key.len() + length(*value) + HEADER_OVERHEAD_MAX);
@@ -300,8 +300,23 @@ impl<'c> Producer<'c> {
         }
     }
 
-    /// Drains all in-flight requests, then resends the failed batches in order.
+    /// Resends the failed batches. If that fails, reads the outstanding responses, so that
+    /// [`Producer::delivered`] includes every acknowledged batch.
     fn recover(
+        &mut self,
+        failed: Vec<PendingBatch>,
+        error: ClientError,
+    ) -> Result<(), ClientError> {
+        let outcome = self.resend_in_order(failed, error);
+        while let Some(node) = self.node_with_in_flight_batches() {
+            // Only the first fatal error is reported.
+            let _ = self.read_response(node);
+        }
+        outcome
+    }
+
+    /// Drains all in-flight requests, then resends the failed batches in order.
+    fn resend_in_order(
         &mut self,
         mut failed: Vec<PendingBatch>,
         error: ClientError,

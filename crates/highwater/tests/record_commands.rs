@@ -5,7 +5,7 @@ mod nodes;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::{Child, Command, Output, Stdio};
+use std::process::{Child, ChildStdout, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use protocol::messages::add_partitions_to_txn::{
@@ -17,14 +17,19 @@ use protocol::messages::delete_records::{
 use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{ErrorCode, Request, decode_response, encode_request};
 use records::BatchBuilder;
+use rustix::process::{Pid, Signal, kill_process};
 use serde_json::{Value, json};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use nodes::Node;
 
+const FAILED: i32 = 1;
 const USAGE: i32 = 2;
 const REJECTED: i32 = 3;
 const PARTIAL: i32 = 4;
@@ -54,16 +59,30 @@ impl TestBroker {
         Self(Node::start("", &settings))
     }
 
+    /// Starts a command. Arguments are separated by single spaces, and `''` is an empty one.
     fn spawn(&self, arguments: &str) -> Child {
         let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
-        command
-            .args(["-b", &self.0.address])
-            .args(arguments.split_whitespace());
+        let arguments = arguments.split(' ').map(|word| word.trim_matches('\''));
+        command.args(["-b", &self.0.address]).args(arguments);
         command
             .stdin(Stdio::piped())
             .stdout(Stdio::piped())
             .stderr(Stdio::piped());
         command.spawn().expect("a process")
+    }
+
+    /// Starts a command, and waits until it has printed something.
+    fn spawn_until_output(&self, arguments: &str) -> (Child, BufReader<ChildStdout>) {
+        let mut child = self.spawn(arguments);
+        let mut stdout = BufReader::new(child.stdout.take().expect("piped"));
+        assert!(!stdout.fill_buf().expect("output").is_empty());
+        (child, stdout)
+    }
+
+    /// Creates a topic with one partition and `count` records of 1 kB.
+    fn create_filled_topic(&self, topic: &str, count: usize) {
+        self.run(&format!("topic create {topic} --partitions 1"));
+        self.run_successfully(&format!("produce {topic}"), filler_lines(count, 1000));
     }
 
     fn run_with_input(&self, arguments: &str, input: impl AsRef<[u8]>) -> Output {
@@ -221,6 +240,18 @@ impl TestBroker {
     }
 }
 
+fn filler_lines(count: usize, line_bytes: usize) -> String {
+    format!("{}\n", "x".repeat(line_bytes)).repeat(count)
+}
+
+#[track_caller]
+fn assert_exits_with(child: Child, code: i32, message: &str) {
+    let output = child.wait_with_output().expect("it exits");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(code), "{stderr}");
+    assert!(stderr.contains(message), "{stderr}");
+}
+
 #[test]
 fn json_output_piped_to_produce_copies_topic_exactly() {
     let broker = TestBroker::start();
@@ -270,10 +301,10 @@ fn produce_decodes_windows_files_unless_input_is_binary() {
     let text = "\u{feff}a\t1\r\nb\t\r\n";
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     broker.run_successfully(
-        "produce orders -k \\t --empty-is-null -H h=1 -H h=a=b",
+        "produce orders -k \t --empty-is-null -H h=1 -H h=a=b",
         utf16,
     );
-    broker.run_successfully("produce orders -k \\t --input binary", text);
+    broker.run_successfully("produce orders -k \t --input binary", text);
     assert_eq!(
         broker.run("consume orders --until latest -f %k|%s|%S|%h;"),
         "a|1|1|h=1,h=a=b;b||-1|h=1,h=a=b;\u{feff}a|1\r|2|;b|\r|1|;"
@@ -335,8 +366,6 @@ fn offset_out_of_range_is_rejected_with_valid_range() {
     });
     for command in [
         "consume orders --exit-at-end --offset 7",
-        "consume orders --exit-at-end --offset 2",
-        "consume orders --until 7",
         "consume orders --exit-at-end --offset 7 --group other",
         "group reset-offsets billing --topic orders --to 7",
         "group reset-offsets billing --topic orders --to 2 --dry-run",
@@ -345,6 +374,9 @@ fn offset_out_of_range_is_rejected_with_valid_range() {
         broker.assert_fails(command, "", REJECTED, "orders-0: valid offsets are 3 to 6");
     }
     assert_eq!(broker.consume("orders --offset 0 --exit-at-end"), "3 4 5");
+    let (values, warning) = broker.run_successfully("consume orders --offset 2 -e", "");
+    assert_eq!(values, "3\n4\n5\n");
+    assert!(warning.contains("valid offsets are 3 to 6"), "{warning}");
     let (values, warning) = broker.run_successfully("consume orders -g billing --until 5", "");
     assert_eq!(values, "3\n4\n");
     assert!(
@@ -465,6 +497,10 @@ fn topic_creation_without_describe_configs_reports_only_known_numbers() {
         broker.run("topic create pay-in -p 2"),
         "topic pay-in created: 2 partitions\n"
     );
+    let created = broker.run("topic create pay-out -o json");
+    let created: Value = serde_json::from_str(&created).expect("JSON");
+    assert_eq!(created["partitions"], -1);
+    assert_eq!(created["replication_factor"], -1);
 }
 
 #[test]
@@ -485,4 +521,296 @@ fn health_names_topics_with_one_replica() {
         report.contains("Topics with only one replica: orders\n"),
         "{report}"
     );
+}
+
+#[test]
+fn input_without_byte_order_mark_is_sent_unchanged_with_one_warning() {
+    let broker = TestBroker::start();
+    for (topic, input) in [("a", "1\0A\0x\0y\0\n2\0B\0x\0y\0\n"), ("b", "1\0\n\0\n")] {
+        broker.run(&format!("topic create {topic} --partitions 1"));
+        let (_, warnings) = broker.run_successfully(&format!("produce {topic}"), input);
+        assert_eq!(broker.run(&format!("consume {topic} --until end")), input);
+        assert_eq!(warnings.matches("iconv").count(), 1, "{warnings}");
+    }
+}
+
+#[test]
+fn utf16_file_with_appended_utf8_is_rejected() {
+    let broker = TestBroker::start();
+    let output = broker.run_with_input("produce orders", b"\xff\xfea\0\n\0two\nthree\n");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(PARTIAL), "{stderr}");
+    assert!(stderr.contains("line 2 of the input"), "{stderr}");
+    assert!(stderr.contains("1 record was acknowledged"), "{stderr}");
+}
+
+#[test]
+fn key_separator_has_no_escapes() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 1");
+    let (_, warning) = broker.run_successfully("produce orders -k \\t", "a\\tb\nc\td\n");
+    assert_eq!(broker.consume("orders --until end -f %k|%s;"), "a|b;|c\td;");
+    assert!(warning.contains("line 2 contains a tab"), "{warning}");
+}
+
+#[test]
+fn duplicate_json_field_is_rejected() {
+    let broker = TestBroker::start();
+    for line in [
+        r#"{"value":"a","value":null}"#,
+        r#"{"value":"a","headers":[{"key":"h","key":"i"}]}"#,
+    ] {
+        broker.assert_fails("produce orders -i json", line, FAILED, "duplicate field");
+    }
+}
+
+#[test]
+fn produce_warns_once_about_timestamps_that_retention_would_delete() {
+    let broker = TestBroker::start();
+    broker.run("topic create brief --partitions 1 --config retention.ms=3600000");
+    broker.run("topic create kept --partitions 1");
+    let produce = |arguments: &str, timestamp: i64| {
+        let input = format!("{}\n", json!({"value": "a", "timestamp": timestamp})).repeat(2);
+        let command = format!("produce -i json {arguments}");
+        broker.run_successfully(&command, input).1
+    };
+    let warnings = produce("brief", 1_577_836_800_000);
+    assert_eq!(warnings.matches("--no-timestamps").count(), 1, "{warnings}");
+    assert_eq!(produce("kept", 1_577_836_800_000), "");
+    assert!(produce("kept", 1_577_836_800).contains("seconds"));
+    assert_eq!(produce("brief --no-timestamps", 1_577_836_800_000), "");
+    assert_eq!(broker.consume("brief --offset -1h -e"), "a a");
+}
+
+#[test]
+fn produce_stops_at_oversized_record_and_reports_its_line() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 1");
+    let input = format!("a\nb\n{}c\n", filler_lines(1, 2_000_000));
+    broker.assert_fails("produce orders --acks 1", &input, PARTIAL, "line 3 of");
+    assert_eq!(broker.consume("orders --until latest"), "a b");
+}
+
+#[test]
+fn failed_produce_counts_records_that_were_in_flight() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 2 --config max.message.bytes=500");
+    let line = |partition, bytes| json!({"partition": partition, "value": "x".repeat(bytes)});
+    let input = format!("{}\n{}\n", line(0, 1000), line(1, 1));
+    let message = "1 record was acknowledged before the failure, not necessarily";
+    let produce = "produce orders -i json --keep-partitions";
+    broker.assert_fails(produce, &input, PARTIAL, message);
+    assert_eq!(broker.consume("orders --until latest"), "x");
+}
+
+#[test]
+fn start_offset_beyond_some_partitions_only_warns() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 2");
+    assert_eq!(broker.consume("orders --offset 1 -e"), "");
+    broker.run_successfully("produce orders -p 0", "a\nb\n");
+    let (values, warning) = broker.run_successfully("consume orders --offset 1 -e", "");
+    assert_eq!(values, "b\n");
+    assert!(warning.contains("out of range for orders-1"), "{warning}");
+    broker.assert_fails("consume orders --offset 3 -e", "", REJECTED, "orders-0");
+}
+
+#[test]
+fn stop_offset_is_limited_to_end_of_each_partition() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("a", 1);
+    broker.create_hourly_topic("b", 3);
+    assert_eq!(broker.consume("a b --until 2"), "0 0 1");
+}
+
+#[test]
+fn range_that_ends_at_earliest_is_rejected() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("orders", 2);
+    for range in ["--offset latest --until earliest", "--offset 1 --until 0"] {
+        let command = format!("consume orders {range}");
+        broker.assert_fails(&command, "", USAGE, "before --offset");
+    }
+}
+
+#[test]
+fn positions_of_previous_release_are_accepted() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("orders", 2);
+    assert_eq!(broker.consume("orders --offset @9999999999999999 -e"), "");
+    assert_eq!(broker.consume("orders --offset +1 -e"), "1");
+}
+
+#[test]
+fn timestamps_may_omit_seconds_and_colon_in_time_zone() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("orders", 4);
+    let range = "--offset 2020-01-01T02:00:00+0100 --until 2020-01-01T03:00Z";
+    assert_eq!(broker.consume(&format!("orders {range}")), "1 2");
+}
+
+#[test]
+fn time_range_selects_records_that_are_out_of_order() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 1");
+    let line = |time: i64| format!("{}\n", json!({"value": "", "timestamp": time}));
+    let input = [90, 20, 10, 40, 30].map(line).concat();
+    broker.run_successfully("produce orders -i json", input);
+    let timestamps = |range| broker.consume(&format!("orders -f %T\\n {range}"));
+    assert_eq!(timestamps("--until @40"), "20 10 30");
+    assert_eq!(timestamps("--offset @20 --until @40"), "20 30");
+    // A group cannot skip a record without committing past it.
+    assert_eq!(timestamps("--until @40 -g billing"), "");
+    assert_eq!(timestamps("--until latest -g billing"), "90 20 10 40 30");
+}
+
+#[test]
+fn range_fails_if_topic_is_recreated() {
+    let broker = TestBroker::start();
+    broker.create_filled_topic("orders", 3000);
+    let (child, stdout) = broker.spawn_until_output("consume orders --until end --timeout 10");
+    broker.run("topic delete orders");
+    broker.create_filled_topic("orders", 1);
+    assert!(stdout.lines().count() < 3000);
+    assert_exits_with(child, REJECTED, "truncated or recreated");
+}
+
+#[test]
+fn interrupted_range_is_reported_as_incomplete() {
+    let broker = TestBroker::start();
+    broker.create_filled_topic("orders", 500);
+    let (child, _stdout) = broker.spawn_until_output("consume orders --until latest");
+    kill_process(Pid::from_child(&child), Signal::TERM).expect("a running process");
+    assert_exits_with(child, PARTIAL, "incomplete");
+
+    let (child, stdout) = broker.spawn_until_output("consume orders --until latest");
+    drop(stdout);
+    assert_exits_with(child, 0, "");
+    assert_eq!(broker.consume("orders --until latest -n 1 -f %o"), "0");
+}
+
+#[test]
+fn range_resets_committed_offset_beyond_end() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("orders", 2);
+    broker.run("group reset-offsets billing --topic orders --to 0");
+    let commit = OffsetCommitRequest {
+        group_id: "billing".into(),
+        generation_id_or_member_epoch: -1,
+        topics: vec![OffsetCommitRequestTopic {
+            name: "orders".into(),
+            partitions: vec![OffsetCommitRequestPartition {
+                committed_offset: 1000,
+                ..Default::default()
+            }],
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    broker.call_until_accepted(8, &commit, |response| {
+        response.topics[0].partitions[0].error_code
+    });
+    let (values, warning) = broker.run_successfully("consume orders -g billing --until end", "");
+    assert_eq!(values, "0\n1\n");
+    assert!(warning.contains("offset 1000 is out of range"), "{warning}");
+}
+
+#[test]
+fn compressed_backlog_is_not_decompressed_at_once() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 1");
+    broker.run_successfully("produce orders -z zstd", filler_lines(200, 1_000_000));
+    let (mut child, _stdout) = broker.spawn_until_output("consume orders --offset 0 -f %o\\n");
+    let status = std::fs::read_to_string(format!("/proc/{}/status", child.id()));
+    child.kill().expect("a running process");
+    child.wait().expect("it exits");
+    let status = status.expect("the process status");
+    let mut words = status.split_whitespace();
+    let peak_kib = words.find(|word| *word == "VmHWM:").and(words.next());
+    let peak_kib: u64 = peak_kib.expect("a peak size").parse().expect("a number");
+    assert!(peak_kib < 150_000, "{peak_kib} KiB");
+}
+
+#[test]
+fn backlog_of_one_topic_does_not_starve_another() {
+    let broker = TestBroker::start();
+    // One record from each partition fills a fetch response.
+    broker.run("topic create busy --partitions 16");
+    for partition in 0..16 {
+        let produce = format!("produce busy -p {partition}");
+        broker.run_successfully(&produce, filler_lines(2, 1_000_000));
+    }
+    broker.run_successfully("produce quiet", filler_lines(1, 1_000_000));
+    let topics = broker.run("consume busy quiet --until latest -f %t\\n");
+    assert_eq!(topics.lines().position(|topic| topic == "quiet"), Some(16));
+    assert_eq!(topics.lines().count(), 33);
+}
+
+#[test]
+fn commit_is_retried_while_coordinator_restarts() {
+    let port = nodes::free_port();
+    let mut broker = TestBroker::start_with(&format!("listeners=CLIENTS://127.0.0.1:{port}"));
+    // The records fit in one fetch response, but not in the pipe.
+    broker.create_filled_topic("orders", 500);
+    let consume = "consume orders -g billing --until latest";
+    let (child, stdout) = broker.spawn_until_output(consume);
+    broker.0.kill();
+    // Depending on when its next commit is due, the member may pause until the node is back.
+    let reader = std::thread::spawn(move || stdout.lines().count());
+    broker.0.restart();
+    assert_eq!(reader.join().expect("the output"), 500);
+    assert_exits_with(child, 0, "");
+    assert_eq!(broker.run(consume), "");
+}
+
+#[test]
+fn offline_partition_is_reported_after_others_are_read() {
+    let port = nodes::free_port();
+    let quorum = format!(
+        "listener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
+         controller.listener.names=CONTROLLER\n\
+         controller.quorum.voters=1@127.0.0.1:{port}\n"
+    );
+    let broker = TestBroker::start_with(&format!(
+        "{quorum}process.roles=broker,controller\n\
+         listeners=CLIENTS://127.0.0.1:0,CONTROLLER://127.0.0.1:{port}"
+    ));
+    broker.create_hourly_topic("online", 2);
+    broker.run("group reset-offsets billing --topic online --to 0");
+    let second = TestBroker::start_with(&format!("{quorum}process.roles=broker\nnode.id=2"));
+    broker.run("topic create split --partitions 2 --replication-factor 1");
+    broker.run("group reset-offsets billing --topic split --to 0");
+    second.0.stop(Signal::TERM);
+    while !broker.run("topic list").contains("without a leader") {}
+    let output = broker.run_with_input("consume online split -g billing --timeout 1", "");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.stdout, b"0\n1\n", "{stderr}");
+    assert_eq!(output.status.code(), Some(FAILED), "{stderr}");
+    assert!(stderr.contains("LEADER_NOT_AVAILABLE"), "{stderr}");
+}
+
+#[test]
+fn reset_of_all_topics_selects_only_committed_partitions() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 2");
+    broker.run_successfully("produce orders -p 0", "a\n");
+    broker.run("group reset-offsets billing --topic orders -p 0 --to 0");
+    let shift = "group reset-offsets billing --all-topics --shift-by 1";
+    assert_eq!(broker.run(shift).matches("orders").count(), 1);
+    broker.assert_fails(shift, "", REJECTED, "Use a smaller --shift-by");
+}
+
+#[test]
+fn offsets_of_empty_group_id_can_be_reset() {
+    let broker = TestBroker::start();
+    broker.create_hourly_topic("orders", 1);
+    let table = broker.run("group reset-offsets '' --topic orders --to latest");
+    assert!(table.ends_with(" 1\n"), "{table}");
+}
+
+#[test]
+fn explain_rejects_topic_with_several_partitions() {
+    let broker = TestBroker::start();
+    broker.run("topic create orders --partitions 2");
+    broker.assert_fails("explain orders", "", REJECTED, "specify one");
 }

@@ -19,6 +19,7 @@ use protocol::ErrorCode;
 use self::format::Format;
 use self::range::ReadRange;
 use super::arguments::ConsumeCommand;
+use super::failure::PARTIAL;
 use super::output::{self, Output};
 use super::progress::Progress;
 use super::signals::StopSignal;
@@ -55,6 +56,7 @@ pub(crate) fn run(
         progress: Progress::new("read"),
         last_record: Instant::now(),
         last_success: Instant::now(),
+        pending_error: None,
     };
     let outcome = match &command.group {
         Some(group) => consumer.run_in_group(cluster, group),
@@ -80,6 +82,8 @@ struct Consumer<'c> {
     progress: Progress,
     last_record: Instant,
     last_success: Instant,
+    /// The error of the last fetch, while it is being retried.
+    pending_error: Option<ClientError>,
 }
 
 impl Consumer<'_> {
@@ -95,7 +99,7 @@ impl Consumer<'_> {
         while !self.is_finished(&fetcher) {
             self.poll(cluster, &mut fetcher, &mut printed)?;
         }
-        Ok(())
+        self.check_complete(&fetcher)
     }
 
     fn run_in_group(&mut self, cluster: &mut Cluster, group: &str) -> Result<(), Failure> {
@@ -110,7 +114,7 @@ impl Consumer<'_> {
         let outcome = self.consume_assignments(cluster, group, &mut membership, &mut printed);
         // Commit even after a failure, so that printed records are not redelivered. Report the
         // first error.
-        let commit = membership.commit(cluster, &printed);
+        let commit = commit_last_offsets(cluster, &mut membership, &printed);
         let leave = membership.leave(cluster);
         outcome?;
         commit?;
@@ -133,11 +137,13 @@ impl Consumer<'_> {
                 self.range
                     .create_fetcher(cluster, membership.assigned(), &committed)?;
             *printed = fetcher.positions();
+            // The time that it takes to join does not count toward --timeout.
+            self.last_record = Instant::now();
             let mut last_commit = Instant::now();
             let mut is_member = true;
             while is_member {
                 if self.is_finished(&fetcher) {
-                    return Ok(());
+                    return self.check_complete(&fetcher);
                 }
                 self.poll(cluster, &mut fetcher, printed)?;
                 is_member = membership.heartbeat(cluster)?;
@@ -147,7 +153,7 @@ impl Consumer<'_> {
                 }
             }
             // Members may still commit with the old generation during the rebalance.
-            let _ = membership.commit(cluster, &std::mem::take(printed));
+            let _ = commit_last_offsets(cluster, membership, &std::mem::take(printed));
             self.printer.discard_pending();
             membership.rejoin(cluster)?;
         }
@@ -168,6 +174,24 @@ impl Consumer<'_> {
                 || timeout.is_some_and(|timeout| self.last_record.elapsed() >= timeout)
         };
         self.stop.is_requested() || !self.has_reader || (!self.printer.has_pending() && is_done())
+    }
+
+    /// Fails if the command is about to exit without the records that it should have printed.
+    fn check_complete(&mut self, fetcher: &Fetcher) -> Result<(), Failure> {
+        let is_flushed = !self.printer.has_pending();
+        if !self.has_reader || (is_flushed && self.printer.is_limit_reached()) {
+            return Ok(());
+        }
+        let error = self.pending_error.take();
+        let error = error.filter(|_| !self.stop.is_requested());
+        if self.command.until.is_none() || (is_flushed && fetcher.has_stopped()) {
+            return error.map_or(Ok(()), |error| Err(error.into()));
+        }
+        let cause = match error {
+            Some(error) => error.into(),
+            None => Failure::failed("stopped before reaching --until"),
+        };
+        Err(cause.with_progress(PARTIAL, "the output is incomplete"))
     }
 
     fn poll(
@@ -198,15 +222,18 @@ impl Consumer<'_> {
             ));
         }
         match outcome {
-            Ok(fetched) => {
+            Ok(mut fetched) => {
+                self.pending_error = None;
                 self.last_success = Instant::now();
                 if !fetched.is_empty() {
                     self.last_record = Instant::now();
                 }
+                self.range.filter_records(&mut fetched);
                 self.accepted_all = self.printer.buffer(&fetched)?;
                 self.print(fetcher, printed)
             }
             Err(error) if self.should_retry(&error, cluster) => {
+                self.pending_error = Some(error);
                 thread::sleep(Duration::from_millis(100));
                 // If the metadata refresh fails, the next fetch error triggers another.
                 let _ = self.refresh_topics(cluster);
@@ -240,4 +267,19 @@ impl Consumer<'_> {
     fn should_retry(&self, error: &ClientError, cluster: &Cluster) -> bool {
         error.is_retriable() && self.last_success.elapsed() < cluster.timeout()
     }
+}
+
+/// Commits the final offsets of an assignment, and warns if the coordinator does not accept them.
+fn commit_last_offsets(
+    cluster: &mut Cluster,
+    membership: &mut Membership,
+    printed: &TopicOffsets,
+) -> Result<(), ClientError> {
+    let outcome = membership.commit(cluster, printed);
+    if !matches!(outcome, Ok(true)) {
+        output::print_warning(
+            "the last offsets could not be committed, so the group may read some records again",
+        );
+    }
+    outcome.map(drop)
 }

@@ -1,6 +1,6 @@
-//! Selects partitions, and resolves positions to offsets that exist in them.
+//! Selects partitions, resolves positions to offsets, and checks that those are in range.
 
-use std::collections::BTreeMap;
+use std::fmt;
 
 use client::{Cluster, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions};
 
@@ -9,6 +9,8 @@ use super::{Failure, humanize, partition_names};
 
 /// Maximum number of partitions that an error message lists.
 const LISTED_PARTITIONS_MAX: usize = 5;
+
+pub(crate) const POSITION_REMEDY: &str = "Use an offset in that range, earliest or latest.";
 
 /// Returns the requested partitions of each topic, or all of them if none is requested. Fails if a
 /// topic or partition does not exist.
@@ -32,7 +34,7 @@ pub(crate) fn select_partitions(
     Ok(selected)
 }
 
-/// Resolves `spec` in each partition. Fails if an absolute offset is out of range.
+/// Resolves `spec` in each partition. An absolute offset may be out of range.
 pub(crate) fn resolve_position(
     cluster: &mut Cluster,
     partitions: &TopicPartitions,
@@ -42,46 +44,78 @@ pub(crate) fn resolve_position(
     let mut resolved = TopicOffsets::new();
     for (topic, indexes) in partitions {
         let offsets = cluster.visible_offsets(topic, indexes, spec, isolation)?;
-        if matches!(spec, OffsetSpec::At(_)) {
-            check_in_range(cluster, topic, &offsets)?;
-        }
         resolved.insert(topic.clone(), offsets);
     }
     Ok(resolved)
 }
 
-/// Fails unless each offset is between the log start offset and the high watermark, inclusive.
-pub(crate) fn check_in_range(
-    cluster: &mut Cluster,
-    topic: &str,
-    offsets: &BTreeMap<i32, i64>,
-) -> Result<(), Failure> {
-    let indexes: Vec<i32> = offsets.keys().copied().collect();
-    let starts = cluster.offsets(topic, &indexes, OffsetSpec::Earliest)?;
-    let ends = cluster.offsets(topic, &indexes, OffsetSpec::Latest)?;
-    let describe_violation = |(index, offset): (&i32, &i64)| {
-        let (start, end) = (starts.get(index)?, ends.get(index)?);
-        (offset < start || offset > end).then(|| {
-            format!(
-                "offset {offset} is out of range for {topic}-{index}: valid offsets are {start} \
-                 to {end}"
-            )
-        })
-    };
-    let mut lines: Vec<String> = offsets.iter().filter_map(describe_violation).collect();
-    if lines.is_empty() {
-        return Ok(());
+/// An offset below the log start offset, or above the high watermark.
+pub(crate) struct OutOfRange {
+    pub(crate) topic: String,
+    pub(crate) partition: i32,
+    pub(crate) offset: i64,
+    pub(crate) start: i64,
+    pub(crate) end: i64,
+}
+
+impl fmt::Display for OutOfRange {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            formatter,
+            "offset {} is out of range for {}-{}: valid offsets are {} to {}",
+            self.offset, self.topic, self.partition, self.start, self.end
+        )
     }
-    if lines.len() > LISTED_PARTITIONS_MAX {
-        let omitted = lines.split_off(LISTED_PARTITIONS_MAX).len();
+}
+
+pub(crate) fn find_out_of_range(
+    cluster: &mut Cluster,
+    offsets: &TopicOffsets,
+) -> Result<Vec<OutOfRange>, Failure> {
+    let mut violations = Vec::new();
+    for (topic, offsets) in offsets {
+        let indexes: Vec<i32> = offsets.keys().copied().collect();
+        let starts = cluster.offsets(topic, &indexes, OffsetSpec::Earliest)?;
+        let ends = cluster.offsets(topic, &indexes, OffsetSpec::Latest)?;
+        violations.extend(offsets.iter().filter_map(|(&partition, &offset)| {
+            let (&start, &end) = (starts.get(&partition)?, ends.get(&partition)?);
+            (offset < start || offset > end).then(|| OutOfRange {
+                topic: topic.clone(),
+                partition,
+                offset,
+                start,
+                end,
+            })
+        }));
+    }
+    Ok(violations)
+}
+
+/// Formats the first few violations as the lines of an error or warning.
+pub(crate) fn describe_violations(violations: &[OutOfRange]) -> String {
+    let listed = violations.iter().take(LISTED_PARTITIONS_MAX);
+    let mut lines: Vec<String> = listed.map(ToString::to_string).collect();
+    let omitted = violations.len() - lines.len();
+    if omitted > 0 {
         lines.push(format!(
             "and {}",
             humanize::count(omitted, "more partition")
         ));
     }
-    let mut remedy = "Use an offset in that range, earliest or latest.".to_owned();
-    if offsets.len() > 1 {
-        remedy.push_str(" Each partition has its own offsets; select one with --partition.");
+    lines.join("\n       ")
+}
+
+/// Returns the failure for violations among `partitions`. `remedy` is a complete sentence.
+pub(crate) fn out_of_range_error(
+    violations: &[OutOfRange],
+    partitions: &TopicPartitions,
+    remedy: &str,
+) -> Failure {
+    let mut remedy = remedy.to_owned();
+    if partitions.values().any(|indexes| indexes.len() > 1) {
+        remedy.push_str(
+            " Each partition has its own offsets; select one with its topic and --partition.",
+        );
     }
-    Err(Failure::new(REJECTED, lines.join("\n       "), remedy))
+    Failure::new(REJECTED, describe_violations(violations), remedy)
 }

@@ -6,7 +6,7 @@ use std::fmt::Display;
 
 use client::{PartitionName, TopicState};
 
-use super::failure::{REJECTED, USAGE};
+use super::failure::REJECTED;
 use super::{Failure, humanize};
 
 /// Resolves arguments to partitions. An existing topic name takes precedence over
@@ -48,7 +48,7 @@ pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<Partiti
     if let (None, Some(whole_topic)) = (topic, find_topic(argument)) {
         let count = humanize::count(whole_topic.partitions.len(), "partition");
         return Err(Failure::new(
-            USAGE,
+            REJECTED,
             format!("topic {argument} has {count}; specify one, such as {argument}-0"),
             format!("`highwater topic describe {argument}` shows the state of all of them."),
         ));

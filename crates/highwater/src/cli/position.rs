@@ -12,9 +12,7 @@ use super::{Failure, humanize};
 
 /// Unix times that fall in the years 1973 to 5138 if they are seconds, but before March 1973 if
 /// they are milliseconds.
-const PROBABLY_SECONDS: std::ops::Range<i64> = 100_000_000..100_000_000_000;
-/// Unix times from this value on are after the year 5138 if they are milliseconds.
-const PROBABLY_MICROSECONDS_MIN: i64 = 100_000_000_000_000;
+pub(crate) const PROBABLY_SECONDS: std::ops::Range<i64> = 100_000_000..100_000_000_000;
 
 const SYNTAX: &str = "Use earliest, latest, an offset (1500), a distance from the end (-10), a \
                       duration before now (-1h30m), a timestamp (2026-01-31T09:00:00Z) or Unix \
@@ -54,20 +52,11 @@ fn parse_spec(text: &str, now_ms: i64) -> Result<OffsetSpec, InvalidPosition> {
         "latest" | "end" => return Ok(OffsetSpec::Latest),
         _ => {}
     }
-    if let Some(offset) = parse_digits(text) {
+    if let Some(offset) = parse_unsigned(text) {
         return Ok(OffsetSpec::At(offset));
     }
-    if let Some(count) = text.strip_prefix('-').and_then(parse_digits) {
+    if let Some(count) = text.strip_prefix('-').and_then(parse_unsigned) {
         return Ok(OffsetSpec::BeforeEnd(count));
-    }
-    if let Some(number) = text.strip_prefix('+').and_then(parse_digits) {
-        return Err(InvalidPosition::new(
-            "is ambiguous: it could be absolute or relative",
-            format!(
-                "Use {number} for that offset, or `group reset-offsets --shift-by {number}` to \
-                 skip records."
-            ),
-        ));
     }
     let unix_time = text.strip_prefix('@').and_then(parse_unix_time);
     let time = unix_time.unwrap_or_else(|| parse_time(text.trim_start_matches('@'), now_ms))?;
@@ -75,21 +64,20 @@ fn parse_spec(text: &str, now_ms: i64) -> Result<OffsetSpec, InvalidPosition> {
     Ok(OffsetSpec::AtTime(time.max(0)))
 }
 
-/// Parses a number without a sign.
-fn parse_digits(text: &str) -> Option<i64> {
-    let is_unsigned = text.bytes().all(|byte| byte.is_ascii_digit());
-    text.parse().ok().filter(|_| is_unsigned)
+/// Parses a number without a minus sign.
+fn parse_unsigned(text: &str) -> Option<i64> {
+    i64::try_from(text.parse::<u64>().ok()?).ok()
 }
 
 /// Converts a Unix time with an optional unit to milliseconds. Returns `None` for other syntax.
 fn parse_unix_time(text: &str) -> Option<Result<i64, InvalidPosition>> {
-    if let Some(millis) = text.strip_suffix("ms").and_then(parse_digits) {
+    if let Some(millis) = text.strip_suffix("ms").and_then(parse_unsigned) {
         return Some(Ok(millis));
     }
-    if let Some(seconds) = text.strip_suffix('s').and_then(parse_digits) {
+    if let Some(seconds) = text.strip_suffix('s').and_then(parse_unsigned) {
         return Some(Ok(seconds.saturating_mul(1000)));
     }
-    let number = parse_digits(text)?;
+    let number = parse_unsigned(text)?;
     Some(if PROBABLY_SECONDS.contains(&number) {
         Err(InvalidPosition::new(
             format!(
@@ -98,11 +86,6 @@ fn parse_unix_time(text: &str) -> Option<Result<i64, InvalidPosition>> {
                 humanize::timestamp(number)
             ),
             format!("Add the unit: @{number}s or @{number}ms."),
-        ))
-    } else if number >= PROBABLY_MICROSECONDS_MIN {
-        Err(InvalidPosition::new(
-            "is too large for a Unix time in milliseconds",
-            "Convert microseconds or nanoseconds to milliseconds, or use latest.",
         ))
     } else {
         Ok(number)
@@ -121,7 +104,7 @@ fn parse_time(text: &str, now_ms: i64) -> Result<i64, InvalidPosition> {
         let remedy = format!("Use -{text} for that long before now.");
         return Err(InvalidPosition::new("is a duration without a sign", remedy));
     }
-    let error = match parse_rfc3339(text) {
+    let error = match parse_rfc3339(&normalize_timestamp(text)) {
         Ok(millis) => return Ok(millis),
         Err(error) => error,
     };
@@ -134,12 +117,29 @@ fn parse_time(text: &str, now_ms: i64) -> Result<i64, InvalidPosition> {
     }
     let starts_with_year = text
         .split_once('-')
-        .and_then(|(year, _)| parse_digits(year));
+        .and_then(|(year, _)| parse_unsigned(year));
     let reason = match starts_with_year {
         Some(1000..=9999) => format!("is not an RFC 3339 timestamp: {error}"),
         _ => "is not a valid position".to_owned(),
     };
     Err(InvalidPosition::new(reason, SYNTAX))
+}
+
+/// Adds the parts that RFC 3339 requires and ISO 8601 does not: the seconds, and the colon in the
+/// time zone.
+fn normalize_timestamp(text: &str) -> String {
+    let Some((minute, rest)) = text.split_at_checked("2026-01-31T09:00".len()) else {
+        return text.to_owned();
+    };
+    let seconds = if rest.starts_with(':') { "" } else { ":00" };
+    let mut normalized = format!("{minute}{seconds}{rest}");
+    if let Some((_, zone)) = rest.rsplit_once(['+', '-'])
+        && zone.len() == 4
+        && parse_unsigned(zone).is_some()
+    {
+        normalized.insert(normalized.len() - 2, ':');
+    }
+    normalized
 }
 
 fn parse_rfc3339(text: &str) -> Result<i64, time::error::Parse> {
@@ -165,7 +165,7 @@ fn parse_duration(mut text: &str) -> Option<i64> {
             "w" => 604_800_000,
             _ => return None,
         };
-        total_ms = total_ms.saturating_add(parse_digits(digits)?.saturating_mul(unit_ms));
+        total_ms = total_ms.saturating_add(parse_unsigned(digits)?.saturating_mul(unit_ms));
         if rest.is_empty() {
             return Some(total_ms);
         }
@@ -222,13 +222,11 @@ mod tests {
     #[test]
     fn ambiguous_or_invalid_position_is_rejected_with_remedy() {
         for (text, reason, remedy) in [
-            ("+10", "ambiguous", "--shift-by 10"),
             (
                 "@1769850000",
                 "2026-01-31T09:00:00.000Z in seconds",
                 "@1769850000s",
             ),
-            ("@1769850000000000", "too large", "microseconds"),
             ("2026-01-31", "no time zone", "2026-01-31T00:00:00Z"),
             ("2026-01-31T09:00", "no time zone", "2026-01-31T09:00:00Z"),
             (

@@ -91,10 +91,12 @@ fn create(
                 "created"
             };
             // The response omits both numbers if the user may not describe the topic's configs.
-            let partitions = usize::try_from(partitions.max(topic.partitions)).ok();
-            let replicas = usize::try_from(replicas.max(topic.replication_factor)).ok();
+            let size = describe_size(
+                usize::try_from(partitions.max(topic.partitions)).ok(),
+                usize::try_from(replicas.max(topic.replication_factor)).ok(),
+            );
             output.print_result(
-                &format!("topic {name} {verb}{}", describe_size(partitions, replicas)),
+                &format!("topic {name} {verb}{size}"),
                 &json!({
                     "topic": name,
                     "partitions": partitions,

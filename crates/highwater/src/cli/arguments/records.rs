@@ -16,8 +16,7 @@ pub(crate) struct ProduceCommand {
     /// Format of standard input.
     #[arg(short, long, value_enum, default_value_t = InputFormat::Text, value_name = "FORMAT")]
     pub(crate) input: InputFormat,
-    /// Split each line into key and value at this text, in which \t is a tab. Lines without it have
-    /// no key.
+    /// Split each line into key and value at this text. Lines without it have no key.
     #[arg(short, long, value_name = "TEXT")]
     pub(crate) key_separator: Option<String>,
     /// Send an empty value after a key as null (a tombstone), which deletes the key in a compacted
@@ -30,6 +29,10 @@ pub(crate) struct ProduceCommand {
     /// Send each record to the partition in its JSON object. Requires --input json.
     #[arg(long, conflicts_with = "partition")]
     pub(crate) keep_partitions: bool,
+    /// Use the current time instead of the timestamp in each JSON object, so that retention does
+    /// not delete copies of old records. Requires --input json.
+    #[arg(long)]
+    pub(crate) no_timestamps: bool,
     /// Add this header to every record. May be repeated.
     #[arg(short = 'H', long = "header", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub(crate) headers: Vec<(String, String)>,
@@ -54,8 +57,8 @@ pub(crate) struct ProduceCommand {
 
 #[derive(ValueEnum, Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum InputFormat {
-    /// Lines that end in LF or CRLF. Byte order marks are removed, and UTF-16 is converted to
-    /// UTF-8.
+    /// Lines that end in LF or CRLF. Byte order marks are removed, and UTF-16 that starts with one
+    /// is converted to UTF-8.
     Text,
     /// Lines that end in LF. All other bytes are sent unchanged.
     Binary,
@@ -150,7 +153,7 @@ pub(crate) struct ResetOffsetsCommand {
     /// Topic to reset the offsets for. May be repeated.
     #[arg(long)]
     pub(crate) topic: Vec<String>,
-    /// Reset all topics for which the group has committed offsets.
+    /// Reset all partitions for which the group has committed offsets.
     #[arg(long, conflicts_with = "partition")]
     pub(crate) all_topics: bool,
     /// Reset only this partition. May be repeated.

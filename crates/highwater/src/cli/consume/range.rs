@@ -1,15 +1,22 @@
 //! Determines where `consume` starts and stops in each partition.
 
-use client::{Cluster, Fetcher, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions};
+use std::ops::Range;
+
+use client::{
+    Cluster, FetchedRecord, Fetcher, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions,
+};
 
 use crate::cli::arguments::ConsumeCommand;
-use crate::cli::{Failure, offsets, position};
+use crate::cli::{Failure, offsets, output, position};
 
 /// The part of each partition that the command reads.
 pub(super) struct ReadRange {
+    partitions: TopicPartitions,
     start: OffsetSpec,
     /// The exclusive end offsets. They are resolved only once, so a rebalance does not move them.
     stop: Option<TopicOffsets>,
+    /// The timestamps to print, or `None` to print all records.
+    timestamps: Option<Range<i64>>,
     isolation: IsolationLevel,
 }
 
@@ -39,12 +46,31 @@ impl ReadRange {
             true => IsolationLevel::ReadCommitted,
             false => IsolationLevel::ReadUncommitted,
         };
+        // Timestamps can be out of order, so a time range extends to the end of the partition. A
+        // group stops at the first later record instead, because a commit past it would lose it.
+        let (until, timestamps) = match (start, until) {
+            _ if command.group.is_some() => (until, None),
+            (OffsetSpec::AtTime(from), Some(OffsetSpec::AtTime(to))) => {
+                (Some(OffsetSpec::Latest), Some(from..to))
+            }
+            (_, Some(OffsetSpec::AtTime(to))) => (Some(OffsetSpec::Latest), Some(i64::MIN..to)),
+            _ => (until, None),
+        };
         let stop = until.map(|until| resolve_stop(cluster, partitions, until, isolation));
         Ok(Self {
+            partitions: partitions.clone(),
             start,
             stop: stop.transpose()?,
+            timestamps,
             isolation,
         })
+    }
+
+    /// Removes the records whose timestamps are outside the range.
+    pub(super) fn filter_records(&self, fetched: &mut Vec<FetchedRecord>) {
+        if let Some(timestamps) = &self.timestamps {
+            fetched.retain(|it| timestamps.contains(&it.record.timestamp.0));
+        }
     }
 
     /// Creates a fetcher for `partitions`. A committed offset takes precedence over the start of
@@ -55,23 +81,82 @@ impl ReadRange {
         partitions: &TopicPartitions,
         committed: &TopicOffsets,
     ) -> Result<Fetcher, Failure> {
-        let find_committed = |topic: &str, index: i32| committed.get(topic)?.get(&index).copied();
-        let mut uncommitted = partitions.clone();
-        for (topic, indexes) in &mut uncommitted {
-            indexes.retain(|&index| find_committed(topic, index).is_none());
-        }
-        let mut start =
-            offsets::resolve_position(cluster, &uncommitted, self.start, self.isolation)?;
+        let mut uncommitted = TopicPartitions::new();
+        let mut resumed = TopicOffsets::new();
         for (topic, indexes) in partitions {
-            let resumed = indexes.iter();
-            let resumed = resumed.filter_map(|&index| Some((index, find_committed(topic, index)?)));
-            start.entry(topic.clone()).or_default().extend(resumed);
+            let missing = uncommitted.entry(topic.clone()).or_default();
+            let found = resumed.entry(topic.clone()).or_default();
+            for &index in indexes {
+                match committed.get(topic).and_then(|offsets| offsets.get(&index)) {
+                    Some(&offset) => found.extend([(index, offset)]),
+                    None => missing.push(index),
+                }
+            }
+        }
+        // The fetcher detects an invalid offset only if it is before the stop offset.
+        if self.stop.is_some() {
+            self.reset_offsets_beyond_end(cluster, &mut resumed)?;
+        }
+        let mut start = self.resolve_start(cluster, &uncommitted)?;
+        for (topic, offsets) in resumed {
+            start.entry(topic).or_default().extend(offsets);
         }
         let mut fetcher = Fetcher::new(start, self.reset_position(), self.isolation);
         if let Some(stop) = &self.stop {
             fetcher.stop_before(stop);
         }
         Ok(fetcher)
+    }
+
+    /// Resolves the start in `partitions`, and moves an absolute offset into the range of each.
+    /// Fails if it is beyond the end of all selected partitions, unless all are empty.
+    fn resolve_start(
+        &self,
+        cluster: &mut Cluster,
+        partitions: &TopicPartitions,
+    ) -> Result<TopicOffsets, Failure> {
+        let mut start = offsets::resolve_position(cluster, partitions, self.start, self.isolation)?;
+        if !matches!(self.start, OffsetSpec::At(_)) {
+            return Ok(start);
+        }
+        let violations = offsets::find_out_of_range(cluster, &start)?;
+        if violations.is_empty() {
+            return Ok(start);
+        }
+        let beyond_end = violations.iter().filter(|it| it.offset > it.end).count();
+        let selected: usize = self.partitions.values().map(Vec::len).sum();
+        if beyond_end == selected && violations.iter().any(|it| it.start < it.end) {
+            let remedy = offsets::POSITION_REMEDY;
+            return Err(offsets::out_of_range_error(&violations, partitions, remedy));
+        }
+        output::print_warning(&format!(
+            "{}; starting at the nearest valid offset",
+            offsets::describe_violations(&violations)
+        ));
+        for violation in violations {
+            let nearest = violation.offset.min(violation.end).max(violation.start);
+            let offsets = start.entry(violation.topic).or_default();
+            offsets.insert(violation.partition, nearest);
+        }
+        Ok(start)
+    }
+
+    fn reset_offsets_beyond_end(
+        &self,
+        cluster: &mut Cluster,
+        committed: &mut TopicOffsets,
+    ) -> Result<(), Failure> {
+        let violations = offsets::find_out_of_range(cluster, committed)?;
+        for violation in violations.iter().filter(|it| it.offset > it.end) {
+            let offset = match self.reset_position() {
+                OffsetSpec::Latest => violation.end,
+                _ => violation.start,
+            };
+            output::print_warning(&format!("{violation}; continuing at offset {offset}"));
+            let offsets = committed.entry(violation.topic.clone()).or_default();
+            offsets.insert(violation.partition, offset);
+        }
+        Ok(())
     }
 
     /// Returns the position to reset to after an out-of-range error. An absolute start offset is
@@ -86,13 +171,14 @@ impl ReadRange {
     }
 }
 
-/// Returns whether `until` precedes `start`. Positions of different kinds are not compared, because
-/// their order can differ between partitions.
+/// Returns whether `until` precedes `start`. Returns `false` if their order can differ between
+/// partitions.
 fn is_reversed(start: OffsetSpec, until: OffsetSpec) -> bool {
     match (start, until) {
         (OffsetSpec::At(start), OffsetSpec::At(until))
         | (OffsetSpec::AtTime(start), OffsetSpec::AtTime(until)) => until < start,
         (OffsetSpec::BeforeEnd(start), OffsetSpec::BeforeEnd(until)) => until > start,
+        (OffsetSpec::Latest | OffsetSpec::At(_), OffsetSpec::Earliest) => true,
         _ => false,
     }
 }

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use client::{Cluster, IsolationLevel, TopicOffsets, TopicPartitions};
+use client::{Cluster, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions};
 use protocol::ErrorCode;
 use serde_json::Value;
 
@@ -26,7 +26,12 @@ pub(super) fn run(
         true => before.keys().cloned().collect(),
         false => command.topic.clone(),
     };
-    let partitions = offsets::select_partitions(cluster, &topics, &command.partition)?;
+    let mut partitions = offsets::select_partitions(cluster, &topics, &command.partition)?;
+    if command.all_topics {
+        for (topic, indexes) in &mut partitions {
+            indexes.retain(|index| before.get(topic).is_some_and(|it| it.contains_key(index)));
+        }
+    }
     let is_new_group = check_group(command, cluster)? == GroupPresence::Missing;
     if partitions.is_empty() {
         let message = format!("group {group:?} has no committed offsets");
@@ -37,9 +42,7 @@ pub(super) fn run(
         ));
     }
     let mut after = match target {
-        Some(spec) => {
-            offsets::resolve_position(cluster, &partitions, spec, IsolationLevel::ReadUncommitted)?
-        }
+        Some(spec) => resolve_target(cluster, &partitions, spec)?,
         None => shift_offsets(cluster, &partitions, &before, command.shift_by.unwrap_or(0))?,
     };
     let mut failures = Vec::new();
@@ -82,6 +85,8 @@ fn check_group(
         Err(error) if may_create && error.code() == Some(ErrorCode::GroupIdNotFound) => {
             return Ok(GroupPresence::Missing);
         }
+        // A group with an empty ID can have offsets, but cannot have members or be described.
+        Err(error) if group.is_empty() && error.code() == Some(ErrorCode::InvalidGroupId) => 0,
         Err(error) => return Err(error.into()),
     };
     if members > 0 {
@@ -94,6 +99,33 @@ fn check_group(
         output::print_warning(&message);
     }
     Ok(GroupPresence::Exists)
+}
+
+/// Resolves `spec` in each partition. Fails if an absolute offset is out of range.
+fn resolve_target(
+    cluster: &mut Cluster,
+    partitions: &TopicPartitions,
+    spec: OffsetSpec,
+) -> Result<TopicOffsets, Failure> {
+    let isolation = IsolationLevel::ReadUncommitted;
+    let resolved = offsets::resolve_position(cluster, partitions, spec, isolation)?;
+    if matches!(spec, OffsetSpec::At(_)) {
+        check_in_range(cluster, partitions, &resolved, offsets::POSITION_REMEDY)?;
+    }
+    Ok(resolved)
+}
+
+fn check_in_range(
+    cluster: &mut Cluster,
+    partitions: &TopicPartitions,
+    new_offsets: &TopicOffsets,
+    remedy: &str,
+) -> Result<(), Failure> {
+    let violations = offsets::find_out_of_range(cluster, new_offsets)?;
+    match violations.is_empty() {
+        true => Ok(()),
+        false => Err(offsets::out_of_range_error(&violations, partitions, remedy)),
+    }
 }
 
 /// Adds `distance` to the committed offset of each partition. Fails if a result is out of range.
@@ -116,9 +148,10 @@ fn shift_offsets(
             };
             topic_offsets.insert(*index, offset.saturating_add(distance));
         }
-        offsets::check_in_range(cluster, topic, &topic_offsets)?;
         shifted.insert(topic.clone(), topic_offsets);
     }
+    let remedy = "Use a smaller --shift-by, or --to earliest or --to latest instead.";
+    check_in_range(cluster, partitions, &shifted, remedy)?;
     Ok(shifted)
 }
 

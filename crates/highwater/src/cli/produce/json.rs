@@ -1,5 +1,7 @@
 //! Parses records in the JSON format that `highwater consume -o json` prints.
 
+use serde::Deserialize;
+use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
 
 /// A record from one line of input.
@@ -12,15 +14,26 @@ pub(super) struct JsonRecord {
     pub(super) headers: Vec<(Vec<u8>, Option<Vec<u8>>)>,
 }
 
+/// The fields that must not repeat. A derived `Deserialize` rejects a duplicate field, whereas
+/// [`Value`] keeps the last one.
+#[derive(Deserialize)]
+#[expect(dead_code, reason = "only the deserialization error is used")]
+struct UniqueFields {
+    partition: Option<IgnoredAny>,
+    timestamp: Option<IgnoredAny>,
+    key: Option<IgnoredAny>,
+    key_hex: Option<IgnoredAny>,
+    value: Option<IgnoredAny>,
+    value_hex: Option<IgnoredAny>,
+    headers: Option<Vec<UniqueFields>>,
+}
+
 /// Parses one line, or returns the reason why it is invalid.
 ///
 /// Unknown fields are rejected and the value is required. Otherwise a misspelled field or an
 /// unrelated JSON document would become a tombstone.
 pub(super) fn parse_record(line: &[u8]) -> Result<JsonRecord, String> {
-    let parsed = serde_json::from_slice(line).map_err(|error| {
-        let reason = error.to_string().replace(" at line 1 column", " at column");
-        format!("invalid JSON: {reason}")
-    })?;
+    let parsed = serde_json::from_slice(line).map_err(|error| describe_error(&error))?;
     let Value::Object(mut object) = parsed else {
         return Err("it is not a JSON object".to_owned());
     };
@@ -43,10 +56,16 @@ pub(super) fn parse_record(line: &[u8]) -> Result<JsonRecord, String> {
         },
     };
     reject_remaining_fields(&object)?;
+    serde_json::from_slice::<UniqueFields>(line).map_err(|error| describe_error(&error))?;
     match has_value {
         true => Ok(record),
         false => Err("\"value\" is missing; use null for a tombstone".to_owned()),
     }
+}
+
+fn describe_error(error: &serde_json::Error) -> String {
+    let reason = error.to_string().replace(" at line 1 column", " at column");
+    format!("invalid JSON: {reason}")
 }
 
 fn parse_header(header: Value) -> Result<(Vec<u8>, Option<Vec<u8>>), String> {

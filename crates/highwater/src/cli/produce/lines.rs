@@ -7,8 +7,8 @@ const BUFFER_BYTES: usize = 256 << 10;
 /// exhaust the memory.
 const LINE_BYTES_MAX: usize = 1 << 30;
 const UTF8_BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
-/// Number of code units that identify UTF-16 without a byte order mark.
-const SAMPLE_UNITS: usize = 4;
+/// The size of the longest byte order mark, that of UTF-32.
+const BYTE_ORDER_MARK_BYTES_MAX: u64 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Encoding {
@@ -34,10 +34,10 @@ impl<R: io::BufRead> LineReader<R> {
     }
 
     /// Creates a reader that splits at LF or CRLF, removes byte order marks, and converts UTF-16 to
-    /// UTF-8. It detects the encoding from the first line, so it never waits for a second one.
+    /// UTF-8 if the input starts with a byte order mark.
     pub(super) fn text(mut input: R) -> io::Result<Self> {
         let mut prefix = Vec::new();
-        let mut sample = input.by_ref().take(2 * SAMPLE_UNITS as u64);
+        let mut sample = input.by_ref().take(BYTE_ORDER_MARK_BYTES_MAX);
         sample.read_until(b'\n', &mut prefix)?;
         let encoding = detect_encoding(&prefix)?;
         Ok(Self::with_prefix(prefix, input, encoding))
@@ -48,6 +48,20 @@ impl<R: io::BufRead> LineReader<R> {
             input: BufReader::with_capacity(BUFFER_BYTES, Cursor::new(prefix).chain(rest)),
             encoding,
         }
+    }
+
+    pub(super) fn converts_utf16(&self) -> bool {
+        matches!(
+            self.encoding,
+            Encoding::Utf16LittleEndian | Encoding::Utf16BigEndian
+        )
+    }
+
+    /// Returns whether a line of text that was not converted contains a NUL byte or starts with a
+    /// UTF-16 byte order mark.
+    pub(super) fn resembles_utf16(&self, line: &[u8]) -> bool {
+        self.encoding == Encoding::Bytes
+            && (line.contains(&0) || matches!(line, [0xff, 0xfe, ..] | [0xfe, 0xff, ..]))
     }
 
     /// Returns whether the next line can probably be read without waiting for input.
@@ -88,6 +102,7 @@ impl<R: io::BufRead> LineReader<R> {
     fn read_utf16_line(&mut self, decode_unit: fn([u8; 2]) -> u16) -> io::Result<Vec<u8>> {
         let invalid = || io::Error::new(io::ErrorKind::InvalidData, "it is not valid UTF-16");
         let mut units = Vec::new();
+        let (mut last_byte, mut has_zero_byte) = (0, false);
         let mut bytes = self.input.by_ref().bytes();
         while units.last() != Some(&u16::from(b'\n')) && units.len() <= LINE_BYTES_MAX {
             let Some(first) = bytes.next().transpose()? else {
@@ -95,6 +110,13 @@ impl<R: io::BufRead> LineReader<R> {
             };
             let second = bytes.next().transpose()?.ok_or_else(invalid)?;
             units.push(decode_unit([first, second]));
+            last_byte = second;
+            has_zero_byte |= first == 0 || second == 0;
+        }
+        // Appended UTF-8 lines would decode as arbitrary characters, and so would appended UTF-16
+        // with the other byte order, whose mark is read as U+FFFE.
+        if (last_byte == b'\n' && !has_zero_byte) || units.contains(&0xfffe) {
+            return Err(invalid());
         }
         let text = String::from_utf16(&units).map_err(|_| invalid())?;
         Ok(text.into_bytes())
@@ -102,14 +124,6 @@ impl<R: io::BufRead> LineReader<R> {
 }
 
 fn detect_encoding(prefix: &[u8]) -> io::Result<Encoding> {
-    // Without a byte order mark, require several characters in a row, because binary formats often
-    // have a zero in their first two bytes.
-    let is_ascii_as = |decode_unit: fn([u8; 2]) -> u16| {
-        let (units, _) = prefix.as_chunks();
-        let is_ascii_text = |unit| matches!(decode_unit(unit), 0x09 | 0x0a | 0x0d | 0x20..=0x7e);
-        let is_whole_line = units.len() > 1 && prefix.ends_with(b"\n");
-        (units.len() == SAMPLE_UNITS || is_whole_line) && units.iter().copied().all(is_ascii_text)
-    };
     match prefix {
         [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => Err(io::Error::new(
             io::ErrorKind::InvalidData,
@@ -117,8 +131,6 @@ fn detect_encoding(prefix: &[u8]) -> io::Result<Encoding> {
         )),
         [0xff, 0xfe, ..] => Ok(Encoding::Utf16LittleEndian),
         [0xfe, 0xff, ..] => Ok(Encoding::Utf16BigEndian),
-        _ if is_ascii_as(u16::from_le_bytes) => Ok(Encoding::Utf16LittleEndian),
-        _ if is_ascii_as(u16::from_be_bytes) => Ok(Encoding::Utf16BigEndian),
         _ => Ok(Encoding::Bytes),
     }
 }
@@ -154,7 +166,11 @@ mod tests {
             let text = format!("{mark}{}", lines.join(ending));
             let little = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
             let big = text.encode_utf16().flat_map(u16::to_be_bytes).collect();
-            for input in [text.into_bytes(), little, big] {
+            let mut inputs = vec![text.into_bytes()];
+            if !mark.is_empty() {
+                inputs.extend([little, big]);
+            }
+            for input in inputs {
                 let read = read_text(&input).expect("valid text");
                 assert_eq!(read, lines.map(str::as_bytes), "{input:x?}");
             }
@@ -187,6 +203,7 @@ mod tests {
         for input in [
             &b"\xff\xfea\0b"[..],
             b"\xff\xfe\x00\xd8a\0",
+            b"\xff\xfea\0\n\0\xfe\xff\0b\0\n",
             b"\xff\xfe\0\0a\0\0\0",
         ] {
             let error = read_text(input).expect_err("invalid text");
