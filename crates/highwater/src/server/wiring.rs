@@ -312,6 +312,8 @@ type SharedDirectories = Vec<LogDirectory>;
 fn complete_controller_listeners(config: &BrokerConfig, listeners: &mut Vec<BoundListener>) {
     if let Some(endpoint) = node::in_memory_controller(config) {
         listeners.push(BoundListener::in_memory("CONTROLLER".into(), endpoint));
+        // The voter address is then the broker's own, which must keep reaching the broker.
+        return;
     }
     let is_this_node = |voter: &&settings::Voter| voter.id == config.node_id;
     for voter in config.quorum.voters.iter().filter(is_this_node) {
