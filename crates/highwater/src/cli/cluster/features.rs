@@ -274,8 +274,8 @@ fn protocols_in_use_error(groups: &[ListedGroup], group_types: &[&str]) -> Optio
             names.join(", ")
         ),
         "Stop these clients or restart them with group.protocol=classic. If a group is still \
-         listed although all its members are classic, stop them all once. With --force, the clients \
-         fail with a fatal error.",
+         listed although all its members are classic, stop them all once. With --force, the \
+         clients fail with a fatal error.",
     ))
 }
 
