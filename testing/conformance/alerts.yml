@@ -118,6 +118,17 @@ tests:
       - {alertname: UnreadRecordsExpireSoon, eval_time: 7m, exp_alerts: [{exp_labels: {group: late, topic: t}}]}
   - interval: 1m
     input_series:
+      - {series: 'highwater_group_catch_up_seconds{group="no-age",topic="t"}', values: 0x4 Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf Inf}
+      - {series: 'highwater_group_retention_remaining_seconds{group="no-age",topic="t"}', values: 3600x20}
+      - {series: 'highwater_group_catch_up_seconds{group="current",topic="t"}', values: 0x20}
+      - {series: 'highwater_group_retention_remaining_seconds{group="current",topic="t"}', values: 3600x20}
+    alert_rule_test:
+      - {alertname: ConsumerBehind, eval_time: 14m}
+      - {alertname: ConsumerBehind, eval_time: 16m, exp_alerts: [{exp_labels: {group: no-age, topic: t}}]}
+      - {alertname: UnreadRecordsExpireSoon, eval_time: 4m}
+      - {alertname: UnreadRecordsExpireSoon, eval_time: 7m, exp_alerts: [{exp_labels: {group: no-age, topic: t}}]}
+  - interval: 1m
+    input_series:
       - {series: 'highwater_group_lost_records{group="g",topic="t"}', values: 0x4 9x10}
     alert_rule_test:
       - {alertname: UnreadRecordsDeleted, eval_time: 4m}

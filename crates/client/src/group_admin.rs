@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ErrorCode;
 use protocol::messages::delete_groups::DeleteGroupsRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{
@@ -35,8 +34,10 @@ pub struct ListedGroup {
 pub struct GroupListing {
     /// The groups, ordered by name.
     pub groups: Vec<ListedGroup>,
-    /// The reasons why groups may be missing.
+    /// The errors of the brokers that did not list their groups.
     pub failures: Vec<ClientError>,
+    /// The number of partitions of `__consumer_offsets` without a leader, whose groups are missing.
+    pub offline_partitions: usize,
 }
 
 impl Cluster {
@@ -50,22 +51,19 @@ impl Cluster {
     /// Lists the groups of the brokers that respond, and reports unavailable coordinators.
     pub fn list_available_groups(&mut self) -> Result<GroupListing, ClientError> {
         let names = [OFFSETS_TOPIC.to_owned()];
-        let metadata =
+        let mut metadata =
             self.with_retries(|cluster| cluster.metadata(Some(&names), AutoCreate::No))?;
         let mut listing = self.list_groups_of_all_brokers();
-        let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
-        let offline = partitions
-            .filter(|partition| partition.leader_id < 0)
-            .count();
-        if offline > 0 {
-            listing.failures.push(ClientError::rejected(
-                "some groups may be missing",
-                ErrorCode::CoordinatorNotAvailable.code(),
-                Some(&format!(
-                    "partitions of {OFFSETS_TOPIC} without a leader: {offline}"
-                )),
-            ));
+        // If a failed broker has left the cluster in the meantime, the others now have its groups.
+        if !listing.failures.is_empty()
+            && let Ok(latest) = self.metadata(Some(&names), AutoCreate::No)
+            && latest.brokers.len() < metadata.brokers.len()
+        {
+            metadata = latest;
+            listing = self.list_groups_of_all_brokers();
         }
+        let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
+        listing.offline_partitions = partitions.filter(|it| it.leader_id < 0).count();
         Ok(listing)
     }
 

@@ -78,11 +78,14 @@ impl Cluster {
             };
             match error.code() {
                 // The coordinator reports a classic group as not found.
-                Some(ErrorCode::GroupIdNotFound | ErrorCode::UnsupportedVersion) => {
+                Some(ErrorCode::GroupIdNotFound) => {
                     cluster.describe_classic_group(coordinator, group)
                 }
+                Some(ErrorCode::UnsupportedVersion) => {
+                    cluster.describe_with_disabled_protocol(coordinator, group)
+                }
                 None if error.is_unsupported() => {
-                    cluster.describe_classic_group(coordinator, group)
+                    cluster.describe_with_disabled_protocol(coordinator, group)
                 }
                 Some(ErrorCode::TopicAuthorizationFailed) => {
                     cluster.describe_without_members(coordinator, group)
@@ -141,6 +144,30 @@ impl Cluster {
             assignor: result.protocol_data.to_string(),
             coordinator,
             members: sort_members(result.members.iter().map(convert_classic_member)),
+            ..GroupState::default()
+        })
+    }
+
+    /// Describes a group without ConsumerGroupDescribe. Empty consumer groups remain after their
+    /// protocol is disabled, and DescribeGroups reports them as not found.
+    fn describe_with_disabled_protocol(
+        &mut self,
+        coordinator: i32,
+        group: &str,
+    ) -> Result<GroupState, ClientError> {
+        let not_found = match self.describe_classic_group(coordinator, group) {
+            Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => error,
+            result => return result,
+        };
+        let mut groups = self.list_groups_of_broker(coordinator)?.into_iter();
+        let listed = groups.find(|listed| {
+            let is_consumer_group = listed.kind.eq_ignore_ascii_case(GroupType::Consumer.name());
+            listed.name == group && is_consumer_group && listed.state == "Empty"
+        });
+        Ok(GroupState {
+            group_type: GroupType::Consumer,
+            state: listed.ok_or(not_found)?.state,
+            coordinator,
             ..GroupState::default()
         })
     }

@@ -1,9 +1,11 @@
-//! Tests a consumer group (KIP-848) on a real node, with background jobs and a restart.
+//! Tests consumer groups and the commands that describe them on a real node.
 
 mod nodes;
 
+use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 use nodes::{Node, free_port};
@@ -153,4 +155,51 @@ fn regex_group_keeps_its_assignment_across_restart() {
     leaving.member_epoch = -1;
     assert_eq!(send(&mut stream, 1, &leaving).error_code, 0);
     reconcile(&mut stream, &mut members, 6);
+}
+
+#[test]
+fn empty_group_is_described_after_the_protocol_is_disabled() {
+    let node = start_node();
+    node.run("", &["topic", "create", "orders-eu"])
+        .expect("the topic is created");
+    let mut stream = connect_to_coordinator(&node);
+    let mut member = Member::new("first");
+    member.send_heartbeat(&mut stream);
+    member.heartbeat.member_epoch = -1;
+    member.send_heartbeat(&mut stream);
+    let downgrade = ["cluster", "features", "downgrade", "group.version=0"];
+    node.run("", &downgrade).expect("the feature is disabled");
+    let deadline = Instant::now() + TIMEOUT;
+    let unsupported = ErrorCode::UnsupportedVersion.code();
+    while send(&mut stream, 1, &member.heartbeat).error_code != unsupported {
+        assert!(
+            Instant::now() < deadline,
+            "the broker did not disable the protocol"
+        );
+    }
+
+    node.run("", &["group", "describe", GROUP])
+        .expect("the group exists");
+    let missing = node.run("", &["group", "describe", "missing"]);
+    nodes::assert_rejected(missing, "GROUP_ID_NOT_FOUND");
+}
+
+#[test]
+fn partition_without_a_commit_is_not_reported_as_healthy() {
+    let node = start_node();
+    let run = |command: &str| node.run("", &Vec::from_iter(command.split(' ')));
+    run("topic create orders --partitions 2").expect("the topic is created");
+    let reset = "group reset-offsets billing --topic orders --partition 0 --to earliest";
+    run(reset).expect("the offset is committed");
+    run("group explain billing").expect("the group is healthy");
+
+    let records = node.path("records");
+    std::fs::write(&records, "unread\n").expect("written");
+    let mut producer = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    producer.args(["-b", &node.address, "produce", "orders", "--partition", "1"]);
+    let output = producer
+        .stdin(File::open(records).expect("a file"))
+        .output();
+    assert!(output.expect("a process").status.success());
+    assert_eq!(run("group explain billing"), Err(String::new()));
 }

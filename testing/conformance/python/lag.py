@@ -5,6 +5,7 @@ The topic has the name of the group. A member is given as CLIENT_ID=BEHAVIOUR:
   stuck    blocks after its first records, while its heartbeats continue
   leave    closes after its first records
   restart  is slow, and restarts every few seconds
+  crash    restarts shortly after each assignment, so it returns while the group still rebalances
 """
 
 import argparse
@@ -75,6 +76,13 @@ def consume(options, client_id, behaviour):
     if behaviour == "restart":
         while True:
             process(consumer, 5, seconds=RESTART_SECONDS)
+            consumer.close()
+            consumer = subscribe(options, client_id)
+    elif behaviour == "crash":
+        while True:
+            while not consumer.assignment():
+                consumer.poll(TICK_SECONDS)
+            time.sleep(1)
             consumer.close()
             consumer = subscribe(options, client_id)
     elif behaviour == "stuck":

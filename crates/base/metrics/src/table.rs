@@ -230,15 +230,16 @@ metrics! {
         "Growth of the high watermarks of the group's partitions over the last 30 to 60 seconds",
         "";
     GROUP_CATCH_UP: Gauge "highwater_group_catch_up_seconds" ["group", "topic"]
-        "Estimated time until the group has caught up on its slowest partition, or +Inf if that \
-         backlog is not shrinking",
+        "Estimated time until the group has caught up, or +Inf if its backlog is not shrinking",
         "";
     GROUP_RETENTION_REMAINING: Gauge "highwater_group_retention_remaining_seconds"
         ["group", "topic"]
         "Estimated time until retention may delete a record that the group has not read",
         "below a few hours and below the lag in seconds";
     GROUP_LOST_RECORDS: Gauge "highwater_group_lost_records" ["group", "topic"]
-        "Records after the group's committed offsets that have already been deleted", "above 0";
+        "Offsets after the group's committed offsets that have already been deleted. A single \
+         offset of a partition does not count, because it may be a transaction marker",
+        "above 0";
     GROUP_UNKNOWN_PARTITIONS: Gauge "highwater_group_lag_unknown_partitions" ["group", "topic"]
         "Number of partitions that the group's lag metrics omit because no leader responded. \
          Absent if there are none",

@@ -20,9 +20,11 @@ impl Groups {
 }
 
 impl GroupStep<'_, '_> {
-    /// Records a member's JoinGroup request, unless it only takes part in the current rebalance.
+    /// Records a member's JoinGroup request, unless it only takes part in the current rebalance. A
+    /// new member is always recorded, because a restarted one usually returns during the rebalance
+    /// that its departure started.
     pub(crate) fn record_join(&mut self, id: &MemberId, cause: RebalanceCause) {
-        if self.group.can_rebalance() {
+        if cause == RebalanceCause::MemberJoined || self.group.can_rebalance() {
             self.record_rebalance(id, cause);
         }
     }

@@ -43,6 +43,13 @@ impl FieldWriter {
         self.field(name, u64::try_from(value.as_millis()).unwrap_or(u64::MAX))
     }
 
+    pub(crate) fn optional_duration(self, name: &str, value: Option<Duration>) -> Self {
+        match value {
+            Some(duration) => self.duration(name, duration),
+            None => self,
+        }
+    }
+
     pub(crate) fn rate(self, name: &str, value: Option<f64>) -> Self {
         match value {
             Some(rate) => self.field(name, rate),

@@ -11,7 +11,9 @@
 //! | Any | Broker | [`THROTTLED_KEY`] | [`ThrottledClient`] |
 //!
 //! The last three keys return an empty entry first, so that a client can tell an empty list from a
-//! broker without support. Times are sent as ages, which makes the client's clock irrelevant.
+//! broker without support. That entry is [`PARTIAL_LIST`] instead if the user may not see all of
+//! the group's topics, or the throttled clients of other users. Times are sent as ages, so the
+//! client's clock is irrelevant.
 //!
 //! The command line and the metrics both derive their figures with [`LagSummary`], so they agree.
 
@@ -27,7 +29,7 @@ pub use partition::{FirstUnread, OffsetQuery, PartitionStatus, RetentionDeadline
 pub use progress::{CommitProgress, PartitionProgress};
 pub use rate::RateMeter;
 pub use rebalances::{Rebalance, RebalanceCause, RebalanceHistory, RebalanceMember};
-pub use summary::{CatchUp, LagSummary};
+pub use summary::{Backlog, CatchUp, LagSummary};
 pub use throttling::{ThrottleQuota, ThrottledClient};
 
 /// A DescribeConfigs request is a lag query if all of its keys have this prefix.
@@ -35,6 +37,8 @@ pub const KEY_PREFIX: &str = "highwater.lag.";
 pub const PROGRESS_KEY: &str = "highwater.lag.progress";
 pub const REBALANCES_KEY: &str = "highwater.lag.rebalances";
 pub const THROTTLED_KEY: &str = "highwater.lag.throttled";
+/// The first entry of a list from which the user's permissions may have removed items.
+pub const PARTIAL_LIST: &str = "partial";
 
 /// Maximum number of keys in one request, over all of its resources.
 pub const KEYS_PER_REQUEST_MAX: usize = 10_000;

@@ -38,7 +38,7 @@ impl OffsetQuery {
 /// The first batch of records between a consumer's position and the high watermark.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FirstUnread {
-    /// There is none. Transaction markers and gaps from compaction may remain.
+    /// There is none. Transaction markers, aborted records and gaps from compaction may remain.
     None,
     Age(Duration),
     /// Its timestamp is missing or in the future, or it could not be read.
@@ -78,6 +78,8 @@ pub struct PartitionStatus {
     pub high_watermark: Offset,
     pub last_stable: Offset,
     pub first_unread: FirstUnread,
+    /// The offset of the first unread record. `None` if there is none, or if it is unknown.
+    pub first_unread_offset: Option<Offset>,
     /// Growth of the high watermark per second. `None` until a new leader has measured it.
     pub produce_rate: Option<f64>,
     /// `None` if nothing is unread, or if no retention limit will be reached.
@@ -92,6 +94,10 @@ impl PartitionStatus {
             .field("end", self.high_watermark)
             .field("stable", self.last_stable)
             .rate("rate", self.produce_rate);
+        let writer = match self.first_unread_offset {
+            Some(offset) => writer.field("unread", offset),
+            None => writer,
+        };
         let writer = match self.first_unread {
             FirstUnread::None => writer,
             FirstUnread::Age(age) => writer.duration("age.ms", age),
@@ -122,6 +128,7 @@ impl PartitionStatus {
             high_watermark: Offset(fields.number("end")?),
             last_stable: Offset(fields.number("stable")?),
             first_unread,
+            first_unread_offset: fields.number("unread").map(Offset),
             produce_rate: fields.rate("rate"),
             retention,
         })
@@ -157,7 +164,7 @@ mod tests {
     fn status_has_stable_format() {
         for value in [
             "start=1 end=9 stable=7",
-            "start=1 end=9 stable=7 rate=2.5 age.ms=1500 time.limit.ms=60000",
+            "start=1 end=9 stable=7 rate=2.5 unread=3 age.ms=1500 time.limit.ms=60000",
             "start=1 end=9 stable=7 rate=0 age.ms=unknown size.limit.ms=0",
         ] {
             assert_eq!(PartitionStatus::decode(value).unwrap().encode(), value);

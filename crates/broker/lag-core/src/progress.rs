@@ -15,6 +15,7 @@ pub struct CommitProgress {
     /// Time of the first commit of the current offset.
     advanced_at: Timestamp,
     commit_interval: Option<Duration>,
+    previous_interval: Option<Duration>,
 }
 
 impl CommitProgress {
@@ -24,11 +25,13 @@ impl CommitProgress {
             meter: RateMeter::new(committed_at, offset),
             advanced_at: committed_at,
             commit_interval: None,
+            previous_interval: None,
         }
     }
 
     pub fn record(&mut self, committed_at: Timestamp, offset: Offset) {
         if offset != self.meter.latest_offset() {
+            self.previous_interval = self.commit_interval;
             self.commit_interval = Some(time_between(self.advanced_at, committed_at));
             self.advanced_at = committed_at;
         }
@@ -50,6 +53,7 @@ impl CommitProgress {
             since_commit: time_between(self.meter.latest_time(), now),
             since_advance: time_between(self.advanced_at, now),
             commit_interval: self.commit_interval,
+            previous_interval: self.previous_interval,
         }
     }
 }
@@ -67,22 +71,23 @@ pub struct PartitionProgress {
     pub since_advance: Duration,
     /// Time between the last two commits that changed the offset.
     pub commit_interval: Option<Duration>,
+    /// The value of `commit_interval` before the last change of the offset.
+    pub previous_interval: Option<Duration>,
 }
 
 impl PartitionProgress {
     #[must_use]
     pub fn encode(&self) -> String {
-        let writer = FieldWriter::default()
+        FieldWriter::default()
             .field("topic", &self.topic)
             .field("partition", self.partition)
             .field("offset", self.offset)
             .rate("rate", self.consume_rate)
             .duration("commit.age.ms", self.since_commit)
-            .duration("advance.age.ms", self.since_advance);
-        match self.commit_interval {
-            Some(interval) => writer.duration("interval.ms", interval).finish(),
-            None => writer.finish(),
-        }
+            .duration("advance.age.ms", self.since_advance)
+            .optional_duration("interval.ms", self.commit_interval)
+            .optional_duration("previous.interval.ms", self.previous_interval)
+            .finish()
     }
 
     #[must_use]
@@ -96,6 +101,7 @@ impl PartitionProgress {
             since_commit: fields.duration("commit.age.ms")?,
             since_advance: fields.duration("advance.age.ms")?,
             commit_interval: fields.duration("interval.ms"),
+            previous_interval: fields.duration("previous.interval.ms"),
         })
     }
 }
@@ -115,5 +121,17 @@ mod tests {
                         advance.age.ms=6000 interval.ms=5000";
         assert_eq!(report.encode(), expected);
         assert_eq!(PartitionProgress::decode(expected), Some(report));
+    }
+
+    #[test]
+    fn last_two_intervals_are_reported() {
+        let mut progress = CommitProgress::new(Timestamp(0), Offset(0));
+        progress.record(Timestamp(5_000), Offset(50));
+        progress.record(Timestamp(65_000), Offset(600));
+        let topic = TopicName::new("orders").unwrap();
+        let report = progress.report(topic, PartitionIndex(2), Timestamp(65_000));
+        let encoded = report.encode();
+        assert!(encoded.ends_with(" interval.ms=60000 previous.interval.ms=5000"));
+        assert_eq!(PartitionProgress::decode(&encoded), Some(report));
     }
 }

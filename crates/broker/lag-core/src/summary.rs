@@ -7,7 +7,8 @@ use types::Offset;
 use crate::partition::{FirstUnread, PartitionStatus, RetentionDeadline};
 
 /// A consumer that keeps up still lags by what it has read but not committed. A backlog counts as
-/// caught up if it takes at most this long to consume: three of Kafka's default commit intervals.
+/// caught up if it is younger than this, or takes at most this long to consume. The value is three
+/// of Kafka's default commit intervals.
 const COMMIT_DELAY: Duration = Duration::from_secs(15);
 
 /// The estimated time until a backlog is consumed. Worse outcomes sort last.
@@ -24,24 +25,49 @@ pub enum CatchUp {
 
 impl CatchUp {
     fn estimate(backlog: u64, consume_rate: Option<f64>, produce_rate: Option<f64>) -> Self {
-        if backlog == 0 {
+        if backlog as f64 <= consume_rate.unwrap_or(0.0) * COMMIT_DELAY.as_secs_f64() {
             return Self::CaughtUp;
         }
-        let Some(consume_rate) = consume_rate else {
-            return Self::Unknown;
-        };
-        let backlog = backlog as f64;
-        if backlog <= consume_rate * COMMIT_DELAY.as_secs_f64() {
-            return Self::CaughtUp;
+        Backlog::new(backlog, consume_rate, produce_rate).estimate_catch_up()
+    }
+}
+
+/// The totals of the partitions that have waited for longer than a commit takes. A consumer works
+/// through its partitions in turn, so only their totals predict when it catches up.
+#[derive(Clone, Copy, PartialEq, Debug, Default)]
+pub struct Backlog {
+    records: u64,
+    /// The consume rate minus the produce rate.
+    drain_rate: f64,
+    has_unknown_rate: bool,
+}
+
+impl Backlog {
+    fn new(records: u64, consume_rate: Option<f64>, produce_rate: Option<f64>) -> Self {
+        if records == 0 {
+            return Self::default();
         }
-        match produce_rate {
-            Some(produce_rate) if consume_rate > produce_rate => {
-                let seconds = backlog / (consume_rate - produce_rate);
-                Duration::try_from_secs_f64(seconds).map_or(Self::Never, Self::In)
-            }
-            None if consume_rate > 0.0 => Self::Unknown,
-            Some(_) | None => Self::Never,
+        Self {
+            records,
+            drain_rate: consume_rate.unwrap_or(0.0) - produce_rate.unwrap_or(0.0),
+            // A backlog that is not consumed does not shrink, whatever the produce rate is.
+            has_unknown_rate: consume_rate.is_none_or(|rate| rate > 0.0 && produce_rate.is_none()),
         }
+    }
+
+    fn merge(&mut self, other: &Self) {
+        self.records = self.records.saturating_add(other.records);
+        self.drain_rate += other.drain_rate;
+        self.has_unknown_rate |= other.has_unknown_rate;
+    }
+
+    fn estimate_catch_up(&self) -> CatchUp {
+        if self.has_unknown_rate {
+            return CatchUp::Unknown;
+        }
+        // The quotient is negative or infinite if the backlog does not shrink.
+        let time = Duration::try_from_secs_f64(self.records as f64 / self.drain_rate);
+        time.map_or(CatchUp::Never, CatchUp::In)
     }
 }
 
@@ -50,16 +76,18 @@ impl CatchUp {
 pub struct LagSummary {
     /// Offsets between the committed offset and the high watermark, as Kafka's tools count lag.
     pub records: u64,
-    /// The part of `records` that is below the log start offset, and can no longer be read.
+    /// The part of `records` that is below the log start offset, and can no longer be read. A
+    /// partition that lacks only one offset does not count.
     pub lost_records: u64,
-    /// Age of the oldest unread record, or zero if there is none. `None` if there are unread
-    /// records, but none of known age.
+    /// Age of the oldest unread record, or zero if there is none. `None` if the age is unknown on
+    /// any partition.
     pub age: Option<Duration>,
     /// Sum of the known rates, in offsets per second.
     pub consume_rate: Option<f64>,
     /// Sum of the known rates, in offsets per second.
     pub produce_rate: Option<f64>,
-    /// The estimate for the slowest partition.
+    /// The unread records on which `catch_up` is based.
+    pub backlog: Backlog,
     pub catch_up: CatchUp,
     /// The earliest deadline.
     pub retention: Option<RetentionDeadline>,
@@ -74,11 +102,15 @@ impl LagSummary {
     ) -> Self {
         let offsets_until = |end: Offset| u64::try_from(end - committed).unwrap_or(0);
         let records = offsets_until(status.high_watermark);
-        let lost_records = offsets_until(status.log_start).min(records);
+        let deleted = offsets_until(status.log_start).min(records);
+        // Some consumers never commit the marker that ends a transaction. Once it is deleted, it
+        // cannot be told from a record, and would be reported as a loss on every idle partition.
+        let lost_records = if deleted == 1 { 0 } else { deleted };
         let (age, backlog) = match status.first_unread {
             FirstUnread::None => (Some(Duration::ZERO), 0),
-            FirstUnread::Age(age) => (Some(age), records - lost_records),
-            FirstUnread::Unknown => (None, records - lost_records),
+            FirstUnread::Age(age) if age < COMMIT_DELAY => (Some(age), 0),
+            FirstUnread::Age(age) => (Some(age), records - deleted),
+            FirstUnread::Unknown => (None, records - deleted),
         };
         Self {
             records,
@@ -86,6 +118,7 @@ impl LagSummary {
             age,
             consume_rate,
             produce_rate: status.produce_rate,
+            backlog: Backlog::new(backlog, consume_rate, status.produce_rate),
             catch_up: CatchUp::estimate(backlog, consume_rate, status.produce_rate),
             retention: status.retention,
         }
@@ -95,14 +128,15 @@ impl LagSummary {
     pub fn merge(&mut self, other: &Self) {
         let has_unknown_age = |summary: &Self| summary.age.is_none() && summary.records > 0;
         let is_age_incomplete = has_unknown_age(self) || has_unknown_age(other);
-        // A partition without unread records must not make a backlog of unknown age look current.
-        let oldest = self.age.max(other.age);
-        self.age = oldest.filter(|age| !(is_age_incomplete && age.is_zero()));
+        self.age = self.age.max(other.age).filter(|_| !is_age_incomplete);
         self.records = self.records.saturating_add(other.records);
         self.lost_records = self.lost_records.saturating_add(other.lost_records);
         self.consume_rate = add_rates(self.consume_rate, other.consume_rate);
         self.produce_rate = add_rates(self.produce_rate, other.produce_rate);
-        self.catch_up = self.catch_up.max(other.catch_up);
+        self.backlog.merge(&other.backlog);
+        if self.catch_up.max(other.catch_up) != CatchUp::CaughtUp {
+            self.catch_up = self.backlog.estimate_catch_up();
+        }
         self.retention = self.retention.into_iter().chain(other.retention).min();
     }
 }
@@ -127,6 +161,7 @@ mod tests {
             high_watermark: Offset(1000),
             last_stable: Offset(1000),
             first_unread,
+            first_unread_offset: None,
             produce_rate: Some(5.0),
             retention: None,
         };
@@ -190,7 +225,8 @@ mod tests {
             age: Some(MINUTE * 2),
             consume_rate: Some(15.0),
             produce_rate: Some(10.0),
-            catch_up: CatchUp::Never,
+            backlog: Backlog::new(700, Some(15.0), Some(10.0)),
+            catch_up: CatchUp::In(Duration::from_secs(140)),
             retention: deadline(MINUTE),
         };
         assert_eq!(total, expected);
@@ -204,5 +240,42 @@ mod tests {
             first.merge(&second);
             assert_eq!(first.age, None);
         }
+    }
+
+    #[test]
+    fn old_partition_does_not_hide_unknown_age() {
+        let mut total = summarize(500, FirstUnread::Age(MINUTE), 0.0);
+        total.merge(&summarize(500, FirstUnread::Unknown, 0.0));
+        assert_eq!(total.age, None);
+    }
+
+    #[test]
+    fn deleted_transaction_marker_is_not_a_lost_record() {
+        let count_lost = |committed| summarize(committed, FirstUnread::None, 0.0).lost_records;
+        assert_eq!([99, 98].map(count_lost), [0, 2]);
+    }
+
+    #[test]
+    fn record_that_waits_for_the_next_commit_is_no_backlog() {
+        let summary = summarize(999, FirstUnread::Age(Duration::from_secs(2)), 0.0);
+        assert_eq!(summary.catch_up, CatchUp::CaughtUp);
+    }
+
+    #[test]
+    fn partitions_that_are_consumed_in_turn_catch_up_together() {
+        let mut total = summarize(100, FirstUnread::Age(MINUTE), 0.0);
+        total.merge(&summarize(700, FirstUnread::Age(MINUTE), 30.0));
+        assert_eq!(total.catch_up, CatchUp::In(MINUTE));
+    }
+
+    #[test]
+    fn busy_partition_does_not_hide_stuck_partition() {
+        let mut total = summarize(990, FirstUnread::Age(MINUTE), 0.0);
+        total.merge(&summarize(
+            500,
+            FirstUnread::Age(Duration::from_secs(2)),
+            900.0,
+        ));
+        assert_eq!(total.catch_up, CatchUp::Never);
     }
 }

@@ -21,11 +21,14 @@ impl ThrottleQuota {
     }
 }
 
-/// The latest throttled fetch of a client.
+/// The latest throttled fetch of a client from one topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ThrottledClient {
     pub user: String,
     pub client_id: String,
+    /// The client's address, without the port.
+    pub host: String,
+    pub topic: String,
     pub quota: ThrottleQuota,
     /// Time since the throttling began.
     pub age: Duration,
@@ -39,6 +42,8 @@ impl ThrottledClient {
         FieldWriter::default()
             .text("user", truncate_name(&self.user))
             .text("client", truncate_name(&self.client_id))
+            .text("host", &self.host)
+            .text("topic", &self.topic)
             .field("quota", self.quota.name())
             .duration("age.ms", self.age)
             .duration("throttle.ms", self.throttle_time)
@@ -53,6 +58,8 @@ impl ThrottledClient {
         Some(Self {
             user: fields.text("user")?,
             client_id: fields.text("client")?,
+            host: fields.text("host")?,
+            topic: fields.text("topic")?,
             quota: quotas.into_iter().find(|quota| quota.name() == name)?,
             age: fields.duration("age.ms")?,
             throttle_time: fields.duration("throttle.ms")?,
@@ -66,7 +73,8 @@ mod tests {
 
     #[test]
     fn throttled_client_has_stable_format() {
-        let value = "user=CN=a%20b client= quota=consumer_byte_rate age.ms=5 throttle.ms=900";
+        let value = "user=CN=a%20b client= host=::1 topic=orders quota=consumer_byte_rate \
+                     age.ms=5 throttle.ms=900";
         let client = ThrottledClient::decode(value).unwrap();
         assert_eq!((&*client.user, &*client.client_id), ("CN=a b", ""));
         assert_eq!(client.encode(), value);

@@ -5,28 +5,36 @@
 
 use std::collections::BTreeMap;
 
-use lag_core::{PROGRESS_KEY, PartitionProgress};
+use lag_core::{PARTIAL_LIST, PROGRESS_KEY, PartitionProgress};
 
 use super::figures::{CommitActivity, GroupLag, PartitionLag, Unavailable};
 use super::leaders::{Logs, Position};
 use super::queries::ResourceType;
 use crate::admin::empty_response_error;
+use crate::cluster::AutoCreate;
 use crate::group_admin::CommittedOffsets;
 use crate::{ClientError, Cluster, GroupState, ListedGroup, PartitionName};
 
 /// Maximum number of groups in one request, which bounds the size of the response.
 const GROUPS_PER_REQUEST: usize = 500;
 
-/// The committed offset of each partition of a group, or `None` for one that is only assigned.
+/// The committed offset of each partition of a group, or `None` for one without a commit.
 type GroupOffsets = BTreeMap<PartitionName, Option<i64>>;
 type OffsetsByGroup = BTreeMap<String, Result<GroupOffsets, ClientError>>;
 /// The lag of each group by name, or the reason why its offsets could not be read.
 type LagByGroup = BTreeMap<String, Result<GroupLag, ClientError>>;
 
 impl Cluster {
-    /// Returns the lag of one group on its committed and its assigned partitions.
+    /// Returns the lag of one group on its assigned partitions, and on all partitions of the topics
+    /// for which it has committed offsets.
     pub fn group_lag(&mut self, name: &str, group: &GroupState) -> Result<GroupLag, ClientError> {
-        let mut offsets = flatten_offsets(self.committed_offsets(name)?);
+        let committed = self.committed_offsets(name)?;
+        let topics: Vec<String> = committed.keys().cloned().collect();
+        let mut offsets = flatten_offsets(committed);
+        // Some clients commit only the partitions from which they have received records.
+        for partition in self.list_partitions_of_topics(&topics)? {
+            offsets.entry(partition).or_insert(None);
+        }
         for member in &group.members {
             for partition in member.assigned.iter().chain(member.target.iter().flatten()) {
                 offsets.entry(partition.clone()).or_insert(None);
@@ -72,6 +80,22 @@ impl Cluster {
         Ok(all_lags)
     }
 
+    /// Omits topics that are missing or denied.
+    fn list_partitions_of_topics(
+        &mut self,
+        topics: &[String],
+    ) -> Result<Vec<PartitionName>, ClientError> {
+        let metadata =
+            self.with_retries(|cluster| cluster.metadata(Some(topics), AutoCreate::No))?;
+        let partitions = metadata.topics.iter().flat_map(|topic| {
+            topic.partitions.iter().map(|partition| PartitionName {
+                topic: topic.name.as_deref().unwrap_or_default().to_owned(),
+                index: partition.partition_index,
+            })
+        });
+        Ok(partitions.collect())
+    }
+
     fn fetch_offsets_in_batches(&mut self, coordinator: i32, names: &[&str]) -> OffsetsByGroup {
         let mut offsets = OffsetsByGroup::new();
         let mut failure = empty_response_error("OffsetFetch");
@@ -97,7 +121,7 @@ impl Cluster {
         offsets
     }
 
-    /// Adds the consume rates. They remain unknown if the coordinator does not report them.
+    /// Adds the consume rates and notes hidden topics, if the coordinator reports them.
     fn add_commit_activity(&mut self, coordinator: i32, groups: &mut [(&str, &mut GroupLag)]) {
         for batch in groups.chunks_mut(GROUPS_PER_REQUEST) {
             // Kafka 3 logs an error for each group resource, so it must not be asked needlessly.
@@ -109,6 +133,7 @@ impl Cluster {
                 return;
             };
             for (name, lag) in batch {
+                lag.has_hidden_topics |= results.contains(name, PROGRESS_KEY, PARTIAL_LIST);
                 let reported = results.decode(name, PROGRESS_KEY, PartitionProgress::decode);
                 for progress in reported.into_iter().flatten() {
                     apply_progress(lag, &progress);
@@ -131,8 +156,10 @@ fn apply_progress(lag: &mut GroupLag, progress: &PartitionProgress) {
     if let Ok(index) = found {
         lag.partitions[index].activity = Some(CommitActivity {
             consume_rate: progress.consume_rate,
+            since_commit: progress.since_commit,
             since_advance: progress.since_advance,
             commit_interval: progress.commit_interval,
+            previous_interval: progress.previous_interval,
         });
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use lag_core::{REBALANCES_KEY, Rebalance, THROTTLED_KEY, ThrottledClient};
+use lag_core::{PARTIAL_LIST, REBALANCES_KEY, Rebalance, THROTTLED_KEY, ThrottledClient};
 use protocol::ErrorCode;
 use types::Offset;
 
@@ -14,7 +14,8 @@ use crate::{ClientError, Cluster, EntityPart, GroupState, PartitionName, Quota, 
 /// How long to wait for a coordinator before its absence is reported as the cause.
 const COORDINATOR_WAIT: Duration = Duration::from_secs(3);
 /// Maximum number of offsets between a blocked consumer's committed offset and the last stable
-/// offset. Some clients do not commit the markers of transactions that have ended.
+/// offset, if the leader does not report the first unread offset. Some clients do not commit the
+/// markers of transactions that have ended.
 const MARKER_GAP_MAX: i64 = 8;
 
 /// A consumer whose fetches a broker has throttled.
@@ -45,6 +46,8 @@ pub struct GroupFacts {
     pub rebalances: Option<Vec<Rebalance>>,
     /// `None` if a leader of the group's partitions does not report throttling.
     pub throttling: Option<Vec<Throttling>>,
+    /// Whether `throttling` may lack clients that the user has no permission to see.
+    pub is_throttling_partial: bool,
     /// The transactions that the group has read up to, as far as the user may describe them.
     pub transactions: BTreeMap<PartitionName, BlockingTransaction>,
     /// Whether members joined or left between two samples.
@@ -56,8 +59,12 @@ pub(super) fn is_at_open_transaction(partition: &PartitionLag) -> bool {
     let (Some(status), Some(committed)) = (partition.status(), partition.committed) else {
         return false;
     };
-    let readable = status.last_stable - Offset(committed);
-    status.last_stable < status.high_watermark && (0..=MARKER_GAP_MAX).contains(&readable)
+    let gap = status.last_stable - Offset(committed);
+    let has_read_stable_records = match status.first_unread_offset {
+        Some(offset) => offset >= status.last_stable,
+        None => gap <= MARKER_GAP_MAX,
+    };
+    status.last_stable < status.high_watermark && gap >= 0 && has_read_stable_records
 }
 
 impl Cluster {
@@ -74,9 +81,13 @@ impl Cluster {
             }
             result => result?,
         };
-        facts.lag = self.group_lag(name, &group)?;
+        // In this order, a member's final commit never appears younger than its departure.
         facts.rebalances = self.query_rebalances(name, group.coordinator);
-        facts.throttling = self.query_throttling(&group, &facts.lag);
+        facts.lag = self.group_lag(name, &group)?;
+        if let Some((throttling, is_partial)) = self.query_throttling(&group, &facts.lag) {
+            facts.throttling = Some(throttling);
+            facts.is_throttling_partial = is_partial;
+        }
         facts.transactions = self.find_blocking_transactions(&facts.lag);
         facts.group = Some(group);
         Ok(facts)
@@ -90,19 +101,26 @@ impl Cluster {
             .decode(name, REBALANCES_KEY, Rebalance::decode)
     }
 
-    /// Returns the throttled clients that share a client ID with a member.
-    fn query_throttling(&mut self, group: &GroupState, lag: &GroupLag) -> Option<Vec<Throttling>> {
+    /// Returns the throttled clients that share a client ID with a member, and whether a broker has
+    /// withheld those of other users.
+    fn query_throttling(
+        &mut self,
+        group: &GroupState,
+        lag: &GroupLag,
+    ) -> Option<(Vec<Throttling>, bool)> {
         let logs = lag.partitions.iter().flat_map(|partition| &partition.log);
         let leaders: BTreeSet<i32> = logs.map(|log| log.leader).collect();
         let members = group.members.iter();
         let client_ids: BTreeSet<&str> = members.map(|member| member.client_id.as_str()).collect();
         let mut throttled = Vec::new();
+        let mut is_partial = false;
         for broker in leaders {
             let name = broker.to_string();
             let keys = [(name.as_str(), THROTTLED_KEY.to_owned())];
             let results = self
                 .query_lag_keys(broker, ResourceType::Broker, &keys)
                 .ok()?;
+            is_partial |= results.contains(&name, THROTTLED_KEY, PARTIAL_LIST);
             let mut clients = results.decode(&name, THROTTLED_KEY, ThrottledClient::decode)?;
             clients.retain(|client| client_ids.contains(client.client_id.as_str()));
             throttled.extend(clients.into_iter().map(|client| (broker, client)));
@@ -116,7 +134,7 @@ impl Cluster {
             quota: find_applicable_quota(&quotas, &client).cloned(),
             client,
         });
-        Some(throttling.collect())
+        Some((throttling.collect(), is_partial))
     }
 
     fn find_blocking_transactions(
@@ -220,6 +238,8 @@ mod tests {
         let client = ThrottledClient {
             user: "alice".to_owned(),
             client_id: "app".to_owned(),
+            host: "10.0.0.1".to_owned(),
+            topic: "orders".to_owned(),
             quota: ThrottleQuota::FetchBytes,
             age: Duration::ZERO,
             throttle_time: Duration::ZERO,

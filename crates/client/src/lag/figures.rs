@@ -34,16 +34,20 @@ pub struct PartitionLog {
 pub struct CommitActivity {
     /// Offsets per second.
     pub consume_rate: Option<f64>,
+    /// The time since the last commit, even if it repeated the offset.
+    pub since_commit: Duration,
     /// A lower bound for the time since the committed offset changed.
     pub since_advance: Duration,
     /// The time between the last two changes of the committed offset.
     pub commit_interval: Option<Duration>,
+    /// The interval before `commit_interval`.
+    pub previous_interval: Option<Duration>,
 }
 
 #[derive(Clone, Debug)]
 pub struct PartitionLag {
     pub name: PartitionName,
-    /// The next offset to read, or `None` if the partition is assigned but has no commit yet.
+    /// The next offset to read, or `None` if the partition has no commit yet.
     pub committed: Option<i64>,
     pub log: Result<PartitionLog, Unavailable>,
     /// `None` if there is no commit, or if the coordinator does not track commits.
@@ -68,6 +72,11 @@ impl PartitionLag {
         ))
     }
 
+    pub fn has_records_without_commit(&self) -> bool {
+        let has_records = |log: &PartitionStatus| log.log_start < log.high_watermark;
+        self.committed.is_none() && self.status().is_some_and(has_records)
+    }
+
     pub fn consume_rate(&self) -> Option<f64> {
         self.activity?.consume_rate
     }
@@ -87,7 +96,7 @@ impl PartitionLag {
 /// The lag of one group.
 #[derive(Clone, Debug, Default)]
 pub struct GroupLag {
-    /// The committed and the assigned partitions, ordered by name.
+    /// The partitions that the group reads or may read, ordered by name.
     pub partitions: Vec<PartitionLag>,
     /// Whether the group is known to read further topics, which the user may not describe.
     pub has_hidden_topics: bool,
@@ -101,6 +110,11 @@ impl GroupLag {
             total.merge(&summary);
             total
         })?;
+        let lacks_rate =
+            |lag: &PartitionLag| lag.summary().is_some() && lag.produce_rate().is_none();
+        if self.partitions.iter().any(lacks_rate) {
+            total.produce_rate = None;
+        }
         if self.is_partial() {
             // The known partitions must not make the whole group look current.
             total.catch_up = total.catch_up.max(CatchUp::Unknown);
@@ -109,10 +123,14 @@ impl GroupLag {
         Some(total)
     }
 
-    /// Returns whether the summary omits an unavailable partition, which makes it a lower bound.
+    /// Returns whether the summary omits a partition that may have lag, which makes it a lower
+    /// bound.
     pub fn is_partial(&self) -> bool {
-        let mut logs = self.partitions.iter().map(|partition| &partition.log);
-        self.has_hidden_topics || logs.any(|log| !matches!(log, Ok(_) | Err(Unavailable::Deleted)))
+        let is_omitted = |lag: &PartitionLag| {
+            !matches!(lag.log, Ok(_) | Err(Unavailable::Deleted))
+                || lag.has_records_without_commit()
+        };
+        self.has_hidden_topics || self.partitions.iter().any(is_omitted)
     }
 
     /// Returns whether a missing retention deadline in the summary means that there is none.

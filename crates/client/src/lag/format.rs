@@ -3,6 +3,8 @@
 use std::fmt::Display;
 use std::time::Duration;
 
+use types::is_unsafe_in_log;
+
 /// Maximum number of names that a sentence lists.
 const LISTED_NAMES_MAX: usize = 5;
 
@@ -49,12 +51,18 @@ pub(super) fn join_names(names: impl IntoIterator<Item = impl Display>) -> Strin
     }
 }
 
-/// Quotes a name that a client chose, so that a suggested command is safe to paste into a shell.
-pub(super) fn quote_for_shell(word: &str) -> String {
+/// Formats a name that a client chose as an operand of a suggested command, which must be safe to
+/// paste into a shell. Returns a placeholder for a name that cannot be printed unchanged.
+pub(super) fn format_operand(name: &str) -> String {
+    // A backtick would end the command in the surrounding text.
+    if name.contains(|letter| is_unsafe_in_log(letter) || letter == '`') {
+        return "<name>".to_owned();
+    }
+    let separator = if name.starts_with('-') { "-- " } else { "" };
     let is_plain = |letter: char| letter.is_ascii_alphanumeric() || "._-:,/@".contains(letter);
-    match !word.is_empty() && word.chars().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
+    match !name.is_empty() && name.chars().all(is_plain) {
+        true => format!("{separator}{name}"),
+        false => format!("{separator}'{}'", name.replace('\'', r"'\''")),
     }
 }
 
@@ -94,7 +102,7 @@ mod tests {
 
     #[test]
     fn shell_metacharacters_are_quoted() {
-        assert_eq!(quote_for_shell("client-id:app"), "client-id:app");
-        assert_eq!(quote_for_shell("a'; $(b)"), r"'a'\''; $(b)'");
+        assert_eq!(format_operand("client-id:app"), "client-id:app");
+        assert_eq!(format_operand("a'; $(b)"), r"'a'\''; $(b)'");
     }
 }

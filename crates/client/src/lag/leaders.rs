@@ -185,6 +185,7 @@ impl Cluster {
                     true => FirstUnread::Unknown,
                     false => FirstUnread::None,
                 },
+                first_unread_offset: None,
                 produce_rate: None,
                 retention: None,
             };

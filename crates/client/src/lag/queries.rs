@@ -30,6 +30,11 @@ impl QueryResults {
         let values = self.0.get(resource)?.get(key)?;
         Some(values.iter().filter_map(|value| decode(value)).collect())
     }
+
+    pub(super) fn contains(&self, resource: &str, key: &str, value: &str) -> bool {
+        let values = self.0.get(resource).and_then(|keys| keys.get(key));
+        values.is_some_and(|values| values.iter().any(|other| other == value))
+    }
 }
 
 impl Cluster {

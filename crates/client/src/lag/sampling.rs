@@ -1,14 +1,14 @@
 //! Refines the facts about a group with a second sample.
 //!
-//! One sample is usually enough. A second one replaces the rates that Kafka does not report, and
-//! tells a sustained load from a burst that still inflates a broker's average.
+//! One sample is usually enough. A second one replaces the rates that Kafka does not report,
+//! tells a sustained load from a burst that still inflates a broker's average, and confirms stalls.
 
 use std::time::Duration;
 
 use lag_core::FirstUnread;
 use types::Offset;
 
-use super::diagnosis::diagnose;
+use super::diagnosis::{Cause, Finding, diagnose};
 use super::facts::GroupFacts;
 use super::figures::{CommitActivity, PartitionLag};
 
@@ -16,6 +16,8 @@ use super::figures::{CommitActivity, PartitionLag};
 const RATE_WINDOW: Duration = Duration::from_secs(90);
 /// The time for which the current produce rate is measured.
 const BURST_SAMPLE_TIME: Duration = Duration::from_secs(5);
+/// The time that a stalled consumer gets to commit. It exceeds Kafka's default commit interval.
+const STALL_SAMPLE_TIME: Duration = Duration::from_secs(7);
 /// The number of expected records below which a short sample is too noisy to replace an average.
 const SAMPLE_RECORDS_MIN: f64 = 20.0;
 
@@ -30,6 +32,17 @@ impl GroupFacts {
             return Some(max_lag);
         }
         let causes = diagnose(self, max_lag).causes;
+        // A record with an old timestamp may have only just arrived on an idle partition, or have
+        // only just been committed by its transaction.
+        let has_had_members = self.rebalances.as_ref().is_some_and(|all| !all.is_empty());
+        let depends_on_stall = |finding: &Finding| match finding.cause {
+            Cause::StuckMember => true,
+            Cause::NoMembers => !has_had_members,
+            _ => false,
+        };
+        if causes.iter().any(depends_on_stall) {
+            return Some(STALL_SAMPLE_TIME);
+        }
         let depends_on_rates = causes
             .iter()
             .any(|finding| finding.cause.depends_on_rates());
@@ -100,14 +113,15 @@ fn derive_commit_activity(lag: &mut PartitionLag, earlier: &PartitionLag, elapse
     // The last offset may be a transaction marker, which some consumers never commit.
     let has_waited = Offset(committed).next() < earlier_status.high_watermark;
     lag.unread_for = Some(if has_waited { elapsed } else { Duration::ZERO });
-    let has_advanced = committed != earlier_committed;
+    let since_advance = match committed == earlier_committed {
+        true => elapsed,
+        false => Duration::ZERO,
+    };
     lag.activity.get_or_insert(CommitActivity {
         consume_rate: compute_rate(committed.saturating_sub(earlier_committed), elapsed),
-        since_advance: if has_advanced {
-            Duration::ZERO
-        } else {
-            elapsed
-        },
+        since_commit: since_advance,
+        since_advance,
         commit_interval: None,
+        previous_interval: None,
     });
 }

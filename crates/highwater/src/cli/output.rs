@@ -7,6 +7,9 @@ use serde_json::{Map, Value};
 use super::Failure;
 use super::arguments::OutputFormat;
 
+/// The width above which a cell overflows instead of widening its column. Every topic name fits.
+const COLUMN_WIDTH_MAX: usize = 256;
+
 /// Prints results in the format selected by `--output`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Output {
@@ -89,6 +92,7 @@ pub(crate) fn format_table(columns: &[&str], rows: &[Vec<Value>]) -> String {
             .iter()
             .filter_map(|row| row.get(column))
             .map(|cell| cell.chars().count())
+            .filter(|&width| width <= COLUMN_WIDTH_MAX)
             .max()
     };
     let widths: Vec<usize> = (0..columns.len())
@@ -155,6 +159,20 @@ mod tests {
         assert_eq!(
             rows_to_objects(&["name", "in sync"], rows)[1]["in_sync"],
             Value::Null
+        );
+    }
+
+    #[test]
+    fn very_long_cell_does_not_widen_its_column() {
+        let long = "x".repeat(70_000);
+        let rows = [
+            vec![Value::from(&*long), 1.into()],
+            vec!["a".into(), 2.into()],
+        ];
+        let table = format_table(&["name", "lag"], &rows);
+        assert_eq!(
+            table.replace(&long, "long"),
+            "NAME  LAG\nlong  1\na     2\n"
         );
     }
 }

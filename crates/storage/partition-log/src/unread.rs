@@ -1,9 +1,10 @@
 //! Describes the part of a log that a consumer has not read: its first batch, and how soon
-//! retention deletes it. Only batch headers are read.
+//! retention deletes it. Only batch headers and indexes are read.
 
 use std::ops::ControlFlow;
 use std::time::Duration;
 
+use log_state::AbortedTransaction;
 use records::{BatchHeader, TimestampType};
 use types::{Now, Offset, Timestamp};
 
@@ -11,8 +12,9 @@ use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
-/// Maximum number of consecutive batches without records that one search skips.
-const SKIPPED_BATCHES_MAX: usize = 256;
+/// The number of batches that each step of a search reads. The first batch usually has records, but
+/// each step may read the transaction indexes, so there must be few steps.
+const SEARCH_STEPS: [usize; 3] = [1, 4, 256];
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct UnreadBatch {
@@ -32,33 +34,59 @@ pub struct RetentionHeadroom {
 }
 
 impl PartitionLog {
-    /// Returns the first batch with records in `from..end`. Skips transaction markers and batches
-    /// that compaction has emptied, but reports an unknown timestamp if there are very many.
+    /// Returns the first batch with records in `from..end`. Skips transaction markers, aborted
+    /// batches and batches that compaction has emptied, but reports an unknown timestamp if there
+    /// are very many.
     pub fn first_unread_batch(
         &mut self,
         from: Offset,
         end: Offset,
     ) -> Result<Option<UnreadBatch>, LogError> {
         let first_base = self.segments.first().map_or(end, |segment| segment.base);
-        let from = from.max(self.log_start).max(first_base);
-        if from >= end {
-            return Ok(None);
-        }
-        let (mut found, mut skipped) = (None, 0);
-        self.for_each_header(from, end, |_, header| {
-            let timestamp = if !header.is_control() && header.record_count > 0 {
-                first_timestamp(header)
-            } else if skipped < SKIPPED_BATCHES_MAX {
-                skipped += 1;
-                return Ok(ControlFlow::Continue(()));
-            } else {
-                Timestamp::NONE
+        let mut from = from.max(self.log_start).max(first_base);
+        for batch_count in SEARCH_STEPS {
+            let headers = self.read_headers(from, end, batch_count)?;
+            let Some(next) = headers.last().map(BatchHeader::next_offset) else {
+                return Ok(None);
             };
-            let offset = header.base_offset.max(from);
-            found = Some(UnreadBatch { offset, timestamp });
-            Ok(ControlFlow::Break(()))
-        })?;
-        Ok(found)
+            let may_be_aborted = |it: &BatchHeader| it.is_transactional() && has_records(it);
+            let aborted = match headers.iter().any(may_be_aborted) {
+                true => self.aborted_transactions_in(from..next)?,
+                false => Vec::new(),
+            };
+            let mut with_records = headers.iter().filter(|header| has_records(header));
+            if let Some(header) = with_records.find(|header| !is_aborted(header, &aborted)) {
+                return Ok(Some(UnreadBatch {
+                    offset: header.base_offset.max(from),
+                    timestamp: first_timestamp(header),
+                }));
+            }
+            from = next;
+        }
+        Ok((from < end).then_some(UnreadBatch {
+            offset: from,
+            timestamp: Timestamp::NONE,
+        }))
+    }
+
+    /// Returns the headers of the first `count` batches that overlap `from..end`.
+    fn read_headers(
+        &mut self,
+        from: Offset,
+        end: Offset,
+        count: usize,
+    ) -> Result<Vec<BatchHeader>, LogError> {
+        let mut headers = Vec::new();
+        if from < end {
+            self.for_each_header(from, end, |_, header| {
+                headers.push(*header);
+                Ok(match headers.len() < count {
+                    true => ControlFlow::Continue(()),
+                    false => ControlFlow::Break(()),
+                })
+            })?;
+        }
+        Ok(headers)
     }
 
     /// Returns what remains until retention may delete the segment that contains `offset`.
@@ -110,6 +138,18 @@ impl PartitionLog {
         let records = (u128::from(bytes_left) * recent_records).checked_div(recent_bytes.into())?;
         u64::try_from(records).ok()
     }
+}
+
+fn has_records(header: &BatchHeader) -> bool {
+    !header.is_control() && header.record_count > 0
+}
+
+fn is_aborted(header: &BatchHeader, aborted: &[AbortedTransaction]) -> bool {
+    let contains_batch = |transaction: &AbortedTransaction| {
+        transaction.producer_id == header.producer_id
+            && (transaction.first_offset..transaction.last_offset).contains(&header.base_offset)
+    };
+    header.is_transactional() && aborted.iter().any(contains_batch)
 }
 
 /// Returns the timestamp of a batch's first record, or its largest timestamp if the header lacks

@@ -3,6 +3,7 @@
 //! A client that exceeds a quota receives its response immediately. The response carries the
 //! throttle time, and the connection is muted for that long.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -15,7 +16,7 @@ use quota_core::{ClientLimits, ClientName, QuotaType, RateQuota, Windows};
 use replicas::locked;
 use replicas::runtime::sync::{AtomicBool, Mutex, Ordering};
 use settings::QuotaWindows;
-use types::{Instant, Principal};
+use types::{Instant, Principal, TopicName};
 
 use super::throttled_consumers::{ThrottledConsumers, Throttling};
 
@@ -136,8 +137,15 @@ impl ClientQuotas {
     }
 
     /// Records the size of a fetch response and returns the throttle time. A throttled consumer
-    /// receives an empty response, so its bytes are not counted.
-    pub(crate) fn record_fetch(&self, client: ClientName<'_>, bytes: u64) -> Duration {
+    /// receives an empty response, so its bytes are not counted, and the topics whose records it
+    /// has to wait for are remembered.
+    pub(crate) fn record_fetch(
+        &self,
+        client: ClientName<'_>,
+        host: &str,
+        bytes: u64,
+        list_topics: impl FnOnce() -> BTreeSet<TopicName>,
+    ) -> Duration {
         let now = self.clock.now().instant;
         let by_time = self.request_time_throttle(client, now);
         let by_bytes = self.fetch.with_quota(|quota| {
@@ -158,7 +166,8 @@ impl ClientQuotas {
                 since: now,
                 time,
             };
-            locked(&self.throttled_consumers).record(client, throttling);
+            let topics = list_topics();
+            locked(&self.throttled_consumers).record(client, host, topics, throttling);
         }
         time
     }

@@ -110,6 +110,19 @@ fn authorize_topics(
     access: Access<'_>,
     group: DescribedConsumerGroup,
 ) -> Result<DescribedConsumerGroup, Rejection> {
+    if has_denied_topic(access, &group) {
+        let message = "The client needs the Describe permission on every topic that is assigned \
+                       to the group's members";
+        return Err(Rejection(
+            ErrorCode::TopicAuthorizationFailed,
+            error_message(message),
+        ));
+    }
+    Ok(group)
+}
+
+/// Returns whether the client may not describe one of the topics that are assigned in a group.
+pub(crate) fn has_denied_topic(access: Access<'_>, group: &DescribedConsumerGroup) -> bool {
     let members = group.members.iter();
     let assignments = members.flat_map(|member| [&member.assignment, &member.target_assignment]);
     let topics = assignments.flat_map(Assignment::topics);
@@ -117,12 +130,7 @@ fn authorize_topics(
     let denial = ErrorCode::TopicAuthorizationFailed;
     let is_denied = |id: &TopicId| access.topics().by_id(*id, Operation::Describe) == Err(denial);
     // Check every topic, so that each denial is recorded.
-    if topics.into_iter().filter(is_denied).count() > 0 {
-        let message = "The client needs the Describe permission on every topic that is assigned \
-                       to the group's members";
-        return Err(Rejection(denial, error_message(message)));
-    }
-    Ok(group)
+    topics.into_iter().filter(is_denied).count() > 0
 }
 
 fn group_response(image: &Image, group: &DescribedConsumerGroup) -> DescribedGroup {

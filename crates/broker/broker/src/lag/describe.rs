@@ -1,7 +1,8 @@
 //! Handles DescribeConfigs requests whose keys are lag queries.
 //!
-//! These reveal no settings, so they need `Describe` on the topic or group, like ListOffsets and
-//! DescribeGroups. Brokers query topics with `ClusterAction`, which already lets them fetch.
+//! These need `Describe` on the topic or group, like ListOffsets and DescribeGroups. They return no
+//! settings, although the retention limits can be inferred from a deadline. Brokers query topics
+//! with `ClusterAction`, which already lets them fetch.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -10,7 +11,8 @@ use codec::Text;
 use environment::Reply;
 use group_core::GroupId;
 use lag_core::{
-    KEY_PREFIX, KEYS_PER_REQUEST_MAX, OffsetQuery, PROGRESS_KEY, REBALANCES_KEY, THROTTLED_KEY,
+    KEY_PREFIX, KEYS_PER_REQUEST_MAX, OffsetQuery, PARTIAL_LIST, PROGRESS_KEY, REBALANCES_KEY,
+    THROTTLED_KEY,
 };
 use metadata::{ConfigResourceType, Image};
 use protocol::ErrorCode;
@@ -28,6 +30,7 @@ use crate::api::access::{Operation, Resource, Topics};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
+use crate::groups::consumer_group_describe::has_denied_topic;
 
 /// The code of `DEFAULT_CONFIG` in Kafka's `DescribeConfigsResponse.ConfigSource`.
 const DEFAULT_CONFIG_SOURCE: i8 = 5;
@@ -197,36 +200,51 @@ impl<'a> Handler<'a> {
         let allowed = access.check(Operation::Describe, Resource::group(name));
         allowed.map_err(|error| (error, "DESCRIBE on the group is not allowed.".into()))?;
         let (group, now) = (GroupId::new(name), self.now.wall);
+        let wants_rebalances = keys.iter().any(|key| key.as_str() == REBALANCES_KEY);
         let state = self.groups.read(name, |groups| {
             let progress: Vec<_> = groups.progress(&group, now).collect();
-            (progress, groups.rebalances(&group, now))
+            let described = wants_rebalances.then(|| groups.describe_consumer_group(&group));
+            (progress, groups.rebalances(&group, now), described)
         });
-        let (progress, rebalances) = state.map_err(|unavailable| {
+        let (mut progress, mut rebalances, described) = state.map_err(|unavailable| {
             let message = "This broker does not coordinate the group, or is still loading it.";
             (unavailable.error_code(), message.into())
         })?;
-        let visible = progress.iter().filter(|partition| {
-            access.is_allowed(
-                Operation::Describe,
-                Resource::topic(partition.topic.as_str()),
-            )
+        let partition_count = progress.len();
+        progress.retain(|it| {
+            access.is_allowed(Operation::Describe, Resource::topic(it.topic.as_str()))
         });
-        let mut entries = list_entries(keys, PROGRESS_KEY, visible.map(|it| it.encode()));
+        // ConsumerGroupDescribe withholds the members from such a client too.
+        if matches!(described, Some(Ok(group)) if has_denied_topic(access, &group)) {
+            for rebalance in &mut rebalances {
+                rebalance.member = None;
+            }
+        }
+        let mut entries = list_entries(keys, PROGRESS_KEY, progress.iter().map(|it| it.encode()));
+        if progress.len() < partition_count {
+            mark_as_partial(&mut entries);
+        }
         let rebalances = rebalances.iter().map(|it| it.encode());
         entries.extend(list_entries(keys, REBALANCES_KEY, rebalances));
         Ok(entries)
     }
 
-    /// Lists the throttled consumers. Those of other users need the permission to describe quotas.
+    /// Lists the throttled consumers of the topics that the user may describe. Those of other users
+    /// need the permission to describe quotas.
     fn describe_broker(&self, keys: &[Text]) -> Entries {
         let access = self.request.access(self.image);
         let sees_all_users = access.is_allowed(Operation::DescribeConfigs, Resource::CLUSTER);
         let own_user = self.request.client().user;
         let consumers = self.quotas.throttled_consumers(self.now.instant);
-        let visible = consumers
-            .iter()
-            .filter(|consumer| sees_all_users || consumer.user == own_user);
-        list_entries(keys, THROTTLED_KEY, visible.map(|it| it.encode()))
+        let visible = consumers.iter().filter(|consumer| {
+            (sees_all_users || consumer.user == own_user)
+                && access.is_allowed(Operation::Describe, Resource::topic(&consumer.topic))
+        });
+        let mut entries = list_entries(keys, THROTTLED_KEY, visible.map(|it| it.encode()));
+        if !sees_all_users {
+            mark_as_partial(&mut entries);
+        }
+        entries
     }
 }
 
@@ -241,6 +259,12 @@ fn list_entries(keys: &[Text], name: &str, values: impl Iterator<Item = String>)
     };
     let values = std::iter::once(Text::default()).chain(values.map(Text::from));
     values.map(|value| new_entry(key, value)).collect()
+}
+
+fn mark_as_partial(list: &mut Entries) {
+    if let Some(first) = list.first_mut() {
+        first.value = Some(PARTIAL_LIST.into());
+    }
 }
 
 fn new_entry(key: &Text, value: Text) -> DescribeConfigsResourceResult {

@@ -17,7 +17,7 @@ use replicas::{Replicas, locked};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
-/// Interval at which the cache is emptied, because compaction may have removed a cached batch.
+/// Interval at which unused batches leave the cache, along with those that compaction may remove.
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
 const CACHED_OFFSETS_MAX: usize = 100_000;
 pub(super) const QUEUED_QUERIES_MAX: usize = 256;
@@ -46,8 +46,15 @@ struct Samples {
 /// The first unread batch by offset. It saves a stalled group from reading cold segments each time.
 #[derive(Default)]
 struct BatchCache {
-    batches: BTreeMap<(LeaderTerm, Offset), UnreadBatch>,
+    batches: BTreeMap<(LeaderTerm, Offset), CachedBatch>,
     expires_at: Instant,
+}
+
+#[derive(Clone, Copy)]
+struct CachedBatch {
+    batch: UnreadBatch,
+    /// Whether the entry survives the next expiry. Each use renews it, unless the log is compacted.
+    is_renewed: bool,
 }
 
 #[derive(Default)]
@@ -64,7 +71,9 @@ impl LeaderLag {
         {
             let mut cache = locked(&self.cache);
             if cache.expires_at <= now.instant {
-                cache.batches.clear();
+                cache
+                    .batches
+                    .retain(|_, cached| std::mem::take(&mut cached.is_renewed));
                 cache.expires_at = now.instant + CACHE_LIFETIME;
             }
         }
@@ -130,7 +139,8 @@ impl LeaderLag {
     }
 
     /// Returns the status for a consumer at `offset`, or `None` unless this broker is the leader
-    /// and knows the high watermark. May read from the disk.
+    /// and knows the high watermark. Like a fetch, it may read batch headers and indexes from the
+    /// disk while it holds the partition lock.
     pub(super) fn partition_status(
         &self,
         partition: &HostedPartition,
@@ -149,6 +159,7 @@ impl LeaderLag {
             high_watermark: offsets.high_watermark,
             last_stable: state.replica.last_stable_offset(first_unstable),
             first_unread: FirstUnread::Unknown,
+            first_unread_offset: None,
             produce_rate: meter.and_then(|meter| meter.per_second(now.wall)),
             retention: None,
         };
@@ -173,19 +184,24 @@ impl LeaderLag {
         let from = offset.max(status.log_start);
         let cached = locked(&self.cache).batches.get(&(term, from)).copied();
         let batch = match cached {
-            Some(batch) => Some(batch),
+            Some(cached) => Some(cached.batch),
             None => log.first_unread_batch(from, status.high_watermark)?,
         };
         let Some(batch) = batch else {
             status.first_unread = FirstUnread::None;
             return Ok(());
         };
-        if cached.is_none() {
+        // A batch at or above the last stable offset may still be aborted.
+        if batch.offset < status.last_stable {
             let mut cache = locked(&self.cache);
-            if cache.batches.len() < CACHED_OFFSETS_MAX {
-                cache.batches.insert((term, from), batch);
+            if cached.is_some() || cache.batches.len() < CACHED_OFFSETS_MAX {
+                let is_renewed = !log.config().compacted;
+                cache
+                    .batches
+                    .insert((term, from), CachedBatch { batch, is_renewed });
             }
         }
+        status.first_unread_offset = Some(batch.offset);
         status.first_unread = FirstUnread::from_timestamp(batch.timestamp, now.wall);
         let headroom = log.retention_headroom(batch.offset, now)?;
         status.retention = earliest_deadline(headroom, status.produce_rate);

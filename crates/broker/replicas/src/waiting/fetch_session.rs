@@ -63,8 +63,8 @@ pub struct SessionPartition {
     pub watched_serial: u64,
 }
 
-/// The principal and client ID that a consumer's quotas are keyed by.
-pub type QuotaIdentity = (Arc<Principal>, Option<Text>);
+/// The principal and client ID that a consumer's quotas are keyed by, and the consumer's host.
+pub type QuotaIdentity = (Arc<Principal>, Option<Text>, Arc<str>);
 
 /// The request-level parameters of a fetch, kept while it waits.
 #[derive(Clone, Debug)]

@@ -102,9 +102,13 @@ impl<'a> Backlog<'a> {
 
     /// Returns how long a record may wait for its commit.
     pub(super) fn tolerated_wait(&self, partition: &PartitionLag) -> Duration {
-        let interval = partition
-            .activity
-            .and_then(|activity| activity.commit_interval);
+        let interval = partition.activity.and_then(|activity| {
+            match self.group.members.is_empty() && !self.group.are_members_hidden {
+                // The last commit may be an offset reset, so an interval counts only if it repeats.
+                true => activity.commit_interval.min(activity.previous_interval),
+                false => activity.commit_interval,
+            }
+        });
         let expected = interval.map_or(Duration::ZERO, |interval| {
             interval.saturating_add(interval / 2)
         });

@@ -6,11 +6,11 @@ use std::time::Duration;
 use lag_core::FirstUnread;
 
 use super::backlog::Backlog;
-use super::finding::{Cause, Finding, describe_backlog, describe_member};
+use super::finding::{Cause, Finding, describe_backlog, describe_client, describe_member};
 use crate::Quota;
 use crate::lag::facts::{GroupFacts, Throttling, is_at_open_transaction};
 use crate::lag::figures::{PartitionLag, Unavailable};
-use crate::lag::format::{format_count, format_duration, join_names, quote_for_shell};
+use crate::lag::format::{format_count, format_duration, format_operand, join_names};
 
 pub(super) fn describe_offline_coordinator() -> Finding {
     let finding = Finding::new(
@@ -26,7 +26,7 @@ pub(super) fn describe_offline_coordinator() -> Finding {
 
 pub(super) fn find_offline_partitions(facts: &GroupFacts) -> Option<Finding> {
     let offline = select_partitions(facts, |lag| matches!(lag.log, Err(Unavailable::Offline)));
-    let first = &offline.first()?.name;
+    let first = format_operand(&offline.first()?.name.to_string());
     let finding = Finding::new(
         Cause::OfflinePartition,
         format!(
@@ -47,30 +47,39 @@ pub(super) fn find_missing_members(backlog: &mut Backlog) -> Option<Finding> {
     }
     // Consumers that assign partitions manually commit without being members. The final commit of
     // a departing member does not count, because it precedes the last rebalance.
-    let is_consumed = |lag: &PartitionLag| {
-        let Some(activity) = lag.activity else {
-            return false;
-        };
-        let since_rebalance = backlog.since_rebalance().unwrap_or(Duration::MAX);
-        !backlog.is_stalled(lag)
-            && activity.since_advance < since_rebalance
-            && activity.consume_rate.is_some_and(|rate| rate > 0.0)
+    let since_rebalance = backlog.since_rebalance();
+    let commits_without_members = |lag: &PartitionLag| {
+        let limit = since_rebalance.unwrap_or(Duration::MAX);
+        lag.activity
+            .filter(|activity| activity.since_commit < limit)
     };
-    if backlog.facts.lag.partitions.iter().any(is_consumed) {
+    // An offset reset is a single commit, and usually leaves the consume rate unknown.
+    let has_consumer = |lag: &PartitionLag| {
+        commits_without_members(lag).is_some_and(|activity| {
+            activity.since_commit < backlog.tolerated_wait(lag) && activity.consume_rate.is_some()
+        })
+    };
+    let partitions = &backlog.facts.lag.partitions;
+    if partitions.iter().any(has_consumer) {
         return None;
     }
-    // Without members, even recent records are a backlog.
-    let unread = select_partitions(backlog.facts, |lag| {
-        let has_unread = lag
-            .status()
-            .is_some_and(|log| log.first_unread != FirstUnread::None);
-        has_unread && lag.committed.is_some()
-    });
+    let mut unread = backlog.take(|_| true);
+    let has_later_commit = |lag| commits_without_members(lag).is_some();
+    if since_rebalance.is_some() && !partitions.iter().any(has_later_commit) {
+        // The members are known to have left, so even recent records are a backlog.
+        unread.extend(select_partitions(backlog.facts, |lag| {
+            let has_unread = lag
+                .status()
+                .is_some_and(|log| log.first_unread != FirstUnread::None);
+            has_unread && lag.committed.is_some()
+        }));
+        unread.sort_by_key(|lag| &lag.name);
+        unread.dedup_by(|a, b| a.name == b.name);
+    }
     if unread.is_empty() {
         return None;
     }
-    backlog.take(|_| true);
-    let group = quote_for_shell(&backlog.facts.name);
+    let group = format_operand(&backlog.facts.name);
     let finding = Finding::new(
         Cause::NoMembers,
         "The group has no members.",
@@ -107,7 +116,7 @@ pub(super) fn find_open_transactions(backlog: &mut Backlog) -> Option<Finding> {
              `highwater transaction abort {}` discards the transaction's records and fences its \
              producer.",
             format_duration(transaction.timeout),
-            quote_for_shell(&transaction.id)
+            format_operand(&transaction.id)
         ),
         None => "Find the producer with `highwater transaction list --open`, and let it commit or \
                  abort."
@@ -122,10 +131,10 @@ pub(super) fn find_open_transactions(backlog: &mut Backlog) -> Option<Finding> {
                 format_duration(open.open_for)
             )
         });
-        let records = format_count(status.high_watermark - status.last_stable, "record");
+        let waiting = format_count(status.high_watermark - status.last_stable, "offset");
         let (name, offset) = (&lag.name, status.last_stable);
         Some(format!(
-            "{name} is blocked at offset {offset}{transaction}, with {records} waiting"
+            "{name} is blocked at offset {offset}{transaction}, with {waiting} waiting"
         ))
     });
     let summary = "An open transaction blocks consumers with isolation.level=read_committed.";
@@ -141,7 +150,9 @@ pub(super) fn find_throttled_members(backlog: &mut Backlog) -> Option<Finding> {
             .iter()
             .position(|Throttling { broker, client, .. }| {
                 let is_recent = client.age.saturating_sub(client.throttle_time) < backlog.max_lag;
-                *broker == leader && client.client_id == owner.client_id && is_recent
+                let is_owner = client.client_id == owner.client_id
+                    && client.host == owner.host.trim_start_matches('/');
+                *broker == leader && client.topic == lag.name.topic && is_owner && is_recent
             })
     };
     let mut affected = backlog.unexplained().to_vec();
@@ -155,7 +166,7 @@ pub(super) fn find_throttled_members(backlog: &mut Backlog) -> Option<Finding> {
     let key = first.client.quota.name();
     let remedy = match &first.quota {
         Some(quota) => {
-            let entity = quote_for_shell(&format_entity(quota));
+            let entity = format_operand(&format_entity(quota));
             format!(
                 "Raise the quota with `highwater quota set {entity} {key}=VALUE`, or remove it."
             )
@@ -183,9 +194,10 @@ fn describe_throttling(
         .as_ref()
         .map_or(String::new(), |quota| format!("={}", quota.value));
     format!(
-        "broker {broker} throttled {} (user {}) for {} ms under {}{limit}",
-        client.client_id,
+        "broker {broker} throttled {} (user {}) on {} for {} ms under {}{limit}",
+        describe_client(&client.client_id, &client.host),
         client.user,
+        client.topic,
         client.throttle_time.as_millis(),
         client.quota.name()
     )
@@ -299,7 +311,7 @@ pub(super) fn find_lost_records(facts: &GroupFacts) -> Option<Finding> {
         format!(
             "{} lost {}",
             lag.name,
-            format_count(count_lost(lag), "record")
+            format_count(count_lost(lag), "offset")
         )
     });
     let finding = Finding::new(

@@ -145,16 +145,12 @@ pub(super) fn describe_backlog(partition: &PartitionLag) -> String {
     let Some(summary) = partition.summary() else {
         return format!("{} has no committed offset", partition.name);
     };
-    let records = format_count(summary.records - summary.lost_records, "unread record");
-    match summary.age {
-        Some(age) => {
-            let age = format_duration(age);
-            format!(
-                "{} has {records}, the oldest from {age} ago",
-                partition.name
-            )
-        }
-        None => format!("{} has {records}", partition.name),
+    // Compaction and transactions leave offsets without records, so the records cannot be counted.
+    let offsets = format_count(summary.records - summary.lost_records, "offset");
+    let size = format!("{} is {offsets} behind", partition.name);
+    match summary.age.map(format_duration) {
+        Some(age) => format!("{size}, and its oldest unread record is from {age} ago"),
+        None => size,
     }
 }
 

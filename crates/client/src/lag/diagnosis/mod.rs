@@ -78,8 +78,8 @@ pub fn diagnose(facts: &GroupFacts, max_lag: Duration) -> Diagnosis {
     let mut causes = Vec::new();
     let mut warnings = Vec::new();
     causes.extend(blockers::find_offline_partitions(facts));
-    causes.extend(blockers::find_missing_members(&mut backlog));
     causes.extend(blockers::find_open_transactions(&mut backlog));
+    causes.extend(blockers::find_missing_members(&mut backlog));
     causes.extend(blockers::find_throttled_members(&mut backlog));
     if let Some(finding) = rebalances::find_repeated_rebalances(facts) {
         // Rebalances interrupt the other members too, so their rates prove nothing.
@@ -119,6 +119,11 @@ fn summarize_backlog(group: &GroupState, trend: Trend) -> (Status, String) {
             let summary = "A rebalance is in progress. Try again when it has finished.";
             (Status::Rebalancing, summary.to_owned())
         }
+        _ if group.members.is_empty() && !group.are_members_hidden => {
+            let summary = "The group has a backlog that is not known to shrink. It commits without \
+                           members, so its consumers assign partitions manually. Check their logs.";
+            (Status::Unknown, summary.to_owned())
+        }
         Trend::Unmeasured => {
             let summary = "The group has a backlog, but its rates are not known yet. Try again \
                            after its next commits.";
@@ -136,17 +141,18 @@ fn summarize_without_backlog(facts: &GroupFacts, max_lag: Duration) -> (Status, 
         "The group is healthy: it has no backlog older than {}.",
         format_duration(max_lag)
     );
-    let (status, summary) = if facts.lag.is_partial() {
+    let mut partitions = facts.lag.partitions.iter();
+    let (status, summary) = if partitions.any(PartitionLag::has_records_without_commit) {
+        (
+            Status::Unknown,
+            "Some partitions have records but no committed offset. Their consumer is not running, \
+             has just started, is stuck at its first record, started at the end of the log, or \
+             stores its offsets elsewhere.",
+        )
+    } else if facts.lag.is_partial() {
         (
             Status::Unknown,
             "No backlog was found, but some partitions were not checked.",
-        )
-    } else if facts.lag.partitions.iter().any(has_records_without_commit) {
-        (
-            Status::Unknown,
-            "Some partitions have records but no committed offset. Their consumer has just \
-             started, is stuck at its first record, started at the end of the log, or stores its \
-             offsets elsewhere.",
         )
     } else if facts.lag.summary().is_none() {
         (
@@ -164,11 +170,17 @@ fn list_unchecked(facts: &GroupFacts, group: &GroupState) -> Vec<String> {
     if group.are_members_hidden {
         unchecked.push("members: the user may not describe all of the group's topics".to_owned());
     }
+    if facts.lag.has_hidden_topics {
+        unchecked.push("the lag of topics that the user may not describe".to_owned());
+    }
     if facts.rebalances.is_none() {
         unchecked.push("repeated rebalances: the coordinator does not report them".to_owned());
     }
     if facts.throttling.is_none() {
         unchecked.push("quotas: the brokers do not report throttled clients".to_owned());
+    } else if facts.is_throttling_partial {
+        let reason = "quotas of other users: the user lacks DESCRIBE_CONFIGS on the cluster";
+        unchecked.push(reason.to_owned());
     }
     let mut add_partitions = |reason: &str, is_affected: fn(&PartitionLag) -> bool| {
         let affected = facts.lag.partitions.iter().filter(|lag| is_affected(lag));
@@ -184,13 +196,9 @@ fn list_unchecked(facts: &GroupFacts, group: &GroupState) -> Vec<String> {
     add_partitions("the request to the leader failed", |partition| {
         matches!(partition.log, Err(Unavailable::Failed(_)))
     });
-    add_partitions("no committed offset", has_records_without_commit);
+    add_partitions(
+        "no committed offset",
+        PartitionLag::has_records_without_commit,
+    );
     unchecked
-}
-
-fn has_records_without_commit(partition: &PartitionLag) -> bool {
-    let has_records = partition
-        .status()
-        .is_some_and(|log| log.log_start < log.high_watermark);
-    has_records && partition.committed.is_none()
 }

@@ -58,7 +58,10 @@ pub(super) fn find_repeated_rebalances(facts: &GroupFacts) -> Option<Finding> {
         summary,
         suggest_remedy(events.last()?.cause),
     )
-    .with_evidence([format!("{} rebalances in the last {span}", history.len())])
+    .with_evidence([format!(
+        "{} rebalance events in the last {span}",
+        history.len()
+    )])
     .with_evidence(events.iter().rev().map(|event| describe_event(event)));
     finding
         .client_ids
@@ -70,22 +73,25 @@ pub(super) fn find_repeated_rebalances(facts: &GroupFacts) -> Option<Finding> {
 fn select_disruptions<'a>(history: &[&'a Rebalance]) -> Vec<&'a Rebalance> {
     let mut disruptions = Vec::new();
     let mut joined_members = BTreeSet::new();
-    let mut has_join_since_departure = false;
     let mut follows_membership_change = false;
     for &event in history {
         let member_id = event.member.as_ref().map(|member| &member.id);
         let is_disruption = match event.cause {
             RebalanceCause::MemberJoined => {
                 joined_members.insert(member_id);
-                (has_join_since_departure, follows_membership_change) = (true, true);
+                follows_membership_change = true;
                 false
             }
-            // Members that stop together count once.
+            // Members that ran at the same time count once, as in a rolling restart.
             RebalanceCause::MemberLeft
             | RebalanceCause::SessionExpired
             | RebalanceCause::RebalanceTimeout => {
                 follows_membership_change = true;
-                joined_members.remove(&member_id) && std::mem::take(&mut has_join_since_departure)
+                let has_joined_recently = joined_members.contains(&member_id);
+                if has_joined_recently {
+                    joined_members.clear();
+                }
+                has_joined_recently
             }
             // With a cooperative assignor, a member rejoins once after it has revoked partitions.
             RebalanceCause::MemberRejoined | RebalanceCause::SubscriptionChanged => {

@@ -29,6 +29,7 @@ fn partition(records: i64, age_seconds: u64, consume_rate: f64, produce_rate: f6
             ..=0 => FirstUnread::None,
             _ => FirstUnread::Age(seconds(age_seconds)),
         },
+        first_unread_offset: None,
         produce_rate: Some(produce_rate),
         retention: None,
     };
@@ -45,8 +46,10 @@ fn partition(records: i64, age_seconds: u64, consume_rate: f64, produce_rate: f6
         }),
         activity: Some(CommitActivity {
             consume_rate: Some(consume_rate),
+            since_commit: seconds(1),
             since_advance: seconds(1),
             commit_interval: Some(seconds(5)),
+            previous_interval: Some(seconds(5)),
         }),
         unread_for: None,
     }
@@ -64,7 +67,8 @@ fn stalled(for_seconds: u64) -> PartitionLag {
     // The consume rate is an average, and stays positive for a while.
     let lag = partition(for_seconds as i64 * 100, for_seconds, 50.0, 100.0);
     with_activity(lag, |activity| {
-        activity.since_advance = seconds(for_seconds)
+        activity.since_commit = seconds(for_seconds);
+        activity.since_advance = seconds(for_seconds);
     })
 }
 
@@ -172,6 +176,8 @@ fn with_throttling(
     let client = ThrottledClient {
         user: "alice".to_owned(),
         client_id: client_id.to_owned(),
+        host: "10.0.0.1".to_owned(),
+        topic: "orders".to_owned(),
         quota: ThrottleQuota::FetchBytes,
         age: seconds(age_seconds),
         throttle_time: seconds(2),
@@ -338,6 +344,11 @@ fn open_transaction_is_named_only_if_the_group_waits_for_it() {
     let waiting = || group(&[&[stalled(60)]]);
     let mut unidentified = with_transaction(waiting(), 0, 60);
     unidentified.transactions.clear();
+    let after_aborted = |count| {
+        with_status(stalled(60), |log| {
+            log.first_unread_offset = Some(Offset(COMMITTED + count))
+        })
+    };
     assert_causes(vec![
         (
             "at the transaction",
@@ -366,9 +377,28 @@ fn open_transaction_is_named_only_if_the_group_waits_for_it() {
             &[],
         ),
         (
-            "no members",
+            "after aborted records",
+            with_transaction(group(&[&[after_aborted(22)]]), 22, 60),
+            &[OpenTransaction],
+        ),
+        (
+            "a record before it",
+            with_transaction(group(&[&[after_aborted(0)]]), 3, 60),
+            &[StuckMember],
+        ),
+        (
+            "manual assignment",
             with_transaction(empty_group(&[stalled(60)]), 0, 60),
-            &[NoMembers],
+            &[OpenTransaction],
+        ),
+        (
+            "the members have left",
+            with_history(
+                with_transaction(empty_group(&[stalled(60)]), 0, 60),
+                "-a1",
+                30,
+            ),
+            &[OpenTransaction, NoMembers],
         ),
     ]);
 }
@@ -451,6 +481,14 @@ fn rebalances_are_named_only_if_they_repeat() {
         (
             "a rolling restart",
             history("-a1 +a5 -a2 +a6 -a3 +a7 -a4 +a8", 20),
+            normal,
+        ),
+        (
+            "a rolling restart soon after the start",
+            history(
+                "+a1 +b1 +c1 +d1 +e1 -a1 +a2 -b1 +b2 -c1 +c2 -d1 +d2 -e1 +e2",
+                20,
+            ),
             normal,
         ),
         (
@@ -756,4 +794,138 @@ fn unavailable_partition_makes_the_summary_a_lower_bound() {
             .summary()
             .is_none()
     );
+}
+
+#[test]
+fn consumer_with_manual_assignment_is_not_missing() {
+    let quiet = with_status(stalled(30), |log| {
+        log.first_unread = FirstUnread::Age(seconds(0))
+    });
+    assert_eq!(
+        diagnose(&empty_group(&[quiet]), MAX_LAG).status,
+        Status::Healthy
+    );
+
+    let repeating = with_activity(stalled(600), |commits| {
+        (commits.since_commit, commits.consume_rate) = (seconds(1), Some(0.0));
+    });
+    let diagnosis = diagnose(&empty_group(&[repeating]), MAX_LAG);
+    assert_eq!(diagnosis.status, Status::Unknown);
+    assert!(diagnosis.summary.contains("manually"), "{diagnosis:#?}");
+}
+
+#[test]
+fn offset_reset_is_not_a_commit_interval() {
+    let committed_after = |previous_interval| {
+        let lag = with_activity(partition(400, 57, 15.0, 0.0), |commits| {
+            (commits.since_commit, commits.since_advance) = (seconds(17), seconds(17));
+            commits.commit_interval = Some(seconds(40));
+            commits.previous_interval = previous_interval;
+        });
+        empty_group(&[lag])
+    };
+    assert_causes(vec![
+        ("one commit", committed_after(None), &[NoMembers]),
+        (
+            "frequent commits",
+            committed_after(Some(seconds(5))),
+            &[NoMembers],
+        ),
+        (
+            "regular checkpoints",
+            committed_after(Some(seconds(40))),
+            &[],
+        ),
+    ]);
+}
+
+#[test]
+fn records_without_a_commit_make_the_lag_partial() {
+    assert!(
+        empty_group(&[current(0.0), uncommitted(0.0)])
+            .lag
+            .is_partial()
+    );
+}
+
+#[test]
+fn throttling_of_another_application_with_the_same_client_id_is_ignored() {
+    let throttled = |change: fn(&mut ThrottledClient)| {
+        let mut facts = with_throttling(group(&[&[stalled(60)]]), "m0", 1, 1);
+        change(&mut facts.throttling.as_mut().unwrap()[0].client);
+        facts
+    };
+    assert_causes(vec![
+        (
+            "another host",
+            throttled(|client| client.host = "10.0.0.2".to_owned()),
+            &[StuckMember],
+        ),
+        (
+            "another topic",
+            throttled(|client| client.topic = "other".to_owned()),
+            &[StuckMember],
+        ),
+    ]);
+}
+
+#[test]
+fn quotas_that_the_user_cannot_see_are_listed_as_not_checked() {
+    let mut facts = group(&[&[behind(10.0, 100.0)]]);
+    assert_eq!(diagnose(&facts, MAX_LAG).not_checked, [""; 0]);
+    facts.is_throttling_partial = true;
+    assert!(
+        diagnose(&facts, MAX_LAG)
+            .not_checked
+            .concat()
+            .starts_with("quotas")
+    );
+}
+
+#[test]
+fn stall_is_confirmed_by_a_second_sample() {
+    for facts in [group(&[&[stalled(60)]]), empty_group(&[stalled(60)])] {
+        assert!(facts.second_sample_delay(MAX_LAG).is_some());
+    }
+    let departed = with_history(empty_group(&[stalled(60)]), "-a1", 30);
+    assert_eq!(departed.second_sample_delay(MAX_LAG), None);
+}
+
+#[test]
+fn suggested_command_never_names_a_different_group() {
+    for (name, operand) in [
+        ("billing", "billing"),
+        ("-rf", "-- -rf"),
+        ("a\nd", "<name>"),
+        ("a\u{202e}d", "<name>"),
+        ("a`d", "<name>"),
+    ] {
+        let mut facts = empty_group(&[stalled(60)]);
+        facts.name = name.to_owned();
+        let remedy = diagnose(&facts, MAX_LAG).causes.remove(0).remedy;
+        assert!(
+            remedy.contains(&format!("`highwater group delete {operand}`")),
+            "{remedy}"
+        );
+    }
+}
+
+#[test]
+fn evidence_counts_offsets_instead_of_records() {
+    let causes = diagnose(&empty_group(&[stalled(60)]), MAX_LAG).causes;
+    let expected =
+        "orders-0 is 6000 offsets behind, and its oldest unread record is from 1m00s ago";
+    assert_eq!(causes[0].evidence, [expected]);
+}
+
+#[test]
+fn leader_that_reports_only_offsets_makes_the_totals_unknown() {
+    let offsets_only = with_status(current(9.0), |log| {
+        (log.first_unread, log.produce_rate) = (FirstUnread::Unknown, None);
+    });
+    let summary = group(&[&[current(9.0), offsets_only]])
+        .lag
+        .summary()
+        .unwrap();
+    assert_eq!((summary.age, summary.produce_rate), (None, None));
 }

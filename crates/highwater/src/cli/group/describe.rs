@@ -41,6 +41,7 @@ pub(super) fn build_report(
     };
     Ok(Report {
         content,
+        warnings: Vec::new(),
         omissions: Vec::new(),
     })
 }
@@ -101,7 +102,7 @@ impl<'a> Description<'a> {
                 .map(|lag| self.convert_partition_to_json(lag))
                 .collect()
         };
-        Figures::of_group(self.lag).add_to_json(json!({
+        let mut fields = Figures::of_group(self.lag).add_to_json(json!({
             "group": self.name,
             "state": group.state,
             "type": group.group_type.name(),
@@ -109,11 +110,15 @@ impl<'a> Description<'a> {
             "group_epoch": group.group_epoch,
             "assignment_epoch": group.assignment_epoch,
             "coordinator": group.coordinator,
-            "members": (!group.are_members_hidden).then(|| members.collect::<Value>()),
+            "members": members.collect::<Value>(),
+            "members_are_hidden": group.are_members_hidden,
             "offsets": select_partitions(true),
             "uncommitted": select_partitions(false),
             "lag_is_partial": self.lag.is_partial(),
-        }))
+        }));
+        // Scripts rely on the total being a number, even if no partition's lag is known.
+        fields["lag"] = json!(self.lag.summary().map_or(0, |summary| summary.records));
+        fields
     }
 
     fn convert_partition_to_json(&self, lag: &PartitionLag) -> Value {
@@ -267,7 +272,15 @@ impl<'a> Description<'a> {
         if logs.any(|log| !log.is_detailed) {
             notes.push("Kafka and older releases of Highwater report only lag in records.".into());
         }
-        if self.group.are_members_hidden {
+        if self
+            .lag
+            .partitions
+            .iter()
+            .any(PartitionLag::has_records_without_commit)
+        {
+            notes.push("The totals omit partitions that have no committed offset.".into());
+        }
+        if self.lag.has_hidden_topics {
             notes.push("The user may not describe all of the group's topics.".into());
         }
         notes
@@ -369,14 +382,26 @@ mod tests {
     }
 
     #[test]
-    fn json_has_both_assignments_and_null_for_unknown_lag() {
+    fn json_has_both_assignments_and_a_numeric_total() {
         let json = describe_moving_partition("orders", |description| description.to_json());
         assert_eq!(json["members"][0]["assigned"], json!({"orders": [0]}));
         assert_eq!(json["members"][1]["target"], json!({"orders": [0]}));
         assert_eq!(json["offsets"][0]["member"], "a");
         assert_eq!(
             (&json["lag"], &json["lag_is_partial"]),
-            (&Value::Null, &json!(true))
+            (&json!(0), &json!(true))
         );
+        assert_eq!(json["offsets"][0]["lag"], Value::Null);
+    }
+
+    #[test]
+    fn hidden_members_are_an_empty_array_in_json() {
+        let group = GroupState {
+            are_members_hidden: true,
+            ..GroupState::default()
+        };
+        let json = Description::new("billing", &group, &GroupLag::default()).to_json();
+        assert_eq!(json["members"], json!([]));
+        assert_eq!(json["members_are_hidden"], true);
     }
 }

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::figures::Figures;
 use super::report::{Content, Report, escape_controls};
+use crate::cli::humanize;
 use crate::cli::output::{self, Output};
 
 struct Row<'a> {
@@ -29,8 +30,21 @@ pub(super) fn build_report(cluster: &mut Cluster, output: &Output) -> Result<Rep
         true => Content::Json(rows.iter().map(convert_to_json).collect()),
         false => Content::Text(format_table(&rows)),
     };
+    let mut warnings = Vec::new();
+    if listing.offline_partitions > 0 {
+        let partitions = humanize::count(listing.offline_partitions, "offline partition");
+        warnings.push(format!(
+            "some groups may be missing: __consumer_offsets has {partitions}"
+        ));
+    }
+    let mut errors = lags.values().filter_map(|lag| lag.as_ref().err());
+    if let Some(first) = errors.next() {
+        let groups = humanize::count(errors.count() + 1, "group");
+        warnings.push(format!("the lag of {groups} is unknown: {first}"));
+    }
     Ok(Report {
         content,
+        warnings,
         omissions: listing.failures,
     })
 }

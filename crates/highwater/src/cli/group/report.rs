@@ -6,10 +6,11 @@ use std::time::{Duration, Instant};
 
 use client::ClientError;
 use serde_json::Value;
+use types::is_unsafe_in_log;
 
+use crate::cli::Failure;
 use crate::cli::arguments::WatchArguments;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, failure};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -20,15 +21,19 @@ pub(super) enum Content {
 
 pub(super) struct Report {
     pub(super) content: Content,
-    /// The reasons why the content may lack entire entries.
+    /// Limitations of the content that do not fail the command.
+    pub(super) warnings: Vec<String>,
+    /// The errors because of which the content may lack entire entries.
     pub(super) omissions: Vec<ClientError>,
 }
 
 impl Report {
-    fn check_omissions(&self) -> Result<(), Failure> {
+    fn report_omissions(&self) -> Result<(), Failure> {
+        for warning in &self.warnings {
+            output::print_warning(&escape_controls(warning));
+        }
         let failures = self.omissions.iter().cloned().map(Failure::from);
         Failure::combine(0, failures.collect())
-            .map_err(|error| error.with_progress(failure::PARTIAL, "the output is incomplete"))
     }
 }
 
@@ -44,13 +49,13 @@ pub(super) fn print_reports(
             Content::Text(text) => output::print_text(text)?,
             Content::Json(value) => output.print_json(value)?,
         }
-        return report.check_omissions();
+        return report.report_omissions();
     }
     let interval = Duration::from_secs_f64(arguments.interval);
     loop {
         let result = match report {
             Ok(report) => match print_refresh(&report.content) {
-                Ok(()) => report.check_omissions(),
+                Ok(()) => report.report_omissions(),
                 Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
                 Err(error) => return Err(output::write_failure(&error)),
             },
@@ -76,11 +81,12 @@ fn print_refresh(content: &Content) -> io::Result<()> {
     stdout.flush()
 }
 
-/// Escapes control characters, so that a name that a client chose cannot alter the terminal.
+/// Escapes control characters, line separators and bidirectional overrides, so that a name that a
+/// client chose cannot alter the terminal.
 pub(super) fn escape_controls(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for character in text.chars() {
-        match character.is_control() {
+        match is_unsafe_in_log(character) {
             true => escaped.extend(character.escape_default()),
             false => escaped.push(character),
         }
@@ -95,5 +101,25 @@ mod tests {
     #[test]
     fn control_characters_are_escaped() {
         assert_eq!(escape_controls("é\x1b[2J\n"), r"é\u{1b}[2J\n");
+    }
+
+    #[test]
+    fn line_separators_and_bidirectional_overrides_are_escaped() {
+        assert_eq!(escape_controls("a\u{202e}b\u{2028}"), r"a\u{202e}b\u{2028}");
+    }
+
+    #[test]
+    fn incomplete_report_has_the_exit_code_of_its_error() {
+        let error = ClientError::Disconnected {
+            address: "broker:9092".to_owned(),
+            reason: "closed".to_owned(),
+        };
+        let report = Report {
+            content: Content::Text(String::new()),
+            warnings: Vec::new(),
+            omissions: vec![error.clone()],
+        };
+        let code = report.report_omissions().unwrap_err().report();
+        assert_eq!(code, Failure::from(error).report());
     }
 }

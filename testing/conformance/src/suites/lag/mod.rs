@@ -29,8 +29,6 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 const STABLE_PERIOD: Duration = Duration::from_secs(20);
 const SURVIVING_BROKER: i32 = 0;
 const STOPPED_BROKER: i32 = 1;
-/// Exit code of the command line for partial success.
-const PARTIAL_EXIT_CODE: i32 = 4;
 
 /// The clients of one group, whose topic has the same name.
 struct Workload {
@@ -165,17 +163,20 @@ impl Fixture<'_> {
             self.await_diagnosis(workload, expected, Duration::ZERO)?;
         }
         let described = self.query_json(&["group", "describe", &without_leader])?;
-        if !described["lag"].is_null() || described["lag_is_partial"] != true {
+        if !described["offsets"][0]["lag"].is_null() || described["lag_is_partial"] != true {
             return Err(format!(
                 "the lag of offline partitions is not unknown: {described}"
             ));
         }
-        let listed = self.run_cli(&["group", "list"])?;
-        match listed.code == Some(PARTIAL_EXIT_CODE) && listed.text().contains(&without_leader) {
+        let listed = self.run_cli(&["group", "list"])?.require_success()?;
+        let has_warning = listed
+            .combined_text()
+            .contains("warning: some groups may be missing");
+        match has_warning && listed.text().contains(&without_leader) {
             true => Ok(()),
             false => Err(format!(
                 "the list is not partial: {}",
-                listed.failure_message()
+                listed.combined_text()
             )),
         }
     }

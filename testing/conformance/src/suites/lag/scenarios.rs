@@ -50,7 +50,7 @@ pub(super) const HEALTHY: Scenario = Scenario {
     needs_highwater: false,
 };
 
-pub(super) const SCENARIOS: [Scenario; 12] = [
+pub(super) const SCENARIOS: [Scenario; 13] = [
     HEALTHY,
     Scenario {
         name: "catching-up",
@@ -111,6 +111,13 @@ pub(super) const SCENARIOS: [Scenario; 12] = [
     Scenario {
         name: "rebalances",
         members: &["a=5", "culprit=restart"],
+        expected: Expectation::behind("repeated_rebalances", "Member culprit at"),
+        needs_highwater: true,
+        ..HEALTHY
+    },
+    Scenario {
+        name: "crash-loop",
+        members: &["a=5", "culprit=crash"],
         expected: Expectation::behind("repeated_rebalances", "Member culprit at"),
         needs_highwater: true,
         ..HEALTHY

@@ -11,8 +11,8 @@ use super::*;
 use crate::fixture::single_record_batch;
 use crate::test_client::start_request;
 use crate::transactions::{
-    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, wait_for_coordinator,
-    write_transactional,
+    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, produce_request,
+    wait_for_coordinator, write_transactional,
 };
 
 const FREQUENT_RETENTION: &str =
@@ -94,9 +94,43 @@ fn transaction_markers_are_not_unread_records() {
     );
     assert_eq!(at_marker.first_unread, FirstUnread::None);
     assert_eq!(at_marker.retention, None);
+    assert_near(age_seconds(&mut fixture, 0), 20.0, 1.0);
 
     write_records(&mut fixture, 1);
     assert_near(age_seconds(&mut fixture, 1), 0.0, 1.0);
+}
+
+#[test]
+fn aborted_records_are_not_unread_records() {
+    let fixture = start_cluster(Layout::Combined(1), SINGLE_STATE_PARTITION, &[]);
+    let mut fixture = wait_for_coordinator(fixture);
+    let producer = begin_transaction(&mut fixture, 60_000);
+    let (producer_id, producer_epoch) = (producer.producer_id, producer.producer_epoch);
+    for sequence in 0..10 {
+        let request = produce_request((producer_id, producer_epoch), sequence, now_ms(&fixture));
+        let response = fixture.send(9, &request);
+        assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+        if sequence == 5 {
+            write_records(&mut fixture, 1);
+        }
+    }
+    let find_unread =
+        |fixture: &mut Fixture| [0, 7].map(|offset| status_at(fixture, offset).first_unread_offset);
+    assert_eq!(
+        find_unread(&mut fixture),
+        [Some(Offset(0)), Some(Offset(7))]
+    );
+
+    let request = EndTxnRequest {
+        transactional_id: TRANSACTIONAL_ID.into(),
+        producer_id,
+        producer_epoch,
+        committed: false,
+    };
+    assert_eq!(fixture.send(3, &request).error_code, 0);
+    fixture.run_for_ms(1000);
+    assert_eq!(find_unread(&mut fixture), [Some(Offset(6)), None]);
+    assert_eq!(status_at(&mut fixture, 7).first_unread, FirstUnread::None);
 }
 
 #[test]

@@ -114,13 +114,24 @@ fn describe_list<T>(
     resource: DescribeConfigsResource,
     decode: fn(&str) -> Option<T>,
 ) -> Vec<T> {
+    describe_list_with_header(fixture, member, resource, "", decode)
+}
+
+/// Like [`describe_list`], but expects `header` as the first entry.
+fn describe_list_with_header<T>(
+    fixture: &mut Fixture,
+    member: usize,
+    resource: DescribeConfigsResource,
+    header: &str,
+    decode: fn(&str) -> Option<T>,
+) -> Vec<T> {
     let result = describe(fixture, member, vec![resource]).remove(0);
     assert_eq!(result.error_code, 0, "{result:?}");
     let mut values = result
         .configs
         .iter()
         .map(|it| it.value.as_deref().expect("a value"));
-    assert_eq!(values.next(), Some(""));
+    assert_eq!(values.next(), Some(header));
     values
         .map(|value| decode(value).expect("a valid item"))
         .collect()

@@ -1,9 +1,12 @@
 //! Who may query consumer lag.
 
-use lag_core::{PROGRESS_KEY, PartitionProgress, THROTTLED_KEY, ThrottleQuota, ThrottledClient};
+use lag_core::{
+    PARTIAL_LIST, PROGRESS_KEY, PartitionProgress, THROTTLED_KEY, ThrottleQuota, ThrottledClient,
+};
 use protocol::ErrorCode;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 
+use super::rebalances::{heartbeat, query_rebalances};
 use super::*;
 use crate::fixture::BROKER_RESOURCE;
 use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER};
@@ -15,6 +18,7 @@ const ACL_GROUP: i8 = 3;
 const CLUSTER: (i8, &str) = (4, "kafka-cluster");
 const DESCRIBE: i8 = 8;
 const CLUSTER_ACTION: i8 = 9;
+const DESCRIBE_CONFIGS: i8 = 10;
 
 /// Returns an ACL that allows an operation. Everything else on its resource is then denied.
 fn allow(operation: i8, (resource_type, name): (i8, &str), host: &str) -> AclCreation {
@@ -42,7 +46,7 @@ fn start_secured(layout: Layout) -> Fixture {
 }
 
 #[test]
-fn describe_permission_reveals_lag_but_no_settings() {
+fn describe_permission_allows_lag_queries_but_no_other_keys() {
     let mut fixture = start_secured(Layout::Combined(1));
     let coordinator = find_coordinator(&mut fixture);
     fixture.create_topic("secret", 1, &[]);
@@ -60,7 +64,13 @@ fn describe_permission_reveals_lag_but_no_settings() {
 
     assert!(query_status(&mut fixture, 0, 0).is_some());
     let group = resource(GROUP_RESOURCE, GROUP, &[PROGRESS_KEY]);
-    let progress = describe_list(&mut fixture, 0, group, PartitionProgress::decode);
+    let progress = describe_list_with_header(
+        &mut fixture,
+        0,
+        group,
+        PARTIAL_LIST,
+        PartitionProgress::decode,
+    );
     assert_eq!(
         Vec::from_iter(progress.iter().map(|it| it.topic.as_str())),
         [TOPIC]
@@ -116,7 +126,7 @@ fn user_without_cluster_permission_sees_own_throttled_consumers() {
     restrict_access(&mut fixture, Vec::new());
     let query_throttled = |fixture: &mut Fixture| {
         let broker = resource(BROKER_RESOURCE, "1", &[THROTTLED_KEY]);
-        describe_list(fixture, 0, broker, ThrottledClient::decode)
+        describe_list_with_header(fixture, 0, broker, PARTIAL_LIST, ThrottledClient::decode)
     };
     assert_eq!(query_throttled(&mut fixture), []);
     let response = fixture.send(12, &single_batch_fetch(TOPIC, 0, 0));
@@ -125,9 +135,44 @@ fn user_without_cluster_permission_sees_own_throttled_consumers() {
         (&*throttled.user, &*throttled.client_id),
         ("ANONYMOUS", "asker")
     );
+    assert_eq!(throttled.topic, TOPIC);
     assert_eq!(throttled.quota, ThrottleQuota::FetchBytes);
     let throttle_ms = u64::try_from(response.throttle_time_ms).unwrap();
     assert_eq!(throttled.throttle_time.as_millis(), throttle_ms.into());
     fixture.run_for_ms(throttle_ms + 60_000);
     assert_eq!(query_throttled(&mut fixture), []);
+}
+
+#[test]
+fn throttled_consumers_of_denied_topics_are_hidden() {
+    let mut fixture = start_secured(Layout::Combined(1));
+    write_records(&mut fixture, 50);
+    set_default_quota(&mut fixture, "consumer_byte_rate", 1000.0);
+    fixture.send(12, &single_batch_fetch(TOPIC, 0, 0));
+    let broker = resource(BROKER_RESOURCE, "1", &[THROTTLED_KEY]);
+    let throttled = describe_list(&mut fixture, 0, broker.clone(), ThrottledClient::decode);
+    assert_eq!(throttled.len(), 1);
+
+    let acls = vec![
+        allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere"),
+        allow(DESCRIBE_CONFIGS, CLUSTER, "*"),
+    ];
+    restrict_access(&mut fixture, acls);
+    assert_eq!(
+        describe_list(&mut fixture, 0, broker, ThrottledClient::decode),
+        []
+    );
+}
+
+#[test]
+fn history_omits_members_of_consumer_group_with_denied_topic() {
+    let mut fixture = start_secured(Layout::Combined(1));
+    find_coordinator(&mut fixture);
+    heartbeat(&mut fixture, "a", 0, TOPIC);
+    assert!(query_rebalances(&mut fixture)[0].member.is_some());
+    restrict_access(
+        &mut fixture,
+        vec![allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere")],
+    );
+    assert_eq!(query_rebalances(&mut fixture)[0].member, None);
 }

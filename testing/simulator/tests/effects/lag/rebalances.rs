@@ -8,13 +8,12 @@ use lag_core::RebalanceCause::{
 use lag_core::{REBALANCES_KEY, Rebalance, RebalanceCause};
 use protocol::messages::consumer_group_heartbeat::ConsumerGroupHeartbeatRequest;
 use protocol::messages::delete_groups::DeleteGroupsRequest;
-use protocol::messages::join_group::{
-    JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse,
-};
+use protocol::messages::join_group::{JoinGroupRequest, JoinGroupRequestProtocol};
 use protocol::messages::leave_group::LeaveGroupRequest;
 use protocol::messages::sync_group::SyncGroupRequest;
 
 use super::*;
+use crate::test_client::start_request;
 
 const CLASSIC_SESSION_TIMEOUT_MS: i32 = 30_000;
 
@@ -24,7 +23,7 @@ fn start_coordinator() -> Fixture {
     fixture
 }
 
-fn query_rebalances(fixture: &mut Fixture) -> Vec<Rebalance> {
+pub(super) fn query_rebalances(fixture: &mut Fixture) -> Vec<Rebalance> {
     let group = resource(GROUP_RESOURCE, GROUP, &[REBALANCES_KEY]);
     describe_list(fixture, 0, group, Rebalance::decode)
 }
@@ -44,15 +43,15 @@ fn assert_history(fixture: &mut Fixture, expected: &[(RebalanceCause, &str)]) {
     }
 }
 
-/// Joins with the classic protocol. An empty `member` creates a new member.
-fn join(fixture: &mut Fixture, member: &str, topic: &str) -> JoinGroupResponse {
+/// Returns a request of the classic protocol. An empty `member` creates a new member.
+fn join_request(member: &str, topic: &str) -> JoinGroupRequest {
     let mut subscription = Vec::new();
     subscription.put_i16(0);
     subscription.put_i32(1);
     subscription.put_i16(topic.len().try_into().expect("a short name"));
     subscription.put_slice(topic.as_bytes());
     subscription.put_i32(-1);
-    let request = JoinGroupRequest {
+    JoinGroupRequest {
         group_id: GROUP.into(),
         member_id: member.into(),
         session_timeout_ms: CLASSIC_SESSION_TIMEOUT_MS,
@@ -63,15 +62,13 @@ fn join(fixture: &mut Fixture, member: &str, topic: &str) -> JoinGroupResponse {
             metadata: subscription.into(),
         }],
         ..JoinGroupRequest::default()
-    };
-    let response = fixture.send(3, &request);
-    assert_eq!(response.error_code, 0);
-    response
+    }
 }
 
 /// Joins as the only classic member and completes the rebalance. Returns the member ID.
 fn join_and_sync(fixture: &mut Fixture, member: &str, topic: &str) -> String {
-    let joined = join(fixture, member, topic);
+    let joined = fixture.send(3, &join_request(member, topic));
+    assert_eq!(joined.error_code, 0);
     let request = SyncGroupRequest {
         group_id: GROUP.into(),
         generation_id: joined.generation_id,
@@ -83,7 +80,7 @@ fn join_and_sync(fixture: &mut Fixture, member: &str, topic: &str) -> String {
 }
 
 /// Sends a ConsumerGroupHeartbeat request. Returns the new member epoch.
-fn heartbeat(fixture: &mut Fixture, member: &str, epoch: i32, topic: &str) -> i32 {
+pub(super) fn heartbeat(fixture: &mut Fixture, member: &str, epoch: i32, topic: &str) -> i32 {
     let request = ConsumerGroupHeartbeatRequest {
         group_id: GROUP.into(),
         member_id: member.into(),
@@ -132,6 +129,25 @@ fn classic_history_names_each_cause_and_member() {
     };
     assert_eq!(fixture.send(2, &delete).results[0].error_code, 0);
     assert_history(&mut fixture, &[]);
+}
+
+#[test]
+fn classic_history_has_member_that_joins_during_rebalance() {
+    let mut fixture = start_coordinator();
+    let request = join_request("", TOPIC);
+    let pending = [(); 2].map(|()| start_request(&mut fixture.cluster, (0, 9092), 3, &request));
+    for request in pending {
+        assert_eq!(
+            request
+                .wait::<JoinGroupRequest>(&mut fixture.cluster)
+                .error_code,
+            0
+        );
+    }
+    let causes = query_rebalances(&mut fixture)
+        .into_iter()
+        .map(|it| it.cause);
+    assert_eq!(Vec::from_iter(causes), [MemberJoined; 2]);
 }
 
 #[test]

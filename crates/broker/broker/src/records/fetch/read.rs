@@ -177,7 +177,7 @@ impl FetchHandler {
 
 /// Looks up a topic and authorizes the read. A follower needs ClusterAction, which grants access to
 /// all topics.
-fn find_topic<'a>(
+pub(super) fn find_topic<'a>(
     shared: &'a Shared,
     image: &'a Image,
     fetch: &'a ParkedFetch,

@@ -1,5 +1,6 @@
 //! Applies consumer fetch quotas and replication throttling.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use codec::Records;
@@ -8,11 +9,11 @@ use protocol::messages::fetch::FetchResponse;
 use replicas::Replicas;
 use replicas::fetcher::throttles::is_in_sync;
 use replicas::waiting::{FetchSession, ParkedFetch, QuotaIdentity, SessionKey};
-use types::Instant;
+use types::{Instant, TopicName};
 
 use super::FetchHandler;
 use super::partition_read::PartitionRead;
-use super::read::SessionRead;
+use super::read::{SessionRead, find_topic};
 use crate::api::quotas::{self, ClientQuotas};
 use crate::api::request::Request;
 
@@ -27,7 +28,11 @@ pub(super) fn quota_client_and_limit(
         return (None, bytes_max);
     }
     let quota = quotas.fetch_bytes_max(request.client());
-    let consumer = (Arc::clone(request.principal()), request.client_id.clone());
+    let (principal, host) = (
+        Arc::clone(request.principal()),
+        Arc::clone(&request.from.host),
+    );
+    let consumer = (principal, request.client_id.clone(), host);
     (Some(consumer), quota.unwrap_or(u64::MAX).min(bytes_max))
 }
 
@@ -40,9 +45,12 @@ impl FetchHandler {
         fetch: &ParkedFetch,
         read: &SessionRead,
     ) -> Option<FetchResponse> {
-        let (principal, client_id) = fetch.consumer.as_ref()?;
+        let (principal, client_id, host) = fetch.consumer.as_ref()?;
         let client = quotas::client_name(principal, client_id.as_ref());
-        let time = self.quotas.record_fetch(client, read.bytes);
+        let list_topics = || self.list_topics_with_records(fetch, read);
+        let time = self
+            .quotas
+            .record_fetch(client, host, read.bytes, list_topics);
         if time.is_zero() {
             return None;
         }
@@ -58,6 +66,20 @@ impl FetchHandler {
             session_id: if fetch.is_full_fetch { 0 } else { session.id },
             ..FetchResponse::default()
         })
+    }
+
+    fn list_topics_with_records(
+        &self,
+        fetch: &ParkedFetch,
+        read: &SessionRead,
+    ) -> BTreeSet<TopicName> {
+        let image = self.shared.image.load();
+        let partitions = read.partitions.iter().filter(|it| it.has_records());
+        let references: BTreeSet<_> = partitions.map(|it| &it.key.topic).collect();
+        let topics = references
+            .into_iter()
+            .filter_map(|topic| find_topic(&self.shared, &image, fetch, topic).ok());
+        topics.map(|topic| topic.name.clone()).collect()
     }
 }
 
