@@ -326,12 +326,11 @@ impl Fetcher {
                 cluster.visible_offsets(topic, &[partition], self.reset_to, self.isolation)?;
             if let Some(&to) = offsets.get(&partition) {
                 let from = std::mem::replace(&mut position.next, to);
-                let partition = PartitionName {
-                    topic: topic.to_string(),
-                    index: partition,
-                };
                 self.resets.push(PositionReset {
-                    partition,
+                    partition: PartitionName {
+                        topic: topic.to_string(),
+                        index: partition,
+                    },
                     from,
                     to,
                 });
