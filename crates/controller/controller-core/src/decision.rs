@@ -27,7 +27,8 @@ impl<T> Decision<T> {
         }
     }
 
-    /// Creates a decision of which any prefix may be committed on its own.
+    /// Creates a decision whose records need not be committed together: the store may commit any
+    /// prefix of them.
     pub fn splittable(records: Vec<Record>, outcome: T) -> Self {
         Self {
             records,

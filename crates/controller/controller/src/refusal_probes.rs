@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn broker_is_proven_dead_in_next_round_after_probe_times_out() {
+    fn broker_is_proven_dead_only_when_every_probe_in_a_round_is_refused() {
         let mut fixture = Fixture::begin();
         for _ in 0..5 {
             assert!(!fixture.complete_probe(Err(CallError::Refused)).1);

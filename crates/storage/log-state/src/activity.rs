@@ -5,7 +5,8 @@
 
 use types::Timestamp;
 
-/// Minimum time to keep a producer loaded from a snapshot, so that it can retry after a restart.
+/// Grace period before a producer that was loaded from a snapshot can expire. It lets the producer
+/// retry after a broker restart.
 const SNAPSHOT_LOAD_GRACE_MS: i64 = 60 * 60 * 1000;
 
 /// The activity of one producer. It is kept in memory only.

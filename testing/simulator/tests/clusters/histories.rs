@@ -300,8 +300,8 @@ fn refetched_batches_keep_new_leader_epoch_after_crash() {
     assert_seed_passes(7, 411_911);
 }
 
-/// Regression test: a segment had three corrupt ranges. The first was overwritten after the last
-/// had already been detected.
+/// Regression test: a segment had three corrupt ranges. The first became corrupt after the
+/// corruption in the last had been detected.
 #[test]
 fn multiple_corrupt_ranges_in_one_segment_are_repaired() {
     assert_seed_passes(7, 1_795_847_828_001_953);

@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use codec::Text;
 use environment::Reply;
 use group_core::{Assignment, DescribedConsumer, DescribedConsumerGroup, GroupError};
-use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
     Assignment as WireAssignment, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
@@ -18,7 +17,7 @@ use types::TopicId;
 use super::GroupCoordinator;
 use super::consumer_group_heartbeat::check_protocol_enabled;
 use super::convert::{error_message, instance_text, partition_numbers, topic_texts};
-use crate::api::access::{Access, Operation, Resource};
+use crate::api::access::{Access, Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
 
@@ -60,7 +59,7 @@ pub(crate) fn consumer_group_describe(
             groups_with_members.insert(group_id);
         }
         let mut described = match found.and_then(|group| authorize_topics(access, group)) {
-            Ok(group) => group_response(&image, &group),
+            Ok(group) => group_response(Topics::new(&image), &group),
             Err(Rejection(error, error_message)) => DescribedGroup {
                 error_code: error.code(),
                 error_message,
@@ -133,19 +132,19 @@ pub(crate) fn has_denied_topic(access: Access<'_>, group: &DescribedConsumerGrou
     topics.into_iter().filter(is_denied).count() > 0
 }
 
-fn group_response(image: &Image, group: &DescribedConsumerGroup) -> DescribedGroup {
+fn group_response(topics: Topics<'_>, group: &DescribedConsumerGroup) -> DescribedGroup {
     let members = group.members.iter();
     DescribedGroup {
         group_state: Text::from(group.state.name()),
         group_epoch: group.group_epoch.0,
         assignment_epoch: group.assignment_epoch.0,
         assignor_name: Text::from(group.assignor.name()),
-        members: members.map(|it| member_response(image, it)).collect(),
+        members: members.map(|it| member_response(topics, it)).collect(),
         ..DescribedGroup::default()
     }
 }
 
-fn member_response(image: &Image, member: &DescribedConsumer) -> Member {
+fn member_response(topics: Topics<'_>, member: &DescribedConsumer) -> Member {
     let metadata = &member.metadata;
     Member {
         member_id: Text::from(member.member.as_str()),
@@ -156,8 +155,8 @@ fn member_response(image: &Image, member: &DescribedConsumer) -> Member {
         client_host: Text::from(&*metadata.client_host),
         subscribed_topic_names: topic_texts(&metadata.topics),
         subscribed_topic_regex: Some(Text::from(metadata.regex.as_deref().unwrap_or_default())),
-        assignment: assignment_response(image, &member.assignment),
-        target_assignment: assignment_response(image, &member.target_assignment),
+        assignment: assignment_response(topics, &member.assignment),
+        target_assignment: assignment_response(topics, &member.target_assignment),
         member_type: match metadata.classic {
             Some(_) => CLASSIC_MEMBER_TYPE,
             None => CONSUMER_MEMBER_TYPE,
@@ -166,15 +165,16 @@ fn member_response(image: &Image, member: &DescribedConsumer) -> Member {
 }
 
 /// Converts an assignment whose topics have been authorized. Deleted topics are omitted.
-fn assignment_response(image: &Image, assignment: &Assignment) -> WireAssignment {
-    let topics = assignment.topics().filter_map(|(topic_id, partitions)| {
+fn assignment_response(topics: Topics<'_>, assignment: &Assignment) -> WireAssignment {
+    let assigned = assignment.topics().filter_map(|(topic_id, partitions)| {
+        let topic = topics.by_id(topic_id, Operation::Describe).ok()?;
         Some(TopicPartitions {
             topic_id,
-            topic_name: Text::from(image.topics().by_id(topic_id)?.name.as_str()),
+            topic_name: Text::from(topic.name.as_str()),
             partitions: partition_numbers(partitions),
         })
     });
     WireAssignment {
-        topic_partitions: topics.collect(),
+        topic_partitions: assigned.collect(),
     }
 }

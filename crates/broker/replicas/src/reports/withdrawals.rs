@@ -27,8 +27,8 @@ use crate::runtime::sync::Mutex;
 #[derive(Debug, Default)]
 pub(crate) struct DiskFlags {
     pub(crate) appends: AppendCounter,
-    lacked_space: AtomicBool,
-    lacked_descriptor: AtomicBool,
+    disk_full: AtomicBool,
+    descriptor_shortage: AtomicBool,
     defers_truncation: AtomicBool,
 }
 
@@ -36,21 +36,21 @@ impl DiskFlags {
     /// Records that an append has failed.
     pub(crate) fn note_append_error(&self, error: &LogError) {
         let flag = match error {
-            LogError::DiskFull { .. } => &self.lacked_space,
-            LogError::TooManyOpenFiles { .. } => &self.lacked_descriptor,
+            LogError::DiskFull { .. } => &self.disk_full,
+            LogError::TooManyOpenFiles { .. } => &self.descriptor_shortage,
             _ => return,
         };
         flag.store(true, Ordering::Relaxed);
     }
 
     /// Returns whether an append has failed for lack of file descriptors since the previous call.
-    pub(crate) fn take_lacked_descriptor(&self) -> bool {
-        self.lacked_descriptor.swap(false, Ordering::Relaxed)
+    pub(crate) fn take_descriptor_shortage_flag(&self) -> bool {
+        self.descriptor_shortage.swap(false, Ordering::Relaxed)
     }
 
     /// Returns whether an append has failed for lack of disk space since the previous call.
-    pub(crate) fn take_lacked_space(&self) -> bool {
-        self.lacked_space.swap(false, Ordering::Relaxed)
+    pub(crate) fn take_disk_full_flag(&self) -> bool {
+        self.disk_full.swap(false, Ordering::Relaxed)
     }
 
     /// Returns whether a truncation should wait, because its flush would block a request thread.

@@ -75,7 +75,7 @@ pub struct ParkedFetch {
     /// The client's identity. It must stay authorized while the fetch waits.
     pub requester: Requester,
     /// `None` for a follower, or if no quotas are configured.
-    pub consumer: Option<QuotaIdentity>,
+    pub quota_identity: Option<QuotaIdentity>,
     /// The follower's ID and broker epoch, or `None` for a consumer.
     pub replica: Option<(BrokerId, BrokerEpoch)>,
     /// Whether a broker fetches records to repair its log.

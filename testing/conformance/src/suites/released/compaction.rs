@@ -70,7 +70,8 @@ fn updates(round: usize) -> impl Iterator<Item = (String, String)> {
     })
 }
 
-/// Returns the record that rolls the segment of a round. The active segment is never compacted.
+/// Returns the last record of a round. It forces a segment roll, so that the round's updates can be
+/// compacted.
 fn last_record(round: usize) -> (String, String) {
     (format!("end {round}"), "end".to_owned())
 }

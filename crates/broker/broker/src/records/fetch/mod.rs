@@ -166,7 +166,8 @@ impl FetchHandler {
             Some(_) => u64::MAX,
             None => u64::from(self.shared.config.network.fetch_bytes_max),
         };
-        let (consumer, limit) = throttle::quota_client_and_limit(&self.quotas, request, limit);
+        let (quota_identity, limit) =
+            throttle::quota_client_and_limit(&self.quotas, request, limit);
         let max_bytes = u64::try_from(body.max_bytes).unwrap_or(0).min(limit);
         let is_repair = wire::is_repair(&self.shared, request, body);
         ParkedFetch {
@@ -176,7 +177,7 @@ impl FetchHandler {
                 true => Requester::Trusted,
                 false => request.requester.clone(),
             },
-            consumer,
+            quota_identity,
             replica,
             is_repair,
             isolation: match (replica, body.isolation_level) {

@@ -447,7 +447,7 @@ mod tests {
             },
             listener: "PLAINTEXT".into(),
             requester: authorizer_core::Requester::Trusted,
-            consumer: None,
+            quota_identity: None,
             replica: None,
             is_repair: false,
             isolation: Isolation::ReadUncommitted,

@@ -45,7 +45,7 @@ impl FetchHandler {
         fetch: &ParkedFetch,
         read: &SessionRead,
     ) -> Option<FetchResponse> {
-        let (principal, client_id, host) = fetch.consumer.as_ref()?;
+        let (principal, client_id, host) = fetch.quota_identity.as_ref()?;
         let client = quotas::client_name(principal, client_id.as_ref());
         let list_topics = || self.list_topics_with_records(fetch, read);
         let time = self
