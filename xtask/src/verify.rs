@@ -41,7 +41,7 @@ const CLIPPY_ARGS: [&str; 8] = [
     "warnings",
 ];
 
-/// Number of simulated histories, which takes about two minutes on two cores.
+/// Number of simulated histories, which takes about five minutes on two cores.
 const HISTORY_COUNT: &str = "150";
 const SIMULATION_SECONDS_MAX: &str = "1800";
 

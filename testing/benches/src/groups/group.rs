@@ -51,7 +51,10 @@ impl ConnectedMembers {
                 code => Err(format!("ConsumerGroupDescribe returned error code {code}")),
             },
         )?;
-        let members = open_connections(&config.find_coordinator(0)?, member_count)?
+        let coordinator = until(STEP_TIMEOUT, "the coordinator is known", || {
+            config.find_coordinator(0).map(Some)
+        })?;
+        let members = open_connections(&coordinator, member_count)?
             .into_iter()
             .enumerate()
             .map(|(number, connection)| Member::new(Arc::clone(&config), number, connection))
