@@ -180,6 +180,27 @@ fn min_isr_is_capped_at_replica_count() {
 }
 
 #[test]
+fn replicas_being_added_do_not_raise_min_isr() {
+    let mut fixture = Fixture::leader(&[1], 0, 2);
+    let assignment = Assignment {
+        replicas: broker_ids(&[2, 1]),
+        adding_replicas: broker_ids(&[2]),
+        in_sync: broker_ids(&[1]),
+        leader: Some(BrokerId(1)),
+        leader_epoch: LeaderEpoch(5),
+        partition_epoch: PartitionEpoch(21),
+        ..Assignment::default()
+    };
+    let _ = (fixture.replica).apply_assignment(fixture.now, &assignment, &|_| None);
+    assert_eq!(
+        fixture.replica.decide_append(Acks::AllInSync),
+        Ok(AckCondition::Committed)
+    );
+    let _ = fixture.append(10);
+    assert_eq!(fixture.high_watermark(), 10);
+}
+
+#[test]
 fn follower_joins_isr_only_after_reaching_epoch_start() {
     let mut fixture = Fixture::leader(&[1], 10, 1);
     let _ = fixture.append(20);

@@ -495,7 +495,7 @@ fn clear_eligible_leaders(
             ..cluster.topic_policy(topic)
         };
         for (&index, partition) in topic.partitions.iter() {
-            let effective = min_in_sync_replicas.min(partition.replicas.len());
+            let effective = partition.effective_min_in_sync(min_in_sync_replicas);
             if !partition.eligible_leaders.is_empty() && partition.in_sync.len() >= effective {
                 let change = PartitionChange::new(cluster, policy, topic.id, index, partition);
                 records.extend(change.build().map(Record::from));

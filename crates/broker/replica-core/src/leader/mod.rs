@@ -25,6 +25,8 @@ pub struct Leader {
     first_epoch: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
+    /// Number of replicas, not counting those that a reassignment is adding.
+    replication_factor: usize,
     withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: IsrState,
@@ -47,6 +49,7 @@ impl Leader {
             first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
             replicas: Vec::new(),
+            replication_factor: 0,
             withdrawn: Vec::new(),
             followers: BTreeMap::new(),
             in_sync: IsrState::Committed(CommittedIsr::default()),
@@ -85,6 +88,8 @@ impl Leader {
 
     fn load_assignment(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
+        let is_original = |id: &&BrokerId| !assignment.adding_replicas.contains(id);
+        self.replication_factor = assignment.replicas.iter().filter(is_original).count();
         self.withdrawn.clone_from(&assignment.withdrawn);
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
@@ -142,9 +147,13 @@ impl Leader {
         starts.fold(local_start, Offset::min)
     }
 
-    /// Returns `min.insync.replicas`, capped at the number of replicas.
+    /// Returns `min.insync.replicas`, capped at the replication factor. A replica that is being
+    /// added does not raise it, so a reassignment does not block writes.
+    ///
+    /// The controller must use the same minimum, because it assumes that nothing is committed below
+    /// it when it keeps a replica in the ELR.
     #[must_use]
     pub fn effective_min_in_sync(&self, min_in_sync: usize) -> usize {
-        min_in_sync.min(self.replicas.len()).max(1)
+        min_in_sync.min(self.replication_factor).max(1)
     }
 }

@@ -217,7 +217,7 @@ impl Replicas {
         writes: WriteImpact,
     ) -> bool {
         let broker_id = self.shared.id;
-        let min_in_sync = min_in_sync.min(registration.replicas.len()).max(1);
+        let min_in_sync = registration.effective_min_in_sync(min_in_sync);
         let others = registration.replicas.iter().filter(|id| **id != broker_id);
         let active = others.filter(|id| image.is_active(**id)).count();
         let needs_only_successor = registration.leader == broker_id

@@ -1,7 +1,6 @@
 //! Builds the planner's input from an immutable snapshot, so that planning can run on any thread.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 use std::time::Duration;
 
 use balancer_core::{Broker, FailedReplica, Goals, Mover, Options, Partition, Plan, Topic};
@@ -11,14 +10,12 @@ use types::{BrokerId, DirectoryId, Instant, PartitionIndex};
 
 use super::history::BalancerHistory;
 use super::sizes::Sizes;
-use crate::policy::{Cluster, ClusterSettings};
 use crate::topics::place::is_fully_cordoned;
 
 /// Everything that a plan depends on.
 #[derive(Clone, Debug)]
 pub struct BalancerSnapshot {
     pub image: Image,
-    pub settings: Arc<ClusterSettings>,
     pub config: BalancerConfig,
     pub history: BalancerHistory,
     pub sizes: Sizes,
@@ -79,8 +76,7 @@ impl BalancerSnapshot {
         };
         let topics = self.image.topics().iter().map(|topic| Topic {
             name: topic.name.clone(),
-            excluded: self.config.exclude_topics.contains(topic.name.as_str())
-                || self.move_blocks_writes(topic),
+            excluded: self.config.exclude_topics.contains(topic.name.as_str()),
             partitions: (topic.partitions.iter())
                 .map(|(&index, partition)| self.partition(topic, index, partition))
                 .collect(),
@@ -92,17 +88,6 @@ impl BalancerSnapshot {
             topics,
         };
         balancer_core::plan(&cluster, &options)
-    }
-
-    /// Returns whether a partition has fewer replicas than `min.insync.replicas`. A new replica
-    /// then raises the effective minimum, which blocks writes until it has caught up.
-    fn move_blocks_writes(&self, topic: &metadata::Topic) -> bool {
-        let (image, settings) = (&self.image, &*self.settings);
-        let policy = Cluster { image, settings }.topic_policy(topic);
-        topic.partitions.iter().any(|(_, partition)| {
-            let kept = partition.replicas.len() - partition.removing_replicas.len();
-            kept < policy.min_in_sync_replicas
-        })
     }
 
     fn is_balance_requested(&self) -> bool {

@@ -149,9 +149,12 @@ impl<'a> PartitionChange<'a> {
         }
     }
 
-    /// Returns the minimum ISR size for committing records, capped at the number of replicas.
+    /// Returns [`PartitionRegistration::effective_min_in_sync`] for the changed partition.
     fn effective_min_in_sync(&self) -> usize {
-        self.policy.min_in_sync_replicas.min(self.replicas.len())
+        let is_original = |replica: &&BrokerId| !self.adding_replicas.contains(replica);
+        let replication_factor = self.replicas.iter().filter(is_original).count();
+        let min_in_sync = self.policy.min_in_sync_replicas;
+        min_in_sync.min(replication_factor).max(1)
     }
 
     /// Updates the ELR (KIP-966). Nothing is committed while the ISR is below its minimum size. A

@@ -119,7 +119,7 @@ pub fn decide_unreachable_leaders(
                 continue;
             }
             let policy = cluster.topic_policy(topic);
-            let min_isr = policy.min_in_sync_replicas.min(partition.replicas.len());
+            let min_isr = partition.effective_min_in_sync(policy.min_in_sync_replicas);
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
             let remedy = match is_affected {
                 true => choose_repair_action(cluster, connectivity, partition, min_isr),
@@ -172,10 +172,8 @@ pub fn needs_silent_brokers(
                     && cluster.may_host_leader(id, partition.directory(id), None)
             };
             let usable = replicas.filter(is_usable).count();
-            let min_isr = cluster
-                .topic_policy(topic)
-                .min_in_sync_replicas
-                .min(partition.replicas.len());
+            let policy = cluster.topic_policy(topic);
+            let min_isr = partition.effective_min_in_sync(policy.min_in_sync_replicas);
             usable < min_isr && usable + missing >= min_isr
         })
     })

@@ -87,7 +87,7 @@ fn reassign(
     match &target.replicas {
         None => cancel_reassignment(cluster, topic, index, partition),
         Some(replicas) => {
-            let (from, to) = (factor_without_reassignment(partition), replicas.len());
+            let (from, to) = (partition.replication_factor(), replicas.len());
             if !factor_may_change && from != to {
                 return Err(ReassignError::ReplicationFactorChanges { from, to });
             }
@@ -98,15 +98,6 @@ fn reassign(
             ))
         }
     }
-}
-
-/// Returns the replication factor, not counting replicas that are being added.
-fn factor_without_reassignment(partition: &PartitionRegistration) -> usize {
-    partition
-        .replicas
-        .iter()
-        .filter(|replica| !partition.adding_replicas.contains(replica))
-        .count()
 }
 
 /// Starts or changes a reassignment. The caller has validated `target`.

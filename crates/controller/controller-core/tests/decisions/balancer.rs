@@ -2,12 +2,12 @@
 
 use balancer_core::{Action, Reason, Step};
 use controller_core::{
-    AlterOptions, BalancerHistory, BalancerSnapshot, ConfigAlteration, Connectivity, PlannedSteps,
-    decide_alter_configs, decide_balancer_steps, decide_unregister_broker,
+    AlterOptions, ConfigAlteration, Connectivity, PlannedSteps, decide_alter_configs,
+    decide_balancer_steps, decide_unregister_broker,
 };
 use metadata::ConfigResource;
-use settings::{BalancerConfig, BalancerMode};
-use types::{Instant, PartitionIndex, TopicName, TopicPartition};
+use settings::BalancerConfig;
+use types::{PartitionIndex, TopicName, TopicPartition};
 
 use crate::cluster::{Simulation, id, ids};
 
@@ -91,25 +91,4 @@ fn step_may_keep_a_replica_on_an_unregistered_broker() {
     }
     let planned = plan_move(&simulation, &[1, 4, 3]);
     assert!(is_started(&mut simulation, &planned));
-}
-
-#[test]
-fn balancing_skips_topic_that_a_move_would_make_unwritable() {
-    for (min_in_sync, is_balanced) in [("1", true), ("2", false)] {
-        let mut simulation = Simulation::with_brokers(3);
-        let configs = [("min.insync.replicas", min_in_sync)];
-        simulation.create_topic_with("t", &[&[1], &[1], &[1]], &configs);
-        let snapshot = BalancerSnapshot {
-            image: simulation.image.clone(),
-            settings: simulation.cluster().settings.clone().into(),
-            config: BalancerConfig {
-                mode: BalancerMode::Full,
-                ..BalancerConfig::default()
-            },
-            history: BalancerHistory::new(Instant(0)),
-            sizes: Default::default(),
-            now: Instant(0),
-        };
-        assert_eq!(!snapshot.advise().moves.is_empty(), is_balanced);
-    }
 }

@@ -70,6 +70,20 @@ fn reassignment_removes_old_replicas_after_new_ones_catch_up() {
 }
 
 #[test]
+fn new_replica_that_falls_behind_is_not_eligible_while_leader_commits() {
+    let mut simulation = Simulation::with_brokers(3);
+    simulation.create_topic("t", &[1], 2);
+    reassign(&mut simulation, Some(&[1, 2, 3])).expect("begun");
+    simulation.alter_isr("t", &[1, 2]);
+    // The replication factor is still one, so the leader commits records that broker 2 lacks.
+    simulation.alter_isr("t", &[1]);
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1] eligible []"
+    );
+}
+
+#[test]
 fn removing_replicas_bumps_leader_epoch() {
     let mut simulation = Simulation::with_brokers(3);
     simulation.create_topic("t", &[1, 2, 3], 1);

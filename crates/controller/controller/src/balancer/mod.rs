@@ -15,9 +15,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use balancer_core::{Activity, Obstacle, Reason, Status, Step};
-use controller_core::{
-    BalancerHistory, BalancerSnapshot, ClusterSettings, PartitionId, live_balancer_config,
-};
+use controller_core::{BalancerHistory, BalancerSnapshot, PartitionId, live_balancer_config};
 use environment::{CallError, CallId, JobId, Output, Response};
 use metadata::Image;
 use settings::{BalancerConfig, BalancerMode, BrokerConfig};
@@ -50,7 +48,6 @@ struct LastPlan {
 #[derive(Debug)]
 pub(crate) struct Balancer {
     node: Option<Arc<BrokerConfig>>,
-    settings: Arc<ClusterSettings>,
     file_config: BalancerConfig,
     /// The settings in the committed image.
     config: BalancerConfig,
@@ -78,12 +75,11 @@ pub(crate) struct Balancer {
 }
 
 impl Balancer {
-    pub(crate) fn new(node: Option<Arc<BrokerConfig>>, settings: Arc<ClusterSettings>) -> Self {
+    pub(crate) fn new(node: Option<Arc<BrokerConfig>>) -> Self {
         let file_config = node.as_ref().map(|node| node.balancer.clone());
         let file_config = file_config.unwrap_or_default();
         Self {
             node,
-            settings,
             config: file_config.clone(),
             file_config,
             history: BalancerHistory::new(Instant(0)),
@@ -117,7 +113,7 @@ impl Balancer {
             poller: std::mem::take(&mut self.poller),
             job_count: self.job_count,
             started_moves: std::mem::take(&mut self.started_moves),
-            ..Self::new(self.node.take(), Arc::clone(&self.settings))
+            ..Self::new(self.node.take())
         };
     }
 
@@ -241,7 +237,6 @@ impl Balancer {
     fn snapshot(&self, image: &Image, now: Instant) -> BalancerSnapshot {
         BalancerSnapshot {
             image: image.clone(),
-            settings: Arc::clone(&self.settings),
             config: self.config.clone(),
             history: self.history.clone(),
             sizes: self.poller.sizes.clone(),

@@ -135,7 +135,6 @@ impl State {
         };
         Self {
             sessions: BrokerSessions::new(settings.broker_session_timeout),
-            balancer: Balancer::new(settings.node.clone(), Arc::new(cluster_settings.clone())),
             cluster_settings,
             store,
             entropy,
@@ -144,6 +143,7 @@ impl State {
             active_epoch: None,
             leader: (ControllerEpoch(0), None),
             recoveries: Recoveries::default(),
+            balancer: Balancer::new(settings.node.clone()),
             driver: StoreDriver::default(),
             mutations: MutationQuotas::new(settings.node.as_deref()),
             probes: RefusalProbes::default(),

@@ -71,6 +71,23 @@ impl PartitionRegistration {
         !self.adding_replicas.is_empty() || !self.removing_replicas.is_empty()
     }
 
+    /// Returns the number of replicas, not counting those that a reassignment is adding.
+    #[must_use]
+    pub fn replication_factor(&self) -> usize {
+        let is_original = |replica: &&BrokerId| !self.adding_replicas.contains(replica);
+        self.replicas.iter().filter(is_original).count()
+    }
+
+    /// Returns the ISR size that is required to commit records: `min.insync.replicas`, capped at
+    /// the [replication factor](Self::replication_factor).
+    ///
+    /// Kafka also counts the replicas that are being added. There, moving a partition with fewer
+    /// replicas than `min.insync.replicas` blocks its writes until the copy has caught up.
+    #[must_use]
+    pub fn effective_min_in_sync(&self, min_in_sync: usize) -> usize {
+        min_in_sync.min(self.replication_factor()).max(1)
+    }
+
     /// Returns the log directory of `replica`, or `None` if that broker is not a replica.
     #[must_use]
     pub fn directory(&self, replica: BrokerId) -> Option<DirectoryId> {
