@@ -51,8 +51,8 @@ pub(super) const BALANCER: &[Mutant] = &[
         name: "balancer: mode advise replaces lost replicas",
         edits: &[edit(
             EVACUATION,
-            "options.goals >= Goals::Restore",
-            "MUTATED || options.goals >= Goals::Restore",
+            "options.goals >= Goals::Repair",
+            "MUTATED || options.goals >= Goals::Repair",
         )],
     },
     Mutant {

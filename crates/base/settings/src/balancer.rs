@@ -1,6 +1,7 @@
 //! Typed settings of the balancer. They apply to the whole cluster and can be changed dynamically.
 
 use std::collections::BTreeSet;
+use std::fmt;
 use std::time::Duration;
 
 use types::BrokerId;
@@ -11,8 +12,8 @@ use crate::read::SettingsReader;
 use crate::setting::list;
 use crate::table::broker_setting;
 
-/// The goals that the balancer pursues without a request.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// The goals that the balancer pursues without a request. Each mode includes those before it.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum BalancerMode {
     /// Never plans or moves replicas.
     Off,
@@ -38,26 +39,43 @@ impl BalancerMode {
     }
 }
 
-/// A one-time request to the balancer.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+/// A one-time request to the balancer. It is displayed as a value of `highwater.balancer.request`.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub enum BalancerRequest {
     /// Run all goals once.
     Balance,
-    /// Replace lost replicas without delay, even during a wide outage.
-    Repair,
+    /// Replace the lost replicas of these brokers without delay, even during a wide outage.
+    Repair(BTreeSet<BrokerId>),
 }
 
 impl BalancerRequest {
-    pub(crate) const NAMES: [&str; 2] = ["balance", "repair"];
-    const ALL: [Self; 2] = [Self::Balance, Self::Repair];
-
-    /// Returns the value of `highwater.balancer.request` that makes this request.
-    pub fn name(self) -> &'static str {
-        Self::NAMES[self as usize]
+    /// Returns the kind of request, without its brokers.
+    pub fn name(&self) -> &'static str {
+        match self {
+            Self::Balance => "balance",
+            Self::Repair(_) => "repair",
+        }
     }
 
-    pub fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|request| request.name() == name)
+    /// Parses `balance`, or `repair:` followed by at least one broker ID.
+    pub(crate) fn parse(value: &str) -> Option<Self> {
+        if value == "balance" {
+            return Some(Self::Balance);
+        }
+        let ids = list(value.strip_prefix("repair:")?).map(parse_broker_id);
+        let brokers: BTreeSet<BrokerId> = ids.collect::<Option<_>>()?;
+        (!brokers.is_empty()).then_some(Self::Repair(brokers))
+    }
+}
+
+impl fmt::Display for BalancerRequest {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name())?;
+        if let Self::Repair(brokers) = self {
+            let ids: Vec<String> = brokers.iter().map(ToString::to_string).collect();
+            write!(f, ":{}", ids.join(","))?;
+        }
+        Ok(())
     }
 }
 
@@ -101,7 +119,7 @@ impl BalancerConfig {
         let topics = text(Self::EXCLUDE_TOPICS).map(|it| list(it).map(str::to_owned).collect());
         let brokers = text(Self::DRAIN_BROKERS).map(|it| list(it).filter_map(parse_broker_id));
         let mode = text(Self::MODE).and_then(BalancerMode::from_name);
-        let request = text(Self::REQUEST).and_then(BalancerRequest::from_name);
+        let request = text(Self::REQUEST).and_then(BalancerRequest::parse);
         Self {
             mode: mode.unwrap_or(self.mode),
             repair_after: duration(Self::REPAIR_AFTER_MS).unwrap_or(self.repair_after),
@@ -110,7 +128,7 @@ impl BalancerConfig {
             interval: duration(Self::INTERVAL_MS).unwrap_or(self.interval),
             settle: duration(Self::SETTLE_MS).unwrap_or(self.settle),
             drain_brokers: brokers.map_or_else(|| self.drain_brokers.clone(), Iterator::collect),
-            request: request.or(self.request),
+            request: request.or_else(|| self.request.clone()),
         }
     }
 }
@@ -190,6 +208,13 @@ mod tests {
     }
 
     #[test]
+    fn repair_request_names_its_brokers() {
+        let request = BalancerRequest::Repair([BrokerId(3), BrokerId(4)].into());
+        assert_eq!(request.to_string(), "repair:3,4");
+        assert_eq!(BalancerRequest::parse("repair:4, 3"), Some(request));
+    }
+
+    #[test]
     fn drain_list_and_request_are_rejected_in_file() {
         for line in ["drain.brokers=4", "request=balance"] {
             let error = from_file(&format!("highwater.balancer.{line}")).expect_err(line);
@@ -228,6 +253,9 @@ mod tests {
             (BalancerConfig::EXCLUDE_TOPICS, "logs-*"),
             (BalancerConfig::MODE, "on"),
             (BalancerConfig::REQUEST, ""),
+            (BalancerConfig::REQUEST, "repair"),
+            (BalancerConfig::REQUEST, "repair:"),
+            (BalancerConfig::REQUEST, "repair:3,x"),
         ] {
             let result = validate_broker_dynamic(key, value, DynamicScope::AllBrokers);
             assert!(result.is_err(), "{key}={value}");

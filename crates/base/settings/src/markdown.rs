@@ -186,6 +186,7 @@ fn format_valid_values(check: Check) -> String {
         Check::EachOf(words) => format!("any of {}", words.join(", ")),
         Check::HostLimits => "host:limit, …".to_owned(),
         Check::BrokerIds => "broker ID, …".to_owned(),
+        Check::BalancerRequest => "balance, repair:broker ID, …".to_owned(),
         Check::TopicNames => "topic, …".to_owned(),
         Check::Throttled => "`*`, partition:broker, …".to_owned(),
     }

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use types::TopicName;
 
-use crate::balancer::parse_broker_id;
+use crate::balancer::{BalancerRequest, parse_broker_id};
 use crate::error::ConfigError;
 
 /// The type of a setting's value (Kafka's `ConfigDef.Type`).
@@ -93,6 +93,8 @@ pub enum Check {
     HostLimits,
     /// A list of broker IDs.
     BrokerIds,
+    /// `balance`, or `repair:` and a list of broker IDs.
+    BalancerRequest,
     /// A list of topic names.
     TopicNames,
 }
@@ -423,6 +425,10 @@ impl Setting {
                 Some(invalid) => reject(invalid, "Expected broker IDs, such as 4,5".to_owned()),
                 None => Ok(()),
             },
+            Check::BalancerRequest if BalancerRequest::parse(value).is_none() => reject(
+                value,
+                "Expected balance, or repair with broker IDs, such as repair:4,5".to_owned(),
+            ),
             Check::TopicNames => match list(value).find(|entry| TopicName::new(entry).is_err()) {
                 Some(invalid) => reject(invalid, "Expected topic names, not patterns".to_owned()),
                 None => Ok(()),

@@ -25,6 +25,9 @@ pub struct Broker {
     pub rack: Option<String>,
     /// How long the broker has been fenced or shutting down, or `None` if it is alive.
     pub down_for: Option<Duration>,
+    /// Whether to replace its lost replicas without delay, whatever the goals, and even during a
+    /// wide outage.
+    pub repair_now: bool,
     /// Whether all replicas must leave the broker.
     pub draining: bool,
     /// Whether all of its log directories are cordoned. It keeps its replicas but gets no more.
@@ -87,9 +90,7 @@ pub enum Mover {
 pub enum Goals {
     /// Only drain brokers.
     Drain,
-    /// Also replace lost replicas.
-    Restore,
-    /// Also spread replicas over racks and enforce the disk limit.
+    /// Also replace lost replicas, spread replicas over racks and enforce the disk limit.
     Repair,
     /// Also the optional goals: even replica counts, leader counts and disk usage.
     All,
@@ -100,8 +101,9 @@ pub struct Options {
     pub goals: Goals,
     /// How long a broker must be down, or a directory failed, before its replicas are replaced.
     pub repair_after: Duration,
-    /// Whether to replace lost replicas without the delay, even during a wide outage.
-    pub repair_now: bool,
+    /// Whether repairs will start without a request once the delay has passed. This affects only
+    /// the remedies.
+    pub repairs_automatically: bool,
     /// Whether a broker or the controller started recently, which pauses the optional goals.
     pub settling: bool,
 }
@@ -113,7 +115,7 @@ impl Options {
         Self {
             goals,
             repair_after: Duration::from_secs(15 * 60),
-            repair_now: false,
+            repairs_automatically: !matches!(goals, Goals::Drain),
             settling: false,
         }
     }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::disk::{LIMIT_PERCENT, TARGET_PERCENT_MAX};
 use crate::layout::Layout;
-use crate::{Goals, Obstacle, ObstacleKind, Options};
+use crate::{Obstacle, ObstacleKind, Options};
 
 const REPAIR_NOW: &str = "`highwater cluster balance --repair-now`";
 
@@ -157,7 +157,7 @@ impl Finding {
     }
 
     fn remedy(self, options: &Options) -> String {
-        let or_repair = |remedy: &str| match options.goals >= Goals::Restore {
+        let or_repair = |remedy: &str| match options.repairs_automatically {
             true => format!(
                 "{remedy}, wait for the repair that begins {} after the failure, or run \
                  {REPAIR_NOW}",

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment_sim::Random;
-use settings::{BalancerConfig, BalancerMode, BalancerRequest};
+use settings::{BalancerConfig, BalancerMode};
 
 use super::fault::Fault;
 use super::plan::{Plan, random_choice, random_millis};
@@ -38,7 +38,9 @@ pub enum BalancerEvent {
     Drain(usize),
     CancelDrain,
     SetMode(BalancerMode),
-    Request(BalancerRequest),
+    RequestBalance,
+    /// Requests the immediate repair of all nodes.
+    RequestRepair,
 }
 
 impl BalancerEvent {
@@ -58,7 +60,7 @@ impl BalancerEvent {
             Self::Drain(_) => 2,
             Self::CancelDrain => 3,
             Self::SetMode(_) => 4,
-            Self::Request(_) => 5,
+            Self::RequestBalance | Self::RequestRepair => 5,
         }]
     }
 }
@@ -140,12 +142,9 @@ impl Plan {
             }
         }
         if random.below(4) == 0 {
-            let request =
-                random_choice(random, &[BalancerRequest::Balance, BalancerRequest::Repair]);
-            self.add_event(
-                random_millis(random, 5_000, 55_000),
-                BalancerEvent::Request(request),
-            );
+            let requests = [BalancerEvent::RequestBalance, BalancerEvent::RequestRepair];
+            let request = random_choice(random, &requests);
+            self.add_event(random_millis(random, 5_000, 55_000), request);
         }
     }
 

@@ -1,6 +1,6 @@
 //! Settings of the balancer, which Kafka does not have.
 
-use crate::balancer::{BalancerConfig, BalancerMode, BalancerRequest};
+use crate::balancer::{BalancerConfig, BalancerMode};
 use crate::setting::{Check, Kind, Setting};
 
 pub(super) const SETTINGS: &[Setting] = &[
@@ -29,19 +29,20 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc(
             "`off` disables the balancer. `advise` moves replicas only on request. `repair` also \
              replaces lost replicas, and enforces rack placement and disk limits. `full` also \
-             evens out replicas and leaders.",
+             evens out replicas and leaders. In a properties file, `repair` and `full` apply only \
+             to a new cluster, which stores the value as its cluster-wide setting.",
         ),
     Setting::highwater_only(BalancerConfig::REPAIR_AFTER_MS, Kind::Long, "900000")
         .at_least(0)
         .cluster_only()
         .doc("How long a broker or log directory must be down before its replicas are replaced."),
     Setting::broker(BalancerConfig::REQUEST, Kind::Text, None)
-        .one_of(&BalancerRequest::NAMES)
+        .check(Check::BalancerRequest)
         .dynamic_only()
         .doc(
             "A one-time request, which the controller removes when it is done. `balance` runs all \
-             goals, and `repair` replaces lost replicas without delay. Set by `highwater cluster \
-             balance`.",
+             goals, and `repair:4,5` replaces the lost replicas of brokers 4 and 5 without delay. \
+             Set by `highwater cluster balance`.",
         ),
     Setting::highwater_only(BalancerConfig::SETTLE_MS, Kind::Long, "300000")
         .at_least(0)

@@ -78,8 +78,8 @@ fn find_departures(
     options: &Options,
     findings: &mut Findings,
 ) -> Vec<Departure> {
-    let is_held_back = !options.repair_now && is_wide_outage(layout);
-    let is_due = |lost_for: Duration| options.repair_now || lost_for >= options.repair_after;
+    let is_held_back = is_wide_outage(layout);
+    let is_due = |lost_for: Duration| lost_for >= options.repair_after;
     let mut departures = Vec::new();
     for (partition, state) in layout.partitions.iter().enumerate() {
         let input = state.input;
@@ -92,11 +92,13 @@ fn find_departures(
             }
             // A drain must finish even if repairs are disabled and the target of a move dies.
             let is_draining = |&id| layout.brokers[layout.index_of(id)].draining;
-            let is_enabled = options.goals >= Goals::Restore
+            let is_enabled = options.goals >= Goals::Repair
                 || (input.adding.contains(&host.id) && input.removing.iter().any(is_draining));
             let reason = if host.draining {
                 Reason::Drain
-            } else if is_enabled && !is_held_back && lost_for.is_some_and(is_due) {
+            } else if host.repair_now
+                || (is_enabled && !is_held_back && lost_for.is_some_and(is_due))
+            {
                 Reason::Repair
             } else {
                 let finding = match host.down_for {

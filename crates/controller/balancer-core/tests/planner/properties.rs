@@ -75,7 +75,7 @@ impl Random {
             7 => fixture
                 .partitions_mut()
                 .for_each(|each| each.moved_by = None),
-            8 => fixture.options.repair_now ^= true,
+            8 => fixture.broker(id).repair_now ^= true,
             9 => fixture.options.goals = [Goals::Drain, Goals::Repair, Goals::All][self.below(3)],
             _ => {}
         }

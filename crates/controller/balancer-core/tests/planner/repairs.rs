@@ -45,7 +45,9 @@ fn a_wide_outage_is_repaired_only_on_request() {
         down.iter().for_each(|&id| fixture.stop(id, HOUR));
         assert!(fixture.plan().is_finished());
         assert_eq!(kinds(&fixture.plan()), [ObstacleKind::WideOutage]);
-        fixture.options.repair_now = true;
+        for id in down {
+            fixture.broker(id).repair_now = true;
+        }
         assert_eq!(fixture.converge().obstacles, []);
         assert_eq!(fixture.replica_counts()[0], 0);
     }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use balancer_core::{Mover, REST_PERIOD};
 use metadata::Image;
-use settings::{BalancerConfig, BalancerRequest};
+use settings::BalancerConfig;
 use types::{BrokerId, DirectoryId, Instant};
 
 use super::PartitionId;
@@ -17,15 +17,11 @@ use super::PartitionId;
 pub struct BalancerHistory {
     /// When the controller was elected or a broker last became active.
     pub(super) last_start: Instant,
-    /// When the current `highwater.balancer.request` was first seen.
-    pub(super) requested_at: Instant,
     pub(super) down_since: BTreeMap<BrokerId, Instant>,
     pub(super) failed_since: BTreeMap<(BrokerId, DirectoryId), Instant>,
     /// Who last reassigned each partition, and when that reassignment started or ended.
     pub(super) movers: Arc<BTreeMap<PartitionId, (Mover, Instant)>>,
     elected_at: Instant,
-    /// When the failed log directories were last determined.
-    scanned_at: Instant,
 }
 
 impl BalancerHistory {
@@ -34,12 +30,10 @@ impl BalancerHistory {
     pub fn new(now: Instant) -> Self {
         Self {
             last_start: now,
-            requested_at: now,
             down_since: BTreeMap::new(),
             failed_since: BTreeMap::new(),
             movers: Arc::default(),
             elected_at: now,
-            scanned_at: now,
         }
     }
 
@@ -62,26 +56,15 @@ impl BalancerHistory {
         }
     }
 
-    pub fn observe_request(&mut self, now: Instant) {
-        self.requested_at = now;
-    }
-
     /// Replaces the set of failed log directories, keeping the failure time of known ones.
     pub fn observe_failed_directories(
         &mut self,
         failed: &BTreeSet<(BrokerId, DirectoryId)>,
-        request: Option<BalancerRequest>,
         now: Instant,
     ) {
-        // An idle balancer does not scan, so the first scan after a repair request finds the
-        // failures that the request is meant for.
-        let is_covered =
-            request == Some(BalancerRequest::Repair) && self.scanned_at <= self.requested_at;
-        let since = if is_covered { self.requested_at } else { now };
-        self.scanned_at = now;
         self.failed_since.retain(|key, _| failed.contains(key));
         for &key in failed {
-            self.failed_since.entry(key).or_insert(since);
+            self.failed_since.entry(key).or_insert(now);
         }
     }
 
@@ -130,22 +113,5 @@ impl BalancerHistory {
 
     pub(super) fn is_settling(&self, settle: Duration, now: Instant) -> bool {
         now.since(self.last_start) < settle
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn repair_request_covers_only_failed_directories_found_by_the_next_scan() {
-        let [first, second] = [7, 8].map(|id| (BrokerId(1), DirectoryId::from_u128(id)));
-        let request = Some(BalancerRequest::Repair);
-        let mut history = BalancerHistory::new(Instant(0));
-        history.observe_request(Instant(10));
-        history.observe_failed_directories(&[first].into(), request, Instant(20));
-        history.observe_failed_directories(&[first, second].into(), request, Instant(30));
-        let expected = [(first, Instant(10)), (second, Instant(30))];
-        assert_eq!(history.failed_since, expected.into());
     }
 }

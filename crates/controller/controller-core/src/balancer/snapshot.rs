@@ -1,7 +1,6 @@
 //! Builds the planner's input from an immutable snapshot, so that planning can run on any thread.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use balancer_core::{Broker, FailedReplica, Goals, Mover, Options, Partition, Plan, Topic};
 use metadata::{Image, PartitionRegistration};
@@ -26,16 +25,12 @@ impl BalancerSnapshot {
     /// Returns the goals that the mode and the request enable.
     #[must_use]
     pub fn goals(&self) -> Goals {
-        let of_mode = match self.config.mode {
+        match self.config.mode {
+            _ if self.is_balance_requested() => Goals::All,
             BalancerMode::Off | BalancerMode::Advise => Goals::Drain,
             BalancerMode::Repair => Goals::Repair,
             BalancerMode::Full => Goals::All,
-        };
-        of_mode.max(match self.config.request {
-            None => Goals::Drain,
-            Some(BalancerRequest::Repair) => Goals::Restore,
-            Some(BalancerRequest::Balance) => Goals::All,
-        })
+        }
     }
 
     /// Runs the planner for the enabled goals. This takes up to a second in a large cluster.
@@ -60,17 +55,9 @@ impl BalancerSnapshot {
     }
 
     fn run_planner(&self, goals: Goals, settling: bool) -> Plan {
-        // A repair request covers only earlier failures, not a broker that restarts meanwhile.
-        let history = &self.history;
-        let mut failures = history.down_since.values();
-        let has_later_failure = failures.any(|&since| since > history.requested_at)
-            || history
-                .failed_since
-                .values()
-                .any(|&since| since > history.requested_at);
         let options = Options {
             repair_after: self.config.repair_after,
-            repair_now: self.is_repair_requested() && !has_later_failure,
+            repairs_automatically: self.config.mode >= BalancerMode::Repair,
             settling,
             ..Options::new(goals)
         };
@@ -94,17 +81,9 @@ impl BalancerSnapshot {
         self.config.request == Some(BalancerRequest::Balance)
     }
 
-    fn is_repair_requested(&self) -> bool {
-        self.config.request == Some(BalancerRequest::Repair)
-    }
-
-    /// Returns the age of a failure, raised to the repair delay if a repair request covers it.
-    fn failure_age(&self, since: Instant) -> Duration {
-        let age = self.now.since(since);
-        match self.is_repair_requested() && since <= self.history.requested_at {
-            true => age.max(self.config.repair_after),
-            false => age,
-        }
+    fn is_repair_requested(&self, broker: BrokerId) -> bool {
+        let request = self.config.request.as_ref();
+        matches!(request, Some(BalancerRequest::Repair(brokers)) if brokers.contains(&broker))
     }
 
     /// Returns the registered and draining brokers, and unregistered ones that still have replicas.
@@ -123,7 +102,8 @@ impl BalancerSnapshot {
         Broker {
             id,
             rack: registration.and_then(|it| it.rack.as_deref().map(str::to_owned)),
-            down_for: is_down.then(|| self.failure_age(self.history.went_down_at(id))),
+            down_for: is_down.then(|| self.now.since(self.history.went_down_at(id))),
+            repair_now: self.is_repair_requested(id),
             draining: self.config.drain_brokers.contains(&id),
             cordoned: registration.is_some_and(|it| is_fully_cordoned(it)),
             directories: self.sizes.directories(id),
@@ -153,7 +133,7 @@ impl BalancerSnapshot {
             let since = self.history.failed_since.get(&key).copied();
             FailedReplica {
                 broker: key.0,
-                failed_for: self.failure_age(since.unwrap_or(self.now)),
+                failed_for: self.now.since(since.unwrap_or(self.now)),
             }
         });
         let adding = partition.adding_replicas.iter();

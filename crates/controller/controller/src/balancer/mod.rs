@@ -211,7 +211,7 @@ impl Balancer {
         }
         let job = if let Some(proposed) = self.next_check() {
             let current = self.config.clone();
-            let snapshot = self.proposal_snapshot(image, &current, proposed, now);
+            let snapshot = self.proposal_snapshot(image, proposed, now);
             PlanningJob::new(snapshot, Task::Check { current })
         } else if self.next_plan_at() <= now {
             self.begin_plan(image, now)
@@ -266,11 +266,7 @@ impl Balancer {
     fn on_planned(&mut self, result: PlanResult, driver: &mut StoreDriver, now: Instant) {
         let (planned_at, steps, status) = (result.planned_at, result.steps, result.status);
         let history = &mut self.history;
-        history.observe_failed_directories(
-            &result.failed_directories,
-            steps.config.request,
-            planned_at,
-        );
+        history.observe_failed_directories(&result.failed_directories, planned_at);
         self.plan_at = self
             .plan_at
             .min(history.next_timer(&self.config, planned_at));

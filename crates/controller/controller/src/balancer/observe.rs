@@ -22,7 +22,7 @@ impl Balancer {
             self.plan_soon();
         }
         if !before.configs().ptr_eq(after.configs()) {
-            self.observe_settings(after, now);
+            self.observe_settings(after);
         }
         let has_moves = |plan: &super::LastPlan| plan.status.ongoing_moves > 0;
         let is_unfinished = matches!(self.activity(), Activity::Moving | Activity::Waiting)
@@ -40,16 +40,13 @@ impl Balancer {
         }
     }
 
-    fn observe_settings(&mut self, image: &Image, now: Instant) {
+    fn observe_settings(&mut self, image: &Image) {
         let config = self.config_in(image);
         if config == self.config {
             return;
         }
-        match (self.config.request, config.request) {
-            (old, Some(new)) if old != Some(new) => {
-                self.history.observe_request(now);
-                self.unmet_request.clear();
-            }
+        match (&self.config.request, &config.request) {
+            (old, new @ Some(_)) if old != new => self.unmet_request.clear(),
             (Some(old), None) => tracing::info!("the balancer's {} request has ended", old.name()),
             _ => {}
         }

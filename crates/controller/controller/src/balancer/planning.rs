@@ -70,7 +70,7 @@ impl PlanningJob {
         obstacles.retain(|it| it.kind != ObstacleKind::SizesUnknown);
         let mut status = Status::new(config.mode.name(), &plan);
         status.obstacles.extend_from_slice(size_obstacles);
-        status.request = config.request.map(|request| request.name().to_owned());
+        status.request = config.request.as_ref().map(|it| it.name().to_owned());
         let needs_advice = snapshot.goals() != Goals::All;
         if with_advice && needs_advice {
             let advice = snapshot.advise();

@@ -97,15 +97,11 @@ impl Balancer {
     pub(super) fn proposal_snapshot(
         &self,
         image: &Image,
-        current: &BalancerConfig,
         proposed: &BalancerConfig,
         now: Instant,
     ) -> BalancerSnapshot {
         let mut snapshot = self.snapshot(image, now);
         snapshot.config = proposed.clone();
-        if proposed.request != current.request {
-            snapshot.history.observe_request(now);
-        }
         snapshot
     }
 
@@ -135,7 +131,7 @@ impl Balancer {
         if let Some((verdict, _)) = known {
             return verdict.result.clone();
         }
-        let snapshot = self.proposal_snapshot(image, &current, proposed, now);
+        let snapshot = self.proposal_snapshot(image, proposed, now);
         check_balancer_work(&current, &snapshot)
     }
 
@@ -147,7 +143,7 @@ impl Balancer {
             plan.filter(|it| it.config == config && now.since(it.planned_at) < STATUS_AGE_MAX);
         let without_plan = || Status {
             mode: config.mode.name().to_owned(),
-            request: config.request.map(|request| request.name().to_owned()),
+            request: config.request.as_ref().map(|it| it.name().to_owned()),
             activity: match config.mode {
                 BalancerMode::Off => Activity::Off,
                 _ => Activity::Starting,

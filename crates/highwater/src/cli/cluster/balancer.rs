@@ -7,13 +7,13 @@ mod preview;
 mod status;
 mod wait;
 
-use balancer_core::{Goals, Obstacle, Options, Status};
+use balancer_core::{Obstacle, Status};
 use client::{ChangeMode, Cluster, ConfigChange, Resource};
 use serde_json::json;
 use settings::{BalancerConfig, BalancerMode, BalancerRequest};
 use types::BrokerId;
 
-use self::preview::Preview;
+use self::preview::{Preview, Scope};
 use self::wait::Goal;
 use crate::cli::arguments::{BalanceCommand, Confirmation, DrainCommand};
 use crate::cli::confirm::{self, Prompt};
@@ -34,21 +34,24 @@ pub(super) fn balance(
     if command.cancel {
         return cancel_request(cluster, output);
     }
-    let (request, goals) = match command.repair_now {
-        true => (BalancerRequest::Repair, Goals::Restore),
-        false => (BalancerRequest::Balance, Goals::All),
-    };
-    let options = Options {
-        repair_now: command.repair_now,
-        ..Options::new(goals)
+    let scope = match command.repair_now {
+        true => Scope::Repair,
+        false => Scope::Balance,
     };
     if command.dry_run {
-        return Preview::compute(cluster, options, &command.without)?.print(output);
+        return Preview::compute(cluster, scope, &command.without)?.print(output);
     }
     check_enabled(&read_status(cluster)?)?;
-    let preview = Preview::compute(cluster, options, &[])?;
+    let preview = Preview::compute(cluster, scope, &[])?;
+    let request = match command.repair_now {
+        true => BalancerRequest::Repair(preview.repaired_brokers.clone()),
+        false => BalancerRequest::Balance,
+    };
     let verb = request.name();
     let result = |done: bool| json!({"request": verb, "done": done, "plan": preview.as_json()});
+    if command.repair_now && preview.repaired_brokers.is_empty() {
+        return output.print_result("nothing to repair", &result(true));
+    }
     if preview.plan.is_finished() {
         let summary = format!("cannot {verb} the cluster");
         fail_on_obstacles(REJECTED, &summary, preview.permanent_obstacles())?;
@@ -56,7 +59,7 @@ pub(super) fn balance(
             return output.print_result(&format!("nothing to {verb}"), &result(true));
         }
     }
-    let change = ConfigChange::Set(BalancerConfig::REQUEST.to_owned(), verb.to_owned());
+    let change = ConfigChange::Set(BalancerConfig::REQUEST.to_owned(), request.to_string());
     apply_change(cluster, change)?;
     if !command.wait {
         for obstacle in preview.permanent_obstacles() {
@@ -69,11 +72,11 @@ pub(super) fn balance(
     let summary = format!("the {verb} request ended with obstacles");
     fail_on_obstacles(FAILED, &summary, status.unmet_request.iter())?;
     // The status does not show that a request was cancelled, or how it ended before a failover.
-    let after = Preview::compute(cluster, options, &[])?;
+    let after = Preview::compute(cluster, scope, &[])?;
     fail_on_obstacles(FAILED, &summary, after.permanent_obstacles())?;
     let text = match (after.count_copying_moves(), request) {
         (0, BalancerRequest::Balance) => "the cluster is balanced".to_owned(),
-        (0, BalancerRequest::Repair) => "all lost replicas are replaced".to_owned(),
+        (0, BalancerRequest::Repair(_)) => "all lost replicas are replaced".to_owned(),
         (count, _) => return Err(unfinished_request_error(verb, count)),
     };
     output.print_result(&text, &result(true))
@@ -123,7 +126,7 @@ pub(super) fn drain(
     if !dry_run {
         check_enabled(&read_status(cluster)?)?;
     }
-    let preview = Preview::compute(cluster, Options::new(Goals::Drain), &[broker])?;
+    let preview = Preview::compute(cluster, Scope::Drain, &[broker])?;
     let blockers = preview.plan.drain_blockers(BrokerId(broker));
     fail_on_obstacles(REJECTED, &format!("cannot drain broker {broker}"), blockers)?;
     if dry_run {

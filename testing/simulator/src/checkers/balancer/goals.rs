@@ -15,7 +15,7 @@ pub(super) fn unmet_goals(snapshot: &Snapshot, manual: Option<&TopicPartition>) 
         return Vec::new();
     }
     let mut problems = Vec::new();
-    if let Some(request) = snapshot.config.request {
+    if let Some(request) = &snapshot.config.request {
         problems.push(format!("the request `{}` is pending", request.name()));
     }
     let brokers = snapshot.image.brokers().keys().copied();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment_sim::Crash;
-use settings::BalancerConfig;
+use settings::{BalancerConfig, BalancerRequest};
 use types::BrokerId;
 
 use super::Run;
@@ -54,8 +54,14 @@ impl Run {
             }
             BalancerEvent::CancelDrain => set(BalancerConfig::DRAIN_BROKERS, None),
             BalancerEvent::SetMode(mode) => set(BalancerConfig::MODE, Some(mode.name().into())),
-            BalancerEvent::Request(request) => {
-                set(BalancerConfig::REQUEST, Some(request.name().into()));
+            BalancerEvent::RequestBalance => {
+                let request = BalancerRequest::Balance;
+                set(BalancerConfig::REQUEST, Some(request.to_string()));
+            }
+            BalancerEvent::RequestRepair => {
+                let request =
+                    BalancerRequest::Repair((0..self.plan.nodes).map(broker_id).collect());
+                set(BalancerConfig::REQUEST, Some(request.to_string()));
             }
             BalancerEvent::Join(member) => {
                 self.absent_nodes.remove(&member);

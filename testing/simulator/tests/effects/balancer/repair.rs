@@ -83,7 +83,7 @@ fn repair_during_wide_outage_waits_for_request() {
                 .iter()
                 .any(|it| it.kind == ObstacleKind::WideOutage)
         );
-        fixture.set_default(REQUEST, "repair");
+        fixture.set_default(REQUEST, "repair:5,6,7");
         fixture.wait_until("the end", |image| cluster_default(image, REQUEST).is_none());
         assert!(is_replicated(&fixture.committed(), 3));
     }
@@ -96,7 +96,7 @@ fn repair_request_does_not_cover_later_failure() {
         fixture.create_assigned(&[&[1, 2, 4], &[1, 2, 3]]);
         fixture.fill_partitions();
         fixture.kill(4);
-        fixture.set_default(REQUEST, "repair");
+        fixture.set_default(REQUEST, "repair:4");
         fixture.wait_until("a repair", is_moving);
         fixture.kill(2);
         fixture.run_for_ms(5000);

@@ -1,12 +1,13 @@
 //! Runs the planner in the client, and prints its plan.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
-use balancer_core::{BrokerOutcome, Load, Move, Obstacle, ObstacleKind, Options, Plan};
+use balancer_core::{BrokerOutcome, Goals, Load, Move, Obstacle, ObstacleKind, Options, Plan};
 use client::lag::format_duration;
 use client::{Cluster, Resource};
 use serde_json::{Value, json};
-use settings::BalancerConfig;
+use settings::{BalancerConfig, BalancerMode};
 use types::BrokerId;
 
 use super::{override_config, status};
@@ -17,9 +18,20 @@ use crate::cli::{Failure, humanize};
 /// Maximum number of moves in the table. JSON output has all of them.
 const MOVES_LISTED_MAX: usize = 50;
 
+/// The work to plan in addition to the drains.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Scope {
+    Drain,
+    /// Replace all replicas that are currently lost.
+    Repair,
+    Balance,
+}
+
 /// The plan that the controller is expected to make.
 pub(super) struct Preview {
     pub(super) plan: Plan,
+    /// The brokers whose lost replicas [`Scope::Repair`] replaces.
+    pub(super) repaired_brokers: BTreeSet<BrokerId>,
     /// The throttle for each broker and direction.
     bytes_per_second: u64,
 }
@@ -28,7 +40,7 @@ impl Preview {
     /// Plans for the current cluster, with the brokers in `without` draining as well.
     pub(super) fn compute(
         cluster: &mut Cluster,
-        mut options: Options,
+        scope: Scope,
         without: &[i32],
     ) -> Result<Self, Failure> {
         let mut input = cluster.balancer_input()?;
@@ -52,16 +64,30 @@ impl Preview {
                 "`highwater cluster describe` shows the brokers.",
             ));
         }
+        let repaired_brokers = match scope {
+            Scope::Repair => find_brokers_with_lost_replicas(&input),
+            Scope::Drain | Scope::Balance => BTreeSet::new(),
+        };
         for broker in &mut input.brokers {
+            broker.repair_now = repaired_brokers.contains(&broker.id);
             broker.draining =
                 without.contains(&broker.id.0) || config.drain_brokers.contains(&broker.id);
         }
         for topic in &mut input.topics {
             topic.excluded = config.exclude_topics.contains(topic.name.as_str());
         }
-        options.repair_after = config.repair_after;
+        let goals = match scope {
+            Scope::Drain | Scope::Repair => Goals::Drain,
+            Scope::Balance => Goals::All,
+        };
+        let options = Options {
+            repair_after: config.repair_after,
+            repairs_automatically: config.mode >= BalancerMode::Repair,
+            ..Options::new(goals)
+        };
         Ok(Self {
             plan: balancer_core::plan(&input, &options),
+            repaired_brokers,
             bytes_per_second: config.bytes_per_second,
         })
     }
@@ -171,6 +197,17 @@ impl Preview {
     }
 }
 
+fn find_brokers_with_lost_replicas(input: &balancer_core::Cluster) -> BTreeSet<BrokerId> {
+    let down = input.brokers.iter().filter(|it| it.down_for.is_some());
+    let down: BTreeSet<BrokerId> = down.map(|it| it.id).collect();
+    let mut brokers = BTreeSet::new();
+    for partition in input.topics.iter().flat_map(|topic| &topic.partitions) {
+        brokers.extend(partition.replicas.iter().filter(|id| down.contains(id)));
+        brokers.extend(partition.failed.iter().map(|it| it.broker));
+    }
+    brokers
+}
+
 fn ids_as_json(ids: &[BrokerId]) -> Value {
     ids.iter().map(|id| id.0).collect()
 }
@@ -241,6 +278,7 @@ mod tests {
                 brokers: vec![outcome(1, load, empty), outcome(2, empty, load)],
                 ..Plan::default()
             },
+            repaired_brokers: BTreeSet::new(),
             bytes_per_second: 10_000,
         }
     }
