@@ -21,6 +21,8 @@ pub struct Assignment {
     /// problem.
     pub withdrawn: Vec<BrokerId>,
     pub in_sync: Vec<BrokerId>,
+    /// Whether the ELR has members (KIP-966).
+    pub has_eligible_leaders: bool,
     /// `None` while the partition has no leader.
     pub leader: Option<BrokerId>,
     /// Incremented on every leader election.

@@ -25,8 +25,8 @@ pub struct Leader {
     first_epoch: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
-    /// Number of replicas, not counting those that a reassignment is adding.
-    replication_factor: usize,
+    /// Upper bound for the effective minimum ISR size.
+    min_in_sync_cap: usize,
     withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: IsrState,
@@ -49,7 +49,7 @@ impl Leader {
             first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
             replicas: Vec::new(),
-            replication_factor: 0,
+            min_in_sync_cap: 0,
             withdrawn: Vec::new(),
             followers: BTreeMap::new(),
             in_sync: IsrState::Committed(CommittedIsr::default()),
@@ -88,8 +88,7 @@ impl Leader {
 
     fn load_assignment(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
-        let is_original = |id: &&BrokerId| !assignment.adding_replicas.contains(id);
-        self.replication_factor = assignment.replicas.iter().filter(is_original).count();
+        self.min_in_sync_cap = min_in_sync_cap(assignment);
         self.withdrawn.clone_from(&assignment.withdrawn);
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
@@ -147,13 +146,23 @@ impl Leader {
         starts.fold(local_start, Offset::min)
     }
 
-    /// Returns `min.insync.replicas`, capped at the replication factor. A replica that is being
-    /// added does not raise it, so a reassignment does not block writes.
-    ///
-    /// The controller must use the same minimum, because it assumes that nothing is committed below
-    /// it when it keeps a replica in the ELR.
+    /// Returns `min.insync.replicas`, capped at the replication factor.
     #[must_use]
     pub fn effective_min_in_sync(&self, min_in_sync: usize) -> usize {
-        min_in_sync.min(self.replication_factor).max(1)
+        min_in_sync.min(self.min_in_sync_cap).max(1)
     }
+}
+
+/// Returns the number of replicas without those that are being added, so that a reassignment does
+/// not block writes.
+///
+/// Controllers of Kafka and of earlier releases do count new replicas. They keep replicas in the
+/// ELR on the assumption that nothing is committed below their minimum, so the leader uses that
+/// minimum while the ELR has members.
+fn min_in_sync_cap(assignment: &Assignment) -> usize {
+    if assignment.has_eligible_leaders {
+        return assignment.replicas.len();
+    }
+    let is_original = |id: &&BrokerId| !assignment.adding_replicas.contains(id);
+    assignment.replicas.iter().filter(is_original).count()
 }
