@@ -87,7 +87,8 @@ fn compute_rate(offsets: i64, elapsed: Duration) -> Option<f64> {
 }
 
 fn refine_produce_rate(lag: &mut PartitionLag, earlier: &PartitionLag, elapsed: Duration) {
-    let may_be_burst = has_recent_backlog(earlier) || lag.committed.is_none();
+    // Without a commit, the age of the backlog is unknown.
+    let may_be_burst = has_recent_backlog(earlier) || earlier.committed.is_none();
     let (Ok(log), Some(earlier)) = (&mut lag.log, earlier.status()) else {
         return;
     };

@@ -224,6 +224,23 @@ fn burst_that_has_ended_is_not_an_overload() {
 }
 
 #[test]
+fn first_commit_between_samples_does_not_make_burst_a_skew() {
+    // Both partitions received a burst, and the consumer has only just reached the second one.
+    let unread = with_status(uncommitted(99.0), |status| {
+        status.high_watermark = Offset(COMMITTED + 4000);
+    });
+    let earlier = group(&[&[partition(2000, 40, 40.0, 99.0), unread]]);
+    let delay = earlier.second_sample_delay(MAX_LAG).unwrap();
+    let mut later = group(&[&[
+        partition(2010, 45, 40.0, 99.0),
+        partition(4010, 45, 0.0, 99.0),
+    ]]);
+    later.compare_with(&earlier, delay);
+    let diagnosis = diagnose(&later, MAX_LAG);
+    assert_eq!(diagnosis.status, Status::CatchingUp, "{diagnosis:?}");
+}
+
+#[test]
 fn member_whose_commit_is_overdue_is_not_called_slow() {
     let overdue = with_activity(stalled(17), |commits| commits.since_advance = seconds(12));
     let diagnosis = diagnose(&group(&[&[overdue], &[current(100.0)]]), MAX_LAG);
