@@ -1,5 +1,6 @@
 //! Tests of a single-voter controller on a real disk, driven without a network.
 
+mod access;
 mod delegation_tokens;
 mod guards;
 

@@ -14,7 +14,12 @@ const SETTINGS: &str = "delegation.token.secret.key=hunter2\n\
 
 impl Fixture {
     /// Sends a request as a broker would forward it for an authenticated user.
-    fn call_as<R: Request>(&mut self, user: &str, version: i16, request: &R) -> R::Response {
+    pub(super) fn call_as<R: Request>(
+        &mut self,
+        user: &str,
+        version: i16,
+        request: &R,
+    ) -> R::Response {
         let frame = encode_request(version, 9, Some("test"), request).expect("a request");
         let envelope = EnvelopeRequest {
             request_data: frame.into_bytes().expect("in memory"),
