@@ -7,10 +7,14 @@ use environment_sim::{
     Crash, DiskFault, DiskOperation, NodeSpec, SimZookeeperSettings, SimulationSettings,
 };
 use node::{NotReady, ReadinessCheck, StopCheckResult, StopChecker};
+use protocol::ErrorCode;
+use protocol::messages::describe_quorum::DescribeQuorumRequest;
+use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
 use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
 use crate::one_partition::{FOLLOWER, Fixture};
+use crate::test_client::send_request;
 
 const NODES: usize = 3;
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -124,6 +128,39 @@ fn isolated_node_stays_ready_but_cannot_stop() {
         cluster.simulation.run_for(Duration::from_secs(20));
         assert_eq!(readiness.check(), Ok(()));
     });
+}
+
+#[test]
+fn controller_without_zookeeper_connection_does_not_describe_quorum() {
+    let settings = ClusterSettings {
+        nodes: NODES,
+        properties: String::new(),
+        simulation: SimulationSettings::default(),
+    };
+    let cluster = Cluster::on_zookeeper(&settings, SimZookeeperSettings::default());
+    let mut cluster = Fixture::in_cluster(cluster, &[1, 2, 3], &[]).cluster;
+    let active = active_controller(&cluster);
+    let request = DescribeQuorumRequest {
+        topics: vec![TopicData {
+            topic_name: "__cluster_metadata".into(),
+            partitions: vec![PartitionData { partition_index: 0 }],
+        }],
+    };
+    let describe = |cluster: &mut Cluster| {
+        send_request(cluster, active, 2, &request).topics[0].partitions[0].error_code
+    };
+    assert_eq!(describe(&mut cluster), 0);
+
+    let controller = cluster.controller(active).expect("running").clone();
+    let (process, simulation) = (cluster.process(active), &mut cluster.simulation);
+    simulation.partition_from_zookeeper(process, simulation.now() + TIMEOUT);
+    let is_disconnected = |_: &_| controller.is_connected_to_zookeeper() == Some(false);
+    assert!(simulation.run_until(TIMEOUT, is_disconnected));
+    assert!(controller.is_active());
+    assert_eq!(
+        describe(&mut cluster),
+        ErrorCode::NotLeaderOrFollower.code()
+    );
 }
 
 #[test]

@@ -71,12 +71,16 @@ impl State {
     }
 
     /// Describes the nodes with a ZooKeeper session as a quorum, for DescribeQuorum. Each node's
-    /// log end offset comes from its broker's heartbeats. Returns `None` on a standby.
+    /// log end offset comes from its broker's heartbeats. Returns `None` on a standby, and while
+    /// the controller is disconnected from ZooKeeper and therefore cannot change any metadata.
     pub(crate) fn describe_sessions(&self) -> Option<QuorumDescription> {
         let (ControllerStore::Zookeeper(store), Some(epoch)) = (&self.store, self.active_epoch)
         else {
             return None;
         };
+        if !store.is_connected() {
+            return None;
+        }
         let end = self.image.position().offset.next();
         let progress = |replica: BrokerId| ReplicaProgress {
             replica,
