@@ -9,7 +9,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use authentication::ClientText;
-use authorizer_core::AUDIT;
+use authorizer_core::{AUDIT, Origin};
 use broker::{Diagnostics, LogLevelChanges};
 use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
@@ -198,7 +198,11 @@ impl Diagnostics for ProcessDiagnostics {
             .to_vec()
     }
 
-    fn change_log_levels(&self, changes: &LogLevelChanges<'_>) -> Result<(), String> {
+    fn change_log_levels(
+        &self,
+        changes: &LogLevelChanges<'_>,
+        origin: &Origin,
+    ) -> Result<(), String> {
         let mut levels = BTreeMap::new();
         for (logger, level) in &changes.levels {
             levels.insert(parse_logger(logger)?, level.map(parse_level).transpose()?);
@@ -214,6 +218,10 @@ impl Diagnostics for ProcessDiagnostics {
             started.map_err(|error| format!("The expiry thread cannot be started: {error}."))?;
             filter.has_expiry_thread = true;
         }
+        // The change may silence the `admin` logger, which would otherwise name the client.
+        let principal = origin.client.principal.to_string();
+        let principal = ClientText::with_limit(&principal, QUOTED_BYTES_MAX);
+        tracing::info!(%principal, host = %origin.client.host, "changing log levels");
         for (logger, level) in levels {
             match level {
                 Some(level) => filter.set(logger, level, changes.duration),

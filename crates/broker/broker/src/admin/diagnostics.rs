@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use authorizer_core::Change;
+use authorizer_core::{Change, Origin};
 use codec::Text;
 use environment::Reply;
 use metadata::ConfigResourceType;
@@ -42,7 +42,11 @@ pub trait Diagnostics: Send + Sync {
     fn log_levels(&self) -> Vec<(&'static str, String)>;
 
     /// Applies all changes, or returns an error message and applies none.
-    fn change_log_levels(&self, changes: &LogLevelChanges<'_>) -> Result<(), String>;
+    fn change_log_levels(
+        &self,
+        changes: &LogLevelChanges<'_>,
+        origin: &Origin,
+    ) -> Result<(), String>;
 }
 
 #[derive(Debug, Default)]
@@ -114,7 +118,7 @@ pub(crate) fn alter_log_levels(
         let diagnostics = diagnostics.as_ref();
         diagnostics
             .ok_or_else(|| invalid("This broker has no loggers.".to_owned()))?
-            .change_log_levels(&changes)
+            .change_log_levels(&changes, &request.origin())
             .map_err(|message| (ErrorCode::InvalidConfig, Some(message)))?;
         let applied = changes.levels.iter().filter(|_| !body.validate_only);
         request

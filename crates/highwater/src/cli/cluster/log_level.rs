@@ -1,6 +1,6 @@
 //! `highwater cluster log-level`: shows and changes the log levels of running brokers.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::{ClientError, Cluster, ConfigEntry};
@@ -23,20 +23,22 @@ pub(super) fn run(
     if brokers.is_empty() {
         brokers.extend(cluster.brokers().map(|broker| broker.id));
     }
-    let changes = match command.reset {
-        true => reset_all_loggers(&brokers, cluster),
-        false => command.levels.iter().map(|it| parse_level(it)).collect(),
-    };
-    let mut failures = Vec::new();
-    if !changes.is_empty() {
+    let changes: Vec<_> = command.levels.iter().map(|it| parse_level(it)).collect();
+    let results = if command.reset {
+        reset_all_loggers(&brokers, cluster)
+    } else if changes.is_empty() {
+        BTreeMap::new()
+    } else {
         let duration = command
             .duration
             .map(|it| Duration::from_millis(it.unsigned_abs()));
-        for (broker, result) in cluster.alter_log_levels(&brokers, &changes, duration) {
-            if let Err(error) = result {
-                brokers.retain(|it| *it != broker);
-                failures.push(change_failure(error));
-            }
+        cluster.alter_log_levels(&brokers, &changes, duration)
+    };
+    let mut failures = Vec::new();
+    for (broker, result) in results {
+        if let Err(error) = result {
+            brokers.retain(|it| *it != broker);
+            failures.push(change_failure(error, command));
         }
     }
     let (mut rows, mut done) = (Vec::new(), 0);
@@ -78,20 +80,31 @@ fn parse_level(text: &str) -> (String, Option<String>) {
     (logger.to_owned(), Some(level.to_uppercase()))
 }
 
-fn reset_all_loggers(brokers: &[i32], cluster: &mut Cluster) -> Vec<(String, Option<String>)> {
-    let loggers = cluster
-        .log_levels(brokers)
-        .into_values()
-        .flatten()
-        .flatten();
-    let mut names: BTreeSet<String> = loggers.map(|logger| logger.name).collect();
-    // If the levels cannot be read, the change must still be attempted and report its own error.
-    names.insert(ROOT.to_owned());
-    names.into_iter().map(|name| (name, None)).collect()
+/// Resets each broker's own loggers, which differ between releases and from Kafka's.
+fn reset_all_loggers(
+    brokers: &[i32],
+    cluster: &mut Cluster,
+) -> BTreeMap<i32, Result<(), ClientError>> {
+    let mut results = BTreeMap::new();
+    for (broker, loggers) in cluster.log_levels(brokers) {
+        match loggers {
+            Ok(loggers) => {
+                let changes: Vec<_> = loggers.into_iter().map(|it| (it.name, None)).collect();
+                results.extend(cluster.alter_log_levels(&[broker], &changes, None));
+            }
+            Err(error) => drop(results.insert(broker, Err(error))),
+        }
+    }
+    results
 }
 
-fn change_failure(error: ClientError) -> Failure {
+fn change_failure(error: ClientError, command: &LogLevelCommand) -> Failure {
     match error.code() {
+        Some(ErrorCode::InvalidRequest) if command.reset => {
+            let remedy = "Kafka cannot reset its levels. Set them with `highwater cluster \
+                          log-level info --broker ID`.";
+            Failure::new(REJECTED, error.to_string(), remedy)
+        }
         // The broker's message lists the valid loggers or levels.
         Some(ErrorCode::InvalidConfig) => Failure::new(REJECTED, error.to_string(), ""),
         _ => error.into(),
