@@ -3,7 +3,6 @@
 mod nodes;
 
 use std::fs;
-use std::process::Command;
 
 use nodes::{Node, free_port};
 use rustix::process::Signal;
@@ -42,7 +41,7 @@ fn start_broker(id: i32, controller_port: u16) -> Node {
 fn run_attempts(node: &Node, arguments: &str, code: i32, expected: &str, tries: usize) -> String {
     let mut text = String::new();
     for _ in 0..tries {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        let mut command = nodes::highwater();
         command.args(["-b", &node.address]);
         let output = command.args(arguments.split(' ')).output();
         let output = output.expect("it runs");

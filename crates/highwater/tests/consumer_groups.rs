@@ -5,7 +5,6 @@ mod nodes;
 use std::fs::File;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::Command;
 use std::time::{Duration, Instant};
 
 use nodes::{Node, free_port};
@@ -195,7 +194,7 @@ fn partition_without_a_commit_is_not_reported_as_healthy() {
 
     let records = node.path("records");
     std::fs::write(&records, "unread\n").expect("written");
-    let mut producer = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let mut producer = nodes::highwater();
     producer.args(["-b", &node.address, "produce", "orders", "--partition", "1"]);
     let output = producer
         .stdin(File::open(records).expect("a file"))

@@ -4,7 +4,7 @@
 mod nodes;
 
 use std::fs;
-use std::process::{Command, Output};
+use std::process::Output;
 
 use nodes::{Node, ca, free_port, signed};
 
@@ -81,7 +81,7 @@ impl Deployment {
 }
 
 fn highwater(arguments: &[&str], variables: &[(&str, &str)]) -> Output {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let mut command = nodes::highwater();
     command.args(arguments).envs(variables.iter().copied());
     command.output().expect("it runs")
 }

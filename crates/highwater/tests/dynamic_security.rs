@@ -4,7 +4,6 @@ mod nodes;
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
-use std::process::Command;
 
 use nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
 
@@ -57,7 +56,7 @@ fn two_listeners(protocol: &str, internal_port: u16) -> String {
 
 /// Runs a command without client settings, and returns its exit code and output.
 fn highwater(arguments: &[&str]) -> (Option<i32>, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let mut command = nodes::highwater();
     let output = command.args(arguments).output().expect("it runs");
     let text = [output.stdout, output.stderr].concat();
     (

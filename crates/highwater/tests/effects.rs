@@ -24,7 +24,9 @@ fn start(command: &mut Command) -> ChildGuard {
 }
 
 fn highwater() -> Command {
-    Command::new(env!("CARGO_BIN_EXE_highwater"))
+    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    command.env_remove("HIGHWATER_COMMAND_CONFIG");
+    command
 }
 
 /// Starts a single broker with the given settings, and returns it with its address.

@@ -5,7 +5,7 @@ mod nodes;
 use std::fs;
 use std::io::Write as _;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use nodes::{Node, free_port};
 use rustix::process::Signal;
@@ -34,7 +34,7 @@ fn single_node(data: &Path) -> Node {
 
 /// Returns the exit code and all output.
 fn run(node: &Node, arguments: &str, input: &str) -> (i32, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let mut command = nodes::highwater();
     command.args(["-b", &node.address, "--request-timeout", "10"]);
     command.args(arguments.split(' ')).stdin(Stdio::piped());
     let piped = command.stdout(Stdio::piped()).stderr(Stdio::piped());

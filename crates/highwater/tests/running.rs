@@ -14,6 +14,7 @@ const CLEAN_SHUTDOWN_FILE: &str = "broker-1/data/.kafka_cleanshutdown";
 fn highwater() -> Command {
     let mut command = Command::new("env");
     command.arg("--default-signal=HUP");
+    command.env_remove("HIGHWATER_COMMAND_CONFIG");
     command.arg(env!("CARGO_BIN_EXE_highwater"));
     command
 }
@@ -90,6 +91,32 @@ fn start_dev_cluster(directory: &Path, extra_arguments: &[&str]) -> (ChildGuard,
         bootstrap: bootstrap.to_owned(),
     };
     (dev, cluster)
+}
+
+#[test]
+fn command_suggested_by_dev_overrides_connection_variables() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let with_variables = || {
+        let mut command = highwater();
+        command.env("HIGHWATER_BOOTSTRAP_SERVER", "no-port");
+        command.env("HIGHWATER_COMMAND_CONFIG", directory.path().join("missing"));
+        command.stdin(Stdio::null());
+        command
+    };
+    let mut command = with_variables();
+    command.args(["dev", "--brokers", "1", "--port", "0", "--data"]);
+    command.arg(directory.path()).stdout(Stdio::piped());
+    let mut dev = ChildGuard::start(&mut command);
+    let mut lines = BufReader::new(dev.0.stdout.take().expect("piped")).lines();
+    let suggestion = lines.find_map(|line| {
+        let line = line.expect("text");
+        Some(line.split_once("| highwater ")?.1.to_owned())
+    });
+    let suggestion = suggestion.expect("a suggested command");
+    let output = with_variables().args(suggestion.split(' ')).output();
+    assert!(dev.stop_with_sighup().success());
+    let output = output.expect("it runs");
+    assert!(output.status.success(), "{suggestion}: {output:?}");
 }
 
 #[test]

@@ -11,7 +11,7 @@ use super::failure::FAILED;
 use super::{Arguments, Failure};
 
 const BOOTSTRAP_SERVER_VARIABLE: &str = "HIGHWATER_BOOTSTRAP_SERVER";
-const COMMAND_CONFIG_VARIABLE: &str = "HIGHWATER_COMMAND_CONFIG";
+pub(super) const COMMAND_CONFIG_VARIABLE: &str = "HIGHWATER_COMMAND_CONFIG";
 const DEFAULT_BOOTSTRAP_SERVER: &str = "localhost:9092";
 
 pub(crate) fn connect(arguments: &Arguments) -> Result<Cluster, Failure> {
@@ -73,6 +73,6 @@ pub(crate) fn connect_with_timeout(
 }
 
 /// Returns the value of an environment variable. An empty value counts as unset.
-fn variable(name: &str) -> Option<OsString> {
+pub(super) fn variable(name: &str) -> Option<OsString> {
     std::env::var_os(name).filter(|value| !value.is_empty())
 }

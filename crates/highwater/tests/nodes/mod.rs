@@ -46,6 +46,14 @@ pub(crate) fn named(ca: &Ca, name: &str) -> String {
     format!("{}{}", key.serialize_pem(), certificate.pem())
 }
 
+/// Returns a command for the binary, without the developer's own connection settings.
+pub(crate) fn highwater() -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    command.env_remove("HIGHWATER_BOOTSTRAP_SERVER");
+    command.env_remove("HIGHWATER_COMMAND_CONFIG");
+    command
+}
+
 /// A node process and its directory. The process is killed on drop.
 pub(crate) struct Node {
     dir: tempfile::TempDir,
@@ -104,7 +112,7 @@ impl Node {
     /// Like [`Node::run_in`], with additional environment variables.
     pub(crate) fn run_with_variables(dir: tempfile::TempDir, variables: &[(&str, &str)]) -> Self {
         let file = dir.path().join("server.properties");
-        let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        let mut command = highwater();
         command.arg("server").arg(file).stdin(Stdio::null());
         command.envs(variables.iter().copied());
         let mut process = command.stderr(Stdio::piped()).spawn().expect("a process");
@@ -144,9 +152,13 @@ impl Node {
         panic!("no \"{text}\" in {seen:#?}");
     }
 
+    pub(crate) fn signal(&self, signal: Signal) {
+        kill_process(Pid::from_child(&self.process), signal).expect("a running node");
+    }
+
     /// Sends a signal, and waits until the process has exited.
     pub(crate) fn stop(mut self, signal: Signal) {
-        kill_process(Pid::from_child(&self.process), signal).expect("a running node");
+        self.signal(signal);
         self.process.wait().expect("it exits");
     }
 
@@ -180,7 +192,7 @@ impl Node {
     pub(crate) fn run(&self, client: &str, command: &[&str]) -> Result<(), String> {
         let file = self.path("client.properties");
         fs::write(&file, client).expect("written");
-        let mut process = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        let mut process = highwater();
         process.args(["-b", &self.address, "--request-timeout", "10"]);
         process.arg("--command-config").arg(file).args(command);
         let output = process.output().expect("it runs");

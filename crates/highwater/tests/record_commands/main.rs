@@ -66,7 +66,7 @@ impl TestBroker {
 
     /// Starts a command. Arguments are separated by single spaces, and `''` is an empty one.
     fn spawn(&self, arguments: &str) -> Child {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        let mut command = nodes::highwater();
         let arguments = arguments.split(' ').map(|word| word.trim_matches('\''));
         command.args(["-b", &self.0.address]).args(arguments);
         command

@@ -74,8 +74,12 @@ impl Run {
     /// Creates a command with a timeout of one minute.
     #[must_use]
     pub fn new(program: impl AsRef<OsStr>) -> Self {
+        let mut command = Command::new(program);
+        // These variables would direct the command line to the developer's own cluster.
+        command.env_remove("HIGHWATER_BOOTSTRAP_SERVER");
+        command.env_remove("HIGHWATER_COMMAND_CONFIG");
         Self {
-            command: Command::new(program),
+            command,
             stdin: Vec::new(),
             timeout: Duration::from_secs(60),
         }

@@ -14,7 +14,7 @@ use super::secure::SecurityFiles;
 use super::temporary::TemporaryDirectory;
 
 /// The default port of Kafka clients.
-pub(super) const DEFAULT_PORT: u16 = 9092;
+const DEFAULT_PORT: u16 = 9092;
 /// Number of brokers if neither `--brokers` nor an existing data directory determines it.
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot

@@ -16,10 +16,11 @@ use std::time::{Duration, Instant};
 use super::Failure;
 use super::arguments::DevCommand;
 use super::command_config::{self, ClientSecurity};
+use super::connection::{COMMAND_CONFIG_VARIABLE, variable};
 use super::output::{self, Output};
 use super::signals::StopSignal;
 use client::{Cluster, Options};
-use layout::{DEFAULT_PORT, Layout};
+use layout::Layout;
 use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
 use zookeeper::Zookeeper;
@@ -192,15 +193,21 @@ fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Val
     })
 }
 
-fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
-    let mut option = match layout.ports().next() {
-        Some(DEFAULT_PORT) => String::new(),
-        _ => format!(" -b {}", layout.bootstrap()),
+/// Returns the options that direct a command to this cluster, even if the environment variables
+/// name another one.
+fn connection_options(layout: &Layout) -> String {
+    let command_config = match &layout.secure {
+        Some(secure) => format!(" --command-config {}", secure.client.display()),
+        None if variable(COMMAND_CONFIG_VARIABLE).is_some() => {
+            " --command-config /dev/null".to_owned()
+        }
+        None => String::new(),
     };
-    if let Some(secure) = &layout.secure {
-        // Writing to a string does not fail.
-        let _ = write!(option, " --command-config {}", secure.client.display());
-    }
+    format!(" -b {}{command_config}", layout.bootstrap())
+}
+
+fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
+    let option = connection_options(layout);
     let kept = if layout.keeps_data() {
         "kept"
     } else {
