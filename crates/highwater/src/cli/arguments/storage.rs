@@ -44,9 +44,8 @@ pub(crate) struct DeleteRecordsCommand {
     /// Delete only from this partition. May be repeated.
     #[arg(short, long)]
     pub(crate) partition: Vec<i32>,
-    /// First position to keep: an offset, -N for N offsets before the end, a duration before now
-    /// such as -7d, an RFC 3339 timestamp with a time zone, or @TIME with a Unix time in
-    /// milliseconds.
+    /// First position to keep: an offset, a duration before now such as -7d, an RFC 3339 timestamp
+    /// with a time zone, or @TIME with a Unix time in milliseconds.
     #[arg(long, allow_hyphen_values = true, value_name = "POSITION")]
     pub(crate) before: Option<String>,
     /// Delete all records. The topic, its settings and its offsets remain.

@@ -85,13 +85,22 @@ fn plan(command: &DeleteRecordsCommand, cluster: &mut Cluster) -> Result<Vec<Del
     Ok(deletions.collect())
 }
 
-/// Rejects a time in the future, which is usually a wrong unit and would select all records.
+/// Rejects a time in the future and a negative number without a unit. Both are usually mistakes,
+/// and would select all or most records.
 fn parse_before(text: &str) -> Result<OffsetSpec, Failure> {
     let now_ms = position::now_ms();
     match position::parse_position("--before", text, now_ms)? {
         OffsetSpec::AtTime(time) if time > now_ms.saturating_add(CLOCK_SKEW_MAX_MS) => {
             let message = format!("--before {text:?} is more than 5 minutes in the future");
             let remedy = "Check the time and its unit, or use --all to delete all records.";
+            Err(Failure::new(USAGE, message, remedy))
+        }
+        OffsetSpec::BeforeEnd(number) => {
+            let message = format!("--before {text:?} is a negative number without a unit");
+            let remedy = format!(
+                "Use a duration such as -{number}d or -{number}h, an offset, or --all to delete \
+                 all records."
+            );
             Err(Failure::new(USAGE, message, remedy))
         }
         spec => Ok(spec),
