@@ -59,6 +59,9 @@ pub struct PartitionState {
     pub leader: i32,
     pub leader_epoch: i32,
     pub replicas: Vec<i32>,
+    /// The replicas that a reassignment is adding. Only [`Cluster::with_adding_replicas`] fills
+    /// this in.
+    pub adding: Vec<i32>,
     pub in_sync: Vec<i32>,
     pub offline: Vec<i32>,
     /// Eligible leader replicas (ELR, KIP-966): replicas outside the ISR that have all committed
@@ -68,6 +71,19 @@ pub struct PartitionState {
     /// The last known ELR: replicas that were the leader or in the ELR before both the ISR and the
     /// ELR became empty.
     pub last_known_eligible: Vec<i32>,
+}
+
+impl PartitionState {
+    /// Returns the number of replicas, not counting those that a reassignment is adding.
+    pub fn replication_factor(&self) -> usize {
+        let is_original = |id: &&i32| !self.adding.contains(id);
+        self.replicas.iter().filter(is_original).count()
+    }
+
+    /// Returns whether the ISR is smaller than the replication factor.
+    pub fn is_under_replicated(&self) -> bool {
+        self.in_sync.len() < self.replication_factor()
+    }
 }
 
 /// Offsets by topic name and partition index.
@@ -329,6 +345,7 @@ fn topic_state(topic: &MetadataResponseTopic) -> TopicState {
             leader: partition.leader_id,
             leader_epoch: partition.leader_epoch,
             replicas: partition.replica_nodes.clone(),
+            adding: Vec::new(),
             in_sync: partition.isr_nodes.clone(),
             offline: partition.offline_replicas.clone(),
             eligible: Vec::new(),

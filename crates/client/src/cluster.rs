@@ -1,11 +1,12 @@
 //! Broker connections, cached metadata and request retries.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use authentication::Credentials;
+use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponse};
 use protocol::{ErrorCode, Request};
@@ -13,6 +14,7 @@ use tls::rustls::ClientConfig;
 
 use crate::ClientError;
 use crate::connection::Connection;
+use crate::failover::first_success;
 
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -40,32 +42,37 @@ pub struct Broker {
 #[derive(Debug)]
 pub struct Cluster {
     options: Options,
+    /// The brokers of the latest Metadata response, which may include recently fenced ones.
     brokers: BTreeMap<i32, Broker>,
+    /// The brokers of the latest response that lists only unfenced ones.
+    live_brokers: BTreeSet<i32>,
     cluster_id: String,
     controller_id: i32,
     connections: BTreeMap<i32, Connection>,
     /// Cached leader IDs by topic, indexed by partition.
     leaders: BTreeMap<String, Vec<i32>>,
+    /// Whether looking up a coordinator may create its internal topic.
+    create_internal_topics: AutoCreate,
 }
 
-/// Whether a Metadata request allows the broker to create unknown topics.
-#[derive(Clone, Copy, PartialEq, Eq)]
+/// Whether a request allows the broker to create unknown topics.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum AutoCreate {
     Yes,
     No,
 }
 
+/// The key types of FindCoordinator.
+#[derive(Clone, Copy)]
+enum CoordinatorType {
+    Group = 0,
+    Transaction = 1,
+}
+
 impl Cluster {
     /// Loads the cluster metadata from the first bootstrap address that responds.
     pub fn connect(options: Options) -> Result<Self, ClientError> {
-        let mut cluster = Self {
-            options,
-            brokers: BTreeMap::new(),
-            cluster_id: String::new(),
-            controller_id: -1,
-            connections: BTreeMap::new(),
-            leaders: BTreeMap::new(),
-        };
+        let mut cluster = Self::new(options);
         let deadline = Instant::now() + cluster.options.timeout;
         cluster.bootstrap()?;
         while cluster.brokers.is_empty() {
@@ -80,6 +87,25 @@ impl Cluster {
             cluster.bootstrap()?;
         }
         Ok(cluster)
+    }
+
+    fn new(options: Options) -> Self {
+        Self {
+            options,
+            brokers: BTreeMap::new(),
+            live_brokers: BTreeSet::new(),
+            cluster_id: String::new(),
+            controller_id: -1,
+            connections: BTreeMap::new(),
+            leaders: BTreeMap::new(),
+            create_internal_topics: AutoCreate::Yes,
+        }
+    }
+
+    /// Prevents coordinator lookups from creating `__consumer_offsets` or `__transaction_state`.
+    /// Without that topic, the group or transactional ID is reported as not found.
+    pub fn disable_internal_topic_creation(&mut self) {
+        self.create_internal_topics = AutoCreate::No;
     }
 
     pub fn cluster_id(&self) -> &str {
@@ -97,7 +123,13 @@ impl Cluster {
 
     /// Returns the live brokers, ordered by ID.
     pub fn brokers(&self) -> impl Iterator<Item = &Broker> {
-        self.brokers.values()
+        let brokers = self.brokers.values();
+        brokers.filter(|broker| self.live_brokers.contains(&broker.id))
+    }
+
+    /// Returns the address of a broker, which may have been fenced.
+    pub(crate) fn broker(&self, id: i32) -> Option<&Broker> {
+        self.brokers.get(&id)
     }
 
     pub(crate) fn options(&self) -> &Options {
@@ -108,43 +140,40 @@ impl Cluster {
         self.options.timeout
     }
 
-    /// Tries the bootstrap addresses in order. Each gets an equal share of the timeout, so an
-    /// unresponsive address cannot use all of it.
+    /// Loads the broker list from the first bootstrap address that responds.
     fn bootstrap(&mut self) -> Result<(), ClientError> {
         let addresses = self.options.bootstrap.clone();
         let candidates = addresses.split(',').map(str::trim);
-        let candidates: Vec<&str> = candidates.filter(|address| !address.is_empty()).collect();
-        let share = u32::try_from(candidates.len()).unwrap_or(u32::MAX).max(1);
-        let limit = self.options.timeout / share;
-        let mut reason = "no bootstrap address specified".to_owned();
-        for address in candidates {
-            let Some((host, port)) = split_address(address) else {
-                reason = format!("{address} is not HOST:PORT");
-                continue;
-            };
-            let request = MetadataRequest {
-                topics: Some(Vec::new()),
-                ..Default::default()
-            };
-            let response = Connection::open(host, port, &self.options, limit)
-                .and_then(|mut connection| connection.call(&request, i16::MAX));
-            match response {
-                Ok(response) => {
-                    self.update_metadata(&response);
-                    return Ok(());
-                }
-                // The other brokers would reject the same credentials.
-                Err(error @ ClientError::AuthenticationFailed { .. }) => return Err(error),
-                Err(ClientError::Disconnected { reason: cause, .. }) => reason = cause,
-                Err(error) => reason = error.to_string(),
+        let candidates = candidates.filter(|address| !address.is_empty());
+        let attempts = candidates.map(|address| {
+            let (address, options) = (address.to_owned(), self.options.clone());
+            move || request_broker_list(&address, &options)
+        });
+        let reason = match first_success(attempts) {
+            Some(Ok(response)) => {
+                self.update_metadata(&broker_list_request(), &response);
+                return Ok(());
             }
-        }
+            Some(Err(error @ ClientError::AuthenticationFailed { .. })) => return Err(error),
+            Some(Err(ClientError::Disconnected { reason, .. })) => reason,
+            Some(Err(error)) => error.to_string(),
+            None => "no bootstrap address specified".to_owned(),
+        };
         Err(ClientError::Unreachable { addresses, reason })
     }
 
-    fn update_metadata(&mut self, response: &MetadataResponse) {
+    /// Updates the result of [`Cluster::brokers`].
+    pub(crate) fn refresh_brokers(&mut self) -> Result<(), ClientError> {
+        self.metadata(Some(&[]), AutoCreate::No).map(drop)
+    }
+
+    fn update_metadata(&mut self, request: &MetadataRequest, response: &MetadataResponse) {
         if !response.brokers.is_empty() {
             self.brokers.clear();
+            // If the request includes topics, Highwater also lists recently fenced brokers.
+            if request.topics.as_ref().is_some_and(Vec::is_empty) {
+                self.live_brokers = response.brokers.iter().map(|it| it.node_id).collect();
+            }
         }
         for broker in &response.brokers {
             let entry = Broker {
@@ -224,27 +253,54 @@ impl Cluster {
         response
     }
 
-    /// Sends a request to any broker, and tries the next broker if the connection fails.
+    /// Returns the ID of a connected broker. Without one, connects to the first that responds.
+    pub fn any_broker(&mut self) -> Result<i32, ClientError> {
+        self.any_broker_except(&[])
+    }
+
+    /// Like [`Cluster::any_broker`], but opens no connection to the brokers in `excluded`.
+    fn any_broker_except(&mut self, excluded: &[i32]) -> Result<i32, ClientError> {
+        if let Some(id) = self.connections.keys().next() {
+            return Ok(*id);
+        }
+        let mut candidates: Vec<Broker> = self.brokers.values().cloned().collect();
+        candidates.retain(|broker| !excluded.contains(&broker.id));
+        candidates.sort_by_key(|broker| !self.live_brokers.contains(&broker.id));
+        let attempts = candidates.into_iter().map(|Broker { id, host, port, .. }| {
+            let options = self.options.clone();
+            move || Connection::open(&host, port, &options, options.timeout).map(|it| (id, it))
+        });
+        let (id, connection) = first_success(attempts).unwrap_or_else(|| {
+            Err(ClientError::Unreachable {
+                addresses: self.options.bootstrap.clone(),
+                reason: "the cluster reports no running broker".to_owned(),
+            })
+        })?;
+        self.connections.insert(id, connection);
+        Ok(id)
+    }
+
+    /// Sends a request to any broker, and tries another broker if the connection is lost. A request
+    /// that times out is not repeated, because it may still take effect.
     pub(crate) fn call_any<R: Request>(
         &mut self,
         request: &R,
         max_version: i16,
     ) -> Result<R::Response, ClientError> {
-        let open = self.connections.keys().copied();
-        let nodes: Vec<i32> = open.chain(self.brokers.keys().copied()).collect();
-        let mut failure = None;
-        for node in nodes {
-            match self.call(node, request, max_version) {
-                Err(error @ ClientError::Disconnected { .. }) => failure = Some(error),
-                response => return response,
+        let mut failed = Vec::new();
+        loop {
+            // The broker may have closed an idle connection, so it gets a second attempt.
+            let was_connected = !self.connections.is_empty();
+            let node = self.any_broker_except(&failed)?;
+            let response = self.call(node, request, max_version);
+            if !was_connected {
+                failed.push(node);
+            }
+            let is_disconnected = matches!(response, Err(ClientError::Disconnected { .. }));
+            if !is_disconnected || failed.len() >= self.brokers.len() {
+                return response;
             }
         }
-        let context = super::connection::api_name::<R>();
-        let reason = || "the cluster reports no running broker".to_owned();
-        Err(failure.unwrap_or_else(|| ClientError::Protocol {
-            context: context.to_owned(),
-            reason: reason(),
-        }))
     }
 
     /// Retries `action` on retriable errors, with exponential backoff, until the request timeout.
@@ -295,7 +351,7 @@ impl Cluster {
             ..Default::default()
         };
         let response = self.call_any(&request, i16::MAX)?;
-        self.update_metadata(&response);
+        self.update_metadata(&request, &response);
         Ok(response)
     }
 
@@ -361,22 +417,43 @@ impl Cluster {
         group: &str,
         limit: Duration,
     ) -> Result<i32, ClientError> {
-        self.find_coordinator(0, group, limit)
+        self.find_coordinator(CoordinatorType::Group, group, limit)
     }
 
     /// Returns the ID of the coordinator for a transactional ID.
     pub(crate) fn transaction_coordinator(&mut self, id: &str) -> Result<i32, ClientError> {
-        self.find_coordinator(1, id, self.options.timeout)
+        self.find_coordinator(CoordinatorType::Transaction, id, self.options.timeout)
     }
 
     fn find_coordinator(
         &mut self,
-        key_type: i8,
+        key_type: CoordinatorType,
         key: &str,
         limit: Duration,
     ) -> Result<i32, ClientError> {
+        let (noun, topic, not_found) = match key_type {
+            CoordinatorType::Group => ("group", CONSUMER_OFFSETS, ErrorCode::GroupIdNotFound),
+            CoordinatorType::Transaction => (
+                "transactional id",
+                TRANSACTION_STATE,
+                ErrorCode::TransactionalIdNotFound,
+            ),
+        };
+        let rejected = |code, message: Option<&str>| {
+            ClientError::rejected(format!("{noun} {key}"), code, message)
+        };
+        // A user who may not describe the internal topic can still look up the coordinator.
+        if self.create_internal_topics == AutoCreate::No
+            && let Err(error) = self.find_topic(topic)
+            && error.code() == Some(ErrorCode::UnknownTopicOrPartition)
+        {
+            return Err(rejected(
+                not_found.code(),
+                Some(&format!("there is no such {noun}")),
+            ));
+        }
         let request = FindCoordinatorRequest {
-            key_type,
+            key_type: key_type as i8,
             coordinator_keys: vec![key.into()],
             ..Default::default()
         };
@@ -390,22 +467,29 @@ impl Cluster {
             };
             if coordinator.error_code != 0 {
                 let message = coordinator.error_message.as_deref();
-                let context = match key_type {
-                    0 => format!("group {key}"),
-                    _ => format!("transactional id {key}"),
-                };
-                return Err(ClientError::rejected(
-                    context,
-                    coordinator.error_code,
-                    message,
-                ));
+                return Err(rejected(coordinator.error_code, message));
             }
-            if !cluster.brokers.contains_key(&coordinator.node_id) {
-                cluster.metadata(Some(&[]), AutoCreate::No)?;
+            if !cluster.brokers().any(|it| it.id == coordinator.node_id) {
+                cluster.refresh_brokers()?;
             }
             Ok(coordinator.node_id)
         })
     }
+}
+
+fn broker_list_request() -> MetadataRequest {
+    MetadataRequest {
+        topics: Some(Vec::new()),
+        ..Default::default()
+    }
+}
+
+fn request_broker_list(address: &str, options: &Options) -> Result<MetadataResponse, ClientError> {
+    let (host, port) = split_address(address).ok_or_else(|| ClientError::Disconnected {
+        address: address.to_owned(),
+        reason: format!("{address} is not HOST:PORT"),
+    })?;
+    Connection::open(host, port, options, options.timeout)?.call(&broker_list_request(), i16::MAX)
 }
 
 fn split_address(address: &str) -> Option<(&str, u16)> {
@@ -415,4 +499,43 @@ fn split_address(address: &str) -> Option<(&str, u16)> {
         .and_then(|host| host.strip_suffix(']'))
         .unwrap_or(host);
     Some((bare, port.parse().ok()?))
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::messages::metadata::MetadataResponseBroker;
+
+    use super::*;
+
+    #[test]
+    fn response_with_topics_adds_addresses_but_no_live_brokers() {
+        let mut cluster = Cluster::new(Options {
+            bootstrap: String::new(),
+            client_id: "test".to_owned(),
+            timeout: Duration::ZERO,
+            tls_config: None,
+            sasl_credentials: None,
+        });
+        let mut update = |request: &MetadataRequest, ids: &[i32]| {
+            let broker = |&node_id: &i32| MetadataResponseBroker {
+                node_id,
+                ..Default::default()
+            };
+            let response = MetadataResponse {
+                brokers: ids.iter().map(broker).collect(),
+                ..Default::default()
+            };
+            cluster.update_metadata(request, &response);
+            assert!(ids.iter().all(|id| cluster.broker(*id).is_some()));
+            cluster.brokers().map(|it| it.id).collect::<Vec<_>>()
+        };
+        let all_topics = MetadataRequest {
+            topics: None,
+            ..Default::default()
+        };
+        assert_eq!(update(&broker_list_request(), &[2, 3]), [2, 3]);
+        assert_eq!(update(&all_topics, &[1, 2, 3]), [2, 3]);
+        assert_eq!(update(&all_topics, &[1, 2]), [2]);
+        assert_eq!(update(&broker_list_request(), &[1, 2]), [1, 2]);
+    }
 }

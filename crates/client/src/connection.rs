@@ -11,7 +11,7 @@ use bytes::Bytes;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
-use protocol::{ApiKey, ErrorCode, Message, Request, decode_response, encode_request};
+use protocol::{ApiKey, ErrorCode, Request, decode_response, encode_request};
 
 use crate::stream::Stream;
 use crate::{ClientError, Options};
@@ -363,11 +363,6 @@ fn describe_io_error(error: &io::Error) -> String {
         io::ErrorKind::TimedOut => "it took too long".to_owned(),
         _ => error.to_string(),
     }
-}
-
-/// Returns the API name of a request type, for error messages.
-pub(crate) fn api_name<R: Request>() -> &'static str {
-    <R as Message>::NAME.trim_end_matches("Request")
 }
 
 #[cfg(test)]

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use metadata::internal_topics::CONSUMER_OFFSETS;
+use protocol::ErrorCode;
 use protocol::messages::delete_groups::DeleteGroupsRequest;
 use protocol::messages::list_groups::ListGroupsRequest;
 use protocol::messages::offset_fetch::{
@@ -11,11 +13,10 @@ use protocol::messages::offset_fetch::{
 use crate::admin::{check_error_code, empty_response_error};
 use crate::cluster::AutoCreate;
 use crate::group::{COMMIT_VERSION, commit_request};
-use crate::{ClientError, Cluster};
+use crate::{Broker, ClientError, Cluster};
 
 /// The last OffsetFetch version that identifies topics by name.
 const OFFSET_FETCH_VERSION: i16 = 9;
-const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// The next offsets that a group reads, by topic and partition.
 pub(crate) type CommittedOffsets = BTreeMap<String, BTreeMap<i32, i64>>;
@@ -43,7 +44,6 @@ pub struct GroupListing {
 impl Cluster {
     /// Lists the groups of all brokers. Fails if a broker does not respond.
     pub fn list_groups(&mut self) -> Result<Vec<ListedGroup>, ClientError> {
-        self.with_retries(Self::refresh_live_brokers)?;
         let listing = self.list_groups_of_all_brokers();
         let failure = listing.failures.into_iter().next();
         failure.map_or(Ok(listing.groups), Err)
@@ -51,26 +51,22 @@ impl Cluster {
 
     /// Lists the groups of the brokers that respond, and reports unavailable coordinators.
     pub fn list_available_groups(&mut self) -> Result<GroupListing, ClientError> {
-        let brokers = self.with_retries(Self::refresh_live_brokers)?;
+        self.with_retries(Self::refresh_brokers)?;
+        let brokers: Vec<Broker> = self.brokers().cloned().collect();
         let mut listing = self.list_groups_of_all_brokers();
         // If a failed broker has left the cluster in the meantime, the others now have its groups.
         if !listing.failures.is_empty()
-            && self.refresh_live_brokers().is_ok_and(|now| now != brokers)
+            && self.refresh_brokers().is_ok()
+            && self.brokers().ne(&brokers)
         {
             listing = self.list_groups_of_all_brokers();
         }
-        let names = [OFFSETS_TOPIC.to_owned()];
+        let names = [CONSUMER_OFFSETS.to_owned()];
         let metadata =
             self.with_retries(|cluster| cluster.metadata(Some(&names), AutoCreate::No))?;
         let partitions = metadata.topics.iter().flat_map(|topic| &topic.partitions);
         listing.offline_partitions = partitions.filter(|it| it.leader_id < 0).count();
         Ok(listing)
-    }
-
-    /// Requests no topics, because a response with topics also lists recently fenced brokers.
-    fn refresh_live_brokers(&mut self) -> Result<Vec<i32>, ClientError> {
-        self.metadata(Some(&[]), AutoCreate::No)?;
-        Ok(self.brokers().map(|broker| broker.id).collect())
     }
 
     fn list_groups_of_all_brokers(&mut self) -> GroupListing {
@@ -107,7 +103,13 @@ impl Cluster {
     /// Returns the committed offsets of a group, by topic and partition.
     pub fn committed_offsets(&mut self, group: &str) -> Result<CommittedOffsets, ClientError> {
         self.with_retries(|cluster| {
-            let node = cluster.coordinator(group)?;
+            let node = match cluster.coordinator(group) {
+                // OffsetFetch also returns no offsets for an unknown group.
+                Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => {
+                    return Ok(CommittedOffsets::new());
+                }
+                node => node?,
+            };
             let mut results = cluster.fetch_committed_offsets(node, &[group])?;
             let result = results.remove(group);
             result.ok_or_else(|| empty_response_error("OffsetFetch"))?

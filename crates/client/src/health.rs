@@ -31,9 +31,9 @@ impl PartitionHealth<'_> {
         self.partition.leader < 0
     }
 
-    /// Returns whether any replica is outside the ISR.
+    /// Returns whether the ISR is smaller than the replication factor.
     pub fn is_under_replicated(self) -> bool {
-        self.partition.in_sync.len() < self.partition.replicas.len()
+        self.partition.is_under_replicated()
     }
 
     /// Returns whether the ISR is too small for acks=all writes.
@@ -46,9 +46,14 @@ impl PartitionHealth<'_> {
         self.partition.in_sync.len() == self.effective_min_in_sync()
     }
 
-    /// Returns `min.insync.replicas`, capped at the replication factor.
+    /// Returns `min.insync.replicas`, capped at the replication factor. While the ELR has members,
+    /// the leader also counts the replicas that are being added.
     pub fn effective_min_in_sync(self) -> usize {
-        self.min_in_sync.min(self.partition.replicas.len()).max(1)
+        let cap = match self.partition.eligible.is_empty() {
+            true => self.partition.replication_factor(),
+            false => self.partition.replicas.len(),
+        };
+        self.min_in_sync.min(cap).max(1)
     }
 
     /// Returns a label for the most severe condition.
@@ -132,6 +137,7 @@ mod tests {
             leader,
             leader_epoch: 4,
             replicas,
+            adding: Vec::new(),
             in_sync: in_sync.to_vec(),
             offline,
             eligible: eligible.to_vec(),
@@ -206,6 +212,22 @@ mod tests {
             "Broker failures tolerated: writes unavailable, reads 0, data 0"
         );
         assert_eq!(FailureTolerance::minimum([]), None);
+    }
+
+    #[test]
+    fn replica_being_added_is_not_missing_and_does_not_raise_min_isr() {
+        let mut moving = partition(1, &[1], &[]);
+        moving.adding = vec![2, 3];
+        let health = PartitionHealth {
+            partition: &moving,
+            min_in_sync: 2,
+        };
+        assert_eq!(health.label(), "good");
+        assert_eq!(health.failure_tolerance().writes, Some(0));
+        moving.eligible = vec![2];
+        assert_eq!(tolerated_failures(&moving).0, None);
+        (moving.adding, moving.eligible) = (vec![3], Vec::new());
+        assert_eq!(tolerated_failures(&moving).0, None);
     }
 
     #[test]

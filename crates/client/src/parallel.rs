@@ -39,7 +39,7 @@ impl Cluster {
     }
 
     fn open_with_short_timeout(&self, id: i32) -> Result<Connection, ClientError> {
-        let Some(broker) = self.brokers().find(|broker| broker.id == id) else {
+        let Some(broker) = self.broker(id) else {
             return Err(ClientError::rejected(
                 format!("broker {id}"),
                 ErrorCode::BrokerNotAvailable.code(),

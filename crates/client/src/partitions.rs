@@ -1,6 +1,7 @@
 //! Partition descriptions, leader elections and reassignments.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
 use protocol::ErrorCode;
 use protocol::messages::alter_partition_reassignments::{
@@ -12,7 +13,8 @@ use protocol::messages::describe_topic_partitions::{
 };
 use protocol::messages::elect_leaders::{ElectLeadersRequest, TopicPartitions};
 use protocol::messages::list_partition_reassignments::{
-    ListPartitionReassignmentsRequest, ListPartitionReassignmentsTopics,
+    ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
+    ListPartitionReassignmentsTopics,
 };
 
 use crate::admin::check_error_code;
@@ -20,6 +22,8 @@ use crate::{ClientError, Cluster, PartitionState, TopicState};
 
 /// Maximum number of partitions per DescribeTopicPartitions response.
 const PAGE_PARTITIONS: i32 = 2000;
+/// Timeout for listing reassignments if the caller can do without them.
+const OPTIONAL_QUERY_TIMEOUT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct PartitionName {
@@ -73,6 +77,39 @@ impl Cluster {
             Err(error) => Err(error),
             Ok(topics) => Ok(topics.into_values().collect()),
         }
+    }
+
+    /// Calls `describe`, which must return topics ordered by name, and marks the replicas that are
+    /// being added. If the cluster does not report them, they count as ordinary replicas, so a
+    /// partition can only appear less healthy than it is.
+    pub fn with_adding_replicas(
+        &mut self,
+        describe: impl Fn(&mut Self) -> Result<Vec<TopicState>, ClientError>,
+    ) -> Result<Vec<TopicState>, ClientError> {
+        let topics = describe(self)?;
+        let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+        if !partitions.any(PartitionState::is_under_replicated) {
+            return Ok(topics);
+        }
+        // A reassignment can start or end between two requests, so list them before and after.
+        let Some(before) = self.reassignments_if_available() else {
+            return Ok(topics);
+        };
+        let mut topics = describe(self)?;
+        let after = self.reassignments_if_available().unwrap_or_default();
+        for reassignment in before.into_iter().chain(after) {
+            let name = &reassignment.partition;
+            let Ok(position) = topics.binary_search_by(|topic| topic.name.cmp(&name.topic)) else {
+                continue;
+            };
+            let index = usize::try_from(name.index).unwrap_or(usize::MAX);
+            if let Some(partition) = topics[position].partitions.get_mut(index)
+                && (partition.index, &partition.replicas) == (name.index, &reassignment.replicas)
+            {
+                partition.adding = reassignment.adding;
+            }
+        }
+        Ok(topics)
     }
 
     fn describe_pages(
@@ -221,28 +258,49 @@ impl Cluster {
             }),
         };
         let response = self.with_retries(|cluster| cluster.call_any(&request, i16::MAX))?;
-        let message = response.error_message.as_deref();
-        check_error_code(
-            "listing reassignments".to_owned(),
-            response.error_code,
-            message,
-        )?;
-        let mut found = Vec::new();
-        for topic in response.topics {
-            let name = topic.name.to_string();
-            found.extend(topic.partitions.into_iter().map(|result| Reassignment {
-                partition: PartitionName {
-                    topic: name.clone(),
-                    index: result.partition_index,
-                },
-                replicas: result.replicas,
-                adding: result.adding_replicas,
-                removing: result.removing_replicas,
-            }));
-        }
-        found.sort_by(|a, b| a.partition.cmp(&b.partition));
-        Ok(found)
+        convert_reassignments(response)
     }
+
+    /// Lists all ongoing reassignments. Returns `None` if ACLs deny the request, or if no
+    /// controller responds promptly.
+    pub fn reassignments_if_available(&mut self) -> Option<Vec<Reassignment>> {
+        let timeout = self.timeout().min(OPTIONAL_QUERY_TIMEOUT);
+        let request = ListPartitionReassignmentsRequest {
+            timeout_ms: i32::try_from(timeout.as_millis()).ok()?,
+            topics: None,
+        };
+        let node = self.any_broker().ok()?;
+        let connection = self.connection(node).ok()?;
+        let response = connection.call_within(&request, i16::MAX, timeout);
+        let response = response.inspect_err(|_| self.drop_connection(node));
+        response.and_then(convert_reassignments).ok()
+    }
+}
+
+fn convert_reassignments(
+    response: ListPartitionReassignmentsResponse,
+) -> Result<Vec<Reassignment>, ClientError> {
+    let message = response.error_message.as_deref();
+    check_error_code(
+        "listing reassignments".to_owned(),
+        response.error_code,
+        message,
+    )?;
+    let mut found = Vec::new();
+    for topic in response.topics {
+        let name = topic.name.to_string();
+        found.extend(topic.partitions.into_iter().map(|result| Reassignment {
+            partition: PartitionName {
+                topic: name.clone(),
+                index: result.partition_index,
+            },
+            replicas: result.replicas,
+            adding: result.adding_replicas,
+            removing: result.removing_replicas,
+        }));
+    }
+    found.sort_by(|a, b| a.partition.cmp(&b.partition));
+    Ok(found)
 }
 
 fn group_by_topic(partitions: &BTreeSet<PartitionName>) -> BTreeMap<&str, Vec<i32>> {
@@ -275,6 +333,7 @@ fn partition_state(result: &DescribeTopicPartitionsResponsePartition) -> Partiti
         leader: result.leader_id,
         leader_epoch: result.leader_epoch,
         replicas: result.replica_nodes.clone(),
+        adding: Vec::new(),
         in_sync: result.isr_nodes.clone(),
         offline: result.offline_replicas.clone(),
         eligible: result.eligible_leader_replicas.clone().unwrap_or_default(),

@@ -55,7 +55,14 @@ struct PartitionView {
     in_sync: Vec<BrokerId>,
 }
 
-/// The metadata of one broker, and the topics on its disks if it is about to stop.
+/// The brokers whose disks are checked for topics that ACLs hide.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum DiskQuery {
+    StoppingBrokers,
+    AllBrokers,
+}
+
+/// The metadata of one broker, and the topics on its disks if the [`DiskQuery`] includes it.
 struct BrokerView {
     connection: Connection,
     visible_topics: BTreeSet<String>,
@@ -70,19 +77,29 @@ impl Cluster {
         let stopping: BTreeSet<BrokerId> = broker_ids(nodes).into_iter().collect();
         let registered = self.registered_brokers()?;
         let unfenced = registered.iter().filter(|it| !it.fenced);
+        // The topics of a fenced broker can only be found on the disks of the other brokers.
+        let mut fenced = registered.iter().filter(|it| it.fenced);
+        let disks = match fenced.any(|it| nodes.contains(&it.broker.id)) {
+            true => DiskQuery::AllBrokers,
+            false => DiskQuery::StoppingBrokers,
+        };
         let mut views = BTreeMap::new();
-        for (id, view) in self.query_brokers(unfenced.map(|it| &it.broker), &stopping) {
+        for (id, view) in self.query_brokers(unfenced.map(|it| &it.broker), &stopping, disks) {
             match view {
                 Ok(view) => drop(views.insert(id, view)),
                 // Without the topics on its disks, hidden ones would go unnoticed.
-                Err(error) if stopping.contains(&id) => return Err(error.into()),
+                Err(error) if stopping.contains(&id) || error.is_denied() => {
+                    return Err(error.into());
+                }
                 Err(_) => {}
             }
         }
         self.check_visibility(&views)?;
         let brokers: BTreeSet<_> = registered.iter().map(|it| BrokerId(it.broker.id)).collect();
-        let controllers = self.confirm_controllers(&mut views, &brokers, &stopping)?;
         let live_brokers: BTreeSet<BrokerId> = views.keys().copied().collect();
+        let unavailable = &brokers - &live_brokers;
+        let excluded = &stopping | &unavailable;
+        let controllers = self.confirm_controllers(&mut views, &brokers, &excluded)?;
         let mut partitions = merge_views(views.into_values());
         let is_known = |id: &BrokerId| {
             brokers.contains(id)
@@ -97,10 +114,11 @@ impl Cluster {
                 partition.adding = broker_ids(&reassignment.adding);
             }
         }
-        let unavailable_brokers = brokers.difference(&live_brokers).map(|id| id.0).collect();
+        let unavailable_brokers = unavailable.iter().map(|id| id.0).collect();
         let check = StopCheck {
             stopping,
             live_brokers,
+            unavailable,
             controllers,
         };
         Ok(StopReport {
@@ -136,10 +154,12 @@ impl Cluster {
         &self,
         brokers: impl Iterator<Item = &'a Broker>,
         stopping: &BTreeSet<BrokerId>,
+        disks: DiskQuery,
     ) -> Vec<(BrokerId, Result<BrokerView, ClientError>)> {
         thread::scope(|scope| {
             let spawn = |broker: &'a Broker| {
-                scope.spawn(move || (BrokerId(broker.id), self.query_broker(broker, stopping)))
+                let id = BrokerId(broker.id);
+                scope.spawn(move || (id, self.query_broker(broker, stopping, disks)))
             };
             let threads: Vec<_> = brokers.map(spawn).collect();
             let joined = threads.into_iter().map(|thread| thread.join());
@@ -153,11 +173,12 @@ impl Cluster {
         &self,
         broker: &Broker,
         stopping: &BTreeSet<BrokerId>,
+        disks: DiskQuery,
     ) -> Result<BrokerView, ClientError> {
         let timeout = self.timeout().min(TIMEOUT);
         let mut connection = Connection::open(&broker.host, broker.port, self.options(), timeout)?;
         let mut stored_topics = BTreeSet::new();
-        if stopping.contains(&BrokerId(broker.id)) {
+        if disks == DiskQuery::AllBrokers || stopping.contains(&BrokerId(broker.id)) {
             // This response is not filtered by topic ACLs. Before version 3, a denial has no error
             // code and returns no directory.
             let response = connection.call(&DescribeLogDirsRequest { topics: None }, i16::MAX)?;
@@ -196,19 +217,15 @@ impl Cluster {
         })
     }
 
-    /// Fails if a stopping broker stores a topic that ACLs hide from this user.
+    /// Fails if a broker stores a topic that ACLs hide from this user.
     fn check_visibility(
         &mut self,
         views: &BTreeMap<BrokerId, BrokerView>,
     ) -> Result<(), StopCheckError> {
         for (id, view) in views {
-            for topic in view.stored_topics.difference(&view.visible_topics) {
-                match self.find_topic(topic) {
-                    // The topic is being deleted.
-                    Err(error) if error.code() == Some(ErrorCode::UnknownTopicOrPartition) => {}
-                    Err(error) if !error.is_denied() => return Err(error.into()),
-                    _ => return Err(StopCheckError::HiddenTopics(id.0)),
-                }
+            let unlisted = view.stored_topics.difference(&view.visible_topics);
+            if self.count_denied_topics(unlisted)? > 0 {
+                return Err(StopCheckError::HiddenTopics(id.0));
             }
         }
         Ok(())
@@ -218,7 +235,7 @@ impl Cluster {
         &self,
         views: &mut BTreeMap<BrokerId, BrokerView>,
         brokers: &BTreeSet<BrokerId>,
-        stopping: &BTreeSet<BrokerId>,
+        excluded: &BTreeSet<BrokerId>,
     ) -> Result<Controllers, StopCheckError> {
         let brokers = brokers.clone();
         let view = views.values_mut().next();
@@ -237,7 +254,7 @@ impl Cluster {
         }
         let mut watch = VoterWatch::new(&sample(&first)).ok_or(StopCheckError::NoController)?;
         let deadline = Instant::now() + TIMEOUT;
-        while !watch.is_conclusive(stopping) && Instant::now() < deadline {
+        while !watch.is_conclusive(excluded) && Instant::now() < deadline {
             thread::sleep(POLL_INTERVAL);
             let quorum = connection.describe_quorum().map_err(quorum_error)?;
             watch.observe(&sample(&quorum));

@@ -5,9 +5,13 @@ mod nodes;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::process::Command;
 
 use nodes::{Node, free_port};
+use rustix::process::Signal;
+
+const AUTHORIZER: &str = "\
+    authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
+    allow.everyone.if.no.acl.found=true";
 
 /// A node and the address of its HTTP listener.
 struct ProbedNode(Node, String);
@@ -44,7 +48,7 @@ impl ProbedNode {
 
 /// Returns the exit code and all output.
 fn run(port: u16, arguments: &str) -> (i32, String) {
-    let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+    let mut command = nodes::highwater();
     command.args(["-b", &format!("127.0.0.1:{port}")]);
     let output = command
         .args(arguments.split(' '))
@@ -61,6 +65,15 @@ fn assert_run(port: u16, arguments: &str, code: i32, expected: &str) {
         result.0 == code && result.1.contains(expected),
         "{result:?}"
     );
+}
+
+/// Repeats a command whose result depends on metadata that the broker may not have yet.
+#[track_caller]
+fn assert_run_eventually(port: u16, arguments: &str, code: i32, expected: &str) {
+    let mut results = (0..50).map(|_| run(port, arguments));
+    if !results.any(|result| result.0 == code && result.1.contains(expected)) {
+        assert_run(port, arguments, code, expected);
+    }
 }
 
 #[test]
@@ -113,15 +126,21 @@ fn probes_and_command_follow_quorum_of_dedicated_controllers() {
     });
     assert_run(port, "cluster can-stop 3 --wait 60", 0, "node 3 can stop");
     assert_eq!(first.get("/readyz").0, 200);
+
+    // On the wrong port, the voter still fetches, but the others cannot request its vote.
+    let file = third.0.path("server.properties");
+    let wrong_port = "listeners=CONTROLLER://127.0.0.1:0\n";
+    fs::write(&file, fs::read_to_string(&file).expect("read") + wrong_port).expect("written");
+    third.0.restart();
+    assert_run(port, "cluster health --wait 60", 0, "is healthy");
+    assert_eq!(first.get("/can-stop").0, 503);
 }
 
 #[test]
-fn topic_hidden_by_acls_prevents_yes() {
+fn topic_hidden_by_acls_prevents_yes_and_causes_warnings() {
     let port = free_port();
     let node = ProbedNode::spawn(&format!(
-        "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:{port}\n\
-         authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n\
-         allow.everyone.if.no.acl.found=true"
+        "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:{port}\n{AUTHORIZER}"
     ));
     node.wait_until_ready();
     assert_run(port, "topic create secret", 0, "");
@@ -130,13 +149,102 @@ fn topic_hidden_by_acls_prevents_yes() {
     assert_run(port, "cluster health --wait 60", 0, "is healthy");
     assert_run(port, "acl add alice read topic:secret", 0, "");
     assert_run(port, can_stop, 3, "may not describe");
+    for command in [
+        "topic sizes",
+        "cluster sizes --broker 1",
+        "cluster throttle",
+        "cluster throttle clear",
+    ] {
+        assert_run(port, command, 4, "skipped 1 topic that ACLs hide");
+    }
+    assert_run(port, "cluster sizes", 0, "online");
+}
+
+/// Starts broker 1, and node 2 with both roles. Returns them with their client ports.
+fn start_two_brokers(settings: &str) -> [(ProbedNode, u16); 2] {
+    let controller = format!("127.0.0.1:{}", free_port());
+    let controller_listener = format!(",CONTROLLER://{controller}");
+    let roles = [
+        (1, "broker", ""),
+        (2, "broker,controller", &*controller_listener),
+    ];
+    let nodes = roles.map(|(id, roles, controller_listener)| {
+        let port = free_port();
+        let node = ProbedNode::spawn(&format!(
+            "node.id={id}\nprocess.roles={roles}\n\
+             listeners=PLAINTEXT://127.0.0.1:{port}{controller_listener}\n\
+             controller.listener.names=CONTROLLER\ncontroller.quorum.voters=2@{controller}\n\
+             {settings}"
+        ));
+        (node, port)
+    });
+    for (node, _) in &nodes {
+        node.wait_until_ready();
+    }
+    for (_, port) in &nodes {
+        assert_run_eventually(*port, "cluster can-stop 1,2", 1, "cannot stop");
+    }
+    nodes
+}
+
+#[test]
+fn hung_broker_with_lowest_id_does_not_block_commands() {
+    let [(first, _), (_second, port)] = start_two_brokers("broker.session.timeout.ms=600000");
+    first.0.signal(Signal::STOP);
+    assert_run(port, "topic list", 0, "NAME");
+    assert_run(port, "cluster can-stop 2 2", 1, "node 2 cannot stop");
+}
+
+#[test]
+fn hidden_topic_of_fenced_broker_prevents_yes() {
+    let [(first, _), (_second, port)] = start_two_brokers(AUTHORIZER);
+    assert_run(port, "topic create secret -p 1 -r 2", 0, "");
+    assert_run(port, "cluster health --wait 60", 0, "is healthy");
+    first.0.stop(Signal::TERM);
+    let can_stop = "cluster can-stop 1 --accept-downtime --wait 60";
+    assert_run(port, can_stop, 0, "fenced or not responding: 1");
+    assert_run(port, "acl add alice read topic:secret", 0, "");
+    assert_run_eventually(port, can_stop, 3, "may not describe");
+}
+
+#[test]
+fn partition_is_healthy_while_new_replica_is_copied() {
+    let settings = format!("{AUTHORIZER}\nhighwater.balancer.bytes.per.second=1000");
+    let [(first, port), (second, _)] = start_two_brokers(&settings);
+    assert_run(
+        port,
+        "topic create orders -p 1 -r 1 -c min.insync.replicas=2",
+        0,
+        "",
+    );
+    assert_run_eventually(port, "topic reassign orders-0 --replicas 1 --wait", 0, "");
+    let records = first.0.path("records");
+    fs::write(&records, format!("{}\n", "x".repeat(500_000)).repeat(8)).expect("written");
+    let mut produce = nodes::highwater();
+    produce.args(["-b", &format!("127.0.0.1:{port}"), "produce", "orders"]);
+    produce.stdin(fs::File::open(records).expect("a file"));
+    assert!(produce.output().expect("it runs").status.success());
+
+    assert_run(port, "topic reassign orders-0 --replicas 2", 0, "");
+    assert_run_eventually(port, "explain orders-0", 0, "a reassignment adds it");
+    assert_run(port, "cluster health --wait 20", 0, "is healthy");
+    assert_run(port, "topic describe orders", 0, "writes 0");
+    assert_run(port, "topic list", 0, "good");
+    assert_run(port, "explain orders-0", 0, "orders-0: good");
+    assert_run(port, "cluster can-stop 1", 1, "needs 1 in-sync replica,");
+    let can_stop = "/can-stop?accept-downtime=true";
+    assert!((0..20).any(|_| second.get(can_stop).0 == 200));
+
+    // Without the list of reassignments, the new replica counts as missing.
+    assert_run(port, "acl add alice describe cluster", 0, "");
+    assert_run_eventually(port, "topic describe orders", 0, "under min ISR");
 }
 
 #[test]
 fn config_check_reads_environment_without_file() {
     let dir = tempfile::tempdir().expect("a directory");
     let check = |partitions: &str| {
-        let mut command = Command::new(env!("CARGO_BIN_EXE_highwater"));
+        let mut command = nodes::highwater();
         command.args(["config", "check", "--from-environment"]);
         command.env("KAFKA_NODE_ID", "1");
         command.env("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0");

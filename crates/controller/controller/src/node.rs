@@ -1,5 +1,6 @@
 //! The controller's public interface and its [`Node`] implementation.
 
+use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -148,6 +149,16 @@ impl Controller {
     #[must_use]
     pub fn active(&self) -> (ControllerEpoch, Option<(BrokerId, Endpoint)>) {
         self.lock().active_endpoint()
+    }
+
+    /// Returns the endpoints of the quorum's voters, which are empty with another store.
+    #[must_use]
+    pub fn voters(&self) -> BTreeMap<BrokerId, Endpoint> {
+        let state = self.lock();
+        match state.store {
+            ControllerStore::Embedded(_) => state.controllers(),
+            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => BTreeMap::new(),
+        }
     }
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener.

@@ -13,7 +13,7 @@ pub struct Partition<'a> {
     pub adding: &'a [BrokerId],
     /// The ISR. ELR members do not count, because they cannot acknowledge writes.
     pub in_sync: &'a [BrokerId],
-    /// The topic's `min.insync.replicas`, before it is capped at the number of replicas.
+    /// The topic's `min.insync.replicas`, before it is capped at the replication factor.
     pub min_in_sync: usize,
 }
 
@@ -61,12 +61,6 @@ impl<Name> Assessment<Name> {
         self.shortfalls().all(is_accepted)
     }
 
-    /// Returns whether the stop causes downtime that no amount of waiting avoids.
-    #[must_use]
-    pub fn has_unavoidable_downtime(&self) -> bool {
-        self.shortfalls().any(|it| it.is_unavoidable)
-    }
-
     fn shortfalls(&self) -> impl Iterator<Item = &Shortfall> {
         let partitions = self.partitions.iter().map(|(_, shortfall)| shortfall);
         partitions.chain(&self.controllers)
@@ -79,6 +73,9 @@ pub struct StopCheck {
     pub stopping: BTreeSet<BrokerId>,
     /// The brokers that are unfenced and have just responded to a request.
     pub live_brokers: BTreeSet<BrokerId>,
+    /// The nodes that are known to be unusable, such as fenced brokers. They do not count as voters
+    /// even if they still fetch, which a node does until the end of its shutdown.
+    pub unavailable: BTreeSet<BrokerId>,
     pub controllers: Controllers,
 }
 
@@ -105,14 +102,16 @@ impl StopCheck {
         }
         let in_sync = partition.in_sync.iter().filter(|_| partition.has_leader);
         let remaining = self.remaining(in_sync, &self.live_brokers);
-        let required = partition.min_in_sync.min(partition.replicas.len()).max(1);
+        // The leader's cap usually excludes all new replicas. Counting those in the ISR is also
+        // safe for a writable partition whose leader includes them, as Kafka does.
+        let required = partition.min_in_sync.min(members().count()).max(1);
         shortfall(members().count(), remaining, required)
     }
 
     fn check_controllers(&self) -> Option<Shortfall> {
         match &self.controllers {
             Controllers::Quorum { voters, caught_up } => {
-                let remaining = self.remaining(voters.iter(), caught_up);
+                let remaining = self.remaining(voters.difference(&self.unavailable), caught_up);
                 let mut shortfall = shortfall(voters.len(), remaining, voters.len() / 2 + 1)?;
                 // Otherwise the quorum is already lost, and no leadership could be transferred.
                 shortfall.is_unavoidable &= !voters.is_disjoint(&self.stopping);

@@ -47,6 +47,7 @@ fn decide(stopping: &str, live: &str, sets: [&str; 3], min_in_sync: usize) -> An
     let check = StopCheck {
         stopping: ids(stopping),
         live_brokers: ids(live),
+        unavailable: BTreeSet::new(),
         controllers: quorum("789", "789"),
     };
     answer(&check.assess([((), partition)]))
@@ -56,6 +57,7 @@ fn decide_controllers(stopping: &str, live: &str, controllers: Controllers) -> A
     let check = StopCheck {
         stopping: ids(stopping),
         live_brokers: ids(live),
+        unavailable: BTreeSet::new(),
         controllers,
     };
     answer(&check.assess([]))
@@ -94,6 +96,29 @@ fn new_replica_counts_only_once_in_sync() {
 }
 
 #[test]
+fn new_replica_raises_min_isr_only_once_in_sync() {
+    let with_downtime = Answer::OnlyWithDowntime;
+    assert_eq!(decide("1", "123", ["123", "23", "12"], 2), with_downtime);
+    let check = StopCheck {
+        stopping: ids("1"),
+        live_brokers: ids("12"),
+        unavailable: BTreeSet::new(),
+        controllers: quorum("789", "789"),
+    };
+    let (replicas, adding, in_sync): (Vec<_>, Vec<_>, Vec<_>) = (ids("12"), ids("2"), ids("1"));
+    let partition = Partition {
+        has_leader: true,
+        replicas: &replicas,
+        adding: &adding,
+        in_sync: &in_sync,
+        min_in_sync: 2,
+    };
+    assert_eq!(check.assess([((), partition)]).partitions[0].1.required, 1);
+    let only_source = decide("1", "12", ["12", "2", "1"], 2);
+    assert_eq!(only_source, with_downtime);
+}
+
+#[test]
 fn quorum_must_keep_majority_of_caught_up_voters() {
     let decide = |stopping, voters, up| decide_controllers(stopping, "", quorum(voters, up));
     assert_eq!(decide("1", "123", "123"), Answer::Yes);
@@ -102,6 +127,17 @@ fn quorum_must_keep_majority_of_caught_up_voters() {
     assert_eq!(decide("4", "123", "1"), Answer::No);
     assert_eq!(decide("1", "1", "1"), Answer::OnlyWithDowntime);
     assert_eq!(decide("4", "12", "1"), Answer::No);
+}
+
+#[test]
+fn voter_that_fetches_while_shutting_down_does_not_count() {
+    let check = StopCheck {
+        stopping: ids("3"),
+        live_brokers: ids("13"),
+        unavailable: ids("2"),
+        controllers: quorum("123", "123"),
+    };
+    assert_eq!(answer(&check.assess([])), Answer::No);
 }
 
 #[test]

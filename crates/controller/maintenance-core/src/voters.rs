@@ -72,12 +72,12 @@ impl VoterWatch {
         self.voters = sample.voters.iter().map(|it| it.id).collect();
     }
 
-    /// Returns whether a majority outside `stopping`, or else every voter outside it, is confirmed.
+    /// Returns whether a majority outside `excluded`, or else every voter outside it, is confirmed.
     /// Further samples are then unnecessary.
     #[must_use]
-    pub fn is_conclusive(&self, stopping: &BTreeSet<BrokerId>) -> bool {
-        let confirmed = self.caught_up.difference(stopping).count();
-        confirmed > self.voters.len() / 2 || confirmed == self.voters.difference(stopping).count()
+    pub fn is_conclusive(&self, excluded: &BTreeSet<BrokerId>) -> bool {
+        let confirmed = self.caught_up.difference(excluded).count();
+        confirmed > self.voters.len() / 2 || confirmed == self.voters.difference(excluded).count()
     }
 
     #[must_use]

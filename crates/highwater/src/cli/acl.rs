@@ -349,13 +349,10 @@ struct AuthorizerSettings {
     allow_everyone: bool,
 }
 
-/// Reads `super.users` and `allow.everyone.if.no.acl.found` from the first broker.
+/// Reads `super.users` and `allow.everyone.if.no.acl.found` from any broker.
 fn authorizer_settings(cluster: &mut Cluster) -> Result<AuthorizerSettings, Failure> {
-    let broker = cluster.brokers().map(|broker| broker.id).next();
-    let configs = match broker {
-        Some(broker) => cluster.describe_configs(&ConfigResource::Broker(broker))?,
-        None => Vec::new(),
-    };
+    let broker = cluster.any_broker()?;
+    let configs = cluster.describe_configs(&ConfigResource::Broker(broker))?;
     let value = |key: &str| {
         let entry = configs.iter().find(|entry| entry.name == key);
         entry.and_then(|entry| entry.value.as_deref()).unwrap_or("")

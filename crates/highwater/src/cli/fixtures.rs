@@ -15,6 +15,7 @@ pub(crate) fn partition(leader: i32, in_sync: &[i32], eligible: &[i32]) -> Parti
         leader,
         leader_epoch: 4,
         replicas,
+        adding: Vec::new(),
         in_sync: in_sync.to_vec(),
         offline,
         eligible: eligible.to_vec(),

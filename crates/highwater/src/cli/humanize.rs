@@ -27,6 +27,12 @@ pub(crate) fn list(ids: &[i32]) -> String {
     }
 }
 
+/// Formats IDs as `broker 1` or `brokers 1 and 2`.
+pub(crate) fn nodes(noun: &str, ids: &[i32]) -> String {
+    let plural = if ids.len() == 1 { "" } else { "s" };
+    format!("{noun}{plural} {}", list(ids))
+}
+
 /// Formats a size with a decimal unit, such as `1.2 GB`.
 #[expect(
     clippy::cast_precision_loss,

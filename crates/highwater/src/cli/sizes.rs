@@ -36,7 +36,10 @@ pub(crate) fn topic_sizes(
     let sizes = partition_sizes(&usage);
     let partitions = topics.iter().flat_map(|topic| &topic.partitions);
     let brokers = partitions.flat_map(|it| it.replicas.iter().copied());
-    let gaps = describe_gaps(&usage, &brokers.collect());
+    let mut gaps = describe_gaps(&usage, &brokers.collect());
+    if names.is_none() {
+        gaps.extend(describe_hidden_topics(&usage, &topics, cluster)?);
+    }
     let (key, second_column, mut rows) = match command.partitions {
         true => ("partitions", "partition", partition_rows(&topics, &sizes)),
         false => ("topics", "partitions", topic_rows(&topics, &sizes)),
@@ -51,7 +54,7 @@ pub(crate) fn cluster_sizes(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let usage = query_running_brokers(cluster)?;
+    let mut usage = query_running_brokers(cluster)?;
     let registered = cluster.registered_brokers()?;
     let brokers: BTreeSet<i32> = registered.iter().map(|it| it.broker.id).collect();
     let Some(broker) = command.broker else {
@@ -69,14 +72,17 @@ pub(crate) fn cluster_sizes(
         let gaps = describe_gaps(&usage, &brokers);
         return print_report("directories", &columns, rows.collect(), &gaps, output);
     };
-    let rows = replica_rows(broker, &usage, &cluster.topics(None)?);
+    usage.retain(|id, _| *id == broker);
+    let topics = cluster.topics(None)?;
+    let rows = replica_rows(broker, &usage, &topics);
     if rows.is_empty() && !brokers.contains(&broker) {
         let message = format!("broker {broker} is not registered and has no replicas");
         let remedy = "`highwater cluster describe` shows the brokers.";
         return Err(Failure::new(REJECTED, message, remedy));
     }
     let columns = ["topic", "partition", "role", "directory", "size bytes"];
-    let gaps = describe_gaps(&usage, &BTreeSet::from([broker]));
+    let mut gaps = describe_gaps(&usage, &BTreeSet::from([broker]));
+    gaps.extend(describe_hidden_topics(&usage, &topics, cluster)?);
     print_report("replicas", &columns, rows, &gaps, output)
 }
 
@@ -116,6 +122,18 @@ fn describe_gaps(usage: &DiskUsage, brokers: &BTreeSet<i32>) -> Vec<String> {
         }
     }
     gaps
+}
+
+/// Returns a warning if the brokers in `usage` store topics that ACLs hide from the user.
+pub(super) fn describe_hidden_topics(
+    usage: &DiskUsage,
+    visible: &[TopicState],
+    cluster: &mut Cluster,
+) -> Result<Option<String>, Failure> {
+    let hidden = cluster.count_hidden_topics(usage, visible)?;
+    let topics = humanize::count(hidden, "topic");
+    let warning = format!("skipped {topics} that ACLs hide; allow DESCRIBE on all topics");
+    Ok((hidden > 0).then_some(warning))
 }
 
 fn partition_sizes(usage: &DiskUsage) -> BTreeMap<&PartitionName, Size> {

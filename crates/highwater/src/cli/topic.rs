@@ -134,7 +134,7 @@ fn describe_size(partitions: Option<usize>, replicas: Option<usize>) -> String {
 }
 
 fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
-    let topics = cluster.topics(None)?;
+    let topics = cluster.with_adding_replicas(|cluster| cluster.topics(None))?;
     let rows = topics
         .iter()
         .filter(|topic| internal || !topic.internal)
@@ -142,7 +142,7 @@ fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Fa
             let replicas = topic
                 .partitions
                 .iter()
-                .map(|partition| partition.replicas.len())
+                .map(PartitionState::replication_factor)
                 .max();
             vec![
                 topic.name.as_str().into(),
@@ -167,7 +167,7 @@ fn health_summary(topic: &TopicState) -> String {
             .count()
     };
     let leaderless = count(|partition| partition.leader < 0);
-    let under_replicated = count(|partition| partition.in_sync.len() < partition.replicas.len());
+    let under_replicated = count(PartitionState::is_under_replicated);
     match (leaderless, under_replicated) {
         (0, 0) => "good".to_owned(),
         (0, under_replicated) => format!("{under_replicated} under-replicated"),

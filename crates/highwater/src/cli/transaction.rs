@@ -53,6 +53,9 @@ fn abort(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
+    if confirmation.dry_run {
+        cluster.disable_internal_topic_creation();
+    }
     // Fail for an unknown transactional ID, which InitProducerId would otherwise create.
     let transaction = cluster.transaction(name)?;
     let state = match open_duration_seconds(&transaction) {

@@ -4,6 +4,7 @@ use std::fs;
 use std::io::Write as _;
 use std::net::TcpStream;
 
+use rustix::process::Signal;
 use serde_json::Value;
 
 use super::{BINARY, assert_outcome, check, command, execute, json, start_node, start_node_with};
@@ -40,6 +41,14 @@ fn log_level_takes_effect_and_expires() {
     check(&node, "cluster log-level trace --for 1ms", 0, "root");
     node.wait_for("of root has expired");
     assert!(!check(&node, "cluster log-level", 0, "INFO").contains("TRACE"));
+}
+
+#[test]
+fn change_that_silences_log_names_its_principal() {
+    let mut node = start_node();
+    check(&node, "cluster log-level off", 0, "OFF");
+    node.signal(Signal::TERM);
+    node.wait_for("User:ANONYMOUS");
 }
 
 #[test]

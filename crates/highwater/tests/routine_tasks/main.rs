@@ -120,6 +120,7 @@ fn delete_records_removes_only_requested_range() {
     delete("orders --before 4", 2, "its own offsets");
     delete("orders -p 0 --before 11", 3, "out of range");
     delete("orders --before @1769850000000000", 2, "in the future");
+    delete("orders --before -7", 2, "without a unit");
     delete("orders --all --dry-run", 0, "would delete 10 records");
     delete("orders --before -1h", 0, "no records to delete");
     delete("orders -p 0 --before 4", 0, "deleted 4 records");
@@ -165,6 +166,29 @@ fn dry_run_changes_nothing_and_scripts_are_not_asked() {
         check(&node, "topic delete orders", 0, ""),
         "deleted orders\n"
     );
+}
+
+#[test]
+fn dry_runs_do_not_create_internal_topics() {
+    let node = node_with_orders();
+    check(
+        &node,
+        "group delete billing --dry-run",
+        3,
+        "GROUP_ID_NOT_FOUND",
+    );
+    let reset = "group reset-offsets billing --topic orders --to latest --dry-run";
+    check(&node, reset, 0, "would be created");
+    let abort = "transaction abort payments --dry-run";
+    check(&node, abort, 3, "TRANSACTIONAL_ID_NOT_FOUND");
+    for topic in ["__consumer_offsets", "__transaction_state"] {
+        check(
+            &node,
+            &format!("topic describe {topic}"),
+            3,
+            "no such topic",
+        );
+    }
 }
 
 #[test]

@@ -2,7 +2,8 @@
 //!
 //! The check sends a request to every other broker, and then waits until the local metadata is
 //! newer than their responses. A broker that has restarted in the meantime is then no longer in the
-//! ISR. In parallel, it confirms the voters of a KRaft quorum.
+//! ISR. In parallel, it confirms the voters of a KRaft quorum. A voter also contacts the other
+//! voters, because one that fetches but accepts no connections cannot take part in an election.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -35,6 +36,10 @@ pub(super) struct Check {
     probes: BTreeMap<CallId, BrokerId>,
     live_brokers: BTreeSet<BrokerId>,
     last_broker_response_at: Instant,
+    /// The requests to other voters that are in flight.
+    voter_probes: BTreeMap<CallId, BrokerId>,
+    /// The other voters that have not responded.
+    silent_voters: BTreeSet<BrokerId>,
     quorum_call: Option<CallId>,
     voters: Result<VoterWatch, StopCheckError>,
 }
@@ -64,6 +69,13 @@ impl Check {
                 out.push(Output::Call(call));
             }
         }
+        let mut voter_probes = BTreeMap::new();
+        let voters = local.controller.iter().flat_map(|it| it.voters());
+        for voter in voters.filter(|(id, _)| *id != local.id) {
+            let call = new_call(call_count, voter, Role::Controller, quorum_request(), now);
+            voter_probes.insert(call.id, call.peer);
+            out.push(Output::Call(call));
+        }
         out.push(Output::WakeAt(now));
         Self {
             started_at: now,
@@ -71,6 +83,8 @@ impl Check {
             probes,
             live_brokers: BTreeSet::new(),
             last_broker_response_at: now,
+            silent_voters: voter_probes.values().copied().collect(),
+            voter_probes,
             quorum_call: None,
             voters: Err(StopCheckError::NoController),
         }
@@ -86,6 +100,10 @@ impl Check {
             if response.is_ok() {
                 self.live_brokers.insert(broker);
                 self.last_broker_response_at = now;
+            }
+        } else if let Some(voter) = self.voter_probes.remove(&call) {
+            if response.is_ok() {
+                self.silent_voters.remove(&voter);
             }
         } else if self.quorum_call.take_if(|it| *it == call).is_some() {
             match (parse_quorum(response), &mut self.voters) {
@@ -109,11 +127,14 @@ impl Check {
         if now >= self.next_poll_at {
             self.next_poll_at = now + POLL_INTERVAL;
             let uses_quorum = local.zookeeper_connection().is_none();
-            let stopping = BTreeSet::from([local.id]);
+            let mut excluded = self.unavailable_nodes(local);
+            excluded.insert(local.id);
             let needs_voters =
-                uses_quorum && !(self.voters.as_ref()).is_ok_and(|it| it.is_conclusive(&stopping));
-            let is_complete =
-                !needs_voters && self.probes.is_empty() && self.is_metadata_current(local);
+                uses_quorum && !(self.voters.as_ref()).is_ok_and(|it| it.is_conclusive(&excluded));
+            let is_complete = !needs_voters
+                && self.probes.is_empty()
+                && self.voter_probes.is_empty()
+                && self.is_metadata_current(local);
             if is_complete || now.since(self.started_at) >= CHECK_TIMEOUT {
                 return Some(self.decide(local));
             }
@@ -135,6 +156,21 @@ impl Check {
         broker.is_none_or(|it| it.metadata_current_at() >= self.last_broker_response_at)
     }
 
+    /// Returns the brokers that are fenced or shutting down, and the nodes that have not responded.
+    fn unavailable_nodes(&self, local: &LocalNode) -> BTreeSet<BrokerId> {
+        let image = match (&local.broker, &local.controller) {
+            (Some(broker), _) => broker.image(),
+            (None, controller) => controller
+                .as_ref()
+                .map_or_else(Image::empty, |it| it.image()),
+        };
+        // A dedicated controller does not contact the brokers.
+        let is_silent = |id: &BrokerId| local.broker.is_some() && !self.live_brokers.contains(id);
+        let brokers = image.brokers().keys();
+        let brokers = brokers.filter(|id| !image.is_active(**id) || is_silent(id));
+        brokers.chain(&self.silent_voters).copied().collect()
+    }
+
     fn decide(&self, local: &LocalNode) -> StopCheckResult {
         // The freshness must be read before the image that it describes.
         let is_metadata_current = self.is_metadata_current(local);
@@ -153,6 +189,7 @@ impl Check {
         let check = StopCheck {
             stopping: BTreeSet::from([local.id]),
             live_brokers: live_brokers.filter(|id| image.is_active(*id)).collect(),
+            unavailable: self.unavailable_nodes(local),
             controllers,
         };
         Ok(match &local.broker {

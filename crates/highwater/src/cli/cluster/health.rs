@@ -79,7 +79,7 @@ fn report(id: &str, status: &ClusterStatus, output: &Output) -> Result<(), Failu
 fn describe_unreplicated_topics(topics: &[TopicState]) -> String {
     let unreplicated = topics.iter().filter(|topic| {
         let mut partitions = topic.partitions.iter();
-        partitions.any(|partition| partition.replicas.len() == 1)
+        partitions.any(|partition| partition.replication_factor() == 1)
     });
     let mut names: Vec<String> = unreplicated.map(|topic| topic.name.clone()).collect();
     if names.is_empty() {

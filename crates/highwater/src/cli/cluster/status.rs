@@ -94,7 +94,7 @@ impl Findings {
 
 impl ClusterStatus {
     pub(super) fn collect(cluster: &mut Cluster) -> Result<Self, Failure> {
-        let topics = cluster.describe_topics(None)?;
+        let topics = cluster.with_adding_replicas(|cluster| cluster.describe_topics(None))?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
         let (min_isr_by_topic, min_in_sync_error) = match cluster.min_in_sync(&names) {
             Err(error) if error.is_denied() => (BTreeMap::new(), Some(error)),
@@ -148,7 +148,7 @@ impl ClusterStatus {
             findings.problems.push(format!(
                 "fenced: {}; it is down or cannot reach the controller (`highwater cluster \
                  describe`)",
-                format_nodes("broker", &fenced)
+                humanize::nodes("broker", &fenced)
             ));
         }
         let tally = self.partition_counts;
@@ -191,7 +191,7 @@ impl ClusterStatus {
                 ] {
                     let voters = voters_in(quorum, state);
                     if !voters.is_empty() {
-                        let voters = format_nodes("controller", &voters);
+                        let voters = humanize::nodes("controller", &voters);
                         let line = format!("{label}: {voters} (`highwater cluster describe`)");
                         findings.problems.push(line);
                     }
@@ -254,7 +254,7 @@ impl ClusterStatus {
             findings.not_checked.push(format!(
                 "corrupt or failing replicas on {}, which Kafka and older Highwater releases do \
                  not report",
-                format_nodes("broker", &unsupported)
+                humanize::nodes("broker", &unsupported)
             ));
         }
     }
@@ -267,12 +267,6 @@ fn mark_fenced(members: &mut [RegisteredBroker], reports: &BrokerReports) {
         let mut reports = reports.values().flatten();
         member.fenced |= reports.any(|report| report.fenced.contains(&member.broker.id));
     }
-}
-
-/// Formats IDs as "broker 1" or "brokers 1 and 2".
-fn format_nodes(noun: &str, ids: &[i32]) -> String {
-    let plural = if ids.len() == 1 { "" } else { "s" };
-    format!("{noun}{plural} {}", humanize::list(ids))
 }
 
 fn directory_finding(directory: &LogDirectoryState) -> Option<String> {

@@ -13,7 +13,7 @@ use settings::BalancerConfig;
 use crate::cli::arguments::{ThrottleChange, ThrottleCommand};
 use crate::cli::failure::PARTIAL;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, humanize};
+use crate::cli::{Failure, humanize, sizes};
 
 const RATE_KEYS: [&str; 2] = [
     "leader.replication.throttled.rate",
@@ -93,7 +93,7 @@ fn set_explicit(
         format_rate(rate)
     );
     output.print_result(&text, &json!({"rate": rate, "topics": throttled}))?;
-    warn_of_missing_brokers(brokers)
+    warn_of_missing_brokers(brokers).and(warn_of_hidden_topics(brokers, cluster))
 }
 
 /// Removes the throttles of `topics`. Without topics, removes all throttles and their rates.
@@ -116,7 +116,11 @@ fn clear(
     let count = humanize::count(cleared.len(), "topic");
     let text = format!("removed the explicit throttle from {count}");
     output.print_result(&text, &json!({"cleared": cleared}))?;
-    warn_of_missing_brokers(brokers)
+    let result = warn_of_missing_brokers(brokers);
+    match topics.is_empty() {
+        true => result.and(warn_of_hidden_topics(brokers, cluster)),
+        false => result,
+    }
 }
 
 fn query_brokers(cluster: &mut Cluster) -> BrokerSettings {
@@ -205,7 +209,7 @@ fn print_throttles(
         "topics": output::rows_to_objects(&TOPIC_COLUMNS, topic_rows),
     });
     output.print_result(text.trim_end(), &value)?;
-    warn_of_missing_brokers(brokers)
+    warn_of_missing_brokers(brokers).and(warn_of_hidden_topics(brokers, cluster))
 }
 
 /// Returns a broker's automatic, leader and follower rates. `None` means unlimited.
@@ -233,6 +237,18 @@ fn warn_of_missing_brokers(brokers: &BrokerSettings) -> Result<(), Failure> {
         }
     }
     result
+}
+
+/// Warns of topics whose throttles the user can neither see nor clear.
+fn warn_of_hidden_topics(brokers: &BrokerSettings, cluster: &mut Cluster) -> Result<(), Failure> {
+    let responsive = brokers.iter().filter(|(_, entries)| entries.is_ok());
+    let usage = cluster.disk_usage(&responsive.map(|(id, _)| *id).collect::<Vec<_>>());
+    let visible = cluster.topics(None)?;
+    let Some(warning) = sizes::describe_hidden_topics(&usage, &visible, cluster)? else {
+        return Ok(());
+    };
+    output::print_warning(&warning);
+    Err(Failure::silent(PARTIAL))
 }
 
 fn format_rate(bytes: u64) -> String {

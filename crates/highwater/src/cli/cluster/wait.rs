@@ -8,8 +8,8 @@ use client::Cluster;
 use crate::cli::{Arguments, Failure, connect_with_timeout};
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
-/// Maximum time that one request may extend past the end of the wait.
-const OVERRUN_MAX: Duration = Duration::from_secs(5);
+/// Time that a request gets even at the end of the wait, unless `--request-timeout` is lower.
+const REQUEST_TIMEOUT_MIN: Duration = Duration::from_secs(5);
 
 /// Runs `check` until its result is final or `seconds` have passed, and returns the last result.
 /// Each attempt connects anew, because the cluster may be unreachable or its addresses may change.
@@ -27,7 +27,8 @@ pub(super) fn repeat<T>(
     let deadline = Instant::now() + Duration::from_secs_f64(seconds);
     loop {
         let remaining = deadline.saturating_duration_since(Instant::now());
-        let result = attempt(timeout.min(remaining + OVERRUN_MAX));
+        // Leave time for another attempt, in case a broker hangs during this one.
+        let result = attempt(timeout.min((remaining / 2).max(REQUEST_TIMEOUT_MIN)));
         let is_final = match &result {
             Ok(value) => is_final(value),
             Err(failure) => failure.is_permanent(),

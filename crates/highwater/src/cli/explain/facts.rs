@@ -13,8 +13,7 @@ pub(crate) struct PartitionSnapshot {
     pub(crate) min_in_sync: usize,
     /// The topic's `unclean.leader.election.enable`.
     pub(crate) unclean_enabled: bool,
-    /// The replicas that an ongoing reassignment is adding and removing.
-    pub(crate) adding: Vec<i32>,
+    /// The replicas that an ongoing reassignment is removing.
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
     pub(crate) replicas: BTreeMap<i32, ReplicaSnapshot>,

@@ -11,7 +11,7 @@ mod reasons;
 mod tests;
 mod text;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use client::{ClientError, Cluster, PartitionName, PartitionState, RegisteredBroker, ReplicaLog};
@@ -79,13 +79,17 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
     let topics = cluster.describe_topics(Some(std::slice::from_ref(&name.topic)))?;
     let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
     let state = partitions.find(|it| it.index == name.index);
-    let state = state.ok_or_else(|| Failure::failed(format!("{name} does not exist any more")))?;
+    let mut state =
+        state.ok_or_else(|| Failure::failed(format!("{name} does not exist any more")))?;
     let topic = [name.topic.as_str()];
     let min_in_sync = cluster.min_in_sync(&topic)?.into_values().next();
     let unclean = cluster.topic_setting(&topic, "unclean.leader.election.enable")?;
     // Continue without reassignment details if the cluster does not return them.
-    let reassignments = cluster.reassignments(Some(&BTreeSet::from([name.clone()])));
-    let reassignment = reassignments.unwrap_or_default().into_iter().next();
+    let reassignments = cluster.reassignments_if_available().unwrap_or_default();
+    let mut removing = Vec::new();
+    if let Some(reassignment) = reassignments.into_iter().find(|it| it.partition == *name) {
+        (state.adding, removing) = (reassignment.adding, reassignment.removing);
+    }
     let brokers: BTreeMap<i32, RegisteredBroker> = cluster
         .registered_brokers()?
         .into_iter()
@@ -99,11 +103,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
         partition: name.clone(),
         min_in_sync: min_in_sync.unwrap_or(1),
         unclean_enabled: unclean.values().next().is_some_and(|value| value == "true"),
-        adding: reassignment
-            .as_ref()
-            .map(|it| it.adding.clone())
-            .unwrap_or_default(),
-        removing: reassignment.map(|it| it.removing).unwrap_or_default(),
+        removing,
         replicas: replicas.collect(),
         state,
     })

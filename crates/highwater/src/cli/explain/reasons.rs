@@ -218,7 +218,7 @@ fn explain_out_of_sync(facts: &PartitionSnapshot, broker: i32) -> String {
         false => "",
     };
     let sentence = |reason: String| format!("Replica {broker} is not in sync: {reason}.{eligible}");
-    let being_added = facts.adding.contains(&broker);
+    let being_added = facts.state.adding.contains(&broker);
     let Some(replica) = facts.replicas.get(&broker) else {
         return sentence("nothing is known of it".to_owned());
     };

@@ -55,6 +55,7 @@ fn snapshot_with_logs(
             leader,
             leader_epoch: 7,
             replicas: vec![1, 2, 3],
+            adding: Vec::new(),
             in_sync: in_sync.to_vec(),
             offline,
             eligible: Vec::new(),
@@ -62,7 +63,6 @@ fn snapshot_with_logs(
         },
         min_in_sync: 2,
         unclean_enabled: false,
-        adding: Vec::new(),
         removing: Vec::new(),
         replicas,
     }

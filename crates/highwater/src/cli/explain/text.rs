@@ -95,7 +95,7 @@ fn role_label(facts: &PartitionSnapshot, broker: i32) -> &'static str {
         "in sync"
     } else if facts.state.eligible.contains(&broker) {
         "eligible"
-    } else if facts.adding.contains(&broker) {
+    } else if facts.state.adding.contains(&broker) {
         "being added"
     } else {
         "out of sync"
@@ -329,7 +329,7 @@ pub(crate) fn json(facts: &PartitionSnapshot, explanation: &Explanation) -> Valu
         "last_known_eligible": state.last_known_eligible,
         "min_in_sync_replicas": facts.min_in_sync,
         "unclean_leader_election": facts.unclean_enabled,
-        "adding": facts.adding,
+        "adding": facts.state.adding,
         "removing": facts.removing,
         "replicas": replicas.collect::<Vec<_>>(),
         "reasons": explanation.reasons,

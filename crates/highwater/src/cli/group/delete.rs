@@ -15,7 +15,9 @@ pub(super) fn run(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    if !confirmation.dry_run {
+    if confirmation.dry_run {
+        cluster.disable_internal_topic_creation();
+    } else {
         confirm::ask(cluster, confirmation.yes, |cluster| {
             let losses = names.iter().map(|name| {
                 describe_loss(name, cluster).unwrap_or_else(|failure| failure.to_string())

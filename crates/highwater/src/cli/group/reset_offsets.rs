@@ -22,6 +22,9 @@ pub(super) fn run(
     let group = &command.name;
     let parse = |text| position::parse_position("--to", text, position::now_ms());
     let target = command.to.as_deref().map(parse).transpose()?;
+    if command.dry_run {
+        cluster.disable_internal_topic_creation();
+    }
     let before = cluster.committed_offsets(group)?;
     let topics = match command.all_topics {
         true => before.keys().cloned().collect(),

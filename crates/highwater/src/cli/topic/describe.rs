@@ -36,7 +36,7 @@ fn describe_topics(
     cluster: &mut Cluster,
     names: Option<&[String]>,
 ) -> Result<Vec<TopicDescription>, Failure> {
-    let topics = cluster.describe_topics(names)?;
+    let topics = cluster.with_adding_replicas(|cluster| cluster.describe_topics(names))?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let min_isr_by_topic = cluster.min_in_sync(&names)?;
     let described = topics.into_iter().map(|topic| TopicDescription {
@@ -89,7 +89,11 @@ impl TopicDescription {
         if partitions.is_empty() && command.is_filtered() {
             return None;
         }
-        let replicas = self.topic.partitions.iter().map(|it| it.replicas.len());
+        let replicas = self
+            .topic
+            .partitions
+            .iter()
+            .map(PartitionState::replication_factor);
         let mut text = format!(
             "topic {}: {}, {}, min.insync.replicas={}, id {}\n",
             self.topic.name,
