@@ -54,6 +54,8 @@ struct PendingVerification {
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Verifications {
     last_guard: u64,
+    /// The last guard that was issued before the latest leader change.
+    last_cleared_guard: u64,
     pending: BTreeMap<ProducerId, PendingVerification>,
 }
 
@@ -145,6 +147,13 @@ impl Verifications {
     /// Invalidates all pending verifications after a leader change.
     pub fn clear(&mut self) {
         self.pending.clear();
+        self.last_cleared_guard = self.last_guard;
+    }
+
+    /// Returns whether a verification began before the latest leader change. The producer may retry
+    /// such a batch, because its transaction can still be open.
+    pub fn predates_leader_change(&self, verification: Verification) -> bool {
+        matches!(verification, Verification::Verified(guard) if guard.0 <= self.last_cleared_guard)
     }
 
     /// Removes verifications that started at least `expiration_ms` ago.

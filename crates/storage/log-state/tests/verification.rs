@@ -100,7 +100,9 @@ fn stale_verification_guard_cannot_open_transaction() {
         verifications.check(PRODUCER, Verification::Verified(next)),
         Ok(())
     );
+    assert!(!verifications.predates_leader_change(Verification::Verified(next)));
     verifications.clear();
+    assert!(verifications.predates_leader_change(Verification::Verified(next)));
     assert_eq!(
         verifications.check(PRODUCER, Verification::Verified(next)),
         rejected

@@ -6,6 +6,9 @@ use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
 use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::find_coordinator::FindCoordinatorRequest;
@@ -306,30 +309,52 @@ fn idle_transaction_is_counted_in_late_transactions_metric() {
     }
 }
 
-/// The abort marker arrives while the leader waits for the coordinator to verify the batch.
-#[test]
-fn batch_is_rejected_if_transaction_aborts_during_verification() {
-    let mut fixture = Fixture::start_new(Layout::Separate(2), SINGLE_STATE_PARTITION);
+/// Sends the first batch of a transaction to a leader, and pauses the coordinator that must verify
+/// it. Returns the producer's ID and epoch, and the pending request.
+fn start_verification(replicas: i16) -> (Fixture, (i64, i16), test_client::PendingRequest) {
+    let mut fixture = Fixture::start_new(Layout::Separate(3), SINGLE_STATE_PARTITION);
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     let coordinator = fixture.cluster.process(fixture.first_broker);
     fixture.first_broker += 1;
-    fixture.create_topic(TOPIC, 1, &[]);
+    fixture.create_topic(TOPIC, replicas, &[]);
     fixture.first_broker -= 1;
     fixture.run_for_ms(1000);
     let mut fixture = wait_for_coordinator(fixture);
     let producer = begin_transaction(&mut fixture, 60_000);
-    let (id, epoch) = (producer.producer_id, producer.producer_epoch);
+    let producer = (producer.producer_id, producer.producer_epoch);
     fixture.first_broker += 1;
     let pause = Duration::from_secs(1);
     fixture.cluster.simulation.pause(coordinator, pause);
-    let request = produce_request((id, epoch), 0, START_TIME_MS);
-    let pending = test_client::start_request(
-        &mut fixture.cluster,
-        (fixture.first_broker, 9092),
-        9,
-        &request,
-    );
+    let request = produce_request(producer, 0, START_TIME_MS);
+    let leader = (fixture.first_broker, 9092);
+    let pending = test_client::start_request(&mut fixture.cluster, leader, 9, &request);
     fixture.run_for_ms(100);
+    (fixture, producer, pending)
+}
+
+/// Removing a replica bumps the leader epoch, although the leader stays the same.
+#[test]
+fn batch_is_appended_if_reassignment_ends_during_verification() {
+    let (mut fixture, _, pending) = start_verification(2);
+    let leader = i32::try_from(fixture.first_broker).expect("a small number") + 1;
+    let request = AlterPartitionReassignmentsRequest {
+        topics: vec![ReassignableTopic {
+            name: TOPIC.into(),
+            partitions: vec![ReassignablePartition {
+                partition_index: 0,
+                replicas: Some(vec![leader]),
+            }],
+        }],
+        ..AlterPartitionReassignmentsRequest::default()
+    };
+    assert_eq!(fixture.send(0, &request).error_code, 0);
+    let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
+    assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
+}
+
+#[test]
+fn batch_is_rejected_if_transaction_aborts_during_verification() {
+    let (mut fixture, (id, epoch), pending) = start_verification(1);
     let markers = vec![WritableTxnMarker {
         producer_id: id,
         producer_epoch: epoch + 1,

@@ -217,13 +217,16 @@ impl HostedPartition {
     ) -> Result<(), LogError> {
         self.change(now, effects, |hosted| {
             let before = hosted.replica.leader_epoch();
+            let was_leader = matches!(hosted.replica.role(), Role::Leader(_));
             let mut replica_effects =
                 hosted
                     .replica
                     .apply_assignment(now.instant, assignment, brokers);
             let epoch = hosted.replica.leader_epoch();
             let is_leader = matches!(hosted.replica.role(), Role::Leader(_));
-            if epoch > before {
+            // The end of a reassignment, for example, starts a new epoch with the same leader.
+            let keeps_leading = was_leader && is_leader && epoch.0 - 1 == before.0;
+            if epoch > before && !keeps_leading {
                 // Discard pending verifications: another leader may have ended their transactions.
                 hosted.verifications.clear();
             }

@@ -182,6 +182,9 @@ impl PartitionState {
         }
         let id = append.producer_id;
         if append.transactional && !producers.has_open_transaction(id, append.producer_epoch) {
+            if self.verifications.predates_leader_change(verification) {
+                return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
+            }
             let verified = self.verifications.check(id, verification);
             verified.map_err(AppendFailure::Sequence)?;
         }
