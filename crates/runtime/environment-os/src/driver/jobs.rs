@@ -3,6 +3,7 @@
 
 use std::collections::VecDeque;
 use std::io;
+use std::panic::{self, AssertUnwindSafe};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
@@ -49,7 +50,10 @@ impl DiskWork {
                 }
                 Ok(())
             }
-            Self::Job(job) => job.run(),
+            Self::Job(job) if job.file().is_some() => job.run(),
+            // The node waits for the completion, and the thread pool must not lose its thread.
+            Self::Job(job) => panic::catch_unwind(AssertUnwindSafe(|| job.run()))
+                .unwrap_or_else(|_| Err(io::Error::other("the job panicked"))),
         }
     }
 }
@@ -101,4 +105,27 @@ fn warn_out_of_descriptors() {
         "flushes of log files wait: this process has too many open files, and may have {limit}. \
          Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections"
     );
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[derive(Debug)]
+    struct PanickingJob;
+
+    impl Job for PanickingJob {
+        fn file(&self) -> Option<&Arc<dyn File>> {
+            None
+        }
+
+        fn run(&self) -> io::Result<()> {
+            panic!("a bug in the job");
+        }
+    }
+
+    #[test]
+    fn offloaded_job_that_panics_completes_with_an_error() {
+        assert!(DiskWork::Job(Arc::new(PanickingJob)).run().is_err());
+    }
 }
