@@ -62,7 +62,7 @@ fn unchanged(_: &Request<'_>, frame: Bytes) -> Result<Bytes, Reply> {
 }
 
 /// Handles DescribeConfigs, which also carries the queries for consumer lag and the balancer.
-fn describe_configs_or_lag(
+fn route_describe_configs(
     broker: &Broker,
     cx: &mut Context<'_>,
     request: &Request<'_>,
@@ -192,7 +192,7 @@ pub(crate) const APIS: &[Api] = &[
     api!(DeleteAcls, controller unchanged),
     Api {
         key: ApiKey::DescribeConfigs,
-        route: Route::Here(describe_configs_or_lag),
+        route: Route::Here(route_describe_configs),
     },
     api!(
         AlterConfigs,
