@@ -150,7 +150,9 @@ fn convert_partition(
     let is_replica = |id: &&i32| replicas.contains(id);
     let in_sync = state.in_sync.iter().filter(is_replica);
     let offline = state.offline.iter().filter(is_replica);
-    let failed = offline.filter(|id| live.contains(id));
+    // A new replica is also offline while it is copied again from the start, but has a size.
+    let is_copying = |id: &i32| adding.contains(id) && size_on(id).is_some();
+    let failed = offline.filter(|id| live.contains(id) && !is_copying(id));
     let failed = failed.map(|&id| FailedReplica {
         broker: BrokerId(id),
         failed_for: Duration::ZERO,
@@ -167,6 +169,6 @@ fn convert_partition(
         failed: failed.collect(),
         size_bytes: size_on(&state.leader),
         copied_bytes: adding.iter().filter_map(size_on).sum(),
-        moved_by: None,
+        ..Partition::default()
     }
 }

@@ -101,6 +101,35 @@ fn added_broker_is_filled_drained_and_unregistered() {
     run(&first, "cluster describe", 0, "broker 3 is draining");
     third.stop(Signal::TERM);
     run_attempts(&first, "cluster unregister 3", 0, "unregistered", ATTEMPTS);
+
+    run(&first, "topic delete orders", 0, "orders");
+    await_loads(&first, &[(0, 0), (0, 0)]);
+    run(
+        &first,
+        "cluster balance --repair-now",
+        0,
+        "nothing to repair",
+    );
+    run(&first, "cluster drain 1 --wait", 0, "controller voter");
+}
+
+#[test]
+fn repair_request_replaces_replicas_of_stopped_broker() {
+    let port = free_port();
+    let first = start_broker(1, port);
+    let second = start_broker(2, port);
+    run(&first, "topic create orders -p 2 -r 2", 0, "orders");
+    let _third = start_broker(3, port);
+    await_loads(&first, &[(2, 1), (2, 1), (0, 0)]);
+    second.stop(Signal::TERM);
+    let dry_run = "cluster balance --dry-run";
+    run_attempts(&first, dry_run, 0, "or replace its replicas with", ATTEMPTS);
+    run(
+        &first,
+        "cluster balance --repair-now --wait",
+        0,
+        "all lost replicas are replaced",
+    );
 }
 
 #[test]

@@ -9,6 +9,9 @@ use crate::Reason;
 /// How long [`Partition::moved_by`] stays set after a reassignment has ended.
 pub const REST_PERIOD: Duration = Duration::from_secs(6 * 60 * 60);
 
+/// How long a copy may make no progress before it is reported as an obstacle.
+pub const STALL_TIMEOUT: Duration = Duration::from_secs(5 * 60);
+
 /// A snapshot of a cluster. The order of brokers, topics and partitions does not affect the plan.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Cluster {
@@ -32,7 +35,10 @@ pub struct Broker {
     pub draining: bool,
     /// Whether all of its log directories are cordoned. It keeps its replicas but gets no more.
     pub cordoned: bool,
-    /// Its online log directories. Empty if their sizes are unknown or out of date.
+    /// Whether replicas were recently moved off a failed or slow disk of the broker. Like a broker
+    /// that has such replicas now, it gets new ones only if no other broker can take them.
+    pub had_disk_failure: bool,
+    /// Its online log directories. Empty if their sizes are unknown.
     pub directories: Vec<Directory>,
 }
 
@@ -65,6 +71,11 @@ pub struct Partition {
     pub size_bytes: Option<u64>,
     /// Bytes that the replicas in `adding` have already copied, in total.
     pub copied_bytes: u64,
+    /// The replicas that the ongoing reassignment waits for, and whose size has not changed for
+    /// [`STALL_TIMEOUT`].
+    pub stalled: Vec<BrokerId>,
+    /// Whether a broken link between brokers keeps the preferred leader from being elected.
+    pub is_preferred_unreachable: bool,
     /// Who started the ongoing reassignment, or one that ended within [`REST_PERIOD`]. `None` if
     /// there was none, or if it is unknown, as after a controller failover.
     pub moved_by: Option<Mover>,
@@ -104,7 +115,8 @@ pub struct Options {
     /// Whether repairs will start without a request once the delay has passed. This affects only
     /// the remedies.
     pub repairs_automatically: bool,
-    /// Whether a broker or the controller started recently, which pauses the optional goals.
+    /// Whether a broker or the controller started recently, which pauses rack placement and the
+    /// optional goals.
     pub settling: bool,
 }
 

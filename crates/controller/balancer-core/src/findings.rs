@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::disk::{LIMIT_PERCENT, TARGET_PERCENT_MAX};
 use crate::layout::Layout;
-use crate::{Obstacle, ObstacleKind, Options};
+use crate::{Obstacle, ObstacleKind, Options, STALL_TIMEOUT};
 
 const REPAIR_NOW: &str = "`highwater cluster balance --repair-now`";
 
@@ -17,6 +17,7 @@ pub(crate) enum Finding {
     TooFewBrokers(usize),
     TooFewRacks(usize),
     NoSpace(usize),
+    CopyStalled(usize),
     DiskFull(usize),
     /// Some of the broker's directories are above the limit, but not all.
     DirectoryFull(usize),
@@ -24,8 +25,12 @@ pub(crate) enum Finding {
     TargetFull(usize),
     BrokerDown(usize),
     DirectoryFailed(usize),
+    LeaderUnreachable(usize),
+    /// The first of the live brokers without a rack.
+    RackMissing(usize),
     OutOfSync,
     Settling,
+    RecentDiskFailure(usize),
     /// The first of the brokers whose disk usage is unknown.
     SizesUnknown(usize),
     RecentlyReassigned,
@@ -63,7 +68,7 @@ impl Findings {
                 kind,
                 broker: broker.map(|broker| layout.brokers[broker].id.0),
                 partitions: tally.partitions,
-                problem: finding.problem(layout, tally),
+                problem: finding.problem(layout, tally.partitions),
                 remedy: finding.remedy(options),
             }
         };
@@ -84,6 +89,10 @@ impl Finding {
             }
             Self::BrokerDown(broker) => (ObstacleKind::BrokerDown, Some(broker)),
             Self::DirectoryFailed(broker) => (ObstacleKind::DirectoryFailed, Some(broker)),
+            Self::CopyStalled(broker) => (ObstacleKind::CopyStalled, Some(broker)),
+            Self::LeaderUnreachable(broker) => (ObstacleKind::LeaderUnreachable, Some(broker)),
+            Self::RackMissing(broker) => (ObstacleKind::RackMissing, Some(broker)),
+            Self::RecentDiskFailure(broker) => (ObstacleKind::RecentDiskFailure, Some(broker)),
             Self::OutOfSync => (ObstacleKind::OutOfSync, None),
             Self::Settling => (ObstacleKind::Settling, None),
             Self::SizesUnknown(_) => (ObstacleKind::SizesUnknown, None),
@@ -91,48 +100,49 @@ impl Finding {
         }
     }
 
-    fn problem(self, layout: &Layout<'_>, tally: &Tally) -> String {
-        let name = |broker: usize| format!("broker {}", layout.brokers[broker].id.0);
-        let replicas = count(tally.partitions, "replica");
-        let partitions = count(tally.partitions, "partition");
-        let stuck =
-            |broker, cause: &str| format!("{replicas} cannot leave {}, {cause}", name(broker));
+    fn problem(self, layout: &Layout<'_>, affected: u64) -> String {
+        let broker = self.classify().1.map(|broker| layout.brokers[broker].id);
+        let broker = broker.map_or_else(String::new, |id| format!("broker {id}"));
+        let (replicas, partitions) = (count(affected, "replica"), count(affected, "partition"));
+        let stuck = |cause: &str| format!("{replicas} cannot leave {broker}, because {cause}");
         match self {
             Self::WideOutage => format!(
                 "repairs of {partitions} are on hold, because a whole rack or more than a third \
                  of the brokers is down"
             ),
-            Self::NoLeader(broker) => stuck(broker, "because there is no leader to copy from"),
-            Self::TooFewBrokers(broker) => stuck(
-                broker,
-                "because every other broker already has a replica, or is down, draining or \
-                 cordoned",
+            Self::NoLeader(_) => stuck("there is no leader to copy from"),
+            Self::TooFewBrokers(_) => {
+                stuck("every other broker already has a replica, or is down, draining or cordoned")
+            }
+            Self::TooFewRacks(_) => stuck("the remaining brokers would span fewer racks"),
+            Self::NoSpace(_) => stuck(&format!(
+                "the possible targets would be over {TARGET_PERCENT_MAX}% full"
+            )),
+            Self::CopyStalled(_) => format!(
+                "{broker} has copied nothing for {} to {replicas} that a move is waiting for",
+                duration(STALL_TIMEOUT)
             ),
-            Self::TooFewRacks(broker) => stuck(
-                broker,
-                "because the remaining brokers would span fewer racks",
+            Self::DiskFull(_) => format!(
+                "the disk of {broker} is over {LIMIT_PERCENT}% full, and moving replicas cannot \
+                 free enough space"
             ),
-            Self::NoSpace(broker) => stuck(
-                broker,
-                &format!("because the possible targets would be over {TARGET_PERCENT_MAX}% full"),
+            Self::DirectoryFull(_) => format!(
+                "a log directory of {broker} is over {LIMIT_PERCENT}% full, while another has room"
             ),
-            Self::DiskFull(broker) => format!(
-                "the disk of {} is over {LIMIT_PERCENT}% full, and moving replicas cannot free \
-                 enough space",
-                name(broker)
+            Self::TargetFull(_) => format!(
+                "{broker} cannot take its share of the replicas, because its disk would be over \
+                 {TARGET_PERCENT_MAX}% full"
             ),
-            Self::DirectoryFull(broker) => format!(
-                "a log directory of {} is over {LIMIT_PERCENT}% full, while another has room",
-                name(broker)
+            Self::BrokerDown(_) => format!("{broker} is down, and has {replicas}"),
+            Self::DirectoryFailed(_) => {
+                format!("{broker} has {replicas} in a failed log directory")
+            }
+            Self::LeaderUnreachable(_) => format!(
+                "{broker} cannot take over the leadership of {partitions}, because a connection \
+                 to or from another broker fails"
             ),
-            Self::TargetFull(broker) => format!(
-                "{} cannot take its share of the replicas, because its disk would be over \
-                 {TARGET_PERCENT_MAX}% full",
-                name(broker)
-            ),
-            Self::BrokerDown(broker) => format!("{} is down, and has {replicas}", name(broker)),
-            Self::DirectoryFailed(broker) => {
-                format!("{} has {replicas} in a failed log directory", name(broker))
+            Self::RackMissing(_) => {
+                format!("rack placement is paused, because {broker} has no rack")
             }
             Self::OutOfSync => format!(
                 "balancing is paused, because of replicas that are out of sync in {partitions}"
@@ -140,15 +150,11 @@ impl Finding {
             Self::Settling => {
                 "balancing is paused, because a broker or controller started recently".to_owned()
             }
-            Self::SizesUnknown(first) => {
-                let later = layout.brokers[first + 1..].iter();
-                let others = later.filter(|each| each.is_alive() && each.disk.is_none());
-                let others = match others.count() as u64 {
-                    0 => String::new(),
-                    others => format!(" and {}", count(others, "other broker")),
-                };
-                format!("the disk usage of {}{others} is unknown", name(first))
-            }
+            Self::RecentDiskFailure(_) => format!(
+                "balancing moves no replicas to {broker}, because one of its disks recently \
+                 failed or was too slow or full"
+            ),
+            Self::SizesUnknown(first) => describe_unknown_sizes(layout, first),
             Self::RecentlyReassigned => format!(
                 "the cluster stays uneven, because balancing skips {partitions} that an operator \
                  reassigned"
@@ -173,11 +179,21 @@ impl Finding {
                  replicas with `highwater topic reassign`"
                 .to_owned(),
             Self::NoSpace(_) | Self::DiskFull(_) | Self::TargetFull(_) => {
-                "add brokers or disk space, or reduce the retention of large topics".to_owned()
+                "add brokers or disk space, reduce the retention of large topics, or delete any \
+                 `-stray` directories that are no longer needed"
+                    .to_owned()
             }
             Self::DirectoryFull(_) => "move replicas between its log directories".to_owned(),
             Self::BrokerDown(_) => or_repair("start the broker"),
             Self::DirectoryFailed(_) => or_repair("replace the disk"),
+            Self::CopyStalled(_) => "check its log, its free disk space, its connection to the \
+                 leaders, and the throttles in `highwater cluster throttle`"
+                .to_owned(),
+            Self::LeaderUnreachable(_) => "check the network between the brokers".to_owned(),
+            Self::RackMissing(_) => "set broker.rack on all brokers".to_owned(),
+            Self::RecentDiskFailure(_) => "wait six hours, or fix the disk and then restart the \
+                 broker or run `highwater cluster balance`"
+                .to_owned(),
             Self::OutOfSync => "it resumes when they have caught up; `highwater cluster health` \
                  lists them"
                 .to_owned(),
@@ -190,6 +206,17 @@ impl Finding {
             }
         }
     }
+}
+
+fn describe_unknown_sizes(layout: &Layout<'_>, first: usize) -> String {
+    let later = layout.brokers[first + 1..].iter();
+    let others = later.filter(|each| each.is_alive() && each.disk.is_none());
+    let others = match others.count() as u64 {
+        0 => String::new(),
+        others => format!(" and {}", count(others, "other broker")),
+    };
+    let first = layout.brokers[first].id;
+    format!("the disk usage of broker {first}{others} is unknown")
 }
 
 fn count(number: u64, noun: &str) -> String {

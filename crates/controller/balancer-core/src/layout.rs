@@ -18,7 +18,7 @@ const POOLED_PARTITIONS_MAX: usize = 2;
 pub(crate) struct Layout<'a> {
     /// Ordered by ID.
     pub(crate) brokers: Vec<BrokerState>,
-    /// For each rack, the brokers that accept new replicas.
+    /// For each rack, the brokers that accept new replicas and have had no disk failure.
     pub(crate) racks: Vec<Vec<usize>>,
     /// Ordered by topic name and index.
     pub(crate) partitions: Vec<PartitionState<'a>>,
@@ -42,6 +42,8 @@ pub(crate) struct BrokerState {
     pub(crate) repair_now: bool,
     pub(crate) draining: bool,
     pub(crate) accepts_replicas: bool,
+    /// Whether it has or recently had replicas on a failed or slow disk.
+    pub(crate) has_disk_failure: bool,
     pub(crate) disk: Option<Disk>,
     /// Bytes that the ongoing reassignments and the plan so far add to its disk.
     pub(crate) growth: i128,
@@ -346,6 +348,13 @@ impl<'a> Layout<'a> {
         best.map(|(_, _, broker)| broker)
     }
 
+    /// Returns the brokers that accept only replicas that no other broker can take.
+    pub(crate) fn last_resorts(&self) -> impl Iterator<Item = usize> + '_ {
+        let brokers = self.brokers.iter().enumerate();
+        let matching = brokers.filter(|(_, each)| each.accepts_replicas && each.has_disk_failure);
+        matching.map(|(index, _)| index)
+    }
+
     /// Plans the move of a replica. The new replica takes the old one's position in the list.
     pub(crate) fn relocate(&mut self, partition: usize, from: usize, to: usize, reason: Reason) {
         self.replace(partition, from, to);
@@ -398,7 +407,9 @@ pub(crate) fn move_to_front(replicas: &mut [usize], leader: usize) {
 fn index_brokers(cluster: &Cluster) -> (Vec<BrokerState>, Vec<Vec<usize>>) {
     let listed: BTreeMap<_, _> = cluster.brokers.iter().map(|each| (each.id, each)).collect();
     let mut ids: BTreeSet<BrokerId> = listed.keys().copied().collect();
+    let mut with_failed_replicas = BTreeSet::new();
     for partition in cluster.topics.iter().flat_map(|topic| &topic.partitions) {
+        with_failed_replicas.extend(partition.failed.iter().map(|each| each.broker));
         let changing = partition.adding.iter().chain(&partition.removing);
         ids.extend(partition.replicas.iter().chain(changing));
         ids.extend(partition.leader);
@@ -421,7 +432,8 @@ fn index_brokers(cluster: &Cluster) -> (Vec<BrokerState>, Vec<Vec<usize>>) {
             racks.push(Vec::new());
         }
         let accepts_replicas = broker.down_for.is_none() && !broker.draining && !broker.cordoned;
-        if accepts_replicas {
+        let has_disk_failure = broker.had_disk_failure || with_failed_replicas.contains(&id);
+        if accepts_replicas && !has_disk_failure {
             racks[rack].push(brokers.len());
         }
         brokers.push(BrokerState {
@@ -432,6 +444,7 @@ fn index_brokers(cluster: &Cluster) -> (Vec<BrokerState>, Vec<Vec<usize>>) {
             repair_now: broker.repair_now,
             draining: broker.draining,
             accepts_replicas,
+            has_disk_failure,
             disk: None,
             growth: 0,
         });

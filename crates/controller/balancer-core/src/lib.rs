@@ -18,7 +18,8 @@ mod status;
 mod steps;
 
 pub use cluster::{
-    Broker, Cluster, Directory, FailedReplica, Goals, Mover, Options, Partition, REST_PERIOD, Topic,
+    Broker, Cluster, Directory, FailedReplica, Goals, Mover, Options, Partition, REST_PERIOD,
+    STALL_TIMEOUT, Topic,
 };
 pub use obstacle::{Obstacle, ObstacleKind};
 pub use plan::{Action, BrokerOutcome, Load, Move, Plan, Reason, Step};

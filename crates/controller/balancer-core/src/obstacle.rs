@@ -32,6 +32,14 @@ pub enum ObstacleKind {
     NoLeader,
     /// So many brokers are down that repairs wait for the operator.
     WideOutage,
+    /// Replicas on a live broker have stopped catching up, so their reassignments cannot finish.
+    CopyStalled,
+    /// A broker should lead partitions, but other brokers cannot reach it.
+    LeaderUnreachable,
+    /// Rack placement pauses because only some brokers have a rack.
+    RackMissing,
+    /// The planner has failed because of a bug.
+    PlannerFailed,
     /// A broker stays above the disk limit, or has no room for its share of the replicas.
     DiskFull,
     /// A broker is down, and its replicas are not being replaced yet.
@@ -40,8 +48,10 @@ pub enum ObstacleKind {
     DirectoryFailed,
     /// The optional goals pause because replicas are out of sync.
     OutOfSync,
-    /// The optional goals pause because a node started recently.
+    /// Rack placement and the optional goals pause because a node started recently.
     Settling,
+    /// The optional goals give a broker no replicas because one of its disks failed or was slow.
+    RecentDiskFailure,
     /// A broker has not reported its disk usage.
     SizesUnknown,
     /// The optional goals skip partitions that an operator reassigned recently.
@@ -56,7 +66,12 @@ impl ObstacleKind {
     /// Returns whether the obstacle normally clears without an operator's intervention.
     #[must_use]
     pub const fn is_temporary(self) -> bool {
-        matches!(self, Self::OutOfSync | Self::Settling | Self::SizesUnknown)
+        matches!(self, Self::OutOfSync | Self::Settling) || self.is_harmless()
+    }
+
+    /// Returns whether the balancer can become idle while the obstacle remains.
+    pub(crate) const fn is_harmless(self) -> bool {
+        matches!(self, Self::SizesUnknown | Self::RecentDiskFailure)
     }
 }
 

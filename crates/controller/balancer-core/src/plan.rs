@@ -62,7 +62,7 @@ pub struct Plan {
     pub brokers: Vec<BrokerOutcome>,
     /// Number of ongoing reassignments, whoever started them.
     pub ongoing_moves: u64,
-    /// Number of ongoing reassignments that are copying from a leader to a live broker.
+    /// Number of ongoing reassignments that are copying and making progress.
     pub copying_moves: u64,
     /// Bytes that the ongoing reassignments have yet to copy.
     pub ongoing_bytes: u64,

@@ -24,7 +24,7 @@ pub fn plan(cluster: &Cluster, options: &Options) -> Plan {
     };
     evacuation::move_replicas(&mut layout, options, &mut findings);
     if options.goals >= Goals::Repair {
-        racks::spread(&mut layout, &mut findings);
+        racks::spread(&mut layout, options, &mut findings);
     }
     targets::even_out(&mut layout);
     if options.goals >= Goals::Repair {
@@ -45,19 +45,40 @@ pub fn plan(cluster: &Cluster, options: &Options) -> Plan {
         let copying = partition.copying().count() as u64;
         partition.bytes_to_copy().saturating_mul(copying)
     });
-    let copying = ongoing.clone().filter(|partition| {
-        let is_alive = |id| layout.brokers[layout.index_of(id)].is_alive();
-        partition.input.leader.is_some() && partition.copying().any(is_alive)
-    });
+    let copying_moves = check_ongoing_moves(&layout, &mut findings);
     Plan {
         moves: list_moves(&layout),
-        steps: steps::select(&layout, &changes),
+        steps: steps::select(&layout, &changes, &mut findings),
         obstacles: findings.describe(&layout, options),
         brokers: list_outcomes(&layout),
-        copying_moves: copying.count() as u64,
+        copying_moves,
         ongoing_moves: ongoing.count() as u64,
         ongoing_bytes: ongoing_bytes.fold(0, u64::saturating_add),
     }
+}
+
+/// Reports the ongoing reassignments that cannot progress. Returns the number that are copying.
+fn check_ongoing_moves(layout: &Layout<'_>, findings: &mut Findings) -> u64 {
+    let mut copying = 0;
+    for (partition, state) in layout.partitions.iter().enumerate() {
+        let input = state.input;
+        if input.leader.is_none() {
+            for &id in &input.removing {
+                findings.add_partition(Finding::NoLeader(layout.index_of(id)), partition);
+            }
+            continue;
+        }
+        for &id in &input.stalled {
+            findings.add_partition(Finding::CopyStalled(layout.index_of(id)), partition);
+        }
+        let is_progressing = |id| {
+            layout.brokers[layout.index_of(id)].is_alive()
+                && !input.stalled.contains(&id)
+                && input.failed.iter().all(|each| each.broker != id)
+        };
+        copying += u64::from(state.copying().any(is_progressing));
+    }
+    copying
 }
 
 /// Returns whether the optional goals must wait for the cluster to become stable.
@@ -81,6 +102,9 @@ fn is_paused(layout: &Layout<'_>, options: &Options, findings: &mut Findings) ->
 
 /// Runs the optional goals. Returns the preferred leaders to set first.
 fn balance(layout: &mut Layout<'_>, findings: &mut Findings) -> BTreeMap<usize, usize> {
+    for broker in layout.last_resorts() {
+        findings.add(Finding::RecentDiskFailure(broker), 0);
+    }
     let shares = shares::estimate(layout);
     replicas::even_out(layout, &shares, findings);
     let first_changes = leaders::even_out(layout);

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Obstacle, ObstacleKind, Plan};
+use crate::{Obstacle, Plan};
 
 /// The DescribeConfigs key whose value is an encoded [`Status`].
 pub const STATUS_KEY: &str = "highwater.balancer.status";
@@ -68,6 +68,9 @@ pub struct DrainStatus {
     /// Number of replicas that are still on the broker.
     pub replicas: u64,
     pub bytes: u64,
+    /// Whether the node is also a voter of the controller quorum.
+    pub is_voter: bool,
+    pub is_unregistered: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -75,11 +78,12 @@ pub struct DrainStatus {
 pub struct StatusError(#[from] serde_json::Error);
 
 impl Status {
-    /// Summarizes the plan that the controller executes. The caller sets `request` and the advice.
+    /// Summarizes the plan that the controller executes. The caller sets `request`, the advice
+    /// and the roles of the draining brokers.
     #[must_use]
     pub fn new(mode: &str, plan: &Plan) -> Self {
         let is_temporary = |obstacle: &Obstacle| obstacle.kind.is_temporary();
-        let is_harmless = |obstacle: &Obstacle| obstacle.kind == ObstacleKind::SizesUnknown;
+        let is_harmless = |obstacle: &Obstacle| obstacle.kind.is_harmless();
         let activity = if plan.copying_moves > 0 || !plan.steps.is_empty() {
             Activity::Moving
         } else if !plan.obstacles.iter().all(is_temporary) {
@@ -94,6 +98,7 @@ impl Status {
             broker: broker.id.0,
             replicas: broker.before.replicas,
             bytes: broker.before.bytes,
+            ..DrainStatus::default()
         });
         Self {
             mode: mode.to_owned(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::findings::{Finding, Findings};
 use crate::layout::{Layout, Relocation, move_to_front};
 use crate::{Action, Mover, Reason, Step};
 
@@ -20,7 +21,11 @@ pub(crate) struct LeaderChanges {
     pub(crate) for_balance: BTreeMap<usize, usize>,
 }
 
-pub(crate) fn select(layout: &Layout<'_>, changes: &LeaderChanges) -> Vec<Step> {
+pub(crate) fn select(
+    layout: &Layout<'_>,
+    changes: &LeaderChanges,
+    findings: &mut Findings,
+) -> Vec<Step> {
     let mut selection = Selection {
         layout,
         changes,
@@ -44,7 +49,7 @@ pub(crate) fn select(layout: &Layout<'_>, changes: &LeaderChanges) -> Vec<Step> 
         None => selection.reorder(&changes.for_balance, usize::MAX, Reason::Leaders),
     }
     selection.reorder(&changes.for_drains, LEADER_CHANGES_MAX, Reason::Drain);
-    selection.elect();
+    selection.elect(findings);
     selection.steps
 }
 
@@ -226,21 +231,23 @@ impl Selection<'_, '_> {
     }
 
     /// Elects the preferred leaders that the plan keeps.
-    fn elect(&mut self) {
+    fn elect(&mut self, findings: &mut Findings) {
         let (layout, before) = (self.layout, self.steps.len());
         for (partition, state) in layout.partitions.iter().enumerate() {
-            let preferred = &layout.brokers[layout.planned(partition)[0]];
+            let broker = layout.planned(partition)[0];
+            let preferred = &layout.brokers[broker];
             let reason = match state.reason {
                 _ if self.changes.for_drains.contains_key(&partition) => Reason::Drain,
                 Some(Reason::Leaders) if !state.input.is_reassigning() => Reason::Leaders,
                 _ => continue,
             };
-            if self.steps.len() - before < LEADER_CHANGES_MAX
-                && !self.has_step[partition]
+            let is_due = !self.has_step[partition]
                 && state.input.replicas[0] == preferred.id
                 && state.input.leader != Some(preferred.id)
-                && state.input.isr.contains(&preferred.id)
-            {
+                && state.input.isr.contains(&preferred.id);
+            if is_due && state.input.is_preferred_unreachable {
+                findings.add_partition(Finding::LeaderUnreachable(broker), partition);
+            } else if is_due && self.steps.len() - before < LEADER_CHANGES_MAX {
                 self.push(partition, Action::ElectPreferred, reason, 0);
             }
         }

@@ -85,7 +85,7 @@ pub enum AlterConfigError {
     /// The named broker has not validated a change to its TLS or SASL settings. The name is empty
     /// for the cluster-wide default.
     UnvalidatedSecurity(String),
-    /// The balancer cannot meet a new drain or request.
+    /// A change of the balancer's mode, drains or request was rejected.
     Balancer(BalancerRejection),
 }
 

@@ -25,10 +25,11 @@ mod topics;
 pub use activation::decide_activation;
 pub use balancer::admission::{BalancerRejection, adds_balancer_work, check_balancer_work};
 pub use balancer::history::BalancerHistory;
+pub use balancer::progress::CopyProgress;
 pub use balancer::sizes::{ReplicaSize, SizeReport, Sizes};
 pub use balancer::snapshot::BalancerSnapshot;
 pub use balancer::steps::{PlannedSteps, decide_balancer_steps};
-pub use balancer::{PartitionId, final_replicas, live_balancer_config};
+pub use balancer::{PartitionId, final_replicas, initial_mode_record, live_balancer_config};
 pub use balancer_core::STATUS_KEY as BALANCER_STATUS_KEY;
 pub use brokers::controllers::{
     ControllerRegistrationRequest, UnregisterControllerError, decide_register_controller,

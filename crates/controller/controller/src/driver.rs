@@ -134,6 +134,10 @@ impl StoreDriver {
                     }
                     Err(error) => {
                         reject_unreplayable_job(&queued, &error, effects);
+                        // Other follow-ups assume a commit. Without this one, planning would stop.
+                        if matches!(decided.follow_up, FollowUp::BalancerStepsDecided) {
+                            follow_ups.push((decided.follow_up, image.position().offset));
+                        }
                         continue;
                     }
                 }

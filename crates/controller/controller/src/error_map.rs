@@ -3,8 +3,8 @@
 use authorizer_core::CreateAclError;
 use controller_core::{
     AllocateProducerIdsError, AlterConfigError, AlterPartitionError, AssignDirectoryError,
-    CreatePartitionsError, CreateTopicError, ElectLeaderError, ReassignError, RegistrationError,
-    UnregisterControllerError, UpdateFeaturesError,
+    BalancerRejection, CreatePartitionsError, CreateTopicError, ElectLeaderError, ReassignError,
+    RegistrationError, UnregisterControllerError, UpdateFeaturesError,
 };
 use protocol::ErrorCode;
 
@@ -122,6 +122,9 @@ impl ToErrorCode for AlterConfigError {
     fn error_code(&self) -> ErrorCode {
         match self {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
+            Self::Balancer(BalancerRejection::NotAuthorized(_)) => {
+                ErrorCode::ClusterAuthorizationFailed
+            }
             Self::UnsupportedResource(_)
             | Self::NotABrokerId(_)
             | Self::InvalidGroupId { .. }

@@ -66,6 +66,17 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) node_id: BrokerId,
 }
 
+/// Returns the brokers' current reports of unreachable peers.
+pub(crate) fn current_connectivity(
+    sessions: &BrokerSessions,
+    node: Option<&BrokerConfig>,
+    now: Instant,
+) -> Connectivity {
+    let session = sessions.timeout();
+    let window = node.map_or(session, |node| session.min(node.replica.lag_time_max / 3));
+    sessions.connectivity(window, now)
+}
+
 impl<'a> DecisionContext<'a> {
     /// Creates the context for a decision on `image` whose records start at `next_offset`.
     pub(crate) fn new<'g: 'a>(
@@ -113,11 +124,7 @@ impl<'a> DecisionContext<'a> {
     /// timeout or a third of `replica.lag.time.max.ms`, whichever is shorter, so that the
     /// controller acts before the leader shrinks the ISR.
     pub(crate) fn connectivity(&self) -> Connectivity {
-        let session = self.sessions.timeout();
-        let window = self
-            .node
-            .map_or(session, |node| session.min(node.replica.lag_time_max / 3));
-        self.sessions.connectivity(window, self.now.instant)
+        current_connectivity(self.sessions, self.node, self.now.instant)
     }
 
     pub(crate) fn random(&self) -> u64 {

@@ -32,7 +32,7 @@ const REPLICAS_PER_REQUEST_MAX: usize = 2250;
 
 /// Placeholder directory that is reported for a replica while it is copied from the leader again.
 /// No broker has this directory, so the controller removes the replica from the ISR and the ELR,
-/// and never elects it.
+/// and never elects it. The balancer in `controller-core` recognizes the same value.
 pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
     DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 

@@ -171,20 +171,34 @@ fn choose_target(
     let fits = |broker: usize| {
         input.isr.contains(&layout.brokers[broker].id) || layout.has_room(partition, broker)
     };
-    let target = layout.best_target(partition, rack_cost, |b| is_usable(b) && fits(b));
+    let target = find_target(layout, partition, rack_cost, |b| is_usable(b) && fits(b));
     target.ok_or_else(|| {
-        if layout
-            .best_target(partition, rack_cost, is_usable)
-            .is_some()
-        {
+        if find_target(layout, partition, rack_cost, is_usable).is_some() {
             Finding::NoSpace(from)
-        } else if layout
-            .best_target(partition, |_| Some(0), is_usable)
-            .is_some()
-        {
+        } else if find_target(layout, partition, |_| Some(0), is_usable).is_some() {
             Finding::TooFewRacks(from)
         } else {
             Finding::TooFewBrokers(from)
         }
     })
+}
+
+/// Like [`Layout::best_target`], but falls back to the brokers that have had a disk failure.
+fn find_target(
+    layout: &Layout<'_>,
+    partition: usize,
+    rack_cost: impl Fn(usize) -> Option<usize>,
+    filter: impl Fn(usize) -> bool,
+) -> Option<usize> {
+    layout
+        .best_target(partition, &rack_cost, &filter)
+        .or_else(|| {
+            let brokers = layout.last_resorts();
+            let usable = brokers.filter(|&each| layout.is_vacant(partition, each) && filter(each));
+            let keys = usable.filter_map(|each| {
+                let cost = rack_cost(layout.brokers[each].rack)?;
+                Some((cost, layout.counts.total(each), each))
+            });
+            keys.min().map(|(_, _, broker)| broker)
+        })
 }

@@ -1,19 +1,33 @@
 //! Spreads each partition's replicas as evenly as possible over the racks.
 
-use crate::Reason;
 use crate::findings::{Finding, Findings};
 use crate::layout::Layout;
+use crate::{Options, Reason};
 
-pub(crate) fn spread(layout: &mut Layout<'_>, findings: &mut Findings) {
+pub(crate) fn spread(layout: &mut Layout<'_>, options: &Options, findings: &mut Findings) {
+    let pause = find_pause(layout, options);
     for partition in 0..layout.partitions.len() {
         let state = &layout.partitions[partition];
         if state.topic.excluded || !state.is_healthy() {
             continue;
         }
         while let Some((from, to)) = find_move(layout, partition, findings) {
+            if let Some(finding) = pause {
+                return findings.add(finding, 0);
+            }
             layout.relocate(partition, from, to, Reason::Racks);
         }
     }
+}
+
+/// Returns why the racks cannot be trusted yet, as while a rolling restart sets `broker.rack`.
+fn find_pause(layout: &Layout<'_>, options: &Options) -> Option<Finding> {
+    if options.settling {
+        return Some(Finding::Settling);
+    }
+    let mut brokers = layout.brokers.iter();
+    let unlabelled = brokers.position(|each| each.may_lead() && each.rack_name.is_none());
+    unlabelled.map(Finding::RackMissing)
 }
 
 /// Finds a move from the partition's most crowded rack to a less crowded one.

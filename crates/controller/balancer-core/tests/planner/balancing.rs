@@ -56,6 +56,24 @@ fn more_replicas_than_racks_are_spread_evenly() {
 }
 
 #[test]
+fn rack_placement_waits_for_settling_and_for_all_brokers_to_have_a_rack() {
+    let mut fixture = Fixture::new("aab.");
+    fixture.options.goals = Goals::Repair;
+    fixture.add_topic([ids(&[1, 2])]);
+    assert_eq!(fixture.plan().moves, []);
+    assert_eq!(kinds(&fixture.plan()), [ObstacleKind::RackMissing]);
+    fixture.broker(4).rack = Some("b".to_owned());
+    fixture.options.settling = true;
+    assert_eq!(fixture.plan().moves, []);
+    assert_eq!(kinds(&fixture.plan()), [ObstacleKind::Settling]);
+    fixture.options.settling = false;
+    fixture.converge();
+    assert_eq!(fixture.copies.len(), 1);
+    fixture.options.settling = true;
+    assert_eq!(kinds(&fixture.plan()), []);
+}
+
+#[test]
 fn uneven_topics_are_corrected_although_the_totals_are_even() {
     let mut fixture = Fixture::new("....");
     fixture.add_topic(vec![ids(&[1, 2]); 12]);

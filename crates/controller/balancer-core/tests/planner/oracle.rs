@@ -125,6 +125,7 @@ pub(crate) fn check_balanced(fixture: &Fixture) {
     let totals = fixture.replica_counts();
     let brokers = fixture.cluster.brokers.iter();
     let targets: Vec<_> = brokers.filter(|each| accepts_replicas(each)).collect();
+    let has_all_racks = targets.iter().all(|each| each.rack.is_some());
     let total = |id: BrokerId| totals[id.0 as usize - 1];
     for topic in &fixture.cluster.topics {
         let partitions = topic.partitions.iter();
@@ -146,7 +147,7 @@ pub(crate) fn check_balanced(fixture: &Fixture) {
                 let from = std::mem::replace(&mut moved[position], to.id);
                 let before = crowding(fixture, &partition.replicas);
                 assert!(
-                    crowding(fixture, &moved) >= before,
+                    crowding(fixture, &moved) >= before || !has_all_racks,
                     "racks of {partition:?}"
                 );
                 if crowding(fixture, &moved) == before {

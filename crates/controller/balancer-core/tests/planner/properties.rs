@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use balancer_core::Goals;
+use balancer_core::{Goals, ObstacleKind};
 use types::BrokerId;
 
 use crate::fixture::{Fixture, GIB, HOUR};
@@ -77,6 +77,7 @@ impl Random {
                 .for_each(|each| each.moved_by = None),
             8 => fixture.broker(id).repair_now ^= true,
             9 => fixture.options.goals = [Goals::Drain, Goals::Repair, Goals::All][self.below(3)],
+            10 => fixture.broker(id).had_disk_failure ^= true,
             _ => {}
         }
     }
@@ -88,6 +89,7 @@ fn recover(fixture: &mut Fixture) {
         fixture.start(id);
         fixture.broker(id).draining = false;
         fixture.broker(id).cordoned = false;
+        fixture.broker(id).had_disk_failure = false;
     }
 }
 
@@ -112,7 +114,10 @@ fn any_cluster_becomes_balanced_after_faults() {
         run_with_faults(&mut fixture, random);
         let plan = fixture.converge_with(|| random.below(2) == 0);
         assert!(plan.is_finished(), "{plan:?}");
-        assert_eq!(plan.obstacles, []);
+        let lacks_racks = racks.contains(&'.');
+        let mut obstacles = plan.obstacles;
+        obstacles.retain(|each| !(lacks_racks && each.kind == ObstacleKind::RackMissing));
+        assert_eq!(obstacles, []);
         check_balanced(&fixture);
     });
 }

@@ -177,3 +177,18 @@ fn manual_reassignments_do_not_delay_a_repair() {
     let reasons: Vec<_> = steps.iter().map(|step| step.reason).collect();
     assert_eq!(reasons, [Reason::Repair]);
 }
+
+#[test]
+fn a_broker_with_a_failed_replica_is_the_last_choice_for_a_repair() {
+    let mut fixture = Fixture::new("....");
+    fixture.add_topic([ids(&[1, 2]), ids(&[1, 3]), ids(&[1, 4]), ids(&[1, 4])]);
+    fixture.first().isr = ids(&[1]);
+    fixture.first().failed = vec![FailedReplica {
+        broker: BrokerId(2),
+        failed_for: Duration::ZERO,
+    }];
+    fixture.stop(3, HOUR);
+    assert_eq!(fixture.plan().moves[0].to, ids(&[1, 4]));
+    fixture.broker(4).cordoned = true;
+    assert_eq!(fixture.plan().moves[0].to, ids(&[1, 2]));
+}

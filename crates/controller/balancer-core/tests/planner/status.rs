@@ -2,7 +2,7 @@
 
 use balancer_core::{Activity, Goals, Obstacle, ObstacleKind, Status};
 
-use crate::fixture::{Fixture, GIB, HOUR, ids};
+use crate::fixture::{Fixture, GIB, HOUR, ids, kinds};
 
 #[test]
 fn the_status_follows_a_drain() {
@@ -68,4 +68,18 @@ fn a_move_whose_target_is_down_counts_as_blocked() {
         (status.activity, status.ongoing_moves),
         (Activity::Blocked, 1)
     );
+}
+
+#[test]
+fn a_drain_whose_only_source_dies_counts_as_blocked() {
+    let mut fixture = Fixture::new("..");
+    fixture.add_topic([ids(&[1])]);
+    fixture.options.goals = Goals::Drain;
+    fixture.broker(1).draining = true;
+    let step = fixture.plan().steps.remove(0);
+    fixture.commit(&step);
+    fixture.stop(1, HOUR);
+    let plan = fixture.plan();
+    assert_eq!(kinds(&plan), [ObstacleKind::NoLeader]);
+    assert_eq!(Status::new("advise", &plan).activity, Activity::Blocked);
 }

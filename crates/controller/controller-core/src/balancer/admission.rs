@@ -22,6 +22,10 @@ pub enum BalancerRejection {
     DrainBlocked(BrokerId, Box<Obstacle>),
     #[error("The balancer cannot move anything: {0}")]
     RequestBlocked(Box<Obstacle>),
+    #[error("The planner has failed. This is a bug in Highwater; see the controller's log.")]
+    PlannerFailed,
+    #[error("Changing {0} requires the Alter permission on the cluster, as well as AlterConfigs.")]
+    NotAuthorized(&'static str),
 }
 
 /// Returns whether a change of settings starts a drain or makes a request. Other changes, including

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use balancer_core::{Mover, REST_PERIOD};
-use metadata::Image;
+use metadata::{Image, PartitionRegistration};
 use settings::BalancerConfig;
-use types::{BrokerId, DirectoryId, Instant};
+use types::{BrokerEpoch, BrokerId, DirectoryId, Instant};
 
-use super::PartitionId;
+use super::progress::CopyProgress;
+use super::{PartitionId, failed_replicas};
 
 /// What the active controller has observed since its election. Clones are cheap.
 #[derive(Clone, Debug)]
@@ -21,6 +22,9 @@ pub struct BalancerHistory {
     pub(super) failed_since: BTreeMap<(BrokerId, DirectoryId), Instant>,
     /// Who last reassigned each partition, and when that reassignment started or ended.
     pub(super) movers: Arc<BTreeMap<PartitionId, (Mover, Instant)>>,
+    pub copy_progress: CopyProgress,
+    /// When a repair last started for a failed replica of each broker, and the broker's epoch then.
+    disk_repairs: BTreeMap<BrokerId, (Instant, BrokerEpoch)>,
     elected_at: Instant,
 }
 
@@ -33,6 +37,8 @@ impl BalancerHistory {
             down_since: BTreeMap::new(),
             failed_since: BTreeMap::new(),
             movers: Arc::default(),
+            copy_progress: CopyProgress::default(),
+            disk_repairs: BTreeMap::new(),
             elected_at: now,
         }
     }
@@ -68,6 +74,19 @@ impl BalancerHistory {
         }
     }
 
+    /// Records that a repair of `partition` has started. Once the failed replicas are gone, nothing
+    /// in the metadata shows that their brokers have a bad disk.
+    pub fn observe_repair(
+        &mut self,
+        image: &Image,
+        partition: &PartitionRegistration,
+        now: Instant,
+    ) {
+        for broker in failed_replicas(image, partition).filter_map(|(id, _)| image.broker(id)) {
+            self.disk_repairs.insert(broker.id, (now, broker.epoch));
+        }
+    }
+
     pub fn observe_move_start(&mut self, partition: PartitionId, mover: Mover, now: Instant) {
         Arc::make_mut(&mut self.movers).insert(partition, (mover, now));
     }
@@ -92,13 +111,26 @@ impl BalancerHistory {
             .unwrap_or(Instant::NEVER)
     }
 
-    /// Returns the first time after `now` at which a repair delay or the settling period ends.
+    /// Returns whether a reassignment that the balancer started is still in progress.
+    #[must_use]
+    pub fn has_own_moves(&self, image: &Image) -> bool {
+        self.movers.iter().any(|(&(topic, index), (mover, _))| {
+            let partition = image.partition(topic, index);
+            *mover != Mover::Operator && partition.is_some_and(|it| it.is_reassigning())
+        })
+    }
+
+    /// Returns the first time after `now` at which a repair delay, the settling period or the rest
+    /// period after a disk failure ends.
     #[must_use]
     pub fn next_timer(&self, config: &BalancerConfig, now: Instant) -> Instant {
         let failures = self.down_since.values().chain(self.failed_since.values());
         let failures = failures.chain([&self.elected_at]);
         let repairs = failures.map(|&since| since + config.repair_after);
-        let timers = repairs.chain([self.last_start + config.settle]);
+        let rests = self.disk_repairs.values().map(|&(at, _)| at + REST_PERIOD);
+        let timers = repairs
+            .chain(rests)
+            .chain([self.last_start + config.settle]);
         timers
             .filter(|&at| at > now)
             .min()
@@ -109,6 +141,13 @@ impl BalancerHistory {
     pub(super) fn went_down_at(&self, broker: BrokerId) -> Instant {
         let observed = self.down_since.get(&broker).copied();
         observed.unwrap_or(self.elected_at)
+    }
+
+    /// Returns whether a failed replica of the broker was repaired within the rest period, and the
+    /// broker has not registered again since.
+    pub(super) fn had_disk_failure(&self, id: BrokerId, epoch: BrokerEpoch, now: Instant) -> bool {
+        let repair = self.disk_repairs.get(&id);
+        repair.is_some_and(|&(at, failed)| failed == epoch && now.since(at) < REST_PERIOD)
     }
 
     pub(super) fn is_settling(&self, settle: Duration, now: Instant) -> bool {

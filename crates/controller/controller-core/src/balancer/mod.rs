@@ -3,6 +3,7 @@
 
 pub(crate) mod admission;
 pub(crate) mod history;
+pub(crate) mod progress;
 pub(crate) mod sizes;
 pub(crate) mod snapshot;
 pub(crate) mod steps;
@@ -11,8 +12,12 @@ use std::collections::BTreeSet;
 
 use metadata::records::ConfigRecord;
 use metadata::{ConfigResource, ConfigResourceType, Image, PartitionRegistration, Record};
-use settings::BalancerConfig;
-use types::{BrokerId, PartitionIndex, TopicId};
+use settings::{BalancerConfig, BalancerMode};
+use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
+
+/// The placeholder that brokers report for a replica that they are copying again from the start.
+const INCOMPLETE_DIRECTORY: DirectoryId =
+    DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
 /// Identifies a partition even if its topic is deleted and recreated.
 pub type PartitionId = (TopicId, PartitionIndex);
@@ -22,6 +27,21 @@ pub type PartitionId = (TopicId, PartitionIndex);
 pub fn live_balancer_config(image: &Image, file: &BalancerConfig) -> BalancerConfig {
     let dynamic = image.config(&ConfigResource::all_brokers());
     file.with_overrides(|key| dynamic?.get(key).map(|value| &**value))
+}
+
+/// Returns the record that stores the mode from the controller's properties file, if the cluster
+/// is new and the mode moves replicas without a request. A cluster counts as new while it has no
+/// topics.
+///
+/// In any other cluster, a file can select only `off` or `advise`. Otherwise a newly installed node
+/// would start to move data as soon as it became the active controller.
+#[must_use]
+pub fn initial_mode_record(image: &Image, file_mode: BalancerMode) -> Option<Record> {
+    let defaults = image.config(&ConfigResource::all_brokers());
+    let is_stored = defaults.is_some_and(|it| it.contains_key(BalancerConfig::MODE));
+    let is_new = image.topics().iter().next().is_none() && !is_stored;
+    (is_new && file_mode > BalancerMode::Advise)
+        .then(|| setting_record(BalancerConfig::MODE, Some(file_mode.name())))
 }
 
 pub(crate) fn draining_brokers(image: &Image) -> BTreeSet<BrokerId> {
@@ -54,4 +74,20 @@ pub fn final_replicas(partition: &PartitionRegistration) -> Vec<BrokerId> {
     replicas
         .filter(|replica| !partition.removing_replicas.contains(replica))
         .collect()
+}
+
+/// Returns the replicas that active brokers have in failed log directories. These include replicas
+/// that a broker has withdrawn because its disk is slow or full. A replica that is being copied
+/// again is offline too, but has not failed.
+fn failed_replicas<'a>(
+    image: &'a Image,
+    partition: &'a PartitionRegistration,
+) -> impl Iterator<Item = (BrokerId, DirectoryId)> + 'a {
+    let directories = partition.directories.iter().copied();
+    let replicas = partition.replicas.iter().copied().zip(directories);
+    replicas.filter(|&(id, directory)| {
+        let broker = image.broker(id);
+        directory != INCOMPLETE_DIRECTORY
+            && broker.is_some_and(|it| it.is_active() && !it.has_online_directory(directory))
+    })
 }

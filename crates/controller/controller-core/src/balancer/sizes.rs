@@ -39,6 +39,7 @@ struct Correction {
 #[derive(Clone, Debug, Default)]
 struct BrokerSizes {
     report: Arc<SizeReport>,
+    requested_at: Instant,
     corrections: Vec<Correction>,
 }
 
@@ -60,12 +61,19 @@ impl Sizes {
         let corrections = &mut sizes.corrections;
         corrections.retain(|it| is_same_layout && requested_at <= it.until);
         sizes.report = Arc::new(report);
+        sizes.requested_at = requested_at;
         has_changed
     }
 
-    /// Forgets a broker's report. Returns whether there was one.
-    pub fn remove(&mut self, broker: BrokerId) -> bool {
-        self.0.remove(&broker).is_some()
+    /// Forgets a broker's report.
+    pub fn remove(&mut self, broker: BrokerId) {
+        self.0.remove(&broker);
+    }
+
+    /// Returns when the broker's latest report was requested, or `None` if it has no report.
+    #[must_use]
+    pub fn reported_at(&self, broker: BrokerId) -> Option<Instant> {
+        self.0.get(&broker).map(|it| it.requested_at)
     }
 
     /// Corrects the usable space for a change that ends a reassignment or removes a replica.
@@ -77,7 +85,7 @@ impl Sizes {
         after: &PartitionRegistration,
         now: Instant,
     ) {
-        let size = self.partition_bytes(topic, index, &before.replicas);
+        let size = self.partition_bytes(topic, index, before);
         for broker in &before.replicas {
             let reported = self.replica(*broker, topic, index);
             let Some(sizes) = self.0.get_mut(broker) else {
@@ -123,25 +131,34 @@ impl Sizes {
         directories
     }
 
-    pub(super) fn replica(
-        &self,
-        broker: BrokerId,
-        topic: &str,
-        index: PartitionIndex,
-    ) -> Option<ReplicaSize> {
+    fn replica(&self, broker: BrokerId, topic: &str, index: PartitionIndex) -> Option<ReplicaSize> {
         let report = &self.0.get(&broker)?.report;
         report.replicas.get(topic)?.get(&index).copied()
     }
 
-    /// Returns the size of the largest replica. The leader's may have been reported while it was
-    /// still being copied.
+    /// Returns the size of a replica, or zero if it has not been reported.
+    pub(super) fn replica_bytes(
+        &self,
+        broker: BrokerId,
+        topic: &str,
+        index: PartitionIndex,
+    ) -> u64 {
+        self.replica(broker, topic, index).map_or(0, |it| it.bytes)
+    }
+
+    /// Returns the size of the largest replica that is not being copied. The leader's may have been
+    /// reported before its copy was complete.
     pub(super) fn partition_bytes(
         &self,
         topic: &str,
         index: PartitionIndex,
-        replicas: &[BrokerId],
+        partition: &PartitionRegistration,
     ) -> Option<u64> {
-        let reported = replicas.iter().map(|&id| self.replica(id, topic, index));
+        let complete = partition
+            .replicas
+            .iter()
+            .filter(|id| partition.in_sync.contains(id) || !partition.adding_replicas.contains(id));
+        let reported = complete.map(|&id| self.replica(id, topic, index));
         reported.flatten().map(|it| it.bytes).max()
     }
 }

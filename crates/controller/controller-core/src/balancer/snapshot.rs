@@ -7,8 +7,11 @@ use metadata::{Image, PartitionRegistration};
 use settings::{BalancerConfig, BalancerMode, BalancerRequest};
 use types::{BrokerId, DirectoryId, Instant, PartitionIndex};
 
+use super::failed_replicas;
 use super::history::BalancerHistory;
+use super::progress::awaited_replicas;
 use super::sizes::Sizes;
+use crate::partitions::connectivity::Connectivity;
 use crate::topics::place::is_fully_cordoned;
 
 /// Everything that a plan depends on.
@@ -18,6 +21,7 @@ pub struct BalancerSnapshot {
     pub config: BalancerConfig,
     pub history: BalancerHistory,
     pub sizes: Sizes,
+    pub connectivity: Connectivity,
     pub now: Instant,
 }
 
@@ -51,7 +55,9 @@ impl BalancerSnapshot {
     pub fn failed_directories(&self) -> BTreeSet<(BrokerId, DirectoryId)> {
         let topics = self.image.topics().iter();
         let partitions = topics.flat_map(|topic| topic.partitions.values());
-        partitions.flat_map(|it| self.failed_replicas(it)).collect()
+        partitions
+            .flat_map(|it| failed_replicas(&self.image, it))
+            .collect()
     }
 
     fn run_planner(&self, goals: Goals, settling: bool) -> Plan {
@@ -99,6 +105,8 @@ impl BalancerSnapshot {
     fn broker(&self, id: BrokerId) -> Broker {
         let registration = self.image.broker(id);
         let is_down = !self.image.is_active(id);
+        let had_disk_failure =
+            registration.is_some_and(|it| self.history.had_disk_failure(id, it.epoch, self.now));
         Broker {
             id,
             rack: registration.and_then(|it| it.rack.as_deref().map(str::to_owned)),
@@ -106,20 +114,9 @@ impl BalancerSnapshot {
             repair_now: self.is_repair_requested(id),
             draining: self.config.drain_brokers.contains(&id),
             cordoned: registration.is_some_and(|it| is_fully_cordoned(it)),
+            had_disk_failure: had_disk_failure && !self.is_balance_requested(),
             directories: self.sizes.directories(id),
         }
-    }
-
-    fn failed_replicas<'a>(
-        &'a self,
-        partition: &'a PartitionRegistration,
-    ) -> impl Iterator<Item = (BrokerId, DirectoryId)> + 'a {
-        let directories = partition.directories.iter().copied();
-        let replicas = partition.replicas.iter().copied().zip(directories);
-        replicas.filter(|&(id, directory)| {
-            let broker = self.image.broker(id);
-            broker.is_some_and(|it| it.is_active() && !it.has_online_directory(directory))
-        })
     }
 
     fn partition(
@@ -129,7 +126,7 @@ impl BalancerSnapshot {
         partition: &PartitionRegistration,
     ) -> Partition {
         let name = topic.name.as_str();
-        let failed = self.failed_replicas(partition).map(|key| {
+        let failed = failed_replicas(&self.image, partition).map(|key| {
             let since = self.history.failed_since.get(&key).copied();
             FailedReplica {
                 broker: key.0,
@@ -137,7 +134,10 @@ impl BalancerSnapshot {
             }
         });
         let adding = partition.adding_replicas.iter();
-        let copies = adding.filter_map(|&id| self.sizes.replica(id, name, index));
+        let copies = adding.map(|&id| self.sizes.replica_bytes(id, name, index));
+        let mut stalled = awaited_replicas(&self.image, partition);
+        let progress = &self.history.copy_progress;
+        stalled.retain(|&id| progress.is_stalled((topic, index), id, &self.sizes));
         // An explicit request overrides the rest period after a manual reassignment.
         let skips_rest = self.is_balance_requested() && !partition.is_reassigning();
         let mover = self.history.movers.get(&(topic.id, index)).map(|it| it.0);
@@ -149,8 +149,11 @@ impl BalancerSnapshot {
             adding: partition.adding_replicas.clone(),
             removing: partition.removing_replicas.clone(),
             failed: failed.collect(),
-            size_bytes: self.sizes.partition_bytes(name, index, &partition.replicas),
-            copied_bytes: copies.map(|it| it.bytes).fold(0, u64::saturating_add),
+            size_bytes: self.sizes.partition_bytes(name, index, partition),
+            copied_bytes: copies.fold(0, u64::saturating_add),
+            stalled,
+            is_preferred_unreachable: partition.leader != partition.preferred_leader()
+                && !self.connectivity.allows_preferred_leader(topic, partition),
             moved_by: mover.filter(|&mover| !(skips_rest && mover == Mover::Operator)),
         }
     }

@@ -36,6 +36,15 @@ pub struct Connectivity {
 }
 
 impl Connectivity {
+    /// Removes the reports that are too recent to act on.
+    #[must_use]
+    pub fn without_recent_reports(mut self) -> Self {
+        for reports in self.reports.values_mut() {
+            reports.retain(|_, suspicion| *suspicion == Suspicion::Confirmed);
+        }
+        self
+    }
+
     fn is_alive(&self, broker: BrokerId) -> bool {
         self.reports.contains_key(&broker)
     }

@@ -1,6 +1,7 @@
 //! Tests of the controller's decisions. They form one binary so that the fixture is compiled once.
 
 mod balancer;
+mod balancer_snapshots;
 mod cluster;
 mod configs;
 mod connectivity;

@@ -1,8 +1,9 @@
 //! The balancer of the active controller: decides when to plan, and commits the planned steps.
 //!
 //! At most one plan is being computed or committed at a time, so each plan sees the steps of the
-//! previous one. Without work, that is in mode `off`, or in `advise` without a drain or request,
-//! the balancer has no timers and sends nothing. It then plans only to answer a status query.
+//! previous one. Without work, that is in mode `off`, or in `advise` without a drain, a request
+//! or an unfinished move, the balancer has no timers and sends nothing. It then plans only to
+//! answer a status query.
 
 mod observe;
 mod planning;
@@ -14,8 +15,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use balancer_core::{Activity, Obstacle, Reason, Status, Step};
-use controller_core::{BalancerHistory, BalancerSnapshot, PartitionId, live_balancer_config};
+use balancer_core::{Activity, Obstacle, ObstacleKind, Reason, Status, Step};
+use controller_core::{
+    BalancerHistory, BalancerSnapshot, Connectivity, PartitionId, live_balancer_config,
+};
 use environment::{CallError, CallId, JobId, Output, Response};
 use metadata::Image;
 use settings::{BalancerConfig, BalancerMode, BrokerConfig};
@@ -48,10 +51,15 @@ struct LastPlan {
 #[derive(Debug)]
 pub(crate) struct Balancer {
     node: Option<Arc<BrokerConfig>>,
+    /// The settings that apply unless the cluster has its own. The mode is `off` or `advise`; see
+    /// [`controller_core::initial_mode_record`].
     file_config: BalancerConfig,
     /// The settings in the committed image.
     config: BalancerConfig,
     history: BalancerHistory,
+    /// Whether a move that the balancer started was unfinished at the last check. It may have to be
+    /// cancelled, even if its drain or request has ended.
+    has_own_moves: bool,
     poller: SizePoller,
     last_plan: Option<LastPlan>,
     /// Whether the planner's input has changed since the latest plan was started.
@@ -77,12 +85,14 @@ pub(crate) struct Balancer {
 impl Balancer {
     pub(crate) fn new(node: Option<Arc<BrokerConfig>>) -> Self {
         let file_config = node.as_ref().map(|node| node.balancer.clone());
-        let file_config = file_config.unwrap_or_default();
+        let mut file_config = file_config.unwrap_or_default();
+        file_config.mode = file_config.mode.min(BalancerMode::Advise);
         Self {
             node,
             config: file_config.clone(),
             file_config,
             history: BalancerHistory::new(Instant(0)),
+            has_own_moves: false,
             poller: SizePoller::default(),
             last_plan: None,
             is_dirty: true,
@@ -126,7 +136,9 @@ impl Balancer {
         let config = &self.config;
         match config.mode {
             BalancerMode::Off => false,
-            BalancerMode::Advise => config.request.is_some() || !config.drain_brokers.is_empty(),
+            BalancerMode::Advise => {
+                config.request.is_some() || !config.drain_brokers.is_empty() || self.has_own_moves
+            }
             BalancerMode::Repair | BalancerMode::Full => true,
         }
     }
@@ -143,10 +155,17 @@ impl Balancer {
         plan.map_or(Activity::Starting, |it| it.status.activity)
     }
 
+    /// Returns whether the latest plan has started moves or found ongoing ones.
+    fn has_unfinished_moves(&self) -> bool {
+        let has_moves = |plan: &LastPlan| plan.status.ongoing_moves > 0;
+        self.activity() == Activity::Moving || self.current_plan().is_some_and(has_moves)
+    }
+
     fn needs_sizes(&self) -> bool {
         let is_drained = |it: &LastPlan| it.status.drains.iter().all(|it| it.replicas == 0);
         let only_drains = self.config.mode == BalancerMode::Advise && self.config.request.is_none();
-        let is_done = only_drains && self.current_plan().is_some_and(is_drained);
+        let is_done =
+            only_drains && !self.has_own_moves && self.current_plan().is_some_and(is_drained);
         (self.has_work() && !is_done) || self.next_check().is_some()
     }
 
@@ -194,6 +213,7 @@ impl Balancer {
     pub(crate) fn run_due_tasks(
         &mut self,
         image: &Image,
+        connectivity: impl FnOnce() -> Connectivity,
         driver: &mut StoreDriver,
         now: Instant,
         outputs: &mut Vec<Output>,
@@ -214,7 +234,7 @@ impl Balancer {
             let snapshot = self.proposal_snapshot(image, proposed, now);
             PlanningJob::new(snapshot, Task::Check { current })
         } else if self.next_plan_at() <= now {
-            self.begin_plan(image, now)
+            self.begin_plan(image, connectivity(), now)
         } else {
             return;
         };
@@ -224,14 +244,25 @@ impl Balancer {
         self.running = Some((id, job));
     }
 
-    fn begin_plan(&mut self, image: &Image, now: Instant) -> PlanningJob {
+    fn begin_plan(
+        &mut self,
+        image: &Image,
+        connectivity: Connectivity,
+        now: Instant,
+    ) -> PlanningJob {
         self.is_dirty = false;
         self.plan_at = self.history.expire_moves(image, now);
+        self.has_own_moves = self.history.has_own_moves(image);
         let task = Task::Plan {
             with_advice: std::mem::take(&mut self.wants_advice),
             size_obstacles: self.poller.obstacles(),
         };
-        PlanningJob::new(self.snapshot(image, now), task)
+        // A recent report is usually left over from a restart, and must not end a request.
+        let snapshot = BalancerSnapshot {
+            connectivity: connectivity.without_recent_reports(),
+            ..self.snapshot(image, now)
+        };
+        PlanningJob::new(snapshot, task)
     }
 
     fn snapshot(&self, image: &Image, now: Instant) -> BalancerSnapshot {
@@ -240,6 +271,7 @@ impl Balancer {
             config: self.config.clone(),
             history: self.history.clone(),
             sizes: self.poller.sizes.clone(),
+            connectivity: Connectivity::default(),
             now,
         }
     }
@@ -249,7 +281,7 @@ impl Balancer {
             return;
         }
         // During moves, every report also updates the progress.
-        self.is_dirty |= self.poller.on_result(call, result) || self.activity() == Activity::Moving;
+        self.is_dirty |= self.poller.on_result(call, result) || self.has_unfinished_moves();
     }
 
     pub(crate) fn on_job_completed(&mut self, id: JobId, driver: &mut StoreDriver, now: Instant) {
@@ -257,9 +289,8 @@ impl Balancer {
             return;
         };
         match job.take_result() {
-            Some(TaskResult::Planned(result)) => self.on_planned(*result, driver, now),
-            Some(TaskResult::Checked(verdict)) => self.on_checked(*verdict, driver, now),
-            None => self.plan_soon(),
+            TaskResult::Planned(result) => self.on_planned(*result, driver, now),
+            TaskResult::Checked(verdict) => self.on_checked(*verdict, driver, now),
         }
     }
 
@@ -267,6 +298,7 @@ impl Balancer {
         let (planned_at, steps, status) = (result.planned_at, result.steps, result.status);
         let history = &mut self.history;
         history.observe_failed_directories(&result.failed_directories, planned_at);
+        history.copy_progress = result.copy_progress;
         self.plan_at = self
             .plan_at
             .min(history.next_timer(&self.config, planned_at));
@@ -278,6 +310,13 @@ impl Balancer {
             let permanent = status.obstacles.iter().filter(|it| !it.kind.is_temporary());
             self.unmet_request = permanent.cloned().collect();
         }
+        // No record or report announces the end of these obstacles, so plan again periodically.
+        self.is_dirty |= status.obstacles.iter().any(|it| {
+            matches!(
+                it.kind,
+                ObstacleKind::LeaderUnreachable | ObstacleKind::PlannerFailed
+            )
+        });
         self.log_obstacles(&status.obstacles);
         self.last_plan = Some(LastPlan {
             planned_at,
@@ -304,5 +343,37 @@ impl Balancer {
         self.pending_steps = None;
         self.is_dirty = true;
         self.plan_at = self.plan_at.min(now + PAUSE_MAX);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn job_without_result_is_reported_and_retried_after_the_interval() {
+        let (image, mut driver) = (Image::default(), StoreDriver::default());
+        let mut balancer = Balancer::new(None);
+        balancer.file_config.mode = BalancerMode::Repair;
+        balancer.activate(&image, Instant(0));
+        let mut outputs = Vec::new();
+        balancer.run_due_tasks(
+            &image,
+            Connectivity::default,
+            &mut driver,
+            Instant(0),
+            &mut outputs,
+        );
+        let [Output::Run(id, _)] = outputs[..] else {
+            panic!("expected a planning job: {outputs:?}");
+        };
+        balancer.on_job_completed(id, &mut driver, Instant(0));
+        let status = balancer.status(&image, Instant(0));
+        assert_eq!(status.activity, Activity::Blocked);
+        assert_eq!(status.obstacles[0].kind, ObstacleKind::PlannerFailed);
+        assert_eq!(
+            balancer.next_deadline(),
+            Instant(0) + balancer.config.interval
+        );
     }
 }

@@ -1,6 +1,6 @@
 //! Follows the committed metadata, to update the balancer's history and to trigger plans.
 
-use balancer_core::{Action, Activity, Mover, Step};
+use balancer_core::{Action, Activity, Mover, Reason, Step};
 use controller_core::{PartitionId, final_replicas};
 use metadata::{Image, PartitionRegistration, Record};
 use types::{Instant, PartitionIndex};
@@ -24,9 +24,7 @@ impl Balancer {
         if !before.configs().ptr_eq(after.configs()) {
             self.observe_settings(after);
         }
-        let has_moves = |plan: &super::LastPlan| plan.status.ongoing_moves > 0;
-        let is_unfinished = matches!(self.activity(), Activity::Moving | Activity::Waiting)
-            || self.current_plan().is_some_and(has_moves);
+        let is_unfinished = self.has_unfinished_moves() || self.activity() == Activity::Waiting;
         for record in records {
             if let Record::PartitionChange(change) = record {
                 let id = (change.topic_id, PartitionIndex(change.partition_id));
@@ -67,6 +65,10 @@ impl Balancer {
             reporting::log_step(step, old, new);
             if matches!(step.action, Action::Reassign(_)) {
                 *self.started_moves.entry(step.reason).or_default() += 1;
+                self.has_own_moves = true;
+                if step.reason == Reason::Repair {
+                    self.history.observe_repair(before, old, now);
+                }
             }
             self.plan_soon();
         }

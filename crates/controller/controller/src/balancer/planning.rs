@@ -4,8 +4,10 @@ use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{fmt, io};
 
-use balancer_core::{Activity, Goals, Obstacle, ObstacleKind, Status};
-use controller_core::{BalancerRejection, BalancerSnapshot, PlannedSteps, check_balancer_work};
+use balancer_core::{Activity, Goals, Obstacle, ObstacleKind, Plan, Status, Step};
+use controller_core::{
+    BalancerRejection, BalancerSnapshot, CopyProgress, PlannedSteps, check_balancer_work,
+};
 use environment::File;
 use settings::BalancerConfig;
 use types::{BrokerId, DirectoryId, Instant};
@@ -32,6 +34,7 @@ pub(super) struct PlanResult {
     pub(super) status: Status,
     pub(super) has_advice: bool,
     pub(super) failed_directories: BTreeSet<(BrokerId, DirectoryId)>,
+    pub(super) copy_progress: CopyProgress,
 }
 
 /// The result of checking a change of settings.
@@ -57,9 +60,60 @@ impl PlanningJob {
         }
     }
 
-    pub(super) fn take_result(&self) -> Option<TaskResult> {
+    /// Returns the result of a completed job. If the planner has panicked, the result reports that.
+    pub(super) fn take_result(&self) -> TaskResult {
         let mut result = self.result.lock().unwrap_or_else(PoisonError::into_inner);
-        result.take()
+        result.take().unwrap_or_else(|| match &self.task {
+            Task::Plan { .. } => TaskResult::Planned(Box::new(self.failed_plan())),
+            Task::Check { current } => self.verdict(current, Err(BalancerRejection::PlannerFailed)),
+        })
+    }
+
+    fn verdict(
+        &self,
+        current: &BalancerConfig,
+        result: Result<(), BalancerRejection>,
+    ) -> TaskResult {
+        TaskResult::Checked(Box::new(Verdict {
+            current: current.clone(),
+            proposed: self.snapshot.config.clone(),
+            result,
+        }))
+    }
+
+    /// Returns a blocked plan without steps. A pending request is kept for the next attempt.
+    fn failed_plan(&self) -> PlanResult {
+        let obstacle = Obstacle {
+            kind: ObstacleKind::PlannerFailed,
+            problem: "the planner has failed, and is retried periodically".to_owned(),
+            remedy: "report this bug with the panic message in the controller's log".to_owned(),
+            ..Obstacle::default()
+        };
+        let plan = Plan {
+            obstacles: vec![obstacle],
+            ..Plan::default()
+        };
+        let status = Status::new(self.snapshot.config.mode.name(), &plan);
+        self.plan_result(plan.steps, status, true)
+    }
+
+    fn plan_result(&self, steps: Vec<Step>, mut status: Status, has_advice: bool) -> PlanResult {
+        let (snapshot, config) = (&self.snapshot, &self.snapshot.config);
+        status.request = config.request.as_ref().map(|it| it.name().to_owned());
+        let progress = &snapshot.history.copy_progress;
+        PlanResult {
+            planned_at: snapshot.now,
+            steps: PlannedSteps {
+                image: snapshot.image.clone(),
+                config: config.clone(),
+                steps,
+                ends_request: false,
+            },
+            status,
+            has_advice,
+            failed_directories: snapshot.failed_directories(),
+            copy_progress: progress.updated(&snapshot.image, &snapshot.sizes, snapshot.now),
+        }
     }
 
     fn plan(&self, with_advice: bool, size_obstacles: &[Obstacle]) -> PlanResult {
@@ -70,7 +124,6 @@ impl PlanningJob {
         obstacles.retain(|it| it.kind != ObstacleKind::SizesUnknown);
         let mut status = Status::new(config.mode.name(), &plan);
         status.obstacles.extend_from_slice(size_obstacles);
-        status.request = config.request.as_ref().map(|it| it.name().to_owned());
         let needs_advice = snapshot.goals() != Goals::All;
         if with_advice && needs_advice {
             let advice = snapshot.advise();
@@ -78,18 +131,9 @@ impl PlanningJob {
             status.advised_bytes = advice.bytes();
         }
         let is_done = matches!(status.activity, Activity::Idle | Activity::Blocked);
-        PlanResult {
-            planned_at: snapshot.now,
-            steps: PlannedSteps {
-                image: snapshot.image.clone(),
-                config: config.clone(),
-                steps: plan.steps,
-                ends_request: config.request.is_some() && is_done,
-            },
-            status,
-            has_advice: with_advice || !needs_advice,
-            failed_directories: snapshot.failed_directories(),
-        }
+        let mut result = self.plan_result(plan.steps, status, with_advice || !needs_advice);
+        result.steps.ends_request = config.request.is_some() && is_done;
+        result
     }
 }
 
@@ -104,11 +148,9 @@ impl environment::Job for PlanningJob {
                 with_advice,
                 size_obstacles,
             } => TaskResult::Planned(Box::new(self.plan(*with_advice, size_obstacles))),
-            Task::Check { current } => TaskResult::Checked(Box::new(Verdict {
-                current: current.clone(),
-                proposed: self.snapshot.config.clone(),
-                result: check_balancer_work(current, &self.snapshot),
-            })),
+            Task::Check { current } => {
+                self.verdict(current, check_balancer_work(current, &self.snapshot))
+            }
         };
         *self.result.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
         Ok(())

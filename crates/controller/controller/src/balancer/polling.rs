@@ -107,10 +107,8 @@ impl SizePoller {
         let report = parse_report(result);
         let outcome = Some(report.as_ref().map(|_| ()).map_err(|error| *error));
         let is_new_outcome = std::mem::replace(&mut poll.outcome, outcome) != outcome;
-        let has_changed = match report {
-            Ok(report) => self.sizes.insert(broker, report, poll.sent_at),
-            Err(_) => self.sizes.remove(broker),
-        };
+        // After a failure the last report is kept, because an unknown disk is assumed to have room.
+        let has_changed = report.is_ok_and(|it| self.sizes.insert(broker, it, poll.sent_at));
         has_changed || is_new_outcome
     }
 
@@ -150,8 +148,8 @@ impl PollError {
             broker: Some(broker.0),
             partitions: 0,
             problem: format!(
-                "the controller cannot read the disk usage of broker {broker}, so it plans by \
-                 replica counts"
+                "the controller cannot read the disk usage of broker {broker}, so it uses the \
+                 last known sizes, if any"
             ),
             remedy: remedy.to_owned(),
         }
@@ -215,4 +213,28 @@ fn to_report(response: &DescribeLogDirsResponse) -> SizeReport {
         report.directories.clear();
     }
     report
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failed_poll_keeps_last_report() {
+        let (broker, call) = (BrokerId(1), CallId(FIRST_CALL_ID));
+        let mut poller = SizePoller::default();
+        poller
+            .sizes
+            .insert(broker, SizeReport::default(), Instant(1));
+        let poll = BrokerPoll {
+            epoch: BrokerEpoch::NONE,
+            sent_at: Instant(2),
+            in_flight: Some(call),
+            outcome: Some(Ok(())),
+        };
+        poller.polls.insert(broker, poll);
+        assert!(poller.on_result(call, &Err(CallError::Refused)));
+        assert_eq!(poller.sizes.reported_at(broker), Some(Instant(1)));
+        assert_eq!(poller.obstacles().len(), 1);
+    }
 }

@@ -3,6 +3,7 @@
 use balancer_core::{Action, Obstacle, ObstacleKind, Reason, Step};
 use metadata::{Image, PartitionRegistration};
 use metrics::{Exposition, metric};
+use settings::BalancerConfig;
 use types::BrokerId;
 
 use super::Balancer;
@@ -32,6 +33,19 @@ pub(super) fn log_step(step: &Step, old: &PartitionRegistration, new: &Partition
 }
 
 impl Balancer {
+    /// Warns if the properties file names a mode other than the one in effect.
+    pub(crate) fn warn_if_file_mode_is_ignored(&self) {
+        let (key, mode) = (BalancerConfig::MODE, self.config.mode.name());
+        let in_file = self.node.as_ref().and_then(|node| node.static_value(key));
+        if let Some(in_file) = in_file.map(str::trim).filter(|it| *it != mode) {
+            tracing::warn!(
+                "this cluster's balancer mode is {mode}, so {key}={in_file} in the properties \
+                 file has no effect. To change the mode, run `highwater config set brokers \
+                 {key}={in_file}`"
+            );
+        }
+    }
+
     /// Logs the obstacles that have appeared or cleared since the previous plan.
     pub(super) fn log_obstacles(&mut self, obstacles: &[Obstacle]) {
         if !self.has_work() {

@@ -4,7 +4,7 @@
 use authorizer_core::{Operation, Resource};
 use balancer_core::STATUS_KEY;
 use controller_core::{
-    AlterConfigError, AlterConfigResults, ConfigAlteration, Decision, NewValues,
+    AlterConfigError, AlterConfigResults, BalancerRejection, ConfigAlteration, Decision, NewValues,
 };
 use environment::Reply;
 use metadata::{Config, ConfigResource, Image};
@@ -14,6 +14,7 @@ use protocol::messages::describe_configs::{
     DescribeConfigsResult,
 };
 use settings::BalancerConfig;
+use types::BrokerId;
 
 use super::{IncomingRequest, request_job};
 use crate::balancer::Balancer;
@@ -22,6 +23,13 @@ use crate::state::State;
 
 /// `DEFAULT_CONFIG` in Kafka's `DescribeConfigsResponse.ConfigSource`.
 const DEFAULT_SOURCE: i8 = 5;
+
+/// The settings that start or stop moves. Like a reassignment, changing them requires `Alter`.
+const KEYS_REQUIRING_ALTER: [&str; 3] = [
+    BalancerConfig::MODE,
+    BalancerConfig::DRAIN_BROKERS,
+    BalancerConfig::REQUEST,
+];
 
 /// Returns whether a request asks for the balancer's status and nothing else.
 fn is_status_query(request: &DescribeConfigsRequest) -> bool {
@@ -51,7 +59,12 @@ impl Decide for DescribeConfigsRequest {
         RequiredPermission::Cluster(Operation::DescribeConfigs);
 
     fn decide(&self, _: i16, context: &DecisionContext<'_>) -> Outcome<DescribeConfigsResponse> {
-        let status = context.balancer.status(context.image, context.now.instant);
+        let mut status = context.balancer.status(context.image, context.now.instant);
+        for drain in &mut status.drains {
+            let broker = BrokerId(drain.broker);
+            drain.is_voter = context.settings.voters.contains(&broker);
+            drain.is_unregistered = context.image.broker(broker).is_none();
+        }
         let mut response = self.error_response(ErrorCode::None);
         for result in &mut response.results {
             result.configs.push(DescribeConfigsResourceResult {
@@ -98,6 +111,18 @@ pub(super) trait AltersConfigs: Decide + 'static {
             None => current.get(key).map(|value| &**value),
         }))
     }
+
+    /// Returns the first of [`KEYS_REQUIRING_ALTER`] whose stored value the request would change.
+    fn key_requiring_alter(&self, image: &Image) -> Option<&'static str> {
+        let empty = Config::new();
+        let current = image.config(&ConfigResource::all_brokers());
+        let current = current.unwrap_or(&empty);
+        let values = self.new_cluster_defaults(current)?;
+        KEYS_REQUIRING_ALTER.into_iter().find(|&key| {
+            let stored = current.get(key).map(|value| &**value);
+            values.get(key).is_some_and(|new| new.as_deref() != stored)
+        })
+    }
 }
 
 /// Queues a change of settings. If it adds work for the balancer, the planner checks it first.
@@ -111,7 +136,9 @@ pub(super) fn submit_change<R: AltersConfigs>(
         Err(reply) => return reply,
     };
     let access = state.access(&job.requester);
-    let may_hold = state.is_active() && access.may(Operation::AlterConfigs, Resource::CLUSTER);
+    let may_hold = state.is_active()
+        && access.may(Operation::AlterConfigs, Resource::CLUSTER)
+        && access.may(Operation::Alter, Resource::CLUSTER);
     let proposed = job.request.proposed_config(&state.balancer, state.image());
     let Some(proposed) = proposed.filter(|_| may_hold) else {
         return state.submit(now, job);
@@ -120,7 +147,23 @@ pub(super) fn submit_change<R: AltersConfigs>(
     job.map_or(Reply::Later, |job| state.submit(now, job))
 }
 
-/// Calls `decide`, but rejects the change to the cluster defaults if the balancer cannot meet it.
+/// Checks that the client may change the balancer's settings, and that the new work can be done.
+fn check_change(
+    request: &impl AltersConfigs,
+    context: &DecisionContext<'_>,
+) -> Result<(), BalancerRejection> {
+    let (balancer, image) = (context.balancer, context.image);
+    if let Some(key) = request.key_requiring_alter(image) {
+        let checked = context.access.check(Operation::Alter, Resource::CLUSTER);
+        checked.map_err(|_| BalancerRejection::NotAuthorized(key))?;
+    }
+    match request.proposed_config(balancer, image) {
+        Some(proposed) => balancer.check_change(image, &proposed, context.now.instant),
+        None => Ok(()),
+    }
+}
+
+/// Calls `decide`, but rejects the change to the cluster defaults if it fails [`check_change`].
 pub(super) fn decide_if_feasible<T: Clone>(
     request: &impl AltersConfigs,
     context: &DecisionContext<'_>,
@@ -131,11 +174,10 @@ pub(super) fn decide_if_feasible<T: Clone>(
     let all_brokers = ConfigResource::all_brokers();
     let mut results = alterations.iter().zip(&decision.outcome);
     let accepted = results.position(|(it, result)| it.resource == all_brokers && result.is_ok());
-    let (balancer, image) = (context.balancer, context.image);
-    let (Some(index), Some(proposed)) = (accepted, request.proposed_config(balancer, image)) else {
+    let Some(index) = accepted else {
         return decision;
     };
-    let Err(rejection) = balancer.check_change(image, &proposed, context.now.instant) else {
+    let Err(rejection) = check_change(request, context) else {
         return decision;
     };
     let mut others = alterations.to_vec();

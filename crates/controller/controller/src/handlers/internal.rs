@@ -8,7 +8,7 @@ use controller_core::{
     ControllerRegistrationRequest, PlannedSteps, decide_activation, decide_balancer_steps,
     decide_fence, decide_leaders_for_leaderless, decide_preferred_leaders, decide_recoveries,
     decide_register_controller, decide_remove_expired_delegation_tokens,
-    decide_unreachable_leaders, supported_features,
+    decide_unreachable_leaders, initial_mode_record, supported_features,
 };
 use environment::Reply;
 use metadata::Endpoint;
@@ -41,8 +41,10 @@ pub(crate) struct Activation;
 
 impl Job for Activation {
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
-        let decision = decide_activation(context.cluster());
-        JobResult::without_reply(decision.records, FollowUp::Activated)
+        let mut records = decide_activation(context.cluster()).records;
+        let file_mode = context.node.map(|node| node.balancer.mode);
+        records.extend(file_mode.and_then(|mode| initial_mode_record(context.image, mode)));
+        JobResult::without_reply(records, FollowUp::Activated)
     }
 
     silent!();

@@ -16,7 +16,7 @@ use super::{State, authorizer};
 use crate::handlers::internal::{
     Activation, Fencing, RemoveExpiredTokens, SelfRegistration, SweepPartitions, UnreachableLeaders,
 };
-use crate::job::{DecisionInputs, FollowUp, Sweep};
+use crate::job::{DecisionInputs, FollowUp, Sweep, current_connectivity};
 use crate::sessions::BrokerReport;
 
 /// How long a request waits for an election before it fails with `NOT_CONTROLLER`.
@@ -102,6 +102,7 @@ impl State {
                 }
                 FollowUp::BalancerStepsDecided => self.balancer.on_steps_decided(now.instant),
                 FollowUp::Activated => {
+                    self.balancer.warn_if_file_mode_is_ignored();
                     let sweep = SweepPartitions(Sweep::Leaderless);
                     self.driver.push(Box::new(sweep), now.instant);
                 }
@@ -127,8 +128,10 @@ impl State {
         }
         self.check_recoveries_if_due(now.instant);
         let (driver, outputs) = (&mut self.driver, &mut effects.outputs);
+        let (sessions, node) = (&self.sessions, self.settings.node.as_deref());
+        let connectivity = || current_connectivity(sessions, node, now.instant);
         self.balancer
-            .run_due_tasks(&self.image, driver, now.instant, outputs);
+            .run_due_tasks(&self.image, connectivity, driver, now.instant, outputs);
         if self.next_token_check <= now.instant {
             self.next_token_check = self.token_check_after(now.instant);
             self.driver.push(Box::new(RemoveExpiredTokens), now.instant);

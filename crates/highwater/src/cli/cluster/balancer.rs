@@ -140,8 +140,9 @@ pub(super) fn drain(
     let key = BalancerConfig::DRAIN_BROKERS.to_owned();
     apply_change(cluster, ConfigChange::Append(key, broker.to_string()))?;
     let text = if command.wait {
-        wait::wait_for(Goal::Drain(broker), cluster)?;
-        status::describe_empty_broker(broker)
+        let drains = wait::wait_for(Goal::Drain(broker), cluster)?.drains;
+        let drain = drains.iter().find(|it| it.broker == broker);
+        status::describe_empty_broker(drain.expect("the wait ends when the status lists the drain"))
     } else {
         for obstacle in preview.permanent_obstacles() {
             output::print_warning(&obstacle.to_string());
@@ -163,8 +164,8 @@ fn cancel_drain(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(
     apply_change(cluster, ConfigChange::Subtract(key, broker.to_string()))?;
     let text = match was_draining {
         true => format!(
-            "broker {broker} is no longer draining; started moves still finish\n`highwater \
-             cluster balance` moves replicas back to it."
+            "broker {broker} is no longer draining; unfinished moves off it may be cancelled\n\
+             While it is running, `highwater cluster balance` moves replicas back to it."
         ),
         false => format!("broker {broker} is not draining"),
     };

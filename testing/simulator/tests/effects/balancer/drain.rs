@@ -127,6 +127,22 @@ fn cancelled_drain_starts_no_more_moves() {
 }
 
 #[test]
+fn cancelled_drain_cancels_unfinished_moves() {
+    let mut fixture = start(
+        Store::Kraft,
+        (4, 4),
+        "highwater.balancer.bytes.per.second=10\n",
+    );
+    fixture.create_assigned(&[&[1, 4]]);
+    fixture.fill_partitions();
+    fixture.set_default(DRAIN, "4");
+    fixture.wait_until("a move", is_moving);
+    fixture.set_default(DRAIN, "");
+    fixture.wait_until("a cancellation", |image| !is_moving(image));
+    assert_eq!(replicas_on(&fixture.committed(), 4), 1);
+}
+
+#[test]
 fn draining_broker_gets_no_new_partitions() {
     let mut fixture = start(Store::Kraft, (4, 4), "");
     fixture.set_default(DRAIN, "4");

@@ -2,6 +2,7 @@
 
 mod drain;
 mod modes;
+mod permissions;
 mod repair;
 mod sizes;
 mod status;
@@ -41,7 +42,7 @@ fn start(store: Store, (running, nodes): (usize, usize), properties: &str) -> Fi
         simulation: SimulationSettings::default(),
     };
     let mut cluster = match store {
-        Store::Kraft => Cluster::with_controllers(&settings, 3),
+        Store::Kraft => Cluster::with_controllers(&settings, nodes.min(3)),
         Store::Zookeeper => Cluster::on_zookeeper(&settings, SimZookeeperSettings::default()),
     };
     let observations = cluster.observe_nodes();

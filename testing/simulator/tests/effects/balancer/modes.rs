@@ -78,6 +78,22 @@ fn only_mode_full_evens_out_replicas() {
 }
 
 #[test]
+fn mode_in_file_applies_only_to_new_cluster() {
+    for store in STORES {
+        for (first, later) in [("advise", "full"), ("full", "advise")] {
+            let mut fixture = start(store, (1, 1), &format!("highwater.balancer.mode={first}\n"));
+            fixture.create_assigned(&[&[1]]);
+            fixture.stop_broker(1);
+            let line = format!("highwater.balancer.mode={later}");
+            fixture.cluster.configure(0, &line);
+            fixture.start_broker(1);
+            fixture.run_for_ms(1000);
+            assert_eq!(fixture.status().mode, first);
+        }
+    }
+}
+
+#[test]
 fn balance_request_runs_once_and_is_removed() {
     for store in STORES {
         let properties = "highwater.balancer.settle.ms=3600000\n";

@@ -90,7 +90,7 @@ fn repair_during_wide_outage_waits_for_request() {
 }
 
 #[test]
-fn repair_request_does_not_cover_later_failure() {
+fn repair_request_covers_later_failure_only_if_it_is_repeated() {
     for store in STORES {
         let mut fixture = start(store, (6, 6), VERY_SLOW);
         fixture.create_assigned(&[&[1, 2, 4], &[1, 2, 3]]);
@@ -101,5 +101,7 @@ fn repair_request_does_not_cover_later_failure() {
         fixture.kill(2);
         fixture.run_for_ms(5000);
         assert_eq!(assignments(&fixture.committed())[1], [1, 2, 3]);
+        fixture.set_default(REQUEST, "repair:2,4");
+        fixture.wait_until("another repair", |image| assignments(image)[1] != [1, 2, 3]);
     }
 }

@@ -51,10 +51,12 @@ impl Preview {
             brokers.any(|broker| broker.id.0 == id && broker.down_for.is_none())
         };
         let live = cluster.brokers().map(|it| it.id).find(|&id| is_live(id));
-        let resources = live.map(Resource::Broker).into_iter();
-        for resource in resources.chain([Resource::AllBrokers]) {
-            config = override_config(&config, &resource, cluster)?;
+        if let Some(broker) = live {
+            config = override_config(&config, &Resource::Broker(broker), cluster)?;
+            // Only the cluster-wide setting can select a higher mode.
+            config.mode = config.mode.min(BalancerMode::Advise);
         }
+        config = override_config(&config, &Resource::AllBrokers, cluster)?;
         let known: Vec<i32> = input.brokers.iter().map(|broker| broker.id.0).collect();
         if let Some(id) = without.iter().find(|id| !known.contains(id)) {
             let known = humanize::list(&known);

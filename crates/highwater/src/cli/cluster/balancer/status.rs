@@ -1,6 +1,6 @@
 //! Prints the balancer's status.
 
-use balancer_core::{Activity, Obstacle, Status};
+use balancer_core::{Activity, DrainStatus, Obstacle, Status};
 use serde_json::json;
 
 use crate::cli::output::{self, Output};
@@ -28,7 +28,7 @@ fn as_text(status: &Status) -> String {
     }
     for drain in &status.drains {
         let line = match drain.replicas {
-            0 => describe_empty_broker(drain.broker),
+            0 => describe_empty_broker(drain),
             replicas => format!(
                 "broker {} is draining: {} left, {}",
                 drain.broker,
@@ -71,11 +71,22 @@ pub(super) fn describe_progress(status: &Status) -> String {
     )
 }
 
-pub(super) fn describe_empty_broker(broker: i32) -> String {
-    format!(
-        "broker {broker} is empty\n  To remove it, stop it and run `highwater cluster unregister \
-         {broker}`.\n  To use it again, run `highwater cluster drain {broker} --cancel`."
-    )
+pub(super) fn describe_empty_broker(drain: &DrainStatus) -> String {
+    let broker = drain.broker;
+    let cancel = format!("`highwater cluster drain {broker} --cancel`");
+    if drain.is_unregistered {
+        return format!(
+            "broker {broker} is empty and unregistered\n  Run {cancel}, or a new broker with this \
+             ID will get no replicas."
+        );
+    }
+    let removal = match drain.is_voter {
+        true => "It is also a controller voter: stopping it for good reduces the quorum's fault \
+                 tolerance."
+            .to_owned(),
+        false => format!("To remove it, stop it and run `highwater cluster unregister {broker}`."),
+    };
+    format!("broker {broker} is empty\n  {removal}\n  To use it again, run {cancel}.")
 }
 
 pub(super) fn format_obstacles(obstacles: &[Obstacle]) -> String {
@@ -92,9 +103,22 @@ pub(super) fn format_obstacles(obstacles: &[Obstacle]) -> String {
 
 #[cfg(test)]
 mod tests {
-    use balancer_core::{DrainStatus, ObstacleKind};
+    use balancer_core::ObstacleKind;
 
     use super::*;
+
+    #[test]
+    fn unregistering_is_suggested_only_for_registered_broker_that_is_not_a_voter() {
+        for (is_voter, is_unregistered) in [(false, false), (true, false), (false, true)] {
+            let text = describe_empty_broker(&DrainStatus {
+                is_voter,
+                is_unregistered,
+                ..DrainStatus::default()
+            });
+            let is_suggested = text.contains("cluster unregister");
+            assert_eq!(is_suggested, !is_voter && !is_unregistered, "{text}");
+        }
+    }
 
     #[test]
     fn status_names_drains_obstacles_and_remedies() {
@@ -109,6 +133,7 @@ mod tests {
                 broker: 4,
                 replicas: 3,
                 bytes: 3000,
+                ..DrainStatus::default()
             }],
             obstacles: vec![Obstacle {
                 kind: ObstacleKind::NoSpace,

@@ -6,7 +6,7 @@
 use std::thread;
 use std::time::{Duration, Instant};
 
-use balancer_core::{Activity, Obstacle, Status};
+use balancer_core::{Activity, Obstacle, ObstacleKind, Status};
 use client::Cluster;
 
 use super::status::describe_progress;
@@ -77,7 +77,9 @@ pub(super) fn wait_for(goal: Goal, cluster: &mut Cluster) -> Result<Status, Fail
 /// Returns whether the goal is reached. Fails if the balancer no longer pursues it.
 fn is_reached(goal: Goal, status: &Status) -> Result<bool, Failure> {
     check_enabled(status)?;
-    if status.activity == Activity::Starting {
+    // Without a plan, the status does not list the drains.
+    let is_failure = |it: &Obstacle| it.kind == ObstacleKind::PlannerFailed;
+    if status.activity == Activity::Starting || status.obstacles.iter().any(is_failure) {
         return Ok(false);
     }
     match goal {
@@ -115,7 +117,7 @@ mod tests {
             drains: vec![DrainStatus {
                 broker: 4,
                 replicas: replicas_on_broker_4,
-                bytes: 0,
+                ..DrainStatus::default()
             }],
             ..Status::default()
         }
@@ -137,6 +139,17 @@ mod tests {
         assert_eq!(reached(4, 1), Some(false));
         assert_eq!(reached(4, 0), Some(true));
         assert_eq!(reached(5, 0), None);
+    }
+
+    #[test]
+    fn planner_failure_is_not_mistaken_for_cancelled_drain() {
+        let mut status = status(Activity::Blocked, 1);
+        status.drains.clear();
+        status.obstacles.push(Obstacle {
+            kind: ObstacleKind::PlannerFailed,
+            ..Obstacle::default()
+        });
+        assert_eq!(is_reached(Goal::Drain(4), &status).ok(), Some(false));
     }
 
     #[test]
