@@ -1,6 +1,7 @@
 //! Prometheus: scrapes three brokers and evaluates the queries of public Kafka dashboards.
 
 mod alerts;
+mod grafana;
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -301,6 +302,9 @@ fn run(kind: &BrokerKind, clients: &Clients, tool: &Prometheus) -> Result<String
     fixture.start_helper("reader", fixture.consumer_command()?)?;
     let _load = PacedProducer::start(fixture.producer_command()?, &fixture.path("writer.log"))?;
     server.wait_for_query_data("under load")?;
+    if kind.is_highwater() {
+        grafana::wait_for_panel_data(&server)?;
+    }
 
     running.kill();
     running = server.start()?;
