@@ -42,11 +42,9 @@ impl JavaProgram {
     }
 }
 
-/// Locates or downloads the artifacts, and compiles `testing/conformance/java/NAME` against them.
-/// Requires a JDK and Maven.
-pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
+/// Locates or downloads the artifacts of a program that needs no test classes. Requires Maven.
+pub fn java_jars(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
     require_program("java")?;
-    require_program("javac")?;
     let version = artifacts.first().map_or("", |[_, _, version]| version);
     let mut all = artifacts.to_vec();
     all.push(LOGGER_ARTIFACT);
@@ -57,8 +55,20 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
         &all,
         &[("log4j2.xml", LOGGING_CONFIG)],
     )?;
-    let sources = root().join("testing/conformance/java").join(name);
-    let listed = std::fs::read_dir(&sources);
+    Ok(JavaProgram {
+        dir,
+        sources: root().join("testing/conformance/java").join(name),
+        version: version.to_owned(),
+    })
+}
+
+/// Locates or downloads the artifacts, and compiles `testing/conformance/java/NAME` against them.
+/// Requires a JDK and Maven.
+pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgram, Missing> {
+    require_program("javac")?;
+    let program = java_jars(name, artifacts)?;
+    let JavaProgram { dir, sources, .. } = &program;
+    let listed = std::fs::read_dir(sources);
     let listed = listed.map_err(|error| Missing(format!("{}: {error}", sources.display())))?;
     let paths = listed.flatten().map(|entry| entry.path());
     let is_source = |path: &PathBuf| path.extension().is_some_and(|ending| ending == "java");
@@ -68,9 +78,5 @@ pub fn java_program(name: &str, artifacts: &[Artifact<'_>]) -> Result<JavaProgra
         .args(paths.filter(is_source));
     let compiled = compile.output().and_then(Output::require_success);
     compiled.map_err(|reason| Missing(format!("javac: {reason}")))?;
-    Ok(JavaProgram {
-        dir,
-        sources,
-        version: version.to_owned(),
-    })
+    Ok(program)
 }

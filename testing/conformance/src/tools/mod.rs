@@ -24,7 +24,7 @@ pub use conda::{docker_compose, helm};
 pub use debian::debian;
 pub use go::{GoClient, go_client};
 pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kafka_3, kafka_4};
-pub use java_program::{JavaProgram, java_program};
+pub use java_program::{JavaProgram, java_jars, java_program};
 pub use node::{Node, node};
 pub use postgres::{Postgres, postgres};
 pub use preload::{counting_library, disk_fault_library, faketime};

@@ -11,6 +11,7 @@ mod faust;
 mod fixture;
 mod flink;
 mod kafkajs;
+mod mirror;
 mod pipeline;
 mod prometheus;
 mod sarama;
@@ -103,6 +104,11 @@ pub const PROGRAMS: &[Program] = &[
         name: "exact-flink",
         workload: "a job on two task managers copies a topic, exactly once",
         find: flink::find_exactly_once,
+    },
+    Program {
+        name: "mirror-maker",
+        workload: "copies a topic and a group's offset to and from a Kafka broker",
+        find: mirror::find,
     },
 ];
 
