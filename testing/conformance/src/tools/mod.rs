@@ -1,6 +1,7 @@
 //! Third-party programs. Each is located on this machine, or downloaded once into the target
 //! directory.
 
+mod apicurio;
 mod apt;
 mod conda;
 mod debian;
@@ -19,6 +20,7 @@ mod zookeeper;
 
 use std::path::PathBuf;
 
+pub use apicurio::{APICURIO_VERSION, Apicurio, apicurio};
 pub use apt::{Kcat, kcat, text_corpus_files};
 pub use conda::{docker_compose, helm};
 pub use debian::debian;

@@ -4,6 +4,7 @@
 //! workers copy records from a source to a sink. The report shows the delivered records next to the
 //! same program's result on Kafka.
 
+mod apicurio;
 mod connect;
 mod count;
 mod debezium;
@@ -109,6 +110,11 @@ pub const PROGRAMS: &[Program] = &[
         name: "mirror-maker",
         workload: "copies a topic and a group's offset to and from a Kafka broker",
         find: mirror::find,
+    },
+    Program {
+        name: "apicurio",
+        workload: "a schema registry stores its schemas in a topic",
+        find: apicurio::find,
     },
 ];
 
