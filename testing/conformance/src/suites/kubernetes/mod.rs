@@ -30,16 +30,17 @@ const TIMEOUT: Duration = Duration::from_secs(120);
 
 type Scenario = fn(&Sandbox) -> Result<(), Failure>;
 
-const SCENARIOS: [(&str, Scenario); 4] = [
+const SCENARIOS: [(&str, Scenario); 5] = [
     ("replacement", scenarios::replace_pods),
     ("security", scenarios::secure_external_access),
+    ("scaling", scenarios::scale_out_and_in),
     ("mistakes", scenarios::reject_unusable_pods),
     ("compose", compose::replace_containers),
 ];
 
 /// Returns the names that [`run`] accepts.
 #[must_use]
-pub fn scenario_names() -> [&'static str; 4] {
+pub fn scenario_names() -> [&'static str; 5] {
     SCENARIOS.map(|(name, _)| name)
 }
 

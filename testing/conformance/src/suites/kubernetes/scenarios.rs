@@ -1,5 +1,7 @@
 //! Installs, updates and scales the chart under load, as described in `docs/kubernetes.md`.
 
+use std::net::IpAddr;
+
 use serde_json::Value;
 
 use super::load::{CREATE_TOPIC, Load, READ_TOPIC};
@@ -71,6 +73,37 @@ pub(super) fn secure_external_access(sandbox: &Sandbox) -> Result<(), Failure> {
         if broker["rack"] != rack {
             return Err(format!("expected the rack {rack}: {broker}"));
         }
+    }
+    load.verify(|| release.highwater(READ_TOPIC))
+}
+
+/// Adds a broker-only pod, lets the balancer fill it, then drains and removes it.
+pub(super) fn scale_out_and_in(sandbox: &Sandbox) -> Result<(), Failure> {
+    let values = "config.highwater\\.balancer\\.interval\\.ms=500,\
+                  config.highwater\\.balancer\\.settle\\.ms=500";
+    let mut release = Release::install(sandbox, values)?;
+    release.highwater(CREATE_TOPIC)?;
+    let load = Load::start(sandbox, &sandbox.new_container("client"), "highwater:9092")?;
+    let addresses = |release: &Release<'_>| -> Vec<IpAddr> {
+        let pods = release.pods.iter();
+        pods.map(|pod| pod.container.address).collect()
+    };
+    let original = addresses(&release);
+
+    release.upgrade("replicas=4")?;
+    until(TIMEOUT, "broker 3 has its share of 24 replicas", || {
+        let broker = describe_broker(&release, 3)?;
+        match broker["replicas"].as_u64() {
+            Some(5..=7) => Ok(Some(())),
+            _ => Err(broker.to_string()),
+        }
+    })?;
+    release.highwater("cluster drain 3 --wait")?;
+    release.upgrade("replicas=3")?;
+    release.highwater("cluster unregister 3")?;
+    release.highwater(WAIT_UNTIL_HEALTHY)?;
+    if addresses(&release) != original {
+        return Err("scaling has restarted other pods".to_owned());
     }
     load.verify(|| release.highwater(READ_TOPIC))
 }
