@@ -10,6 +10,11 @@ pub fn helm() -> Result<PathBuf, Missing> {
     find_or_install("helm", "kubernetes-helm")
 }
 
+/// Locates or downloads `shellcheck`.
+pub fn shellcheck() -> Result<PathBuf, Missing> {
+    find_or_install("shellcheck", "shellcheck")
+}
+
 /// Locates or downloads Docker Compose, which needs no container engine to validate a file.
 pub fn docker_compose() -> Result<PathBuf, Missing> {
     find_or_install("docker-compose", "docker-compose")

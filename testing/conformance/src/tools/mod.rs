@@ -22,7 +22,7 @@ use std::path::PathBuf;
 
 pub use apicurio::{APICURIO_VERSION, Apicurio, apicurio};
 pub use apt::{Kcat, kcat, text_corpus_files};
-pub use conda::{docker_compose, helm};
+pub use conda::{docker_compose, helm, shellcheck};
 pub use debian::debian;
 pub use go::{GoClient, go_client};
 pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kafka_3, kafka_4};

@@ -6,6 +6,8 @@ use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::{Failure, root, tools};
 
+const CHART: &str = "packaging/helm/highwater";
+
 /// Valid arguments of `--set`, each with text that the manifests must contain.
 const VALID_VALUES: [(&str, &str); 8] = [
     ("replicas=3", "highwater.balancer.mode=full\n"),
@@ -72,13 +74,28 @@ pub fn check() -> Vec<Outcome> {
         Outcome::of("chart: valid values", check_valid_values(&helm)),
         Outcome::of("chart: invalid values", check_invalid_values(&helm)),
         Outcome::of("chart: restarts", check_restarts(&helm)),
+        match tools::shellcheck() {
+            Ok(shellcheck) => Outcome::of("chart: scripts", check_scripts(&shellcheck)),
+            Err(missing) => Outcome::skipped("chart: scripts", missing),
+        },
     ]
+}
+
+fn check_scripts(shellcheck: &Path) -> Result<(), Failure> {
+    let files = std::fs::read_dir(root().join(CHART).join("files"));
+    let files = files.map_err(|error| error.to_string())?;
+    let run = Run::new(shellcheck).args(["--format", "gcc"]);
+    let output = run.args(files.flatten().map(|it| it.path())).output()?;
+    match output.is_success() {
+        true => Ok(()),
+        false => Err(output.combined_text()),
+    }
 }
 
 fn run_helm(helm: &Path, command: &[&str], values: &str) -> Result<Output, Failure> {
     Run::new(helm)
         .args(command)
-        .args([root().join("packaging/helm/highwater")])
+        .args([root().join(CHART)])
         .args(["--set", "image.repository=example", "--set", values])
         .output()
 }
