@@ -21,9 +21,10 @@ storage:
   # Defaults to the cluster's default storage class.
   className: ""
 
-# Broker settings, as in server.properties. They are stored in a ConfigMap, so pass passwords
-# through extraEnv instead.
+# Broker settings, as in server.properties. They are stored in the pod template, so pass passwords
+# through extraEnv instead. default.replication.factor defaults to 3, or to 1 with one voter.
 config:
+  # Applies only to a new cluster. Change it later with "highwater config set brokers".
   highwater.balancer.mode: full
 
 # Encrypts all listeners.
@@ -85,8 +86,12 @@ resources:
 # Minimum time from a pod's start until it is ready and the next pod may stop. It must cover the
 # time for which the cluster's DNS caches the previous address of a pod.
 readinessDelaySeconds: 30
-# Time for a broker to transfer its leaderships and flush its logs.
-terminationGracePeriodSeconds: 120
+# Time for which a deleted pod keeps running while "highwater cluster can-stop" answers no. It then
+# stops anyway. 0 disables the check.
+stopWaitSeconds: 600
+# Additional time for the last check, and for the broker to transfer its leaderships and flush its
+# logs.
+shutdownSeconds: 150
 clusterDomain: cluster.local
 
 podSecurityContext:

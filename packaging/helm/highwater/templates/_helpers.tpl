@@ -4,6 +4,9 @@
 {{- if gt (len $name) 50 -}}
 {{- fail (printf "the name %s has %d characters, but the limit is 50. Use a shorter release name" $name (len $name)) -}}
 {{- end -}}
+{{- if not (regexMatch "^[a-z][-a-z0-9]*$" $name) -}}
+{{- fail (printf "the name %s is not a valid Service name. Use a release name that starts with a letter and has no dots" $name) -}}
+{{- end -}}
 {{- $name -}}
 {{- end -}}
 
@@ -15,6 +18,15 @@
 {{- define "highwater.selectorLabels" -}}
 app.kubernetes.io/name: highwater
 app.kubernetes.io/instance: {{ .Release.Name | quote }}
+{{- end -}}
+
+{{/*
+Kubernetes rejects an upgrade that changes these labels, because they are part of the selector.
+Otherwise, an upgrade that omits the values file would disable TLS and SASL.
+*/}}
+{{- define "highwater.immutableLabels" -}}
+highwater-voters: {{ int .Values.voters | quote }}
+highwater-protocol: {{ include "highwater.protocol" . }}
 {{- end -}}
 
 {{- define "highwater.labels" -}}

@@ -7,11 +7,15 @@ listener.security.protocol.map=INTERNAL:{{ $protocol }},CLIENTS:{{ $protocol }},
 log.dirs=/var/lib/highwater/data
 highwater.metrics.listener=0.0.0.0:9404
 {{- if not (hasKey .Values.config "default.replication.factor") }}
-default.replication.factor={{ min 3 .Values.replicas }}
+{{- /* It must not depend on replicas, or scaling would restart the pods. */}}
+default.replication.factor={{ min 3 .Values.voters }}
+{{- end }}
+{{- if not (hasKey .Values.config "initial.broker.registration.timeout.ms") }}
+{{- /* Voters that exit and back off may never run at the same time, and so never form a quorum. */}}
+initial.broker.registration.timeout.ms=2147483647
 {{- end }}
 {{- if .Values.tls.secretName }}
-ssl.keystore.type=PEM
-ssl.keystore.location=/etc/highwater/tls/node.pem
+{{ include "highwater.keyStore" . }}
 {{ include "highwater.trustStore" . }}
 {{- end }}
 {{- if .Values.sasl.secretName }}
@@ -39,12 +43,20 @@ super.users=User:{{ prepend .Values.sasl.superUsers .Values.sasl.username | join
 security.protocol={{ include "highwater.protocol" . }}
 {{- if .Values.tls.secretName }}
 {{ include "highwater.trustStore" . }}
+{{- if keys .Values.config | join "," | contains "ssl.client.auth" }}
+{{ include "highwater.keyStore" . }}
+{{- end }}
 {{- end }}
 {{- if .Values.sasl.secretName }}
 {{ include "highwater.passwordProvider" . }}
 sasl.mechanism=SCRAM-SHA-512
 sasl.jaas.config={{ include "highwater.nodeLogin" . }}
 {{- end }}
+{{- end -}}
+
+{{- define "highwater.keyStore" -}}
+ssl.keystore.type=PEM
+ssl.keystore.location=/etc/highwater/tls/node.pem
 {{- end -}}
 
 {{- define "highwater.trustStore" -}}

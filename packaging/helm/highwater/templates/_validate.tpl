@@ -18,7 +18,7 @@
 {{- $managed = append $managed "broker.rack" -}}
 {{- end -}}
 {{- if .Values.sasl.secretName -}}
-{{- $managed = concat $managed (list "super.users" "config.providers") -}}
+{{- $managed = concat $managed (list "super.users" "config.providers" "authorizer.class.name" "sasl.mechanism.inter.broker.protocol" "sasl.mechanism.controller.protocol") -}}
 {{- end -}}
 {{- range $key, $value := .Values.config -}}
 {{- if has $key $managed -}}
@@ -26,7 +26,7 @@
 {{- end -}}
 {{- if regexMatch "(password|secret|secret\\.key|master\\.key|jaas\\.config|keystore\\.key)$" $key -}}
 {{- $variable := $key | replace "_" "__" | replace "-" "___" | replace "." "_" | upper -}}
-{{- fail (printf "config cannot set %s, because it would store a secret in a ConfigMap. Add KAFKA_%s to extraEnv, with valueFrom.secretKeyRef" $key $variable) -}}
+{{- fail (printf "config cannot set %s, because it would store a secret in the pod template. Add KAFKA_%s to extraEnv, with valueFrom.secretKeyRef" $key $variable) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

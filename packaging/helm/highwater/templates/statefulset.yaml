@@ -15,19 +15,29 @@ spec:
   podManagementPolicy: Parallel
   updateStrategy:
     type: RollingUpdate
+    # A pod that is deleted during an update returns with the new template. This is how a broken
+    # pod is repaired while the update waits for it.
+    rollingUpdate: {partition: 0}
   selector:
     matchLabels:
       {{- include "highwater.selectorLabels" . | nindent 6 }}
-      # The selector is immutable, so Kubernetes rejects an upgrade that changes the voters.
-      highwater-voters: {{ int .Values.voters | quote }}
+      {{- include "highwater.immutableLabels" . | nindent 6 }}
   template:
     metadata:
       labels:
         {{- include "highwater.selectorLabels" . | nindent 8 }}
-        highwater-voters: {{ int .Values.voters | quote }}
+        {{- include "highwater.immutableLabels" . | nindent 8 }}
       annotations:
-        # Restarts the pods when their settings change.
-        checksum/config: {{ (include (print .Template.BasePath "/configmap.yaml") . | fromYaml).data | toJson | sha256sum | quote }}
+        # The files of the volume "config". Unlike a ConfigMap, they do not change in a pod that an
+        # update has not replaced yet.
+        highwater/start.sh: |
+          {{- .Files.Get "files/start.sh" | trim | nindent 10 }}
+        highwater/pre-stop.sh: |
+          {{- .Files.Get "files/pre-stop.sh" | trim | nindent 10 }}
+        highwater/server.properties: |
+          {{- include "highwater.serverProperties" . | nindent 10 }}
+        highwater/client.properties: |
+          {{- include "highwater.clientProperties" . | nindent 10 }}
         {{- with .Values.podAnnotations }}
         {{- toYaml . | nindent 8 }}
         {{- end }}
@@ -35,7 +45,7 @@ spec:
       automountServiceAccountToken: false
       # A Service named "kafka" would add variables such as KAFKA_PORT, which are read as settings.
       enableServiceLinks: false
-      terminationGracePeriodSeconds: {{ int .Values.terminationGracePeriodSeconds }}
+      terminationGracePeriodSeconds: {{ add .Values.stopWaitSeconds .Values.shutdownSeconds }}
       securityContext:
         {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with .Values.image.pullSecrets }}
@@ -84,6 +94,12 @@ spec:
           image: {{ printf "%s:%s" .Values.image.repository (.Values.image.tag | default .Chart.AppVersion) | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           command: [/bin/sh, /etc/highwater/config/start.sh]
+          {{- with int .Values.stopWaitSeconds }}
+          lifecycle:
+            preStop:
+              exec:
+                command: [/bin/sh, /etc/highwater/config/pre-stop.sh, {{ quote . }}]
+          {{- end }}
           terminationMessagePolicy: FallbackToLogsOnError
           securityContext:
             allowPrivilegeEscalation: false
@@ -173,8 +189,13 @@ spec:
             {{- end }}
       volumes:
         - name: config
-          configMap:
-            name: {{ $name }}
+          downwardAPI:
+            items:
+              {{- range list "start.sh" "pre-stop.sh" "server.properties" "client.properties" }}
+              - path: {{ . }}
+                fieldRef:
+                  fieldPath: metadata.annotations['highwater/{{ . }}']
+              {{- end }}
         {{- if .Values.tls.secretName }}
         - name: tls
           secret:

@@ -9,13 +9,15 @@ use crate::{Failure, root, tools};
 const CHART: &str = "packaging/helm/highwater";
 
 /// Valid arguments of `--set`, each with text that the manifests must contain.
-const VALID_VALUES: [(&str, &str); 8] = [
+const VALID_VALUES: [(&str, &str); 10] = [
     ("replicas=3", "highwater.balancer.mode=full\n"),
     (
         "replicas=3",
         concat!("\"example:", env!("CARGO_PKG_VERSION"), "\""),
     ),
     ("replicas=1,voters=1", "default.replication.factor=1\n"),
+    ("replicas=3", "registration.timeout.ms=2147483647\n"),
+    ("stopWaitSeconds=50", "terminationGracePeriodSeconds: 200\n"),
     ("tls.secretName=a,sasl.secretName=b", "CONTROLLER:SASL_SSL"),
     (
         "rack.enabled=true,podMonitor.enabled=true,antiAffinity=preferred",
@@ -34,13 +36,17 @@ const VALID_VALUES: [(&str, &str); 8] = [
 ];
 
 /// Invalid arguments of `--set`, each with text that the error must contain.
-const INVALID_VALUES: [(&str, &str); 11] = [
+const INVALID_VALUES: [(&str, &str); 12] = [
     ("image.repository=", "image.repository is required"),
     ("voters=2", "voters"),
     ("replica=4", "replica"),
     ("storage.size=100", "size"),
     ("replicas=2", "must be at least voters"),
     ("config.listeners=x", "the chart manages it"),
+    (
+        "sasl.secretName=a,config.authorizer\\.class\\.name=",
+        "the chart manages it",
+    ),
     (
         "config.ssl\\.key\\.password=x",
         "Add KAFKA_SSL_KEY_PASSWORD to extraEnv",
@@ -74,6 +80,8 @@ pub fn check() -> Vec<Outcome> {
         Outcome::of("chart: valid values", check_valid_values(&helm)),
         Outcome::of("chart: invalid values", check_invalid_values(&helm)),
         Outcome::of("chart: restarts", check_restarts(&helm)),
+        Outcome::of("chart: immutable values", check_immutable_values(&helm)),
+        Outcome::of("chart: release names", check_release_names(&helm)),
         match tools::shellcheck() {
             Ok(shellcheck) => Outcome::of("chart: scripts", check_scripts(&shellcheck)),
             Err(missing) => Outcome::skipped("chart: scripts", missing),
@@ -140,11 +148,40 @@ fn check_restarts(helm: &Path) -> Result<(), Failure> {
         Ok::<_, Failure>(rest.split("\n---").next().unwrap_or(rest).to_owned())
     };
     let original = pod_template("replicas=3")?;
-    if pod_template("replicas=5")? != original {
+    if pod_template("replicas=5")? != original
+        || pod_template("voters=1,replicas=1")? != pod_template("voters=1,replicas=3")?
+    {
         return Err("scaling out restarts the existing pods".to_owned());
     }
     if pod_template("config.num\\.partitions=6")? == original {
         return Err("a new setting does not restart the pods".to_owned());
+    }
+    Ok(())
+}
+
+/// Kubernetes rejects an upgrade that changes the selector of the StatefulSet.
+fn check_immutable_values(helm: &Path) -> Result<(), Failure> {
+    let selector = |values: &str| {
+        let manifests = render(helm, values)?.require_success()?.text();
+        let before_template = manifests.split_once("\n  template:\n");
+        let parts = before_template.and_then(|(text, _)| text.rsplit_once("\n  selector:\n"));
+        Ok::<_, Failure>(parts.ok_or("the StatefulSet has no selector")?.1.to_owned())
+    };
+    let original = selector("replicas=3")?;
+    for values in ["voters=1", "tls.secretName=a", "sasl.secretName=b"] {
+        if selector(values)? == original {
+            return Err(format!("an upgrade can add or remove {values}"));
+        }
+    }
+    Ok(())
+}
+
+fn check_release_names(helm: &Path) -> Result<(), Failure> {
+    for name in ["1kafka", "a.b"] {
+        let output = run_helm(helm, &["template", name], "replicas=3")?;
+        if !output.combined_text().contains("not a valid Service name") {
+            return Err(format!("the release name {name} is not rejected"));
+        }
     }
     Ok(())
 }

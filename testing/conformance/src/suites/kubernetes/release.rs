@@ -56,6 +56,34 @@ impl Pod {
         response.map(drop)
     }
 
+    /// Starts the hook that Kubernetes runs before it sends SIGTERM.
+    pub(super) fn start_pre_stop_hook(
+        &self,
+        sandbox: &Sandbox,
+    ) -> Result<BackgroundProcess, Failure> {
+        let command = &self.spec.container()["lifecycle"]["preStop"]["exec"]["command"];
+        let command: Vec<&str> = elements(command).map(text).collect();
+        let name = format!("{}-pre-stop.log", self.container.name);
+        let run = sandbox.command(&self.container, &command);
+        run.start(&sandbox.dir.join(name))
+    }
+
+    /// Runs the preStop hook and stops the node. Both must succeed within the grace period.
+    fn terminate(&mut self, sandbox: &Sandbox) -> Result<(), Failure> {
+        let name = &self.container.name;
+        let grace = number(&self.spec.template["spec"]["terminationGracePeriodSeconds"])?;
+        let deadline = Instant::now() + Duration::from_secs(grace);
+        let remaining = || deadline.saturating_duration_since(Instant::now());
+        let mut hook = self.start_pre_stop_hook(sandbox)?;
+        if hook.wait(remaining()) != Some(0) {
+            return Err(format!("the hook of {name} failed: {}", hook.log_text()));
+        }
+        match self.process.terminate(remaining()) && self.process.wait(remaining()) == Some(0) {
+            true => Ok(()),
+            false => Err(format!("{name} did not shut down cleanly")),
+        }
+    }
+
     fn wait_until_ready(&mut self) -> Result<(), Failure> {
         let name = self.container.name.clone();
         let delay = number(&self.spec.container()["readinessProbe"]["initialDelaySeconds"])?;
@@ -115,15 +143,20 @@ impl<'a> Release<'a> {
         self.sandbox.highwater(&self.pods[0].container, line)
     }
 
-    /// Copies the current ConfigMaps and Secrets to the volumes of the running pods.
+    /// Copies the current Secrets to the volumes of the running pods.
     pub(super) fn refresh_volumes(&self) -> Result<(), Failure> {
         let mut specs = self.pods.iter().map(|pod| &pod.spec);
-        specs.try_for_each(|spec| spec.write_volumes(self.sandbox, &self.manifests))
+        specs.try_for_each(|spec| spec.write_volumes(self.sandbox))
     }
 
     /// Ends a pod, starts it again at a new address, and waits until it is available.
     pub(super) fn replace(&mut self, ordinal: usize, how: Termination) -> Result<(), Failure> {
         self.stop(ordinal, how)?;
+        self.restart(ordinal)
+    }
+
+    /// Starts a stopped pod at a new address, and waits until it is available.
+    pub(super) fn restart(&mut self, ordinal: usize) -> Result<(), Failure> {
         self.pods[ordinal] = self.start(ordinal)?;
         self.wait_until_available()
     }
@@ -139,7 +172,6 @@ impl<'a> Release<'a> {
             self.stop(self.pods.len() - 1, Termination::Graceful)?;
             self.pods.pop();
         }
-        self.refresh_volumes()?;
         for ordinal in self.pods.len()..replicas {
             let pod = self.start(ordinal)?;
             self.pods.push(pod);
@@ -158,7 +190,7 @@ impl<'a> Release<'a> {
 
     fn start(&mut self, ordinal: usize) -> Result<Pod, Failure> {
         let spec = PodSpec::new(self.stateful_set()?, format!("{NAME}-{ordinal}"), ordinal);
-        spec.write_volumes(self.sandbox, &self.manifests)?;
+        spec.write_volumes(self.sandbox)?;
         let container = spec.create_container(self.sandbox)?;
         let command: Vec<&str> = elements(&spec.container()["command"]).map(text).collect();
         let process = self.sandbox.start(&container, &command)?;
@@ -172,14 +204,11 @@ impl<'a> Release<'a> {
         Ok(pod)
     }
 
-    fn stop(&mut self, ordinal: usize, how: Termination) -> Result<(), Failure> {
+    /// Ends a pod without replacing it.
+    pub(super) fn stop(&mut self, ordinal: usize, how: Termination) -> Result<(), Failure> {
         let pod = &mut self.pods[ordinal];
         if how == Termination::Graceful {
-            let grace = number(&pod.spec.template["spec"]["terminationGracePeriodSeconds"])?;
-            let grace = Duration::from_secs(grace);
-            if !pod.process.terminate(grace) || pod.process.wait(grace) != Some(0) {
-                return Err(format!("{} did not shut down cleanly", pod.container.name));
-            }
+            pod.terminate(self.sandbox)?;
         }
         self.sandbox.disconnect(&pod.container)?;
         pod.process.kill();

@@ -35,9 +35,31 @@ pub(super) fn replace_pods(sandbox: &Sandbox) -> Result<(), Failure> {
         release.replace(ordinal, how)?;
     }
     release.highwater(WAIT_UNTIL_HEALTHY)?;
+    delete_pod_while_another_is_down(sandbox, &mut release, &mut load)?;
 
     let (outside, node) = (outside_container(sandbox)?, sandbox.host_address());
     load.verify(|| sandbox.highwater(&outside, &format!("-b {node}:31090 {READ_TOPIC}")))
+}
+
+/// Checks that the preStop hook keeps pod 2 running until pod 0 has returned.
+fn delete_pod_while_another_is_down(
+    sandbox: &Sandbox,
+    release: &mut Release<'_>,
+    load: &mut Load,
+) -> Result<(), Failure> {
+    release.stop(0, Termination::Graceful)?;
+    let mut hook = release.pods[2].start_pre_stop_hook(sandbox)?;
+    let check = sandbox.highwater(&release.pods[2].container, "cluster can-stop 2 --wait 10");
+    expect_failure(check, "exit 1")?;
+    load.wait_for_progress()?;
+    if !hook.is_alive() {
+        return Err(format!("the hook did not wait: {}", hook.log_text()));
+    }
+    release.restart(0)?;
+    match hook.wait(TIMEOUT) {
+        Some(0) => Ok(()),
+        _ => Err(format!("the hook failed: {}", hook.log_text())),
+    }
 }
 
 /// Serves an external client with TLS and SASL while the certificate is renewed and pods change.
@@ -46,6 +68,7 @@ pub(super) fn secure_external_access(sandbox: &Sandbox) -> Result<(), Failure> {
     authority.issue(sandbox, 2100)?;
     secrets::set_password(sandbox, "p$a{s}s; =word")?;
     let values = "tls.secretName=node-tls,sasl.secretName=node-sasl,rack.enabled=true,\
+                  config.listener\\.name\\.internal\\.ssl\\.client\\.auth=required,\
                   external.enabled=true,external.host=broker-{id}.example.test";
     let mut release = Release::install(sandbox, values)?;
     release.highwater(CREATE_TOPIC)?;

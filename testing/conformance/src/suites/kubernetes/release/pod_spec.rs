@@ -7,9 +7,8 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use crate::Failure;
-use crate::suites::kubernetes::manifests::Manifests;
 use crate::suites::kubernetes::sandbox::{Container, Sandbox};
-use crate::suites::kubernetes::{elements, entries, number, secrets, text, write_file};
+use crate::suites::kubernetes::{elements, number, secrets, text, write_file};
 
 const ZONE_COUNT: usize = 3;
 
@@ -79,16 +78,15 @@ impl PodSpec {
             ["metadata.name"] => Ok(self.name.clone()),
             ["status.hostIP"] => Ok(sandbox.host_address().to_string()),
             ["metadata.labels[", key, "]"] => Ok(self.label(key).to_owned()),
+            ["metadata.annotations[", key, "]"] => {
+                Ok(text(&self.template["metadata"]["annotations"][key]).to_owned())
+            }
             _ => Err(format!("the field {path} is not emulated")),
         }
     }
 
     /// Creates or updates the pod's volumes.
-    pub(super) fn write_volumes(
-        &self,
-        sandbox: &Sandbox,
-        manifests: &Manifests,
-    ) -> Result<(), Failure> {
+    pub(super) fn write_volumes(&self, sandbox: &Sandbox) -> Result<(), Failure> {
         for claim in elements(&self.claims) {
             let dir = self.volume_path(sandbox, text(&claim["metadata"]["name"]));
             // A new ext4 volume is not empty.
@@ -97,10 +95,9 @@ impl PodSpec {
         }
         for volume in elements(&self.template["spec"]["volumes"]) {
             let dir = self.volume_path(sandbox, text(&volume["name"]));
-            if let Some(name) = volume["configMap"]["name"].as_str() {
-                for (key, content) in entries(&manifests.get("ConfigMap", name)?["data"]) {
-                    write_file(&dir.join(key), content)?;
-                }
+            for item in elements(&volume["downwardAPI"]["items"]) {
+                let content = self.field(sandbox, &item["fieldRef"]["fieldPath"])?;
+                write_file(&dir.join(text(&item["path"])), &content)?;
             }
             let secret = &volume["secret"];
             for item in elements(&secret["items"]) {
