@@ -93,7 +93,7 @@ fn bench(mut args: Vec<String>) -> Result<(), Failure> {
     }
     // The other benchmarks measure only the broker's process, so a debug build is enough.
     let build = match name.as_str() {
-        "one-broker" | "micro" => build::release,
+        "one-broker" | "micro" | "balancer" => build::release,
         _ => build::debug,
     };
     execute(&build("highwater-benches")?, &args)
