@@ -51,7 +51,7 @@ impl Cluster {
 
     /// Describes the cluster for the planner, using only Kafka's standard APIs. No broker is
     /// marked as draining and no topic as excluded. A client cannot tell how long a broker has
-    /// been down, so every failure counts as recent.
+    /// been down, so every failure counts as recent. Fails if ACLs hide a topic.
     pub fn balancer_input(&mut self) -> Result<balancer_core::Cluster, ClientError> {
         let registered = self.registered_brokers()?;
         let topics = self.describe_topics(None)?;
@@ -63,6 +63,16 @@ impl Cluster {
         let unfenced = registered.iter().filter(|member| !member.fenced);
         let unfenced: Vec<i32> = unfenced.map(|member| member.broker.id).collect();
         let mut usage = self.disk_usage(&unfenced);
+        if self.count_hidden_topics(&usage, &topics)? > 0 {
+            return Err(ClientError::rejected(
+                "planning moves",
+                ErrorCode::TopicAuthorizationFailed.code(),
+                Some(
+                    "ACLs hide some topics, so the plan would be incomplete; allow DESCRIBE on \
+                     all topics",
+                ),
+            ));
+        }
         let live = BTreeSet::from_iter(unfenced);
         for member in registered {
             let mut broker = down_broker(member.broker.id);

@@ -158,6 +158,12 @@ fn topic_hidden_by_acls_prevents_yes_and_causes_warnings() {
         assert_run(port, command, 4, "skipped 1 topic that ACLs hide");
     }
     assert_run(port, "cluster sizes", 0, "online");
+    assert_run(
+        port,
+        "cluster balance --repair-now",
+        3,
+        "ACLs hide some topics",
+    );
 }
 
 /// Starts broker 1, and node 2 with both roles. Returns them with their client ports.

@@ -44,18 +44,11 @@ impl Preview {
         without: &[i32],
     ) -> Result<Self, Failure> {
         let mut input = cluster.balancer_input()?;
-        let mut config = BalancerConfig::default();
         // Settings from a properties file are visible only on an individual broker.
-        let is_live = |id: i32| {
-            let mut brokers = input.brokers.iter();
-            brokers.any(|broker| broker.id.0 == id && broker.down_for.is_none())
-        };
-        let live = cluster.brokers().map(|it| it.id).find(|&id| is_live(id));
-        if let Some(broker) = live {
-            config = override_config(&config, &Resource::Broker(broker), cluster)?;
-            // Only the cluster-wide setting can select a higher mode.
-            config.mode = config.mode.min(BalancerMode::Advise);
-        }
+        let broker = Resource::Broker(cluster.any_broker()?);
+        let mut config = override_config(&BalancerConfig::default(), &broker, cluster)?;
+        // Only the cluster-wide setting can select a higher mode.
+        config.mode = config.mode.min(BalancerMode::Advise);
         config = override_config(&config, &Resource::AllBrokers, cluster)?;
         let known: Vec<i32> = input.brokers.iter().map(|broker| broker.id.0).collect();
         if let Some(id) = without.iter().find(|id| !known.contains(id)) {
