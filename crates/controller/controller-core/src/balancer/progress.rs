@@ -1,4 +1,4 @@
-//! Detects replicas that a reassignment waits for, but whose size no longer changes.
+//! Detects replicas that are being copied, but whose size no longer changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use metadata::{Image, PartitionRegistration, Topic};
 use types::{BrokerId, Instant, PartitionIndex};
 
 use super::sizes::Sizes;
-use super::{PartitionId, failed_replicas, final_replicas};
+use super::{INCOMPLETE_DIRECTORY, PartitionId, failed_replicas, final_replicas};
 
 /// The size of each replica that is catching up, and when that size was first seen. Clones are
 /// cheap.
@@ -22,7 +22,7 @@ impl CopyProgress {
         let mut progress = BTreeMap::new();
         for topic in image.topics().iter() {
             for (&index, partition) in topic.partitions.iter() {
-                for broker in awaited_replicas(image, partition) {
+                for broker in watched_replicas(image, partition) {
                     let key = ((topic.id, index), broker);
                     let bytes = sizes.replica_bytes(broker, topic.name.as_str(), index);
                     let unchanged = self.0.get(&key).filter(|(known, _)| *known == bytes);
@@ -31,6 +31,12 @@ impl CopyProgress {
             }
         }
         Self(Arc::new(progress))
+    }
+
+    /// Returns whether no replica is being copied.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     /// Returns whether a report shows that the replica has had the same size for
@@ -50,16 +56,18 @@ impl CopyProgress {
     }
 }
 
-/// Returns the replicas that a reassignment waits for, and that are able to fetch from a leader.
-pub(super) fn awaited_replicas(image: &Image, partition: &PartitionRegistration) -> Vec<BrokerId> {
-    if !partition.is_reassigning() || !partition.has_leader() {
+/// Returns the replicas that a reassignment waits for or that are being copied again, provided that
+/// they are able to fetch from a leader.
+pub(super) fn watched_replicas(image: &Image, partition: &PartitionRegistration) -> Vec<BrokerId> {
+    if partition.in_sync.len() == partition.replicas.len() || !partition.has_leader() {
         return Vec::new();
     }
     let mut replicas = final_replicas(partition);
-    replicas.retain(|id| {
-        image.is_active(*id)
-            && !partition.in_sync.contains(id)
-            && failed_replicas(image, partition).all(|(failed, _)| failed != *id)
+    replicas.retain(|&id| {
+        (partition.is_reassigning() || partition.directory(id) == Some(INCOMPLETE_DIRECTORY))
+            && image.is_active(id)
+            && !partition.in_sync.contains(&id)
+            && failed_replicas(image, partition).all(|(failed, _)| failed != id)
     });
     replicas
 }

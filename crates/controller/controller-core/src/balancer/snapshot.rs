@@ -7,10 +7,10 @@ use metadata::{Image, PartitionRegistration};
 use settings::{BalancerConfig, BalancerMode, BalancerRequest};
 use types::{BrokerId, DirectoryId, Instant, PartitionIndex};
 
-use super::failed_replicas;
 use super::history::BalancerHistory;
-use super::progress::awaited_replicas;
+use super::progress::watched_replicas;
 use super::sizes::Sizes;
+use super::{INCOMPLETE_DIRECTORY, failed_replicas};
 use crate::partitions::connectivity::Connectivity;
 use crate::topics::place::is_fully_cordoned;
 
@@ -53,11 +53,14 @@ impl BalancerSnapshot {
     /// Returns the failed log directories of active brokers to which replicas are assigned.
     #[must_use]
     pub fn failed_directories(&self) -> BTreeSet<(BrokerId, DirectoryId)> {
-        let topics = self.image.topics().iter();
-        let partitions = topics.flat_map(|topic| topic.partitions.values());
-        partitions
-            .flat_map(|it| failed_replicas(&self.image, it))
-            .collect()
+        let mut directories = BTreeSet::new();
+        for topic in self.image.topics().iter() {
+            for (&index, partition) in topic.partitions.iter() {
+                let stalled = self.stalled_replicas(topic, index, partition);
+                directories.extend(self.lost_replicas(partition, &stalled));
+            }
+        }
+        directories
     }
 
     fn run_planner(&self, goals: Goals, settling: bool) -> Plan {
@@ -119,6 +122,31 @@ impl BalancerSnapshot {
         }
     }
 
+    fn stalled_replicas(
+        &self,
+        topic: &metadata::Topic,
+        index: PartitionIndex,
+        partition: &PartitionRegistration,
+    ) -> Vec<BrokerId> {
+        let mut replicas = watched_replicas(&self.image, partition);
+        let progress = &self.history.copy_progress;
+        replicas.retain(|&id| progress.is_stalled((topic, index), id, &self.sizes));
+        replicas
+    }
+
+    /// Returns the failed replicas, and the `stalled` ones that are being copied again. If the disk
+    /// of such a replica fails or fills up, the metadata does not show it.
+    fn lost_replicas<'a>(
+        &'a self,
+        partition: &'a PartitionRegistration,
+        stalled: &'a [BrokerId],
+    ) -> impl Iterator<Item = (BrokerId, DirectoryId)> + 'a {
+        let stalled = stalled.iter().map(|&id| (id, INCOMPLETE_DIRECTORY));
+        let incomplete =
+            stalled.filter(|&(id, directory)| partition.directory(id) == Some(directory));
+        failed_replicas(&self.image, partition).chain(incomplete)
+    }
+
     fn partition(
         &self,
         topic: &metadata::Topic,
@@ -126,18 +154,18 @@ impl BalancerSnapshot {
         partition: &PartitionRegistration,
     ) -> Partition {
         let name = topic.name.as_str();
-        let failed = failed_replicas(&self.image, partition).map(|key| {
+        let mut stalled = self.stalled_replicas(topic, index, partition);
+        let failed = self.lost_replicas(partition, &stalled).map(|key| {
             let since = self.history.failed_since.get(&key).copied();
             FailedReplica {
                 broker: key.0,
                 failed_for: self.now.since(since.unwrap_or(self.now)),
             }
         });
+        let failed: Vec<FailedReplica> = failed.collect();
+        stalled.retain(|&id| failed.iter().all(|it| it.broker != id));
         let adding = partition.adding_replicas.iter();
         let copies = adding.map(|&id| self.sizes.replica_bytes(id, name, index));
-        let mut stalled = awaited_replicas(&self.image, partition);
-        let progress = &self.history.copy_progress;
-        stalled.retain(|&id| progress.is_stalled((topic, index), id, &self.sizes));
         // An explicit request overrides the rest period after a manual reassignment.
         let skips_rest = self.is_balance_requested() && !partition.is_reassigning();
         let mover = self.history.movers.get(&(topic.id, index)).map(|it| it.0);
@@ -148,7 +176,7 @@ impl BalancerSnapshot {
             leader: partition.has_leader().then_some(partition.leader),
             adding: partition.adding_replicas.clone(),
             removing: partition.removing_replicas.clone(),
-            failed: failed.collect(),
+            failed,
             size_bytes: self.sizes.partition_bytes(name, index, partition),
             copied_bytes: copies.fold(0, u64::saturating_add),
             stalled,

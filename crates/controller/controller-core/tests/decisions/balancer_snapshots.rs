@@ -118,12 +118,19 @@ fn copy_is_stalled_once_a_report_shows_no_progress_for_the_timeout() {
 }
 
 #[test]
-fn replica_that_is_copied_again_does_not_count_as_failed() {
-    let (mut simulation, mut snapshot) = start_drain();
+fn replica_that_is_copied_again_counts_as_failed_only_if_it_stalls() {
+    let mut simulation = Simulation::with_brokers(3);
+    simulation.create_topic("t", &[1, 2], 1);
     let incomplete = DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
     assign_directory(&mut simulation, 2, incomplete);
-    snapshot.image = simulation.image.clone();
-    assert_eq!(summarize(&snapshot.plan()), (Activity::Moving, vec![]));
+    let mut snapshot = snapshot(&simulation, BalancerMode::Repair);
+    snapshot.config.repair_after = Duration::ZERO;
+    for (bytes, is_repaired) in [(100, false), (200, false), (200, true)] {
+        snapshot.now = snapshot.now + STALL_TIMEOUT;
+        report_size(&mut snapshot, 2, bytes);
+        assert_eq!(!snapshot.plan().moves.is_empty(), is_repaired);
+        assert_eq!(!snapshot.failed_directories().is_empty(), is_repaired);
+    }
 }
 
 #[test]

@@ -280,8 +280,10 @@ impl Balancer {
         if call < CallId(polling::FIRST_CALL_ID) {
             return;
         }
-        // During moves, every report also updates the progress.
-        self.is_dirty |= self.poller.on_result(call, result) || self.has_unfinished_moves();
+        // During moves and other copies, every report also updates the progress.
+        self.is_dirty |= self.poller.on_result(call, result)
+            || self.has_unfinished_moves()
+            || !self.history.copy_progress.is_empty();
     }
 
     pub(crate) fn on_job_completed(&mut self, id: JobId, driver: &mut StoreDriver, now: Instant) {
