@@ -151,19 +151,30 @@ impl StoreDriver {
             records.extend(job_records);
         }
         if !records.is_empty() {
-            let ticket = Ticket(self.next_ticket);
-            self.next_ticket += 1;
-            self.in_flight = Some((ticket, entries));
-            let last_offset = image.position().offset;
-            self.expected_image = Some(ExpectedImage {
-                epoch,
-                base_offset: base,
-                last_offset,
-                image,
-            });
+            let ticket = self.begin_commit(entries, epoch, base, image);
             store.commit(now, epoch, ticket, records, effects);
         }
         follow_ups
+    }
+
+    /// Marks a batch as in flight. Its records start at `base_offset` and result in `image`.
+    fn begin_commit(
+        &mut self,
+        entries: Vec<BatchEntry>,
+        epoch: ControllerEpoch,
+        base_offset: Offset,
+        image: Image,
+    ) -> Ticket {
+        let ticket = Ticket(self.next_ticket);
+        self.next_ticket += 1;
+        self.in_flight = Some((ticket, entries));
+        self.expected_image = Some(ExpectedImage {
+            epoch,
+            base_offset,
+            last_offset: image.position().offset,
+            image,
+        });
+        ticket
     }
 
     /// Returns the image after `batch` if this node decided it, which avoids a second replay.
