@@ -342,6 +342,7 @@ impl Broker {
             TimerEvent::Task(Task::Compact) => self.replicas.on_compaction_timer(cx),
             TimerEvent::Task(Task::CompactStep) => self.replicas.on_compaction_step_timer(cx),
             TimerEvent::Task(Task::MoveReplicas) => self.replicas.on_move_timer(cx),
+            TimerEvent::Task(Task::Departures) => self.replicas.retry_departures(cx),
             TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
             TimerEvent::Task(Task::Transactions) => {
                 self.hanging_transactions.check_open_transactions(cx)

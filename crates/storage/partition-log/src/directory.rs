@@ -16,9 +16,9 @@ pub(crate) mod strays;
 
 use std::fmt;
 use std::path::Path;
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 
-use environment::{Disk, Entropy, File};
+use environment::{Disk, Entropy};
 use types::{
     BrokerEpoch, DirectoryId, Instant, Now, Offset, PartitionIndex, Timestamp, TopicId,
     TopicPartition,
@@ -66,8 +66,6 @@ pub struct LogDirectory {
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
     boot_id: Option<String>,
-    /// An open file from which the driver determines the disk for checkpoint jobs.
-    disk_handle: OnceLock<Arc<dyn File>>,
     _lock: Box<dyn Send + Sync>,
 }
 
@@ -154,7 +152,6 @@ impl LogDirectory {
             expected_ends,
             warnings,
             boot_id: boot,
-            disk_handle: OnceLock::new(),
             _lock: lock,
         })
     }

@@ -7,14 +7,16 @@ mod checkpoints;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
+use environment::File;
 use types::{Instant, Now, Timestamp, TopicPartition};
 
 pub(crate) use checkpoint_file::CheckpointFile;
 pub(crate) use checkpoints::{
-    CLEANER_OFFSETS, Checkpoints, HIGH_WATERMARKS, LOG_STARTS, LogState, RECOVERY_POINTS,
+    CLEANER_OFFSETS, Checkpoints, HIGH_WATERMARKS, LOG_STARTS, LogOffsets, LogState,
+    RECOVERY_POINTS,
 };
 
 use crate::directory::departures::Departures;
@@ -31,6 +33,8 @@ pub(crate) struct DirectoryState {
     pub(crate) file_cache: Arc<FileCache>,
     pub(crate) path: PathBuf,
     identity: Mutex<Identity>,
+    /// An open file from which the driver determines the disk of a job.
+    pub(crate) disk_handle: OnceLock<Arc<dyn File>>,
     pub(crate) checkpoints: Checkpoints,
     pending_removals: Mutex<BTreeSet<(Instant, PathBuf)>>,
     clock: Mutex<WallClock>,
@@ -67,6 +71,7 @@ impl DirectoryState {
             file_cache: files,
             path,
             identity: Mutex::new(identity),
+            disk_handle: OnceLock::new(),
             checkpoints,
             pending_removals: Mutex::default(),
             clock: Mutex::default(),
@@ -140,16 +145,6 @@ impl DirectoryState {
         usage.is_none_or(|usage| {
             usage.available.saturating_sub(bytes)
                 >= reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
-        })
-    }
-
-    /// Returns the free space beyond the disk reserve, or `u64::MAX` if it is unknown.
-    pub(crate) fn spare_bytes(&self) -> u64 {
-        let reserve = self.free_space.reserve_bytes.load(Ordering::Relaxed);
-        let usage = self.file_cache.disk().usage(&self.path);
-        usage.map_or(u64::MAX, |usage| {
-            let reserve = reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR);
-            usage.available.saturating_sub(reserve)
         })
     }
 

@@ -70,7 +70,9 @@ pub use log::{
     Flush, FlushScope, PartitionLog, ReadOutcome, ReadRequest, Recovery, RetentionOutcome,
     TimestampAndOffset,
 };
-pub use moving::{LogMove, MoveError, MoveProgress, SwitchOutcome};
+pub use moving::{
+    LogMove, MOVE_HEADROOM_PERCENT, MoveError, MoveProgress, SwitchOutcome, space_for_moves,
+};
 pub use names::DirectoryKind;
 pub use removal::SegmentRemoval;
 pub use repair::Repair;

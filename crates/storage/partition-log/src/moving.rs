@@ -6,7 +6,8 @@
 //! [`PartitionLog::finish_move`] copies the rest under the lock and switches directories. The copy
 //! is identical byte for byte, so the log keeps its in-memory state.
 //!
-//! Compaction is suspended during a move, because it would rewrite the files that are being copied.
+//! Compaction is suspended from the first plan on, because it would rewrite the files that are
+//! being copied.
 
 mod copying;
 mod switch;
@@ -23,13 +24,24 @@ use crate::directory::DirectoryHandle;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name,
+    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, PARTITION_METADATA, SWAP_SUFFIX, TEMPORARY_SUFFIX,
+    file_name,
 };
 
 /// The switch may always copy this many bytes under the partition lock.
 const SWITCH_BYTES: u64 = 1 << 20;
 /// The switch may copy this many bytes if appends keep the rounds from getting shorter.
 const SWITCH_BYTES_MAX: u64 = 32 << 20;
+
+/// The share of the destination's volume that a move leaves free. It exceeds the disk reserve, so
+/// that the partitions there can still be written.
+pub const MOVE_HEADROOM_PERCENT: u64 = 5;
+
+/// Returns the number of bytes that moves may add to a volume.
+#[must_use]
+pub fn space_for_moves(free_bytes: u64, capacity_bytes: u64) -> u64 {
+    free_bytes.saturating_sub(capacity_bytes / (100 / MOVE_HEADROOM_PERCENT))
+}
 
 /// The error that ended a move. The log is still in its old directory.
 #[derive(Debug, thiserror::Error)]
@@ -38,6 +50,12 @@ pub enum MoveError {
     Source(LogError),
     #[error(transparent)]
     Destination(LogError),
+    #[error("less than {MOVE_HEADROOM_PERCENT}% of the destination's volume would stay free")]
+    NoHeadroom,
+    #[error("the destination is in cordoned.log.dirs")]
+    Cordoned,
+    #[error("a log directory is offline")]
+    Offline,
 }
 
 /// The next action of a move.
@@ -45,7 +63,7 @@ pub enum MoveError {
 pub enum MoveProgress {
     /// Run the [`LogMove`] as a job.
     Copy,
-    /// Try again shortly, when the cleaning or the flush in flight has ended.
+    /// Try again when the cleaning or the flush in flight has ended.
     Wait,
     /// Call [`PartitionLog::finish_move`] without releasing the partition lock.
     Switch,
@@ -55,6 +73,10 @@ pub enum MoveProgress {
 #[derive(Debug, Default)]
 pub(crate) struct MoveSlot {
     current: Weak<LogMove>,
+    /// Whether the move has left the queue.
+    has_started: bool,
+    /// Whether the destination's checkpoints were written after the latest round of copying.
+    has_checkpoints: bool,
     /// The lowest segment and byte position that were rewritten since the last plan.
     rewritten_from: Option<(Offset, u64)>,
     /// Whether the switch is waiting for the flush in flight, so that no other may start.
@@ -62,12 +84,12 @@ pub(crate) struct MoveSlot {
 }
 
 impl MoveSlot {
-    pub(crate) fn is_active(&self) -> bool {
-        self.current.strong_count() > 0
+    pub(crate) fn is_copying(&self) -> bool {
+        self.has_started && self.current.strong_count() > 0
     }
 
     pub(crate) fn holds_flushes(&self) -> bool {
-        self.holds_flushes && self.is_active()
+        self.holds_flushes && self.is_copying()
     }
 
     /// Records that the segment at `base` is about to change from `position` on, other than by an
@@ -116,6 +138,7 @@ impl PartitionLog {
         if log_move.has_work() {
             return Ok(MoveProgress::Copy);
         }
+        self.move_slot.has_started = true;
         if self.cleaner_claim.is_occupied() {
             return Ok(MoveProgress::Wait);
         }
@@ -125,7 +148,13 @@ impl PartitionLog {
         let is_short = round.previous_bytes.is_some_and(|previous| {
             round.bytes <= SWITCH_BYTES || (previous..=SWITCH_BYTES_MAX).contains(&round.bytes)
         });
+        let had_checkpoints = std::mem::replace(&mut self.move_slot.has_checkpoints, is_short);
         if !is_short {
+            return Ok(MoveProgress::Copy);
+        }
+        if !had_checkpoints {
+            self.publish_to_destination(log_move);
+            log_move.replace_round_with_checkpoints();
             return Ok(MoveProgress::Copy);
         }
         // A flush refers to the old directory by its path.
@@ -135,6 +164,19 @@ impl PartitionLog {
             return Ok(MoveProgress::Wait);
         }
         Ok(MoveProgress::Switch)
+    }
+
+    /// Lets the destination checkpoint the log's offsets ahead of the switch, which then rarely has
+    /// to. Does nothing while an obsolete log there owns the entries.
+    fn publish_to_destination(&self, log_move: &LogMove) {
+        let (destination, partition) = (&log_move.destination, self.partition());
+        let path = destination.path().join(partition.to_string());
+        if !self.files.disk().exists(&path) {
+            let offsets = self.files.environment.log_offsets(partition);
+            destination
+                .environment
+                .publish_moving_log(partition, offsets);
+        }
     }
 
     /// Returns the size of the copy, and the offset up to which it has records. Within a segment
@@ -171,6 +213,8 @@ impl PartitionLog {
             .filter(|it| !it.is_dir && !transient.iter().any(|suffix| it.name.ends_with(suffix)))
             .map(|it| (it.name, it.len))
             .collect();
+        // The copy has had this file since it was created.
+        sizes.remove(PARTITION_METADATA);
         // A failed append may have left bytes that the next one overwrites.
         if let Some(active) = self.segments.last()
             && self

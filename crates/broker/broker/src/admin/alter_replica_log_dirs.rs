@@ -84,13 +84,17 @@ fn assign_directory(
     let Some((directory_index, _)) = online.find(|(_, directory)| directory.path() == path) else {
         return ErrorCode::KafkaStorageError;
     };
-    if replicas.is_cordoned(path) {
-        return ErrorCode::InvalidReplicaAssignment;
-    }
     let index = PartitionIndex(index);
     let image = shared.image.load();
     let entry =
         topic_without_acl_check(&image, topic).filter(|entry| entry.partition(index).is_some());
+    let hosted = entry.and_then(|entry| replicas.partitions.get(entry.id, index));
+    let stays = hosted
+        .as_ref()
+        .is_some_and(|it| it.directory() == directory_index);
+    if !stays && replicas.is_cordoned(path) {
+        return ErrorCode::InvalidReplicaAssignment;
+    }
     let Some(entry) = entry else {
         return ErrorCode::UnknownTopicOrPartition;
     };
@@ -100,7 +104,7 @@ fn assign_directory(
     let change = Change::of("set_log_dir", Resource::topic(topic))
         .with("partition", index.0)
         .with("log_dir", path.display());
-    let Some(hosted) = replicas.partitions.get(entry.id, index) else {
+    let Some(hosted) = hosted else {
         if replicas.not_hosted_error(entry.id, index) == ErrorCode::KafkaStorageError {
             return ErrorCode::KafkaStorageError;
         }

@@ -10,12 +10,14 @@ use protocol::messages::describe_log_dirs::{
     DescribeLogDirsPartition, DescribeLogDirsRequest, DescribeLogDirsResponse,
     DescribeLogDirsResult, DescribeLogDirsTopic,
 };
-use replica_core::Role;
+use replica_core::{Replica, Role};
 use replicas::Replicas;
 use replicas::runtime::context::Context;
 
 use crate::api::access::{Operation, Resource};
 use crate::api::request::Request;
+
+const UNKNOWN_OFFSET_LAG: i64 = -1;
 
 pub(crate) fn describe_log_dirs(
     replicas: &Replicas,
@@ -83,7 +85,7 @@ pub(crate) fn describe_log_dirs(
     })
 }
 
-fn sizes_by_directory(
+pub(crate) fn sizes_by_directory(
     replicas: &Replicas,
     requested: Option<&BTreeSet<(Text, i32)>>,
 ) -> BTreeMap<usize, BTreeMap<String, Vec<DescribeLogDirsPartition>>> {
@@ -94,31 +96,29 @@ fn sizes_by_directory(
         if requested.is_some_and(|partitions| !partitions.contains(&(name, index))) {
             continue;
         }
-        let Some(state) = hosted.lock_unless_hung() else {
-            continue;
-        };
-        let offsets = state.replica.offsets();
-        let lag = match state.replica.role() {
-            Role::Leader(_) => 0,
-            Role::Follower(_) | Role::Leaderless => {
-                (offsets.high_watermark - offsets.log_end).max(0)
-            }
+        // A replica whose disk hangs is listed too, so that its directory does not seem empty.
+        let state = hosted.lock_unless_hung();
+        let (size, lag) = match &state {
+            Some(state) => (state.log.size_bytes(), offset_lag(&state.replica)),
+            None => (hosted.last_known_size(), UNKNOWN_OFFSET_LAG),
         };
         let partition = DescribeLogDirsPartition {
             partition_index: index,
-            partition_size: i64::try_from(state.log.size_bytes()).unwrap_or(i64::MAX),
+            partition_size: i64::try_from(size).unwrap_or(i64::MAX),
             offset_lag: lag,
             is_future_key: false,
         };
-        let future = replicas.future_replica(&hosted, &state).map(|future| {
-            let partition = DescribeLogDirsPartition {
-                partition_index: index,
-                partition_size: i64::try_from(future.size_bytes).unwrap_or(i64::MAX),
-                offset_lag: future.offset_lag,
-                is_future_key: true,
-            };
-            (future.directory, partition)
-        });
+        let future = replicas
+            .future_replica(&hosted, state.as_deref())
+            .map(|future| {
+                let partition = DescribeLogDirsPartition {
+                    partition_index: index,
+                    partition_size: i64::try_from(future.size_bytes).unwrap_or(i64::MAX),
+                    offset_lag: future.offset_lag.unwrap_or(UNKNOWN_OFFSET_LAG),
+                    is_future_key: true,
+                };
+                (future.directory, partition)
+            });
         for (directory, partition) in [(hosted.directory(), partition)].into_iter().chain(future) {
             let topics = by_directory.entry(directory).or_default();
             let partitions = topics.entry(hosted.name.topic.to_string()).or_default();
@@ -126,4 +126,12 @@ fn sizes_by_directory(
         }
     }
     by_directory
+}
+
+fn offset_lag(replica: &Replica) -> i64 {
+    let offsets = replica.offsets();
+    match replica.role() {
+        Role::Leader(_) => 0,
+        Role::Follower(_) | Role::Leaderless => (offsets.high_watermark - offsets.log_end).max(0),
+    }
 }

@@ -21,6 +21,7 @@ use super::partition::{
     COMPACTED_SETTINGS, add_topic, consume, fetch, fixture_with_records, produce, with_offsets,
 };
 use super::run_single_threaded;
+use crate::admin::describe_log_dirs::sizes_by_directory;
 
 const HIGH_WATERMARK_FILE: &str = "replication-offset-checkpoint";
 const PERIODIC_TASKS: [Task; 7] = [
@@ -174,6 +175,19 @@ fn metrics_do_not_wait_for_a_hung_disk() {
         let partition = hosted_partition(&fixture, "topic");
         let _hung = (partition.lock(), fixture.broker.replicas.directories.lock());
         fixture.broker.expose(&mut metrics::Exposition::default());
+    });
+}
+
+#[test]
+fn hung_partition_is_described_with_its_last_known_size() {
+    run_single_threaded(|| {
+        let fixture = fixture_with_records(&[], b"ab");
+        fixture.fire_timer(Task::Checkpoint);
+        let partition = hosted_partition(&fixture, "topic");
+        let hung = partition.lock();
+        let described = sizes_by_directory(&fixture.broker.replicas, None);
+        let size = described[&0]["topic"][0].partition_size;
+        assert_eq!(u64::try_from(size), Ok(hung.log.size_bytes()));
     });
 }
 

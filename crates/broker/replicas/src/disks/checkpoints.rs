@@ -24,6 +24,7 @@ impl Replicas {
                 continue;
             };
             state.record_high_watermark();
+            hosted.record_size(state.log.size_bytes());
             if let Err(error) = state.log.release_unused_space() {
                 on_checkpoint_error(&mut cx.effects, hosted.directory(), &error);
             }

@@ -245,6 +245,7 @@ impl Replicas {
                 let image = self.shared.image.load();
                 hosted.on_flushed(cx.now, up_to, &ImageView(&image), &mut cx.effects);
                 self.resume_after_flush(cx, &hosted);
+                self.resume_move(cx, &hosted);
             }
             DiskJob::Scrub(hosted, scrub, is_suspect) => {
                 self.on_scrubbed(cx, hosted, &scrub, is_suspect)

@@ -7,7 +7,7 @@
 //!
 //! A thread holds at most one partition lock, and acquires only leaf locks while it does.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use log_state::Verifications;
@@ -44,6 +44,8 @@ pub struct HostedPartition {
     /// Distinguishes this instance from earlier ones for the same partition. Never 0.
     pub serial: u64,
     pub(crate) disk_flags: DiskFlags,
+    /// The size of the log at the latest checkpoint.
+    last_known_bytes: AtomicU64,
     counters: OnceLock<Arc<TopicCounters>>,
     state: WatchedLock<PartitionState>,
 }
@@ -88,6 +90,7 @@ impl HostedPartition {
         log: PartitionLog,
         settings: PartitionSettings,
     ) -> Arc<Self> {
+        let last_known_bytes = AtomicU64::new(log.size_bytes());
         let state = PartitionState {
             replica,
             log,
@@ -110,6 +113,7 @@ impl HostedPartition {
             directory: AtomicUsize::new(directory),
             serial,
             disk_flags: DiskFlags::default(),
+            last_known_bytes,
             counters: OnceLock::new(),
             state: WatchedLock::new(state),
         })
@@ -128,6 +132,15 @@ impl HostedPartition {
     /// Returns the index of the replica's log directory.
     pub fn directory(&self) -> usize {
         self.directory.load(Ordering::SeqCst)
+    }
+
+    /// Returns a recent size of the log in bytes, without taking the partition lock.
+    pub fn last_known_size(&self) -> u64 {
+        self.last_known_bytes.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn record_size(&self, bytes: u64) {
+        self.last_known_bytes.store(bytes, Ordering::Relaxed);
     }
 
     pub fn topic_id(&self) -> TopicId {

@@ -45,7 +45,7 @@ impl Replicas {
         registration: &PartitionRegistration,
     ) -> Result<Arc<HostedPartition>, HostingError> {
         let assigned = registration.directory(self.shared.id);
-        let moved = self.resolve_interrupted_move(topic_id, &name, assigned)?;
+        let moved = self.resolve_interrupted_move(now.wall, topic_id, &name, assigned)?;
         let index = match &moved {
             Some(moved) => moved.directory,
             None => self.select_directory(now.wall, topic_id, &name, registration)?,
@@ -68,6 +68,9 @@ impl Replicas {
         let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
         let high_watermark = directory.checkpointed_high_watermark(&name);
         drop(directories);
+        if log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty() {
+            self.keep_partial_copies(now.wall, topic_id, &name)?;
+        }
         let offsets = ReplicaOffsets {
             log_start: log.log_start_offset(),
             high_watermark: high_watermark.unwrap_or(Offset::ZERO).min(trusted_end),

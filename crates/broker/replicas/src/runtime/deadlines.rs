@@ -76,6 +76,7 @@ impl TimerEvent {
                 | Task::Compact
                 | Task::CompactStep
                 | Task::MoveReplicas
+                | Task::Departures
                 | Task::Transactions
                 | Task::Coordinators,
             ) => true,
@@ -128,6 +129,8 @@ pub enum Task {
     CompactStep,
     /// Continues the moves between log directories.
     MoveReplicas,
+    /// Retries the removal of the files that moves have left in their source directories.
+    Departures,
     /// Checks for hanging transactions.
     Transactions,
     /// Handles coordinator timeouts, and continues loading coordinator partitions.

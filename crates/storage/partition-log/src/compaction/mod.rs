@@ -55,7 +55,7 @@ impl PartitionLog {
         let wall = self.files.environment.retention_time(now);
         let active = self.active_segment_base();
         let from = self.first_dirty_offset();
-        if !self.config.compacted || self.segments.len() < 2 || self.move_slot.is_active() {
+        if !self.config.compacted || self.segments.len() < 2 || self.move_slot.is_copying() {
             return Ok(None);
         }
         let mut end = stable_end.min(self.recovery_point).min(active);

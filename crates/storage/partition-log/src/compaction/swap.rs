@@ -205,7 +205,7 @@ impl PartitionLog {
             Some(REASON_STOPPING)
         } else if self.truncation_count != cleaning.truncation_count || !self.exists {
             Some(REASON_TRUNCATED)
-        } else if self.move_slot.is_active() {
+        } else if self.move_slot.is_copying() {
             Some(REASON_MOVING)
         } else if !self.config.compacted {
             Some(REASON_NOT_COMPACTED)

@@ -50,16 +50,9 @@ impl LogDirectory {
     /// Creates the job for a periodic checkpoint. The first call opens a file to identify the disk,
     /// which can fail.
     pub fn begin_checkpoint(&self) -> Result<CheckpointJob, LogError> {
-        let file = match self.disk_handle.get() {
-            Some(file) => file,
-            None => {
-                let file = self.handle().open_disk_handle()?;
-                self.disk_handle.get_or_init(|| file)
-            }
-        };
         Ok(CheckpointJob {
             environment: Arc::clone(&self.environment),
-            file: Arc::clone(file),
+            file: self.handle().disk_handle()?,
         })
     }
 

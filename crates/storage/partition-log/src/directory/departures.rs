@@ -7,12 +7,12 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use environment::{Entry, File, OpenMode};
-use types::{DirectoryId, Instant, PartitionIndex, TopicId, TopicPartition};
+use environment::{Entry, OpenMode};
+use types::{DirectoryId, Instant, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
-use super::{DirectoryHandle, LogDirectory, identity, read_if_present, rename_partition_directory};
+use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
@@ -110,20 +110,22 @@ impl DirectoryHandle {
         if self.departures_of(topic_id, partition.partition).is_empty() {
             return Ok(());
         }
-        self.delete_obsolete_log(topic_id, partition)?;
+        self.delete_obsolete_log(topic_id, partition, Instant(0))?;
         self.cancel_departure(topic_id, partition.partition)
     }
 
     /// Durably renames the log of a replica that has moved away for deletion, if it is still here.
+    /// Its files are removed at `due`.
     pub fn delete_obsolete_log(
         &self,
         topic_id: TopicId,
         partition: &TopicPartition,
+        due: Instant,
     ) -> Result<(), LogError> {
         if self.topic_id_in(&self.path().join(partition.to_string()))? == Some(topic_id) {
             let kind = DirectoryKind::Delete;
             let path = rename_partition_directory(&self.environment, partition, topic_id, kind)?;
-            self.environment.schedule_removal(path, Instant(0));
+            self.environment.schedule_removal(path, due);
         }
         self.environment.sync()
     }
@@ -141,15 +143,51 @@ impl DirectoryHandle {
         if !self.disk().exists(path) {
             return Ok(());
         }
+        let deleted = self.rename_future(partition, path, "-delete")?;
+        self.environment.schedule_removal(deleted, Instant(0));
+        self.environment.sync()
+    }
+
+    /// Durably renames the `-future` directory at `path` to `-stray` (blocking), and returns its
+    /// new path. Does nothing if it has no records.
+    pub fn keep_future(
+        &self,
+        partition: &TopicPartition,
+        path: &Path,
+        wall: Timestamp,
+    ) -> Result<Option<PathBuf>, LogError> {
+        if !self.disk().exists(path) {
+            return Ok(None);
+        }
+        let entries = self.disk().list(path);
+        let entries = entries.context(|| format!("listing {}", path.display()))?;
+        if !entries
+            .iter()
+            .any(|it| it.len > 0 && it.name.contains(".log"))
+        {
+            return Ok(None);
+        }
+        let stray = self.rename_future(partition, path, "-stray")?;
+        self.environment.sync()?;
+        let strays = &self.environment.strays;
+        strays.add(self.disk(), &stray, partition, wall)?;
+        Ok(Some(stray))
+    }
+
+    fn rename_future(
+        &self,
+        partition: &TopicPartition,
+        path: &Path,
+        suffix: &str,
+    ) -> Result<PathBuf, LogError> {
         if !self.disk().exists(&self.path().join(partition.to_string())) {
             self.environment.forget_log(partition);
         }
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let deleted = path.with_file_name(format!("{}-delete", name.trim_end_matches("-future")));
-        let renamed = self.disk().rename(path, &deleted);
+        let target = path.with_file_name(format!("{}{suffix}", name.trim_end_matches("-future")));
+        let renamed = self.disk().rename(path, &target);
         renamed.context(|| format!("renaming {}", path.display()))?;
-        self.environment.schedule_removal(deleted, Instant(0));
-        self.environment.sync()
+        Ok(target)
     }
 
     /// Makes the `-future` directory at `path` the partition's log, because the original is gone.
@@ -160,19 +198,6 @@ impl DirectoryHandle {
             .and_then(|()| disk.rename(path, &self.path().join(partition.to_string())))
             .context(|| format!("renaming {}", path.display()))?;
         self.environment.sync()
-    }
-
-    /// Returns the free space beyond the disk reserve, or `u64::MAX` if it is unknown.
-    #[must_use]
-    pub fn spare_bytes(&self) -> u64 {
-        self.environment.spare_bytes()
-    }
-
-    /// Opens a file from which the driver can determine this directory's disk.
-    pub(crate) fn open_disk_handle(&self) -> Result<Arc<dyn File>, LogError> {
-        let path = self.path().join(identity::META_PROPERTIES_FILE);
-        let opened = self.disk().open(&path, OpenMode::Read);
-        opened.context(|| format!("opening {}", path.display()))
     }
 }
 

@@ -3,11 +3,13 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use environment::{Disk, DiskUsage};
+use environment::{Disk, DiskUsage, File, OpenMode};
 use types::{DirectoryId, Instant};
 
+use super::identity::META_PROPERTIES_FILE;
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
+use crate::moving::space_for_moves;
 
 /// A handle to a log directory. It does not keep the directory open or locked.
 #[derive(Clone, Debug)]
@@ -34,6 +36,13 @@ impl DirectoryHandle {
             .context(|| format!("reading the free space of {}", self.path().display()))
     }
 
+    /// Returns the number of bytes that moves may still add, or `u64::MAX` if it is unknown.
+    #[must_use]
+    pub fn space_for_moves(&self) -> u64 {
+        self.usage()
+            .map_or(u64::MAX, |it| space_for_moves(it.available, it.total))
+    }
+
     /// Returns whether an append was rejected and the volume still reports too little free space.
     #[must_use]
     pub fn is_full(&self) -> bool {
@@ -44,6 +53,19 @@ impl DirectoryHandle {
     /// deadline.
     pub fn delete_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
         self.environment.remove_due(now)
+    }
+
+    /// Returns a file from which the driver can determine this directory's disk. The first call
+    /// opens it.
+    pub(crate) fn disk_handle(&self) -> Result<Arc<dyn File>, LogError> {
+        let cached = &self.environment.disk_handle;
+        if let Some(file) = cached.get() {
+            return Ok(Arc::clone(file));
+        }
+        let path = self.path().join(META_PROPERTIES_FILE);
+        let opened = self.disk().open(&path, OpenMode::Read);
+        let file = opened.context(|| format!("opening {}", path.display()))?;
+        Ok(Arc::clone(cached.get_or_init(|| file)))
     }
 
     pub(super) fn disk(&self) -> &dyn Disk {

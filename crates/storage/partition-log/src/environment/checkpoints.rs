@@ -43,7 +43,7 @@ pub(crate) struct LogOffsets {
     /// The log start offset, unless it is zero.
     pub(crate) log_start: Option<Offset>,
     /// `None` until the replica records it in this run.
-    high_watermark: Option<Offset>,
+    pub(crate) high_watermark: Option<Offset>,
     pub(crate) state: LogState,
 }
 
@@ -286,17 +286,39 @@ impl DirectoryState {
         self.remove_cleaner_offset(partition)
     }
 
-    /// Durably checkpoints the published offsets of one log, and its high watermark.
-    pub(crate) fn write_offsets_of(
+    /// Publishes the offsets of a log that is moving here, and returns those published before.
+    pub(crate) fn publish_moving_log(
         &self,
         partition: &TopicPartition,
-        high_watermark: Offset,
+        offsets: LogOffsets,
+    ) -> LogOffsets {
+        // The log is not open here until the switch.
+        let state = LogState::Closed;
+        let offsets = LogOffsets { state, ..offsets };
+        let earlier = lock(&self.checkpoints.logs).insert(partition.clone(), offsets);
+        earlier.unwrap_or_default()
+    }
+
+    /// Durably checkpoints the offsets of a log that is moving here. As after any periodic
+    /// checkpoint, the recovery point and the high watermark may lag: a file is not rewritten if
+    /// its entry is between the previously published value and the current one.
+    pub(crate) fn checkpoint_moving_log(
+        &self,
+        partition: &TopicPartition,
+        offsets: LogOffsets,
     ) -> Result<(), LogError> {
-        self.record_high_watermark(partition, high_watermark);
-        let offsets = self.log_offsets(partition);
+        let earlier = self.publish_moving_log(partition, offsets);
         for kind in CheckpointKind::ALL {
+            let current = kind.offset(&offsets);
+            let lowest = match kind {
+                CheckpointKind::LogStarts => current,
+                _ => kind.offset(&earlier).or(current),
+            };
+            let is_valid = |stored: &Offset| (lowest..=current).contains(&Some(*stored));
             let file = self.checkpoints.file(kind);
-            file.update(self, partition, |_| kind.offset(&offsets))?;
+            file.update(self, partition, |stored| {
+                stored.filter(is_valid).or(current)
+            })?;
         }
         Ok(())
     }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use environment::{File, Job, OpenMode};
@@ -26,7 +26,7 @@ pub struct LogMove {
     pub(super) topic_id: TopicId,
     pub(super) destination: DirectoryHandle,
     /// The `-future` directory.
-    pub(super) path: PathBuf,
+    path: PathBuf,
     /// A file from which the driver determines the destination's disk.
     disk_handle: Arc<dyn File>,
     /// This lock is never held during I/O.
@@ -54,6 +54,8 @@ enum Task {
     /// Makes the named file of the copy equal to a prefix of the original with this length.
     Copy(String, u64),
     Remove(String),
+    /// Writes the checkpoint files of the destination.
+    WriteCheckpoints,
 }
 
 pub(super) struct Round {
@@ -80,7 +82,7 @@ impl LogMove {
             topic_id,
             destination: destination.clone(),
             path: destination.path().join(name),
-            disk_handle: destination.open_disk_handle()?,
+            disk_handle: destination.disk_handle()?,
             state: Mutex::new(state),
         })
     }
@@ -110,6 +112,12 @@ impl LogMove {
     #[must_use]
     pub fn size_bytes(&self) -> u64 {
         self.state().copied.values().sum()
+    }
+
+    /// Returns the path of the `-future` directory.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.path
     }
 
     /// Durably renames the copy for deletion (blocking). No job of the move may be running.
@@ -164,6 +172,10 @@ impl LogMove {
             bytes,
             previous_bytes,
         }
+    }
+
+    pub(super) fn replace_round_with_checkpoints(&self) {
+        self.state().tasks = [Task::WriteCheckpoints].into();
     }
 
     pub(super) fn cancel_round(&self) {
@@ -224,6 +236,10 @@ impl LogMove {
     fn run_task(&self, task: Task, budget: u64) -> Result<u64, MoveError> {
         let (name, size) = match task {
             Task::Copy(name, size) => (name, size),
+            Task::WriteCheckpoints => {
+                let written = self.destination.environment.write_periodic_checkpoints();
+                return written.map(|()| 0).map_err(MoveError::Destination);
+            }
             Task::Remove(name) => {
                 let path = self.path.join(&name);
                 allow_missing(self.source.disk().remove_file(&path))
@@ -263,8 +279,8 @@ impl LogMove {
         let writing = || format!("writing {}", copy.display());
         let read_error = |error| MoveError::Source(LogError::storage(reading(), error));
         let write_error = |error| MoveError::Destination(LogError::storage(writing(), error));
-        if end - from > self.destination.spare_bytes() {
-            return Err(write_error(ErrorKind::StorageFull.into()));
+        if end - from > self.destination.space_for_moves() {
+            return Err(MoveError::NoHeadroom);
         }
         let disk = self.source.disk();
         let input = disk.open(&original, OpenMode::Read).map_err(read_error)?;

@@ -5,7 +5,7 @@
 //! 1. The copy is completed, and the destination's checkpoints get the log's offsets.
 //! 2. The source gets a departure marker, which names the destination.
 //! 3. The `-future` directory is renamed to the log's name. This commits the move.
-//! 4. The old directory is renamed to `-delete`.
+//! 4. After the lock is released, the caller renames the old directory to `-delete`.
 //!
 //! A log is therefore never under its own name unless it is complete, and if two directories have
 //! it, the marker identifies the obsolete one.
@@ -15,19 +15,17 @@ use std::sync::Arc;
 use types::{Now, Offset};
 
 use super::{LogMove, MoveError, MoveSlot};
-use crate::directory::{departures, mark_stray, rename_partition_directory};
-use crate::environment::LogState;
+use crate::directory::{departures, mark_stray};
+use crate::environment::{LogOffsets, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
-use crate::names::DirectoryKind;
 
 /// The result of a switch after which the log belongs to the destination.
 #[derive(Debug)]
 pub enum SwitchOutcome {
+    /// The caller must now call [`crate::DirectoryHandle::delete_obsolete_log`] on the source.
     Moved,
-    /// The log has moved, but its old directory could not be renamed for deletion.
-    SourceFailed(LogError),
     /// It is unknown which copy a restart will use. Both are complete, and neither may be written
     /// to: the caller must close the replica before it releases the partition lock.
     DestinationFailed(LogError),
@@ -35,7 +33,7 @@ pub enum SwitchOutcome {
 
 impl PartitionLog {
     /// Completes the copy and switches to it (blocking), after [`super::MoveProgress::Switch`].
-    /// After an error the log is unchanged, and the caller must discard the copy.
+    /// After an error the log is unchanged, and the move cannot continue.
     pub fn finish_move(
         &mut self,
         log_move: &LogMove,
@@ -55,28 +53,22 @@ impl PartitionLog {
         departures::add(&self.files.environment, replica, log_move.destination.id())
             .map_err(MoveError::Source)?;
         let disk = target.disk();
-        let renamed = disk.rename(&log_move.path, &target.directory());
-        let committed = match renamed.context(|| format!("renaming {}", log_move.path.display())) {
+        let renamed = disk.rename(log_move.path(), &target.directory());
+        let committed = match renamed.context(|| format!("renaming {}", log_move.path().display()))
+        {
             Err(error) if !error.is_disk_failure() => return Err(MoveError::Destination(error)),
             Err(error) => Err(error),
             Ok(()) => target.environment.sync(),
         };
         self.release_files();
-        let source = std::mem::replace(&mut self.files, target);
+        self.files = target;
         self.move_slot = MoveSlot::default();
         if let Err(error) = committed {
             return Ok(SwitchOutcome::DestinationFailed(error));
         }
         self.forget_old_files();
-        let (environment, kind) = (&source.environment, DirectoryKind::Delete);
-        let removed =
-            rename_partition_directory(environment, &source.partition, log_move.topic_id, kind)
-                .and_then(|path| {
-                    let due = now.instant + self.config.file_delete_delay_ms;
-                    environment.schedule_removal(path, due);
-                    environment.sync()
-                });
-        Ok(removed.map_or_else(SwitchOutcome::SourceFailed, |()| SwitchOutcome::Moved))
+        self.publish_state(LogState::Open);
+        Ok(SwitchOutcome::Moved)
     }
 
     /// Frees the log's name in the destination, and durably checkpoints its offsets there.
@@ -93,10 +85,15 @@ impl PartitionLog {
             .complete_departure(log_move.topic_id, partition)?;
         if target.disk().exists(&target.directory()) {
             mark_stray(environment, partition, log_move.topic_id, now.wall)?;
+            // Otherwise a crash could leave the marker pointing at this obsolete log.
+            environment.sync()?;
         }
-        let log_start = Some(self.log_start).filter(|start| *start > Offset::ZERO);
-        environment.publish_log_state(partition, self.recovery_point, log_start, LogState::Open);
-        environment.write_offsets_of(partition, high_watermark)?;
+        self.publish_state(LogState::Open);
+        let offsets = LogOffsets {
+            high_watermark: Some(high_watermark),
+            ..self.files.environment.log_offsets(partition)
+        };
+        environment.checkpoint_moving_log(partition, offsets)?;
         let cleaned = self.files.environment.cleaner_offsets.get(partition);
         environment
             .cleaner_offsets

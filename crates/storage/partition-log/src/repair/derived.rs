@@ -105,6 +105,7 @@ impl PartitionLog {
         snapshots: &[Snapshot],
     ) -> Result<(), LogError> {
         self.startup_snapshots = None;
+        self.move_slot.note_rewrite(stale.start, u64::MAX);
         for offset in self.snapshot_offsets()? {
             if offset > stale.start && offset < stale.end {
                 self.files.remove(&file_name(offset, FileKind::Snapshot))?;

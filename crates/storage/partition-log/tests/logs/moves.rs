@@ -3,10 +3,14 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use environment::Job;
-use partition_log::{ClusterIdentity, FileCache, LogDirectory, MoveProgress, SwitchOutcome};
-use types::{BrokerId, Offset};
+use environment::{Disk as _, Job};
+use partition_log::{
+    ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, LogMove, MoveProgress,
+    SwitchOutcome,
+};
+use types::{BrokerId, LeaderEpoch, Offset};
 
+use crate::support::scrubbing::{read_batches, segment_bases};
 use crate::support::*;
 
 const DESTINATION: &str = "/other";
@@ -86,5 +90,117 @@ fn copy_is_identical_and_durable_despite_concurrent_changes() {
             .try_open_log(open_destination(&fixture.disk))
             .unwrap();
         assert_eq!(fixture.values(), values, "seed {seed}");
+    }
+}
+
+/// Runs the jobs of a move until it is ready for the switch.
+fn copy_all(fixture: &mut Fixture, copy: &Arc<LogMove>) {
+    while fixture.log().continue_move(copy).unwrap() == MoveProgress::Copy {
+        copy.run().unwrap();
+        copy.take_result().unwrap();
+    }
+}
+
+#[test]
+fn snapshots_that_a_repair_replaces_are_copied_again() {
+    let batches = [producer_batch(0, 9), producer_batch(1, 9)];
+    let [mut fixture, mut intact] = [(); 2].map(|()| {
+        let mut fixture = Fixture::new(small_config());
+        for batch in &batches {
+            let (batch, now) = ([LeaderBatch::trusted(batch)], fixture.now);
+            let log = fixture.log();
+            log.append_as_leader(&batch, LeaderEpoch(0), now).unwrap();
+        }
+        fill(&mut fixture, 40);
+        fixture.flush();
+        fixture
+    });
+    fixture.crash_process();
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    content[2 * batches[0].bytes().len() - 1] ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    // Recovery now writes snapshots without the corrupt batch.
+    for base in &segment_bases(&fixture)[1..] {
+        let removed = fixture.disk.remove_file(&segment_path(*base, "snapshot"));
+        removed.unwrap();
+    }
+    fixture.open();
+    let destination = open_destination(&fixture.disk);
+    let copy = fixture.log().begin_move(&destination.handle(), 1).unwrap();
+    let replacement = read_batches(&mut intact, Offset(1), Offset(2));
+    let repair = fixture.log().repair(Offset(1), &replacement).unwrap();
+    copy_all(&mut fixture, &copy);
+    assert!(fixture.log().finish_repair(&repair).unwrap());
+    copy_all(&mut fixture, &copy);
+    let (original, now) = (files(&fixture.disk, &log_path()), fixture.now);
+    fixture.log().finish_move(&copy, Offset::ZERO, now).unwrap();
+    let moved = fixture.log().path();
+    assert!(files(&fixture.disk, &moved) == original);
+}
+
+#[test]
+fn moves_to_one_directory_share_a_file_descriptor() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 1);
+    let destination = open_destination(&fixture.disk).handle();
+    let [first, second] = [1, 2].map(|it| fixture.log().begin_move(&destination, it).unwrap());
+    assert!(Arc::ptr_eq(first.file().unwrap(), second.file().unwrap()));
+}
+
+#[test]
+fn compaction_continues_until_copying_starts() {
+    let mut fixture = Fixture::new(LogConfig {
+        compacted: true,
+        ..small_config()
+    });
+    fill(&mut fixture, 60);
+    fixture.flush();
+    let (destination, now) = (open_destination(&fixture.disk), fixture.now);
+    let copy = fixture.log().begin_move(&destination.handle(), 1).unwrap();
+    copy.run().unwrap();
+    assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_some());
+    fixture.log().continue_move(&copy).unwrap();
+    assert!(fixture.log().cleanable(Offset::MAX, now).unwrap().is_none());
+}
+
+#[test]
+fn switch_of_idle_log_flushes_four_times() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    fixture.flush();
+    let now = fixture.now;
+    fixture.log().advance_log_start(Offset(7), now).unwrap();
+    fixture.log().record_high_watermark(Offset(100));
+    let destination = open_destination(&fixture.disk);
+    let copy = fixture.log().begin_move(&destination.handle(), 1).unwrap();
+    copy_all(&mut fixture, &copy);
+    let before = fixture.disk.sync_count();
+    fixture.log().finish_move(&copy, Offset(110), now).unwrap();
+    // The leader epochs, the copy's directory, the departure marker and the rename.
+    assert_eq!(fixture.disk.sync_count() - before, 4);
+    let high_watermark = destination.checkpointed_high_watermark(&partition());
+    assert_eq!(high_watermark, Some(Offset(100)));
+}
+
+#[test]
+fn switch_corrects_checkpoints_that_are_no_longer_valid() {
+    let mut fixture = Fixture::new(small_config());
+    fill(&mut fixture, 60);
+    fixture.flush();
+    fixture.log().record_high_watermark(Offset(120));
+    let (destination, now) = (open_destination(&fixture.disk), fixture.now);
+    let copy = fixture.log().begin_move(&destination.handle(), 1).unwrap();
+    copy_all(&mut fixture, &copy);
+    fixture.log().truncate_to(Offset(100), now).unwrap();
+    fixture.log().advance_log_start(Offset(8), now).unwrap();
+    fixture.log().finish_move(&copy, Offset(90), now).unwrap();
+    for (name, offset) in [
+        ("recovery-point", 100),
+        ("replication", 90),
+        ("log-start", 8),
+    ] {
+        let path = Path::new(DESTINATION).join(format!("{name}-offset-checkpoint"));
+        let content = String::from_utf8(fixture.disk.content(&path)).unwrap();
+        assert!(content.ends_with(&format!(" {offset}\n")), "{content}");
     }
 }

@@ -19,7 +19,9 @@ use records::{Batch, BatchBuilder};
 use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Offset, PartitionIndex};
 
-use crate::test_client::{send_request, single_batch_fetch, try_create_topic};
+use crate::test_client::{
+    PendingRequest, send_request, single_batch_fetch, start_request, try_create_topic,
+};
 
 pub(super) const TOPIC: &str = "moved";
 pub(super) const FIRST: &str = "/disk1";
@@ -154,6 +156,11 @@ impl Fixture {
 
     /// Writes a record with a constant key, and returns the error code.
     pub(super) fn produce(&mut self) -> i16 {
+        let pending = self.begin_produce();
+        self.finish_produce(pending)
+    }
+
+    pub(super) fn begin_produce(&mut self) -> PendingRequest {
         self.run_for(5);
         self.last_value = self.last_value.wrapping_add(1);
         let (time, value) = (
@@ -175,7 +182,11 @@ impl Fixture {
             }],
             ..ProduceRequest::default()
         };
-        let response = send_request(&mut self.cluster, 0, 9, &request);
+        start_request(&mut self.cluster, (0, 9092), 9, &request)
+    }
+
+    pub(super) fn finish_produce(&mut self, pending: PendingRequest) -> i16 {
+        let response = pending.wait::<ProduceRequest>(&mut self.cluster);
         let result = &response.responses[0].partition_responses[0];
         if result.error_code == 0 {
             self.acknowledged

@@ -2,5 +2,6 @@
 
 mod crashes;
 mod fixture;
+mod recovery;
 mod scenarios;
 mod under_load;

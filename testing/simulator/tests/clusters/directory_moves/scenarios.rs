@@ -4,7 +4,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, DiskOperation};
+use environment_sim::{Crash, DiskDelay, DiskOperation};
 use protocol::ErrorCode;
 
 use super::fixture::{FIRST, Fixture, SECOND, TOPIC, entries};
@@ -13,14 +13,14 @@ use crate::test_client::{delete_topic_request, send_request, try_create_topic};
 pub(super) const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 
 /// Returns a fixture whose move has run for two of about ten seconds.
-fn slow_move(properties: &str) -> Fixture {
+pub(super) fn slow_move(properties: &str) -> Fixture {
     let mut fixture = Fixture::new(10, &format!("{RATE}=1000\n{properties}"));
     assert_eq!(fixture.request_move(SECOND), 0);
     fixture.run_for(2000);
     fixture
 }
 
-fn restart(fixture: &mut Fixture) {
+pub(super) fn restart(fixture: &mut Fixture) {
     fixture.cluster.crash(0, Crash::Process);
     fixture.disk().clear_faults();
     fixture.cluster.start(0).expect("the node restarts");
@@ -73,11 +73,57 @@ fn directory_move_rate_applies_from_every_config_source() {
 }
 
 #[test]
+fn switch_waits_for_slow_flush_without_busy_polling() {
+    let mut fixture = Fixture::new(1, "");
+    let count_events = |fixture: &mut Fixture| {
+        let before = fixture.cluster.simulation.trace().len();
+        fixture.run_for(1000);
+        fixture.cluster.simulation.trace().len() - before
+    };
+    let idle_events = count_events(&mut fixture);
+    fixture.disk().set_delay(DiskDelay {
+        flush: Duration::from_millis(2030),
+        ..DiskDelay::default()
+    });
+    let pending = fixture.begin_produce();
+    fixture.run_for(10);
+    fixture.disk().clear_faults();
+    assert_eq!(fixture.request_move(SECOND), 0);
+    fixture.run_for(500);
+    let events = count_events(&mut fixture);
+    assert!(events < idle_events + 100, "{events} against {idle_events}");
+    assert!(fixture.future().is_some());
+    assert_eq!(fixture.finish_produce(pending), 0);
+    fixture.run_for(5);
+    assert_eq!(fixture.future(), None);
+}
+
+#[test]
 fn naming_current_directory_cancels_move() {
     let mut fixture = slow_move("");
     assert_eq!(fixture.request_move(FIRST), 0);
     assert_eq!(fixture.future(), None);
     fixture.assert_settles_in(FIRST);
+}
+
+#[test]
+fn move_out_of_cordoned_directory_can_be_cancelled() {
+    let mut fixture = slow_move("");
+    fixture.set("1", "cordoned.log.dirs", FIRST);
+    fixture.run_for(500);
+    assert_eq!(fixture.request_move(FIRST), 0);
+    fixture.assert_settles_in(FIRST);
+}
+
+#[test]
+fn cordoning_destination_ends_move() {
+    let mut fixture = slow_move("");
+    fixture.set("1", "cordoned.log.dirs", SECOND);
+    fixture.assert_settles_in(FIRST);
+    assert_eq!(
+        fixture.request_move(SECOND),
+        ErrorCode::InvalidReplicaAssignment.code()
+    );
 }
 
 #[test]
@@ -129,9 +175,14 @@ fn compaction_resumes_in_new_directory() {
 }
 
 #[test]
-fn move_that_does_not_fit_is_rejected_or_abandoned() {
-    let mut fixture = slow_move("highwater.disk.reserve.bytes=0\n");
-    fixture.disk().set_free_space(3000);
+fn move_that_would_leave_no_headroom_is_rejected_or_abandoned() {
+    let mut fixture = slow_move("");
+    let written = fixture
+        .disk()
+        .write_atomically(Path::new("/other"), &vec![0; 1_000_000]);
+    written.expect("there is space");
+    // The replica takes 1% of the volume, the disk reserve is 2%, and 4% are free.
+    fixture.disk().set_free_space(42_000);
     fixture.wait_for("the end of the move", |it| it.is_settled_in(FIRST));
     assert_eq!(
         fixture.request_move(SECOND),

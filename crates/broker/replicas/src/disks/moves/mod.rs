@@ -11,7 +11,7 @@ mod steps;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use partition_log::LogMove;
+use partition_log::{LogMove, MOVE_HEADROOM_PERCENT};
 use types::{Instant, PartitionIndex, TopicId};
 
 use crate::Replicas;
@@ -30,7 +30,7 @@ pub(crate) struct DirectoryMoves(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     moves: BTreeMap<PartitionKey, Move>,
-    /// Moves that have ended without a switch, and whose copies must be deleted.
+    /// Moves that have ended without a switch, and whose copies must be disposed of.
     abandoned: Vec<Move>,
     last_sequence: u64,
     is_job_running: bool,
@@ -40,6 +40,8 @@ struct State {
     /// Start time and size in bytes of the latest step, from which the throttle derives a pause.
     last_step: (Instant, u64),
     timer: Option<Instant>,
+    /// Whether a timer will try again to remove the departure markers.
+    is_departure_retry_scheduled: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -53,11 +55,17 @@ struct Move {
     bytes: u64,
     /// `None` until the first step.
     copy: Option<Arc<LogMove>>,
+    /// Whether the source disk failed during a step. Its directory goes offline only later.
+    has_source_failed: bool,
 }
 
 impl Move {
     fn key(&self) -> PartitionKey {
         (self.hosted.topic_id, self.hosted.name.partition)
+    }
+
+    fn copied_bytes(&self) -> u64 {
+        self.copy.as_deref().map_or(0, LogMove::size_bytes)
     }
 }
 
@@ -102,8 +110,8 @@ pub struct FutureReplica {
     /// Index of the destination directory.
     pub directory: usize,
     pub size_bytes: u64,
-    /// Number of offsets that remain to be copied.
-    pub offset_lag: i64,
+    /// Number of offsets that remain to be copied, or `None` if the replica's disk hangs.
+    pub offset_lag: Option<i64>,
 }
 
 impl Replicas {
@@ -120,7 +128,7 @@ impl Replicas {
         let directory = self
             .online_directory(destination)
             .ok_or(MoveRejection::Unavailable)?;
-        let free_bytes = directory.spare_bytes();
+        let free_bytes = directory.space_for_moves();
         let is_any_offline = !self.offline_directories.paths().is_empty();
         // The partition lock orders this request with the switch.
         let partition = hosted
@@ -144,8 +152,9 @@ impl Replicas {
                 .moves
                 .values()
                 .filter(|it| it.destination == destination);
-            let copied = |it: &Move| it.copy.as_deref().map_or(0, LogMove::size_bytes);
-            let queued_bytes = queued.map(|it| it.bytes.saturating_sub(copied(it))).sum();
+            let queued_bytes = queued
+                .map(|it| it.bytes.saturating_sub(it.copied_bytes()))
+                .sum();
             if replica_bytes + queued_bytes > free_bytes {
                 return Err(MoveRejection::NoSpace {
                     replica_bytes,
@@ -164,6 +173,7 @@ impl Replicas {
                 destination,
                 bytes: replica_bytes,
                 copy: None,
+                has_source_failed: false,
             };
             state.moves.insert(key, queued);
         }
@@ -172,21 +182,27 @@ impl Replicas {
         Ok(true)
     }
 
-    /// Returns the progress of a replica's move, if it has one. `partition` is its locked state.
+    /// Returns the progress of a replica's move, if it has one. `partition` is its locked state,
+    /// or `None` if the lock's holder hangs.
     pub fn future_replica(
         &self,
         hosted: &HostedPartition,
-        partition: &PartitionState,
+        partition: Option<&PartitionState>,
     ) -> Option<FutureReplica> {
         let key = (hosted.topic_id, hosted.name.partition);
         let current = locked(&self.directory_moves.0).moves.get(&key).cloned()?;
-        let log = &partition.log;
-        let position = current.copy.map(|copy| log.move_position(&copy));
-        let (size_bytes, end) = position.unwrap_or((0, log.log_start_offset()));
+        let (size_bytes, offset_lag) = match partition.map(|it| &it.log) {
+            Some(log) => {
+                let position = current.copy.map(|copy| log.move_position(&copy));
+                let (size_bytes, end) = position.unwrap_or((0, log.log_start_offset()));
+                (size_bytes, Some(log.log_end_offset() - end))
+            }
+            None => (current.copied_bytes(), None),
+        };
         Some(FutureReplica {
             directory: current.destination,
             size_bytes,
-            offset_lag: log.log_end_offset() - end,
+            offset_lag,
         })
     }
 
@@ -195,6 +211,19 @@ impl Replicas {
         let mut state = locked(&self.directory_moves.0);
         if state.moves.contains_key(&key) {
             state.abandon(key);
+            drop(state);
+            self.schedule_move_step(cx, cx.now.instant);
+        }
+    }
+
+    /// Continues a move of this replica that may be waiting for the flush that has just ended.
+    pub(crate) fn resume_move(&self, cx: &mut Context<'_>, hosted: &HostedPartition) {
+        let state = locked(&self.directory_moves.0);
+        if state.is_waiting
+            && state
+                .moves
+                .contains_key(&(hosted.topic_id, hosted.name.partition))
+        {
             drop(state);
             self.schedule_move_step(cx, cx.now.instant);
         }
@@ -225,7 +254,8 @@ impl std::fmt::Display for MoveRejection {
             } => write!(
                 f,
                 "the replica has {replica_bytes} bytes and other moves need {queued_bytes}, but \
-                 the destination has {free_bytes} free: choose another directory, or free space"
+                 the destination has room for {free_bytes}, because {MOVE_HEADROOM_PERCENT}% of \
+                 its volume must stay free: choose another directory, or free space"
             ),
         }
     }

@@ -1,7 +1,9 @@
 //! Completes, rolls back or repeats the moves that a restart has interrupted.
 
-use partition_log::{DirectoryKind, LogDirectory};
-use types::{DirectoryId, TopicId, TopicPartition};
+use std::path::Path;
+
+use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError};
+use types::{DirectoryId, Instant, Timestamp, TopicId, TopicPartition};
 
 use super::steps::note_failure;
 use crate::Replicas;
@@ -15,12 +17,28 @@ pub(crate) struct MovedLog {
     pub(crate) may_lack_records: bool,
 }
 
+/// The role of a log directory that has the log of a replica with a departure marker. The one whose
+/// log is most likely to be current sorts first.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Role {
+    /// A marker names the directory, and it has no marker itself.
+    Destination,
+    /// Only the metadata names the directory.
+    Assigned,
+    /// A marker names the directory, and it has the marker of a later move.
+    LaterSource,
+    /// The directory has a marker.
+    Source,
+    Unrelated,
+}
+
 impl Replicas {
     /// Finds the log of a replica that has a departure marker, or whose only copy is a `-future`
     /// directory. Returns `None` for any other replica. `assigned` is its directory in the
     /// metadata.
     pub(crate) fn resolve_interrupted_move(
         &self,
+        wall: Timestamp,
         topic: TopicId,
         name: &TopicPartition,
         assigned: Option<DirectoryId>,
@@ -37,10 +55,7 @@ impl Replicas {
             .filter_map(|(index, it)| Some((index, it.as_ref()?)))
             .collect();
         let departures = |it: &LogDirectory| it.handle().departures_of(topic, name.partition);
-        let (sources, others): (Vec<_>, Vec<_>) = open
-            .iter()
-            .copied()
-            .partition(|(_, it)| !departures(it).is_empty());
+        let destinations: Vec<_> = open.iter().flat_map(|(_, it)| departures(it)).collect();
         let is_any_offline = !self.offline_directories.paths().is_empty();
         let found = |directory, may_lack_records| {
             Ok(Some(MovedLog {
@@ -48,28 +63,64 @@ impl Replicas {
                 may_lack_records,
             }))
         };
-        let Some(&(first_source, _)) = sources.first() else {
+        let Some(&(first_source, _)) = open.iter().find(|(_, it)| !departures(it).is_empty())
+        else {
             let promoted = promote_sole_future(&open, topic, name, assigned, is_any_offline)?;
             return promoted.map_or(Ok(None), |index| found(index, true));
         };
-        if let Some(holder) = find_holder(&others, topic, name)? {
-            for (index, source) in &sources {
-                let deleted = source.handle().delete_obsolete_log(topic, name);
-                deleted.map_err(|error| HostingError::Log(*index, error))?;
-            }
-            return found(holder, false);
-        }
-        let mut destinations = sources.iter().flat_map(|(_, it)| departures(it));
-        let missing = destinations.find(|id| open.iter().all(|(_, it)| it.id() != *id));
+        let role = |it: &LogDirectory| match (
+            departures(it).is_empty(),
+            destinations.contains(&it.id()),
+        ) {
+            (true, true) => Role::Destination,
+            (true, false) if Some(it.id()) == assigned => Role::Assigned,
+            (false, true) => Role::LaterSource,
+            (false, false) => Role::Source,
+            (true, false) => Role::Unrelated,
+        };
+        let holders = find_holders(&open, topic, name)?;
+        let best = holders.iter().copied().min_by_key(|(_, it)| role(it));
+        let best_role = best.map(|(_, it)| role(it));
+        let missing = (destinations.iter().copied())
+            .find(|id| open.iter().all(|(_, it)| it.id() != *id))
+            .filter(|_| best_role != Some(Role::Destination));
         if let Some(destination) = missing.filter(|_| is_any_offline) {
             self.report_moved_replica((topic, name.partition), destination);
             return Err(HostingError::Offline);
         }
-        let holder = find_holder(&sources, topic, name)?;
+        let Some((best_index, best)) = best else {
+            return found(first_source, true);
+        };
+        for &(index, other) in holders.iter().filter(|(index, _)| *index != best_index) {
+            // Only a marker that names the chosen log proves that the other one is obsolete.
+            let removed = match departures(other).contains(&best.id()) {
+                true => other.handle().delete_obsolete_log(topic, name, Instant(0)),
+                false => other.mark_stray(name, topic, wall),
+            };
+            removed.map_err(|error| HostingError::Log(index, error))?;
+        }
         found(
-            holder.unwrap_or(first_source),
-            missing.is_some() || holder.is_none(),
+            best_index,
+            missing.is_some() || best_role == Some(Role::Unrelated),
         )
+    }
+
+    /// Renames the `-future` directories of a replica whose log is empty or lacks records to
+    /// `-stray`, because they may have records that exist nowhere else.
+    pub(crate) fn keep_partial_copies(
+        &self,
+        wall: Timestamp,
+        topic: TopicId,
+        name: &TopicPartition,
+    ) -> Result<(), HostingError> {
+        for (index, directory) in self.directories.lock().iter().enumerate() {
+            let Some(directory) = directory else { continue };
+            let failed = |error| HostingError::Log(index, error);
+            if let Some(path) = directory.find_future(topic, name).map_err(failed)? {
+                keep_partial_copy(&directory.handle(), name, &path, wall).map_err(failed)?;
+            }
+        }
+        Ok(())
     }
 
     /// Deletes the `-future` directories of the previous run, and starts their moves again. Call
@@ -93,7 +144,18 @@ impl Replicas {
             if is_replica && hosted.is_none() {
                 continue;
             }
-            if let Err(error) = directory.discard_future(name, &path) {
+            // The metadata may be outdated, so a partition's absence from it proves nothing.
+            let had_log = self
+                .directories
+                .lock()
+                .iter()
+                .flatten()
+                .any(|it| it.had_log(name));
+            let kept = match registration.is_none() && !had_log {
+                true => keep_partial_copy(&directory, name, &path, cx.now.wall),
+                false => Ok(()),
+            };
+            if let Err(error) = kept.and_then(|()| directory.discard_future(name, &path)) {
                 note_failure(cx, index, &error);
                 continue;
             }
@@ -110,19 +172,36 @@ impl Replicas {
     }
 }
 
-/// Returns the index of the first of `directories` that has the replica's log.
-fn find_holder(
-    directories: &[(usize, &LogDirectory)],
+fn keep_partial_copy(
+    directory: &DirectoryHandle,
+    name: &TopicPartition,
+    future: &Path,
+    wall: Timestamp,
+) -> Result<(), LogError> {
+    if let Some(stray) = directory.keep_future(name, future, wall)? {
+        tracing::warn!(
+            partition = %name, path = %stray.display(),
+            "the log of a replica that was being moved is missing or incomplete: keeping its \
+             partial copy. Delete it unless you need its records"
+        );
+    }
+    Ok(())
+}
+
+/// Returns those of `directories` that have the replica's log.
+fn find_holders<'a>(
+    directories: &[(usize, &'a LogDirectory)],
     topic: TopicId,
     name: &TopicPartition,
-) -> Result<Option<usize>, HostingError> {
-    for (index, directory) in directories {
+) -> Result<Vec<(usize, &'a LogDirectory)>, HostingError> {
+    let mut holders = Vec::new();
+    for &(index, directory) in directories {
         let found = contains_log(directory, topic, name);
-        if found.map_err(|error| HostingError::Log(*index, error))? {
-            return Ok(Some(*index));
+        if found.map_err(|error| HostingError::Log(index, error))? {
+            holders.push((index, directory));
         }
     }
-    Ok(None)
+    Ok(holders)
 }
 
 /// Turns a `-future` directory into the replica's log if the metadata names its log directory and
@@ -141,7 +220,7 @@ fn promote_sole_future(
     let Some(future) = directory.find_future(topic, name).map_err(failed)? else {
         return Ok(None);
     };
-    if find_holder(open, topic, name)?.is_some() || directory.has_log(name) {
+    if !find_holders(open, topic, name)?.is_empty() || directory.has_log(name) {
         return Ok(None);
     }
     // Kafka reports the destination before it switches, so the original may be newer.

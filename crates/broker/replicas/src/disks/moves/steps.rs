@@ -24,8 +24,9 @@ use crate::runtime::deadlines::TimerEvent;
 const STEP_BYTES_MAX: u64 = 8 << 20;
 /// Number of steps per second, unless that would exceed [`STEP_BYTES_MAX`].
 const STEPS_PER_SECOND: u64 = 10;
-/// Delay while a move waits for a flush, a cleaning or a stalled partition.
-const RETRY_DELAY: Duration = Duration::from_millis(5);
+/// Delay while a move waits for a cleaning or a stalled partition. The end of a flush resumes it at
+/// once.
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// Maximum pause before the rate is read again.
 const PAUSE_MAX: Duration = Duration::from_secs(1);
 
@@ -142,8 +143,11 @@ impl Replicas {
         let destination = self.online_directory(next.destination);
         let is_usable = self.offline_directories.paths().is_empty();
         let Some(destination) = destination.filter(|_| is_usable) else {
-            return Err(MoveError::Destination(offline_error()));
+            return Err(MoveError::Offline);
         };
+        if self.is_cordoned(destination.path()) {
+            return Err(MoveError::Cordoned);
+        }
         let now = cx.now;
         let step = |partition: &mut PartitionState| {
             if partition.is_retired || locked(&self.directory_moves.0).current(next).is_none() {
@@ -162,7 +166,11 @@ impl Replicas {
             };
             match partition.log.continue_move(copy)? {
                 MoveProgress::Copy => Ok(Step::Copy(Arc::clone(copy))),
-                MoveProgress::Wait => Ok(Step::Wait),
+                MoveProgress::Wait => {
+                    // Set under the partition lock, so that the end of the flush sees it.
+                    locked(&self.directory_moves.0).is_waiting = true;
+                    Ok(Step::Wait)
+                }
                 MoveProgress::Switch => self.switch(next, copy, partition, now),
             }
         };
@@ -194,22 +202,17 @@ impl Replicas {
         locked(&self.directory_moves.0).moves.remove(&done.key());
         // A thread that has taken the destination offline meanwhile may have missed this replica.
         if self.online_directory(done.destination).is_none() {
-            return Ok(Step::Switched(SwitchOutcome::DestinationFailed(
-                offline_error(),
-            )));
+            let error = LogError::Inconsistent("a log directory is offline".to_owned());
+            return Ok(Step::Switched(SwitchOutcome::DestinationFailed(error)));
         }
         Ok(Step::Switched(outcome))
     }
 
     fn on_switched(&self, cx: &mut Context<'_>, done: &Move, source: usize, end: SwitchOutcome) {
         let hosted = &done.hosted;
-        match end {
-            SwitchOutcome::Moved => {}
-            SwitchOutcome::SourceFailed(error) => note_failure(cx, source, &error),
-            SwitchOutcome::DestinationFailed(error) => {
-                let failed = (done.destination, error.to_string());
-                return cx.effects.failed_directories.push(failed);
-            }
+        if let SwitchOutcome::DestinationFailed(error) = end {
+            let failed = (done.destination, error.to_string());
+            return cx.effects.failed_directories.push(failed);
         }
         let (path, delay) = {
             let log = &hosted.lock().log;
@@ -222,13 +225,25 @@ impl Replicas {
         self.end_disk_withdrawals(hosted);
         self.send_directory_assignments(cx);
         let at = cx.now.instant + delay;
+        if let Some(directory) = self.online_directory(source)
+            && let Err(error) = directory.delete_obsolete_log(hosted.topic_id, &hosted.name, at)
+        {
+            self.on_departure_error(cx, source, &error);
+        }
         self.shared
             .deadlines
             .schedule(at, TimerEvent::DeletedLogs, cx.out);
     }
 
     fn on_move_error(&self, cx: &mut Context<'_>, failed: &Move, error: &MoveError) {
-        let is_current = locked(&self.directory_moves.0).abandon_if_current(failed);
+        let mut state = locked(&self.directory_moves.0);
+        let is_current = state.abandon_if_current(failed);
+        let mut abandoned = state.abandoned.iter_mut();
+        if let Some(abandoned) = abandoned.find(|it| it.sequence == failed.sequence) {
+            abandoned.has_source_failed |=
+                matches!(error, MoveError::Source(error) if error.is_disk_failure());
+        }
+        drop(state);
         // After a shutdown, the `-future` directory stays so that the next start repeats the move.
         if self.online_directories().is_empty() {
             return;
@@ -236,6 +251,7 @@ impl Replicas {
         match error {
             MoveError::Source(error) => note_failure(cx, failed.hosted.directory(), error),
             MoveError::Destination(error) => note_failure(cx, failed.destination, error),
+            MoveError::NoHeadroom | MoveError::Cordoned | MoveError::Offline => {}
         }
         if is_current {
             tracing::warn!(
@@ -245,15 +261,23 @@ impl Replicas {
         }
     }
 
+    /// Deletes the copies of abandoned moves, except those whose source disk has failed.
     fn discard_abandoned_copies(&self, cx: &mut Context<'_>) {
         let abandoned = std::mem::take(&mut locked(&self.directory_moves.0).abandoned);
-        for Move {
-            destination, copy, ..
-        } in abandoned
-        {
-            let Some(copy) = copy.filter(|_| self.online_directory(destination).is_some()) else {
+        for ended in abandoned {
+            let (hosted, destination) = (&ended.hosted, ended.destination);
+            let is_online = |index| self.online_directory(index).is_some();
+            let Some(copy) = ended.copy.filter(|_| is_online(destination)) else {
                 continue;
             };
+            if (ended.has_source_failed || !is_online(hosted.directory())) && copy.size_bytes() > 0
+            {
+                tracing::warn!(
+                    partition = %hosted.name, path = %copy.path().display(),
+                    "the source disk of a move has failed: keeping the partial copy"
+                );
+                continue;
+            }
             if let Err(error) = copy.discard() {
                 note_failure(cx, destination, &error);
             }
@@ -271,8 +295,4 @@ pub(super) fn note_failure(cx: &mut Context<'_>, directory: usize, error: &LogEr
             .failed_directories
             .push((directory, error.to_string()));
     }
-}
-
-fn offline_error() -> LogError {
-    LogError::Inconsistent("a log directory is offline".to_owned())
 }
