@@ -1,7 +1,9 @@
 //! Moves between the log directories of a real node.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
+use std::process::Stdio;
 
 use super::{BINARY, assert_outcome, check, command, execute, start_node_with};
 
@@ -63,4 +65,53 @@ fn directory_with_incoming_move_or_replica_is_not_reported_as_empty() {
     let cancel = format!("--from {first} --to {first} --wait");
     move_replicas(cancel, 1, "still holds orders-0");
     move_replicas(format!("--from {second} --wait"), 0, "nothing to move");
+}
+
+#[test]
+fn emptying_the_metadata_log_directory_warns() {
+    let data = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| data.path().join(name).display().to_string();
+    let (first, second) = (path("first"), path("second"));
+    let explicit = format!("metadata.log.dir={second}");
+    for (setting, metadata_directory) in [(&*explicit, &second), ("", &first)] {
+        let node = start_node_with(&format!("log.dirs={first},{second}\n{setting}"));
+        for from in [&first, &second] {
+            let arguments = format!("cluster move-replicas --broker 1 --from {from}");
+            let output = check(&node, &arguments, 0, "nothing to move");
+            let warns = output.contains("__cluster_metadata-0");
+            assert_eq!(warns, from == metadata_directory, "{output}");
+        }
+        drop(node);
+        fs::remove_dir_all(data.path()).expect("removed");
+    }
+}
+
+#[test]
+fn wait_reports_unreachable_broker() {
+    let data = tempfile::tempdir().expect("a directory");
+    let path = |name: &str| data.path().join(name).display().to_string();
+    let (first, second) = (path("first"), path("second"));
+    let mut node = start_node_with(&format!(
+        "log.dirs={first},{second}\nreplica.alter.log.dirs.io.max.bytes.per.second=1"
+    ));
+    check(&node, "topic create orders --partitions 1", 0, "");
+    let records = "record\n".repeat(1000);
+    let produced = execute(command(&node, BINARY).args(["produce", "orders"]), &records);
+    assert_outcome(produced, 0, "");
+    let mut waiting = command(&node, BINARY)
+        .args("cluster move-replicas --broker 1 orders --wait".split(' '))
+        .stdout(Stdio::null())
+        .stderr(Stdio::piped())
+        .spawn()
+        .expect("a process");
+    let stderr = BufReader::new(waiting.stderr.take().expect("piped"));
+    let mut lines = stderr.lines().map_while(Result::ok);
+    let progress = lines.next();
+    node.kill();
+    let is_reported = lines
+        .take(3)
+        .any(|it| it.contains("broker 1 is unreachable"));
+    waiting.kill().expect("killed");
+    waiting.wait().expect("it ends");
+    assert!(is_reported, "after {progress:?}");
 }

@@ -3,6 +3,7 @@
 mod plan;
 mod source;
 
+use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::thread;
@@ -15,7 +16,7 @@ use serde_json::json;
 use crate::cli::arguments::MoveReplicasCommand;
 use crate::cli::failure::{FAILED, PARTIAL, REJECTED};
 use crate::cli::output::Output;
-use crate::cli::progress::WaitProgress;
+use crate::cli::progress::{WaitProgress, WaitReason};
 use crate::cli::{Failure, humanize, partition_names};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
@@ -61,6 +62,7 @@ pub(super) fn run(
     let moves = plan::plan_moves(&directories, is_selected, to).map_err(rejected)?;
     if let Some(from) = from {
         source::check_no_incoming_move(from, broker)?;
+        source::warn_about_metadata_log(cluster, from, broker);
     }
     if moves.is_empty() {
         from.map_or(Ok(()), |from| source::check_empty(from, broker))?;
@@ -155,11 +157,18 @@ pub(crate) fn wait_for_moves(
 ) -> Result<(), Failure> {
     let mut progress = WaitProgress::new();
     loop {
-        let directories = match log_directories(cluster, broker) {
+        let (directories, reasons) = match log_directories(cluster, broker) {
             // The broker repeats its moves after a restart.
-            Err(error) if error.is_retriable() => Vec::new(),
-            described => described?,
+            Err(error) if error.is_retriable() => {
+                let text = format!("broker {broker} is unreachable: {error}");
+                (Vec::new(), vec![WaitReason::new("unreachable", text)])
+            }
+            described => (described?, Vec::new()),
         };
+        progress.explain(reasons);
+        let assigned = LazyCell::new(|| source::assigned_replicas(cluster, broker).ok());
+        let may_be_replica =
+            |name: &PartitionName| assigned.as_ref().is_none_or(|it| it.contains(name));
         let (mut current, mut copied) = (BTreeMap::new(), BTreeMap::new());
         for directory in &directories {
             for replica in &directory.replicas {
@@ -186,8 +195,8 @@ pub(crate) fn wait_for_moves(
                 (None, None) if directories.iter().any(|it| it.is_offline) => {
                     return failed("a log directory is offline".to_owned());
                 }
-                // A broker omits a replica while its disk is slow.
-                (None, None) => pending += usize::from(is_replica(cluster, broker, name)),
+                // A broker that is starting does not list its replicas yet.
+                (None, None) => pending += usize::from(may_be_replica(name)),
             }
         }
         if pending == 0 {
@@ -198,14 +207,4 @@ pub(crate) fn wait_for_moves(
         progress.show(done_bytes, total_bytes, text);
         thread::sleep(POLL_INTERVAL);
     }
-}
-
-/// Returns false only if the partition is known to have no replica on the broker.
-fn is_replica(cluster: &mut Cluster, broker: i32, name: &PartitionName) -> bool {
-    let Ok(topics) = cluster.describe_topics(None) else {
-        return true;
-    };
-    let topics = topics.iter().filter(|it| it.name == name.topic);
-    let mut partitions = topics.flat_map(|it| &it.partitions);
-    partitions.any(|it| it.index == name.index && it.replicas.contains(&broker))
 }

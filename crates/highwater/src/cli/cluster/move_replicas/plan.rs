@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use client::{DirectoryUsage, PartitionName};
+use partition_log::{MOVE_HEADROOM_PERCENT, space_for_moves};
 
 use crate::cli::humanize;
 
@@ -54,7 +55,7 @@ pub(super) fn plan_moves<'a>(
         .into_iter()
         .map(|(to, it)| (&it.partition, (to, it.bytes)))
         .collect();
-    let free = |it: &'a DirectoryUsage| (it.path.as_str(), it.free_bytes.unwrap_or(u64::MAX));
+    let free = |it: &'a DirectoryUsage| (it.path.as_str(), usable_bytes(it));
     let mut free: BTreeMap<&str, u64> = directories.iter().map(free).collect();
     // Moves in progress still need the space for what they have not copied yet.
     for (_, replica) in &replicas {
@@ -73,13 +74,13 @@ pub(super) fn plan_moves<'a>(
             .iter()
             .filter(|it| it.path != from.path && !it.is_cordoned);
         let to = destination
-            .or(current)
+            .or(current.filter(|it| !it.is_cordoned))
             .or_else(|| others.max_by_key(|it| free[&*it.path]));
         let to = to.ok_or("it has no other log directory that accepts replicas")?;
         if to.path == from.path && current.is_none() {
             continue;
         }
-        if to.is_cordoned {
+        if to.is_cordoned && to.path != from.path {
             return Err(format!("{} is in cordoned.log.dirs", to.path));
         }
         if to.path != from.path && current.is_none_or(|it| it.path != to.path) {
@@ -87,7 +88,8 @@ pub(super) fn plan_moves<'a>(
             *free = free.checked_sub(bytes).ok_or_else(|| {
                 let (needed, left) = (humanize::bytes(bytes), humanize::bytes(*free));
                 format!(
-                    "{partition} needs {needed}, but {} would have {left} left",
+                    "{partition} needs {needed}, but {} would have {left} left, in addition to \
+                     the {MOVE_HEADROOM_PERCENT}% of its volume that must stay free",
                     to.path
                 )
             })?;
@@ -101,6 +103,12 @@ pub(super) fn plan_moves<'a>(
     }
     moves.sort_by_key(|it| it.partition);
     Ok(moves)
+}
+
+/// Returns the number of bytes that moves may add to a directory, or `u64::MAX` if it is unknown.
+fn usable_bytes(directory: &DirectoryUsage) -> u64 {
+    let usage = directory.free_bytes.zip(directory.capacity_bytes);
+    usage.map_or(u64::MAX, |(free, capacity)| space_for_moves(free, capacity))
 }
 
 #[cfg(test)]
@@ -137,12 +145,13 @@ mod tests {
     fn replicas_are_spread_by_free_space_and_must_fit() {
         let mut all = [
             directory("/a", 900, &[30, 80]),
-            directory("/b", 100, &[]),
-            directory("/c", 50, &[]),
+            directory("/b", 150, &[]),
+            directory("/c", 100, &[]),
         ];
         assert_eq!(destinations(&all), Ok(vec!["/c", "/b"]));
         all[2].is_cordoned = true;
-        let error = "orders-0 needs 30 bytes, but /b would have 20 bytes left";
+        let error = "orders-0 needs 30 bytes, but /b would have 20 bytes left, in \
+                     addition to the 5% of its volume that must stay free";
         assert_eq!(destinations(&all), Err(error.to_owned()));
     }
 
@@ -157,5 +166,14 @@ mod tests {
         assert_eq!(destinations(&all), Ok(vec!["/c"]));
         let cancelled = plan_moves(&all, |_, _| true, Some(&all[0])).unwrap();
         assert_eq!((cancelled[0].from, cancelled[0].to), ("/a", "/a"));
+    }
+
+    #[test]
+    fn move_out_of_cordoned_directory_can_be_cancelled() {
+        let mut all = [directory("/a", 0, &[80]), directory("/b", 500, &[40])];
+        all[0].is_cordoned = true;
+        all[1].replicas[0].is_future = true;
+        let cancelled = plan_moves(&all, |_, _| true, Some(&all[0])).unwrap();
+        assert_eq!(cancelled[0].to, "/a");
     }
 }

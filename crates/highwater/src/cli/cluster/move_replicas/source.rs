@@ -1,19 +1,22 @@
 //! Checks that keep `--from` from reporting success while its directory may still be in use.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::thread;
 
-use client::{Cluster, DirectoryUsage, PartitionName};
+use client::{Cluster, DirectoryUsage, PartitionName, Resource};
 
 use super::{POLL_INTERVAL, SEE_BROKER_LOG, log_directories};
 use crate::cli::Failure;
 use crate::cli::failure::{FAILED, REJECTED};
+use crate::cli::output::print_warning;
 
 const LISTING_ATTEMPTS: usize = 8;
 
 /// Describes the broker's log directories, and fails if a replica is missing from the response.
 ///
-/// A broker omits a replica while its disk is slow, and one whose log it could not open.
+/// A broker omits a replica whose log it has not opened. Earlier releases also omit one while its
+/// disk is slow.
 pub(super) fn complete_listing(
     cluster: &mut Cluster,
     broker: i32,
@@ -51,8 +54,11 @@ fn unlisted_error(missing: &PartitionName, directories: &[DirectoryUsage], broke
     }
 }
 
-fn assigned_replicas(cluster: &mut Cluster, broker: i32) -> Result<Vec<PartitionName>, Failure> {
-    let mut assigned = Vec::new();
+pub(super) fn assigned_replicas(
+    cluster: &mut Cluster,
+    broker: i32,
+) -> Result<BTreeSet<PartitionName>, Failure> {
+    let mut assigned = BTreeSet::new();
     for topic in cluster.describe_topics(None)? {
         let partitions = topic.partitions.iter();
         let hosted = partitions.filter(|it| it.replicas.contains(&broker));
@@ -65,13 +71,13 @@ fn assigned_replicas(cluster: &mut Cluster, broker: i32) -> Result<Vec<Partition
 }
 
 fn find_unlisted<'a>(
-    assigned: &'a [PartitionName],
+    assigned: impl IntoIterator<Item = &'a PartitionName>,
     directories: &[DirectoryUsage],
 ) -> Option<&'a PartitionName> {
     let replicas = directories.iter().flat_map(|it| &it.replicas);
     let current = replicas.filter(|it| !it.is_future);
     let listed: BTreeSet<_> = current.map(|it| &it.partition).collect();
-    assigned.iter().find(|name| !listed.contains(name))
+    assigned.into_iter().find(|name| !listed.contains(name))
 }
 
 pub(super) fn check_no_incoming_move(
@@ -87,6 +93,36 @@ pub(super) fn check_no_incoming_move(
         format!("{name} is being moved into {path} on broker {broker}"),
         "Wait for that move or give it another destination with --to, then run the command again.",
     ))
+}
+
+/// Warns if `directory` is the broker's `metadata.log.dir`, or if that cannot be determined.
+pub(super) fn warn_about_metadata_log(
+    cluster: &mut Cluster,
+    directory: &DirectoryUsage,
+    broker: i32,
+) {
+    let path = &directory.path;
+    let finding = match metadata_log_directory(cluster, broker) {
+        Some(it) if Path::new(&it) != Path::new(path) => return,
+        Some(_) => "is",
+        None => "may be",
+    };
+    print_warning(&format!(
+        "{path} {finding} the metadata.log.dir of broker {broker}, whose files do not move. Before \
+         you remove it, stop the broker, copy __cluster_metadata-0 and .highwater-security (if \
+         they exist) to another log directory, and set metadata.log.dir to that directory"
+    ));
+}
+
+fn metadata_log_directory(cluster: &mut Cluster, broker: i32) -> Option<String> {
+    let entries = cluster.describe_configs(&Resource::Broker(broker)).ok()?;
+    let value = |name: &str| {
+        let entry = entries.iter().find(|it| it.name == name)?;
+        entry.value.as_deref().filter(|it| !it.is_empty())
+    };
+    let first_log_directory = || value("log.dirs").or(value("log.dir"))?.split(',').next();
+    let path = value("metadata.log.dir").or_else(first_log_directory)?;
+    Some(path.trim().to_owned())
 }
 
 pub(super) fn check_empty(directory: &DirectoryUsage, broker: i32) -> Result<(), Failure> {
