@@ -1,9 +1,12 @@
-//! The administrative workloads: reassignments, and a topic that is repeatedly deleted and
-//! recreated.
+//! The administrative workloads: reassignments, moves between log directories, and a topic that is
+//! repeatedly deleted and recreated.
 
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
 use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
@@ -13,9 +16,16 @@ use super::reader::Log;
 use super::security::{CONSUMER_USER, PRODUCER_USER};
 use super::topics::{CHURN, Partition};
 use super::{Context, NODES, Random, now_ms};
-use crate::harness::cluster::Admin;
+use crate::Failure;
+use crate::clients::wire::Connection;
+use crate::harness::cluster::{Admin, Cluster};
+
+/// The counter of the moves between log directories that the nodes have logged as complete.
+pub(super) const COMPLETED_MOVES: &str = "directory moves completed";
 
 const REASSIGNMENT_INTERVAL: Duration = Duration::from_secs(1);
+const DIRECTORY_MOVE_INTERVAL: Duration = Duration::from_millis(300);
+const DIRECTORY_MOVE_TIMEOUT: Duration = Duration::from_secs(2);
 const CHURN_INTERVAL: Duration = Duration::from_secs(1);
 const CHURN_RECORDS: usize = 8;
 /// Pause between two records. It is longer than `segment.ms`, so that the topic is being compacted
@@ -39,6 +49,48 @@ pub(super) fn reassign(context: &Context, mut random: Random) {
             context.increment_counter("reassignments");
         }
     }
+}
+
+/// Requests a random log directory for random replicas until the run ends. A request for a
+/// replica's current directory cancels its move.
+pub(super) fn move_between_directories(context: &Context, mut random: Random) {
+    let deployment = &context.deployment;
+    let mut partitions = deployment.partitions.clone();
+    partitions.extend(CHURN.partitions(protocol::Uuid::ZERO));
+    while context.sleep_unless_stopping(DIRECTORY_MOVE_INTERVAL) {
+        let (node, partition) = (random.below(NODES.len()), random.choose(&partitions));
+        let request = AlterReplicaLogDirsRequest {
+            dirs: vec![AlterReplicaLogDir {
+                path: deployment.log_directories[node][random.below(2)]
+                    .as_str()
+                    .into(),
+                topics: vec![AlterReplicaLogDirTopic {
+                    name: partition.topic.name.into(),
+                    partitions: vec![partition.index],
+                }],
+            }],
+        };
+        let address = &deployment.admin_addresses[node];
+        let response = Connection::open_with_timeout(address, DIRECTORY_MOVE_TIMEOUT)
+            .and_then(|mut connection| connection.call(2, &request));
+        if response.is_ok_and(|it| it.results[0].partitions[0].error_code == 0) {
+            context.increment_counter("directory moves requested");
+        }
+    }
+}
+
+/// Sets the counter [`COMPLETED_MOVES`] from the logs of the nodes.
+pub(super) fn count_completed_moves(
+    cluster: &mut Cluster,
+    context: &Context,
+) -> Result<(), Failure> {
+    for id in NODES {
+        let log = cluster.node(id)?.log_text();
+        for _ in log.matches("moved a replica to another log directory") {
+            context.increment_counter(COMPLETED_MOVES);
+        }
+    }
+    Ok(())
 }
 
 /// Creates, writes, verifies and deletes a topic of the same name until the run ends.

@@ -96,14 +96,20 @@ pub(super) fn check_alive(cluster: &mut Cluster) -> Result<(), Failure> {
         .try_for_each(|id| cluster.node(id)?.check_not_exited())
 }
 
-/// Returns the first lines of each node's log that report a panic or corruption.
+/// Returns the first lines of each node's log that report a panic, corruption or a failed log
+/// directory.
 ///
 /// The test corrupts no files, so a repair would only hide a bug from the other checks.
 pub(super) fn logged_failures(cluster: &mut Cluster) -> Result<Vec<String>, Failure> {
     let is_failure = |line: &&str| {
-        ["panicked", "corrupt", "cannot compact"]
-            .iter()
-            .any(|text| line.contains(text))
+        [
+            "panicked",
+            "corrupt",
+            "cannot compact",
+            "log directory failed",
+        ]
+        .iter()
+        .any(|text| line.contains(text))
     };
     let mut failures = Vec::new();
     for id in NODES {

@@ -42,11 +42,12 @@ const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
-const REQUIRED_COUNTERS: [&str; 9] = [
+const REQUIRED_COUNTERS: [&str; 10] = [
     "idempotent writes",
     "v1 transactions committed",
     "offset commits",
     "reassignments",
+    administration::COMPLETED_MOVES,
     "topic deletions",
     "faults",
     Check::Handover.name(),
@@ -154,6 +155,7 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
         is_stopping: AtomicBool::new(false),
     };
     let live = run_workloads(cluster, &context, options);
+    administration::count_completed_moves(cluster, &context)?;
     let counters = lock(&context.counters).clone();
     for (event, count) in &counters {
         println!("  {count:>7} {event}");
@@ -216,6 +218,7 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         spawn(|context, random| groups::run_member(context, 0, random));
         spawn(|context, random| groups::run_member(context, 1, random));
         spawn(administration::reassign);
+        spawn(administration::move_between_directories);
         spawn(administration::run_topic_churn);
         if context.deployment.has_transactions_v2 {
             spawn(|context, random| {

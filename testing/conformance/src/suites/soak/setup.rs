@@ -34,7 +34,7 @@ const INTERVAL_SETTINGS: [&str; 13] = [
     "delegation.token.expiry.check.interval.ms",
 ];
 
-const SETTINGS: [&str; 14] = [
+const SETTINGS: [&str; 15] = [
     "min.insync.replicas=2",
     "auto.create.topics.enable=false",
     "log.cleaner.threads=2",
@@ -43,6 +43,7 @@ const SETTINGS: [&str; 14] = [
     "log.roll.ms=200",
     "log.flush.interval.ms=1000",
     "highwater.scrub.bytes.per.second=65536",
+    "replica.alter.log.dirs.io.max.bytes.per.second=262144",
     "replica.fetch.backoff.ms=100",
     "initial.broker.registration.timeout.ms=600000",
     "highwater.balancer.mode=full",
@@ -84,6 +85,8 @@ pub(super) struct Deployment {
     pub(super) tls: Arc<ClientConfig>,
     /// The plaintext listeners, whose anonymous user is a super user.
     pub(super) admin_addresses: Vec<String>,
+    /// The two log directories of each node.
+    pub(super) log_directories: Vec<[String; 2]>,
     /// The partitions of the tracked and the internal topics.
     pub(super) partitions: Vec<Partition>,
     /// Whether the cluster has finalized `transaction.version` 2.
@@ -131,6 +134,7 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         sasl_addresses: Vec::new(),
         tls,
         admin_addresses: Vec::new(),
+        log_directories: Vec::new(),
         partitions: Vec::new(),
         has_transactions_v2: false,
     };
@@ -140,6 +144,10 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         node.append_setting(&settings)?;
         let audit_log = node.dir().join(audit::AUDIT_FILE);
         node.append_setting(&format!("highwater.audit.log={}", audit_log.display()))?;
+        let directories = [node.data_dir(), node.dir().join("data2")];
+        let directories = directories.map(|path| path.display().to_string());
+        node.append_setting(&format!("log.dirs={}", directories.join(",")))?;
+        deployment.log_directories.push(directories);
         deployment.sasl_addresses.push(address);
         deployment.admin_addresses.push(node.bootstrap());
     }
