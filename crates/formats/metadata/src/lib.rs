@@ -35,8 +35,8 @@ pub use features::{
 };
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
-    BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, LOST_DIRECTORY,
-    MIGRATING_DIRECTORY, SecurityProtocol, UNASSIGNED_DIRECTORY,
+    BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, INCOMPLETE_DIRECTORY,
+    LOST_DIRECTORY, MIGRATING_DIRECTORY, SecurityProtocol, UNASSIGNED_DIRECTORY,
 };
 pub use image::configs::{Config, ConfigResource, ConfigResourceType};
 pub use image::hosts::{AddressRange, HostPattern, ParseRangeError};

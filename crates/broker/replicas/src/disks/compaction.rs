@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Output;
+use metadata::INCOMPLETE_DIRECTORY;
 use metrics::{Exposition, metric};
 use partition_log::{
     CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats, LogError,
@@ -22,7 +23,6 @@ use crate::Replicas;
 use crate::disks::jobs::DiskJob;
 use crate::locked;
 use crate::partitions::{HostedPartition, PartitionState};
-use crate::reports::directory_assignments::INCOMPLETE_DIRECTORY;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::sync::Mutex;

@@ -7,14 +7,14 @@
 
 use std::sync::Arc;
 
-use metadata::{Image, LOST_DIRECTORY, PartitionRegistration};
+use metadata::{INCOMPLETE_DIRECTORY, Image, LOST_DIRECTORY, PartitionRegistration};
 use partition_log::LogError;
 use replica_core::ReplicaEffects;
 use types::Offset;
 
 use crate::Replicas;
 use crate::partitions::{Completeness, CopyReason, HostedPartition};
-use crate::reports::directory_assignments::{INCOMPLETE_DIRECTORY, LeadershipBlock};
+use crate::reports::directory_assignments::LeadershipBlock;
 use crate::runtime::context::Context;
 
 impl Replicas {

@@ -10,7 +10,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use environment::CallError;
-use metadata::{LOST_DIRECTORY, PartitionRegistration};
+use metadata::{INCOMPLETE_DIRECTORY, LOST_DIRECTORY, PartitionRegistration};
 use protocol::ErrorCode;
 use protocol::messages::assign_replicas_to_dirs::request::{
     DirectoryData, PartitionData, TopicData,
@@ -29,12 +29,6 @@ use crate::runtime::sync::Mutex;
 
 /// Maximum number of replicas per request, as in Kafka.
 const REPLICAS_PER_REQUEST_MAX: usize = 2250;
-
-/// Placeholder directory that is reported for a replica while it is copied from the leader again.
-/// No broker has this directory, so the controller removes the replica from the ISR and the ELR,
-/// and never elects it. The balancer in `controller-core` recognizes the same value.
-pub(crate) const INCOMPLETE_DIRECTORY: DirectoryId =
-    DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
 type PartitionKey = (TopicId, PartitionIndex);
 

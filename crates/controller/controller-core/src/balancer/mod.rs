@@ -11,13 +11,11 @@ pub(crate) mod steps;
 use std::collections::BTreeSet;
 
 use metadata::records::ConfigRecord;
-use metadata::{ConfigResource, ConfigResourceType, Image, PartitionRegistration, Record};
+use metadata::{
+    ConfigResource, ConfigResourceType, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, Record,
+};
 use settings::{BalancerConfig, BalancerMode};
 use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
-
-/// The placeholder that brokers report for a replica that they are copying again from the start.
-const INCOMPLETE_DIRECTORY: DirectoryId =
-    DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
 /// Identifies a partition even if its topic is deleted and recreated.
 pub type PartitionId = (TopicId, PartitionIndex);

@@ -4,11 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use balancer_core::STALL_TIMEOUT;
-use metadata::{Image, PartitionRegistration, Topic};
+use metadata::{INCOMPLETE_DIRECTORY, Image, PartitionRegistration, Topic};
 use types::{BrokerId, Instant, PartitionIndex};
 
 use super::sizes::Sizes;
-use super::{INCOMPLETE_DIRECTORY, PartitionId, failed_replicas, final_replicas};
+use super::{PartitionId, failed_replicas, final_replicas};
 
 /// The size of each replica that is catching up, and when that size was first seen. Clones are
 /// cheap.

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use balancer_core::{Broker, FailedReplica, Goals, Mover, Options, Partition, Plan, Topic};
-use metadata::{Image, PartitionRegistration};
+use metadata::{INCOMPLETE_DIRECTORY, Image, PartitionRegistration};
 use settings::{BalancerConfig, BalancerMode, BalancerRequest};
 use types::{BrokerId, DirectoryId, Instant, PartitionIndex};
 
+use super::failed_replicas;
 use super::history::BalancerHistory;
 use super::progress::watched_replicas;
 use super::sizes::Sizes;
-use super::{INCOMPLETE_DIRECTORY, failed_replicas};
 use crate::partitions::connectivity::Connectivity;
 use crate::topics::place::is_fully_cordoned;
 

@@ -124,6 +124,11 @@ pub const MIGRATING_DIRECTORY: DirectoryId = DirectoryId::ZERO;
 pub const UNASSIGNED_DIRECTORY: DirectoryId = DirectoryId::from_u128(1);
 /// Marks a replica whose directory no longer exists.
 pub const LOST_DIRECTORY: DirectoryId = DirectoryId::from_u128(2);
+/// Placeholder that a broker reports for a replica while it copies it from the leader again. No
+/// broker has this directory, so the controller removes the replica from the ISR and the ELR, and
+/// never elects it.
+pub const INCOMPLETE_DIRECTORY: DirectoryId =
+    DirectoryId::from_u128(u128::from_be_bytes(*b"incomplete-copy."));
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ControllerRegistration {
