@@ -2,8 +2,8 @@
 
 use crate::cluster::{Simulation, all_caught_up, id, ids};
 use controller_core::{
-    AlterPartitionError, AssignmentError, ReassignError, ReassignmentTarget,
-    decide_alter_reassignments, list_reassignments,
+    AlterPartitionError, AssignmentError, NewPartitions, ReassignError, ReassignmentTarget,
+    decide_alter_reassignments, decide_create_partitions, list_reassignments,
 };
 use types::PartitionIndex;
 
@@ -81,6 +81,23 @@ fn new_replica_that_falls_behind_is_not_eligible_while_leader_commits() {
         simulation.partition_state("t"),
         "leader 1 in sync [1] eligible []"
     );
+}
+
+#[test]
+fn partition_added_during_move_keeps_replication_factor() {
+    let mut simulation = Simulation::with_brokers(4);
+    simulation.create_topic("t", &[1, 2, 3], 1);
+    reassign(&mut simulation, Some(&[1, 2, 4])).expect("begun");
+    let request = NewPartitions {
+        topic: "t".into(),
+        count: 2,
+        ..NewPartitions::default()
+    };
+    let decision = decide_create_partitions(simulation.cluster(), &[request], false);
+    assert_eq!(simulation.apply(decision), [Ok(())]);
+    let topic = simulation.cluster().image.topic("t").expect("it exists");
+    let added = topic.partition(PartitionIndex(1)).expect("it was added");
+    assert_eq!(added.replicas.len(), 3);
 }
 
 #[test]

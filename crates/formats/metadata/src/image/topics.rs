@@ -121,13 +121,13 @@ impl Topic {
         self.partitions.len()
     }
 
-    /// Returns the number of replicas of the first partition, or 0 if there are no partitions.
+    /// Returns the replication factor of the first partition, or 0 if there are no partitions.
     #[must_use]
     pub fn replication_factor(&self) -> usize {
         self.partitions
             .values()
             .next()
-            .map_or(0, |partition| partition.replicas.len())
+            .map_or(0, |partition| partition.replication_factor())
     }
 }
 
