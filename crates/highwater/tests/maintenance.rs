@@ -213,10 +213,11 @@ fn hidden_topic_of_fenced_broker_prevents_yes() {
     assert_run_eventually(port, can_stop, 3, "may not describe");
 }
 
-#[test]
-fn partition_is_healthy_while_new_replica_is_copied() {
+/// Starts two brokers, and a slow move of the only replica of `orders-0` from the first to the
+/// second.
+fn start_slow_move() -> [(ProbedNode, u16); 2] {
     let settings = format!("{AUTHORIZER}\nhighwater.balancer.bytes.per.second=1000");
-    let [(first, port), (second, _)] = start_two_brokers(&settings);
+    let [(first, port), second] = start_two_brokers(&settings);
     assert_run(
         port,
         "topic create orders -p 1 -r 1 -c min.insync.replicas=2",
@@ -233,6 +234,20 @@ fn partition_is_healthy_while_new_replica_is_copied() {
 
     assert_run(port, "topic reassign orders-0 --replicas 2", 0, "");
     assert_run_eventually(port, "explain orders-0", 0, "a reassignment adds it");
+    [(first, port), second]
+}
+
+#[test]
+fn reassign_during_move_keeps_replication_factor() {
+    let [(_first, port), _second] = start_slow_move();
+    // With two replicas, one broker would not be enough.
+    let reassign = "topic reassign orders --brokers 1 --wait";
+    assert_run(port, reassign, 0, "moved 1 partition");
+}
+
+#[test]
+fn partition_is_healthy_while_new_replica_is_copied() {
+    let [(_first, port), (second, _)] = start_slow_move();
     assert_run(port, "cluster health --wait 20", 0, "is healthy");
     assert_run(port, "topic describe orders", 0, "writes 0");
     assert_run(port, "topic list", 0, "good");

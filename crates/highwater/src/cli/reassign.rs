@@ -27,7 +27,7 @@ pub(crate) fn run(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let topics = cluster.describe_topics(None)?;
+    let topics = cluster.with_adding_replicas(|cluster| cluster.describe_topics(None))?;
     let selected = partition_names::partitions(&command.partitions, &topics)?;
     if command.list {
         return list_reassignments(&selected, cluster, &topics, output);
@@ -39,7 +39,7 @@ pub(crate) fn run(
     let (plan, directories) = match &command.plan {
         Some(file) => read_plan(file, &current)?,
         None => (
-            target_assignment(command, &selected, &current, cluster)?,
+            target_assignment(command, &selected, &topics, cluster)?,
             RequestedDirectories::default(),
         ),
     };
@@ -109,14 +109,21 @@ fn read_plan(file: &Path, current: &Plan) -> Result<(Plan, RequestedDirectories)
 fn target_assignment(
     command: &ReassignCommand,
     selected: &BTreeSet<PartitionName>,
-    current: &Plan,
+    topics: &[TopicState],
     cluster: &mut Cluster,
 ) -> Result<Plan, Failure> {
-    let selected_assignment: Plan = current
-        .iter()
-        .filter(|(name, _)| selected.contains(name))
-        .map(|(name, replicas)| (name.clone(), replicas.clone()))
-        .collect();
+    // Leave out the replicas that are being added, which would raise the replication factor.
+    let mut selected_assignment = Plan::new();
+    for topic in topics {
+        let partitions = partition_names::all_partitions(topic).zip(&topic.partitions);
+        for (name, state) in partitions.filter(|(name, _)| selected.contains(name)) {
+            let original = state
+                .replicas
+                .iter()
+                .filter(|id| !state.adding.contains(id));
+            selected_assignment.insert(name, original.copied().collect());
+        }
+    }
     if !command.replicas.is_empty() {
         plan::check_replicas(&command.replicas)
             .map_err(|reason| Failure::usage(format!("--replicas {reason}")))?;
