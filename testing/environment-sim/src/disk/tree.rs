@@ -186,11 +186,20 @@ impl Tree {
         }
     }
 
-    /// Returns the indexes of all files that have not been removed.
+    /// Returns the indexes of all files that have not been removed, in the order of their
+    /// paths. Every rename and removal calls this, so it does not build the paths.
     pub(crate) fn files(&self) -> Vec<usize> {
-        self.walk()
-            .into_iter()
-            .filter_map(|(_, file)| file)
-            .collect()
+        let mut files = Vec::new();
+        self.collect_files(0, &mut files);
+        files
+    }
+
+    fn collect_files(&self, dir: usize, files: &mut Vec<usize>) {
+        for child in self.dirs[dir].names.values() {
+            match *child {
+                Child::File(file) => files.push(file),
+                Child::Dir(dir) => self.collect_files(dir, files),
+            }
+        }
     }
 }

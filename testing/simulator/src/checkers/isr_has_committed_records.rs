@@ -21,8 +21,11 @@ fn find_missing_records(
     start: i64,
 ) -> Option<String> {
     let batches = node.batches(name);
-    let end = node.log_end_offset(name, &batches);
-    if end < log.end {
+    // The log end offset is expensive to determine, and the last batch usually settles it.
+    if batches.last().is_none_or(|last| last.end < log.end)
+        && let end = node.log_end_offset(name, &batches)
+        && end < log.end
+    {
         return Some(format!(
             "ends at {end}, but the committed records end at {}",
             log.end
