@@ -11,8 +11,8 @@ use clap::Parser;
 use group_workload::Check;
 
 use crate::histories::{
-    BalancerEvent, FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, Fault, LATEST_EDITION,
-    LIVENESS_CHECKED, LastingFault, Outcome, Plan, TopicChange, run, shrink,
+    FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, Fault, LATEST_EDITION, LIVENESS_CHECKED,
+    LastingFault, Outcome, Plan, TopicChange, run, shrink,
 };
 use crate::{branches, logging};
 
@@ -283,7 +283,7 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
             edition >= LastingFault::FIRST_EDITION || !LastingFault::CLASSES.contains(class)
         })
         .filter(|class| {
-            edition >= FIRST_BALANCER_EDITION || !BalancerEvent::CLASSES.contains(class)
+            edition >= FIRST_BALANCER_EDITION || !Fault::balancer_edition_classes().contains(class)
         })
         .chain(branches::BRANCHES)
         .chain(Check::ALL.map(Check::name))

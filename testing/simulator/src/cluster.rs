@@ -19,6 +19,7 @@ use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
 
 use crate::clients::{Clients, GroupSettings, GroupWorkload, Recorder, Workload, WorkloadSettings};
+use crate::log_dirs::FIRST as DATA;
 use crate::observations::{NodeObservations, ObservedNode};
 use crate::previous_release::PreviousReleaseNode;
 
@@ -58,7 +59,6 @@ pub struct Cluster {
 /// The listener port of every broker.
 pub(crate) const PORT: u16 = 9092;
 const CONTROLLER_PORT: u16 = 9093;
-const DATA: &str = "/data";
 /// The cluster ID to use if the metadata store does not persist one.
 const CLUSTER_ID: Uuid = Uuid::from_u128(0x6d65_6d6f_7279_0000_0000_0000_0000_0001);
 
@@ -546,6 +546,15 @@ impl Cluster {
         config.map_or_else(NodeCredentials::default, |(config, _)| {
             node::node_credentials(&config)
         })
+    }
+
+    /// Runs `node` in a new process that authenticates like the node `member`.
+    pub(crate) fn start_with_credentials_of(&mut self, member: usize, node: NodeSpec) -> ProcessId {
+        let process = self.simulation.add_process(node.name);
+        let credentials = Self::parse_credentials(&self.members[member].properties);
+        self.simulation.set_credentials(process, credentials);
+        self.simulation.start(process, vec![node]);
+        process
     }
 
     /// Adds a process with a workload, and starts it.

@@ -15,6 +15,7 @@ pub mod cli;
 pub mod clients;
 mod cluster;
 pub mod histories;
+mod log_dirs;
 pub mod logging;
 mod observations;
 mod previous_release;

@@ -1,10 +1,11 @@
 //! The balancer makes only safe moves, meets its goals after the faults, and then stops.
 //!
-//! These checks read only the metadata, and share no code with the planner. A *move* is a change
-//! that gives a partition a new replica or reorders its replicas.
+//! These checks share no code with the planner. A *move* is a metadata change that
+//! gives a partition a new replica or reorders its replicas.
 
 mod goals;
 mod moves;
+mod writes;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -14,7 +15,10 @@ use settings::{BalancerConfig, BalancerMode};
 use types::{BrokerId, Instant, PartitionIndex, TopicName, TopicPartition};
 
 use super::ClusterView;
+use crate::clients::MinIsrRejection;
 use moves::Transition;
+use writes::MovesKeepWritesAvailable;
+pub(crate) use writes::{SMALL_TOPIC, SMALL_TOPIC_REPLICAS};
 
 /// Maximum number of moves of one partition in a healthy cluster: each of three replicas may be
 /// replaced and reordered for two goals.
@@ -37,6 +41,12 @@ impl Snapshot {
                 (TopicPartition { topic, partition }, &**registration)
             })
         })
+    }
+
+    /// Returns whether an active broker has a replica that is not in an online log directory.
+    fn has_failed_replica(&self, partition: &PartitionRegistration) -> bool {
+        let mut replicas = partition.replicas.iter();
+        replicas.any(|id| self.image.is_active(*id) && !moves::is_online(self, partition, *id))
     }
 
     fn is_draining(&self, broker: BrokerId) -> bool {
@@ -65,10 +75,12 @@ pub(crate) struct BalancerChecker {
     manual_partition: Option<TopicPartition>,
     /// When each broker was last seen inactive or draining.
     last_impaired: BTreeMap<BrokerId, Instant>,
+    has_moved_failed_replica: bool,
     last_move_at: Instant,
     move_count: u64,
     /// The moves per partition since [`Self::limit_further_moves`].
     final_moves: Option<BTreeMap<TopicPartition, u32>>,
+    writes: MovesKeepWritesAvailable,
 }
 
 impl BalancerChecker {
@@ -78,9 +90,11 @@ impl BalancerChecker {
             latest: None,
             manual_partition: None,
             last_impaired: BTreeMap::new(),
+            has_moved_failed_replica: false,
             last_move_at: Instant(0),
             move_count: 0,
             final_moves: None,
+            writes: MovesKeepWritesAvailable::default(),
         }
     }
 
@@ -102,12 +116,28 @@ impl BalancerChecker {
         self.last_move_at
     }
 
+    /// Returns whether a partition was moved while it had a replica on a failed or slow disk.
+    pub(crate) fn has_moved_failed_replica(&self) -> bool {
+        self.has_moved_failed_replica
+    }
+
     pub(crate) fn move_count(&self) -> u64 {
         self.move_count
     }
 
-    /// Checks the changes since the previous call, and returns the violations.
-    pub(crate) fn check(&mut self, view: &ClusterView<'_>) -> Vec<String> {
+    /// Checks the changes and the rejected writes since the previous call, and returns the
+    /// violations.
+    pub(crate) fn check(
+        &mut self,
+        view: &ClusterView<'_>,
+        rejections: Vec<MinIsrRejection>,
+    ) -> Vec<String> {
+        let mut violations = self.check_metadata(view);
+        violations.extend(self.writes.check(view, rejections));
+        violations
+    }
+
+    fn check_metadata(&mut self, view: &ClusterView<'_>) -> Vec<String> {
         if let Some(latest) = &self.latest {
             let ids = view.nodes.iter().map(|node| node.id);
             let impaired = ids.filter(|id| !latest.image.is_active(*id) || latest.is_draining(*id));
@@ -146,6 +176,8 @@ impl BalancerChecker {
                 continue;
             };
             self.last_move_at = now;
+            self.has_moved_failed_replica |=
+                snapshots[0].has_failed_replica(before) || snapshots[1].has_failed_replica(after);
             if self.manual_partition.as_ref() == Some(&name) {
                 continue;
             }

@@ -1,8 +1,6 @@
 //! A recreated topic does not inherit the deleted topic's cleaner checkpoint. If it did, compaction
 //! would skip the keys below that offset, and deleted keys would reappear.
 
-use std::path::Path;
-
 use environment::Disk as _;
 
 use super::ClusterView;
@@ -10,7 +8,7 @@ use super::committed_never_changes::CommittedNeverChanges;
 
 /// The compacted topic that is deleted and recreated while it is being compacted.
 pub const RECREATED_COMPACTED_TOPIC: &str = "recreated";
-const CHECKPOINT: &str = "/data/cleaner-offset-checkpoint";
+const CHECKPOINT: &str = "cleaner-offset-checkpoint";
 
 /// Checks that no replica's cleaner checkpoint is beyond the highest offset that the topic has
 /// reached.
@@ -23,18 +21,18 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
         let replicas = node.replicas.iter();
         for replica in replicas.filter(|it| it.name.topic.as_str() == RECREATED_COMPACTED_TOPIC) {
             // The deleted topic's checkpoint entry remains until the new directory is created.
-            if !node
-                .disk
-                .exists(&Path::new("/data").join(replica.name.to_string()))
-            {
+            let directory = node.partition_path(&replica.name);
+            if !node.disk.exists(&directory) {
                 continue;
             }
             let (topic, partition) = (replica.topic_id, replica.name.partition);
             let prefix = format!("{RECREATED_COMPACTED_TOPIC} {} ", partition.0);
-            let entry = node.disk.inspect(Path::new(CHECKPOINT), |bytes| {
-                let mut lines = std::str::from_utf8(bytes).ok()?.lines();
-                lines.find_map(|line| line.strip_prefix(&prefix)?.parse::<i64>().ok())
-            });
+            let entry = node
+                .disk
+                .inspect(&directory.with_file_name(CHECKPOINT), |bytes| {
+                    let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+                    lines.find_map(|line| line.strip_prefix(&prefix)?.parse::<i64>().ok())
+                });
             let committed_end = committed.log(topic, partition).map_or(0, |log| log.end);
             let end = committed_end.max(replica.log_end.0);
             if let Some(cleaned) = entry.flatten().filter(|cleaned| *cleaned > end)

@@ -4,7 +4,6 @@
 //! were ever committed.
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -35,7 +34,7 @@ pub(super) struct CompactionKeepsLatest {
 
 /// Reads a partition's records from a node's disk.
 fn read_records(node: &NodeView<'_>, name: &TopicPartition) -> Vec<Record> {
-    let directory = Path::new("/data").join(name.to_string());
+    let directory = node.partition_path(name);
     let mut all = Vec::new();
     for entry in node.disk.list(&directory).unwrap_or_default() {
         if !entry.name.ends_with(".log") {

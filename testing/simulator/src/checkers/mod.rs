@@ -6,11 +6,13 @@
 //! metadata images.
 
 mod acknowledged_never_lost;
+mod allowed_stop_is_safe;
 mod audit_log_matches_responses;
 mod balancer;
 mod cleaner_checkpoint_is_in_the_log;
 mod committed_never_changes;
 mod compaction_keeps_latest;
+mod directory_moves;
 mod epochs_match_the_log;
 mod isr_has_committed_records;
 mod isr_members_are_active;
@@ -30,10 +32,12 @@ mod view;
 mod writes_resume;
 
 pub use acknowledged_never_lost::acknowledged_never_lost;
+pub(crate) use allowed_stop_is_safe::partitions_blocked_by_stop;
 pub(crate) use audit_log_matches_responses::AuditChecker;
-pub(crate) use balancer::BalancerChecker;
+pub(crate) use balancer::{BalancerChecker, SMALL_TOPIC, SMALL_TOPIC_REPLICAS};
 pub use cleaner_checkpoint_is_in_the_log::RECREATED_COMPACTED_TOPIC;
 pub use compaction_keeps_latest::COMPACTED_TOPIC;
+pub(crate) use directory_moves::{DirectoryChecker, unfinished_directory_moves};
 pub use last_stable_offset_is_monotonic::open_transactions;
 pub use offsets_dense::offsets_dense;
 pub use reads_never_change::reads_never_change;

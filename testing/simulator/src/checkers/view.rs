@@ -2,6 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
+use std::ffi::OsString;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
@@ -21,6 +22,7 @@ use types::{
 use super::COMPACTED_TOPIC;
 use crate::clients::Deletions;
 use crate::histories::{RETENTION_TOPIC, Retention};
+use crate::log_dirs;
 
 /// The header fields that identify a batch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,6 +44,9 @@ pub struct NodeView<'a> {
     /// The hosted replicas; empty if the broker is down.
     pub replicas: Vec<ReplicaView>,
     pub disk: &'a SimDisk,
+    pub has_second_directory: bool,
+    /// The newest metadata image of any controller, which identifies the logs of a stopped broker.
+    pub newest_image: Option<Image>,
     /// Parsed batch headers, cached across views.
     pub segment_cache: &'a SegmentCache,
     /// The results of [`Self::batches`], cached for this view.
@@ -76,7 +81,6 @@ pub struct ClusterView<'a> {
     pub retention: Option<Retention>,
 }
 
-const DATA_DIR: &str = "/data";
 const OFFSETS_TOPIC: &str = CONSUMER_OFFSETS;
 const TRANSACTION_STATE_TOPIC: &str = TRANSACTION_STATE;
 
@@ -84,10 +88,39 @@ const TRANSACTION_STATE_TOPIC: &str = TRANSACTION_STATE;
 /// changed.
 #[derive(Debug, Default)]
 pub struct SegmentCache {
-    segments: Mutex<BTreeMap<PathBuf, Vec<(usize, BatchSummary)>>>,
+    /// The batches and their positions, by path. Strings compare much faster than paths.
+    segments: Mutex<BTreeMap<OsString, Vec<(usize, BatchSummary)>>>,
 }
 
 impl NodeView<'_> {
+    /// Returns the directory with the segments of a replica.
+    pub(super) fn partition_path(&self, name: &TopicPartition) -> PathBuf {
+        let partition = name.to_string();
+        let [first, second] = log_dirs::BOTH.map(|it| Path::new(it).join(&partition));
+        if !self.has_second_directory {
+            return first;
+        }
+        let hosted = self.replicas.iter().find(|it| it.name == *name);
+        let topic_id = hosted.map(|it| it.topic_id).or_else(|| {
+            let topics = self.newest_image.as_ref()?.topics();
+            topics.id_of(name.topic.as_str())
+        });
+        // A broker that has missed the deletion of a topic keeps its log, and may place a new topic
+        // of the same name in the other directory.
+        let is_of_other_topic = |path: &Path| {
+            let stored = log_dirs::stored_topic_id(self.disk, path);
+            stored
+                .zip(topic_id)
+                .is_some_and(|(stored, id)| stored != id)
+        };
+        match is_of_other_topic(&first)
+            || (self.disk.exists(&second) && !is_of_other_topic(&second))
+        {
+            true => second,
+            false => first,
+        }
+    }
+
     /// Returns all batches of a replica's log on disk.
     #[must_use]
     pub fn batches(&self, name: &TopicPartition) -> Rc<[BatchSummary]> {
@@ -102,7 +135,7 @@ impl NodeView<'_> {
     }
 
     fn read_batches(&self, name: &TopicPartition) -> Vec<BatchSummary> {
-        let directory = Path::new(DATA_DIR).join(name.to_string());
+        let directory = self.partition_path(name);
         let mut segments = self
             .segment_cache
             .segments
@@ -110,13 +143,13 @@ impl NodeView<'_> {
             .unwrap_or_else(PoisonError::into_inner);
         let mut batches = Vec::new();
         let mut next = i64::MAX;
-        let corrupt = self.corrupt_ranges(name);
+        let corrupt = self.corrupt_ranges(&directory);
         for entry in self.disk.list(&directory).unwrap_or_default().iter().rev() {
             let Some(Ok(base)) = entry.name.strip_suffix(".log").map(str::parse) else {
                 continue;
             };
             let path = directory.join(&entry.name);
-            let cached = segments.entry(path.clone()).or_default();
+            let cached = segments.entry(path.clone().into()).or_default();
             self.disk.inspect_changes(&path, |from, bytes| {
                 parse_changed_batches(cached, from, bytes)
             });
@@ -150,10 +183,8 @@ impl NodeView<'_> {
     }
 
     /// Returns the known corrupt byte ranges, each with the base offset of its segment.
-    fn corrupt_ranges(&self, name: &TopicPartition) -> Vec<(i64, Range<usize>)> {
-        let path = Path::new(DATA_DIR)
-            .join(name.to_string())
-            .join("damaged-ranges");
+    fn corrupt_ranges(&self, directory: &Path) -> Vec<(i64, Range<usize>)> {
+        let path = directory.join("damaged-ranges");
         let range = |line: &str| {
             let numbers: Vec<usize> = line.split(' ').filter_map(|it| it.parse().ok()).collect();
             let [_, _, segment, from, to] = numbers[..] else {
@@ -173,7 +204,7 @@ impl NodeView<'_> {
     /// checkpointed log start offset is used.
     #[must_use]
     pub fn log_end_offset(&self, name: &TopicPartition, batches: &[BatchSummary]) -> i64 {
-        let directory = Path::new(DATA_DIR).join(name.to_string());
+        let directory = self.partition_path(name);
         let entries = self.disk.list(&directory).unwrap_or_default();
         let base = |name: &str| name.strip_suffix(".log")?.parse().ok();
         let bases = entries.iter().filter_map(|entry| base(&entry.name));
@@ -183,7 +214,9 @@ impl NodeView<'_> {
     }
 
     fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
-        let path = Path::new(DATA_DIR).join("log-start-offset-checkpoint");
+        let path = self
+            .partition_path(name)
+            .with_file_name("log-start-offset-checkpoint");
         let before = format!("{} {} ", name.topic, name.partition.0);
         let start_in = |bytes: &[u8]| {
             let text = std::str::from_utf8(bytes).ok()?;
@@ -202,13 +235,17 @@ impl NodeView<'_> {
 
 /// Returns whether the log of a partition was emptied and has not been copied completely yet.
 pub(crate) fn is_being_copied(disk: &SimDisk, partition: &str) -> bool {
-    disk.exists(&Path::new(DATA_DIR).join(partition).join("incomplete-copy"))
+    disk.exists(&log_dirs::partition_path(disk, partition).join("incomplete-copy"))
 }
 
 /// Reparses a segment that changed from byte `from` onward, and updates its cached batches. Stops
 /// at the first invalid batch.
 fn parse_changed_batches(cached: &mut Vec<(usize, BatchSummary)>, from: usize, bytes: &[u8]) {
-    // The cache has no end positions, so also reparse the batch that precedes the change.
+    let cached_end = cached.last().map(|(position, last)| position + last.bytes);
+    if from >= bytes.len() && cached_end == Some(bytes.len()) {
+        return;
+    }
+    // The change may begin inside a batch, so also reparse the batch that precedes it.
     let keep = cached.partition_point(|(position, _)| *position < from);
     cached.truncate(keep.saturating_sub(1));
     let mut position = match cached.pop() {

@@ -11,6 +11,9 @@ use environment::CallError;
 use protocol::messages::alter_partition_reassignments::{
     AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
 };
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
 };
@@ -26,6 +29,7 @@ use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
 };
 use protocol::{ApiKey, ErrorCode};
+use types::{BrokerId, TopicPartition};
 
 use super::wire::{check_error_code, decode, encode, missing_field};
 use super::{Acl, ClientRequest, Context, Failure, PartitionKey, Task, TaskAction, acls};
@@ -63,6 +67,18 @@ pub enum AdminOperation {
     SetClusterConfig {
         key: &'static str,
         value: Option<String>,
+    },
+    /// Sets a dynamic setting of one broker, or deletes it if `value` is `None`.
+    SetBrokerConfig {
+        broker: BrokerId,
+        key: &'static str,
+        value: Option<String>,
+    },
+    /// Moves replicas between the log directories of a broker.
+    MoveReplicas {
+        broker: BrokerId,
+        /// The destination of each replica. Its current directory cancels a move.
+        moves: Vec<(&'static str, TopicPartition)>,
     },
     /// Creates ACLs in one request, so that they take effect together.
     CreateAcls(Vec<Acl>),
@@ -127,17 +143,7 @@ impl AdminOperation {
             Self::Reassign {
                 partition,
                 replicas,
-            } => encode(&AlterPartitionReassignmentsRequest {
-                timeout_ms: 2000,
-                topics: vec![ReassignableTopic {
-                    name: (&*partition.0).into(),
-                    partitions: vec![ReassignablePartition {
-                        partition_index: partition.1,
-                        replicas: replicas.clone(),
-                    }],
-                }],
-                ..AlterPartitionReassignmentsRequest::default()
-            }),
+            } => reassign(partition, replicas.clone()),
             Self::ElectPreferredLeaders => encode(&ElectLeadersRequest {
                 election_type: 0,
                 topic_partitions: None,
@@ -149,6 +155,21 @@ impl AdminOperation {
             Self::SetClusterConfig { key, value } => {
                 alter_config((BROKER_RESOURCE, ""), key, value.as_deref())
             }
+            Self::SetBrokerConfig { broker, key, value } => {
+                let name = broker.to_string();
+                alter_config((BROKER_RESOURCE, &name), key, value.as_deref())
+            }
+            Self::MoveReplicas { moves, .. } => move_replicas(moves),
+        }
+    }
+
+    /// Returns the broker that must handle the request, or `None` if any broker can.
+    fn required_broker(&self) -> Option<BrokerId> {
+        match self {
+            Self::SetBrokerConfig { broker, .. } | Self::MoveReplicas { broker, .. } => {
+                Some(*broker)
+            }
+            _ => None,
         }
     }
 
@@ -179,7 +200,10 @@ impl AdminOperation {
             Self::SetTopicConfig { topic, .. } => {
                 on_topic(ApiKey::IncrementalAlterConfigs, "set_config", topic)
             }
-            Self::SetClusterConfig { .. } => on_cluster(ApiKey::IncrementalAlterConfigs),
+            Self::SetClusterConfig { .. } | Self::SetBrokerConfig { .. } => {
+                on_cluster(ApiKey::IncrementalAlterConfigs)
+            }
+            Self::MoveReplicas { .. } => on_cluster(ApiKey::AlterReplicaLogDirs),
             Self::Reassign { .. } => on_cluster(ApiKey::AlterPartitionReassignments),
             Self::ElectPreferredLeaders => on_cluster(ApiKey::ElectLeaders),
         }]
@@ -232,7 +256,14 @@ impl AdminOperation {
                 let response = decode::<ElectLeadersRequest>(response)?;
                 Some(response.error_code)
             }
-            Self::SetTopicConfig { .. } | Self::SetClusterConfig { .. } => {
+            Self::MoveReplicas { .. } => {
+                let response = decode::<AlterReplicaLogDirsRequest>(response)?;
+                let mut partitions = response.results.iter().flat_map(|it| &it.partitions);
+                partitions.next().map(|partition| partition.error_code)
+            }
+            Self::SetTopicConfig { .. }
+            | Self::SetClusterConfig { .. }
+            | Self::SetBrokerConfig { .. } => {
                 let response = decode::<IncrementalAlterConfigsRequest>(response)?;
                 response
                     .responses
@@ -263,6 +294,33 @@ fn alter_config((resource_type, name): (i8, &str), key: &str, value: Option<&str
             }],
         }],
         validate_only: false,
+    })
+}
+
+fn reassign((topic, index): &PartitionKey, replicas: Option<Vec<i32>>) -> Frame {
+    encode(&AlterPartitionReassignmentsRequest {
+        timeout_ms: 2000,
+        topics: vec![ReassignableTopic {
+            name: (&**topic).into(),
+            partitions: vec![ReassignablePartition {
+                partition_index: *index,
+                replicas,
+            }],
+        }],
+        ..AlterPartitionReassignmentsRequest::default()
+    })
+}
+
+fn move_replicas(moves: &[(&str, TopicPartition)]) -> Frame {
+    let dirs = moves.iter().map(|(path, name)| AlterReplicaLogDir {
+        path: (*path).into(),
+        topics: vec![AlterReplicaLogDirTopic {
+            name: name.topic.as_str().into(),
+            partitions: vec![name.partition.0],
+        }],
+    });
+    encode(&AlterReplicaLogDirsRequest {
+        dirs: dirs.collect(),
     })
 }
 
@@ -334,8 +392,9 @@ impl Task for Admin {
         };
         self.attempts += 1;
         self.sent_sequence = next_sequence();
+        let required = operation.required_broker();
         TaskAction::Send(ClientRequest {
-            to: context.shared.random_broker(context.random),
+            to: required.unwrap_or_else(|| context.shared.random_broker(context.random)),
             frame: operation.request(),
             timeout: REQUEST_TIMEOUT,
         })

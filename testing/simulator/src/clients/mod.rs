@@ -43,6 +43,7 @@ pub use group_members::GroupHandle;
 pub use groups::{GroupSettings, GroupSummary, GroupWorkload};
 pub use permission_probe::{AppliedPermission, PROTECTED_TOPIC};
 use permission_probe::{PermissionChecker, PermissionProbe};
+pub(crate) use producer::MinIsrRejection;
 use producer::Producer;
 pub use producer::ProducerSettings;
 use reader::{FinalReader, Reader};
@@ -159,6 +160,8 @@ pub(crate) struct SharedState {
     permission: PermissionChecker,
     /// Requests to compare with the audit log, in the order of their completion.
     audited_requests: Vec<AuditedRequest>,
+    /// The rejections that have not been checked yet.
+    min_isr_rejections: Vec<MinIsrRejection>,
     /// The wait times of the fast-failover producers' writes, by partition, in send order.
     write_waits: BTreeMap<PartitionKey, Vec<WriteWait>>,
 }
@@ -344,6 +347,11 @@ impl Clients {
     pub(crate) fn take_scans<T>(&self, check: impl FnOnce(Vec<Scan>, &TableHistory) -> T) -> T {
         let shared = &mut self.state().shared;
         check(std::mem::take(&mut shared.scans), &shared.table)
+    }
+
+    /// Returns the writes that were rejected with `NOT_ENOUGH_REPLICAS` since the last call.
+    pub(crate) fn take_min_isr_rejections(&self) -> Vec<MinIsrRejection> {
+        std::mem::take(&mut self.state().shared.min_isr_rejections)
     }
 
     /// Returns the violations of the transaction invariants. Call this after the final read.

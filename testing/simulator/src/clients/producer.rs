@@ -34,6 +34,13 @@ pub struct ProducerSettings {
     pub until: Instant,
 }
 
+/// A write that was rejected with `NOT_ENOUGH_REPLICAS`.
+#[derive(Debug)]
+pub(crate) struct MinIsrRejection {
+    pub(crate) partition: PartitionKey,
+    pub(crate) sent_at: Instant,
+}
+
 /// A batch without a result yet.
 struct PendingBatch {
     operation_id: u64,
@@ -51,6 +58,8 @@ pub(super) struct Producer {
     id_and_epoch: Option<(ProducerId, ProducerEpoch)>,
     sequence: i32,
     pending: Option<PendingBatch>,
+    /// When the latest produce request was sent.
+    sent_at: Instant,
     awaits_producer_id: bool,
 }
 
@@ -67,6 +76,7 @@ impl Producer {
             id_and_epoch: None,
             sequence: 0,
             pending: None,
+            sent_at: Instant(0),
             awaits_producer_id: false,
         }
     }
@@ -186,6 +196,12 @@ impl Producer {
             Failure::Call(_) | Failure::Code(_) => self.settings.idempotent,
         };
         let is_rejected = matches!(failure, Failure::Code(ErrorCode::NotEnoughReplicas));
+        if is_rejected {
+            context.shared.min_isr_rejections.push(MinIsrRejection {
+                partition: self.settings.partition.clone(),
+                sent_at: self.sent_at,
+            });
+        }
         if should_retry && !is_expired {
             return RETRY_BACKOFF;
         }
@@ -250,6 +266,7 @@ impl Task for Producer {
         } else {
             Duration::from_secs(4)
         };
+        self.sent_at = context.now.instant;
         TaskAction::Send(ClientRequest {
             to: leader.broker,
             frame: wire::produce(

@@ -6,8 +6,8 @@ use environment_sim::Random;
 use settings::{BalancerConfig, BalancerMode};
 
 use super::fault::Fault;
-use super::plan::{Plan, random_choice, random_millis};
-use crate::checkers::BalancerChecker;
+use super::plan::{Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
+use crate::checkers::{BalancerChecker, SMALL_TOPIC, SMALL_TOPIC_REPLICAS};
 
 pub(crate) const FIRST_EDITION: u32 = 19;
 
@@ -111,6 +111,34 @@ impl Plan {
             racks: random_choice(random, &[2, 3, self.nodes, self.nodes]),
             late_node,
         });
+        if random.below(2) == 0 {
+            self.add_small_topic();
+        }
+    }
+
+    /// Adds a topic with fewer replicas than `min.insync.replicas`, and a producer per partition.
+    fn add_small_topic(&mut self) {
+        const MIN_IN_SYNC: &str = "min.insync.replicas";
+        const PARTITIONS: i32 = 2;
+        let mut configs = self.topic_configs_with(&[]);
+        configs.retain(|(key, _)| key != MIN_IN_SYNC);
+        configs.push((MIN_IN_SYNC.into(), (SMALL_TOPIC_REPLICAS + 1).to_string()));
+        let topic = self.topics.len();
+        self.topics.push(TopicPlan {
+            name: SMALL_TOPIC.into(),
+            partitions: PARTITIONS,
+            replication_factor: SMALL_TOPIC_REPLICAS.into(),
+            configs,
+        });
+        self.producers
+            .extend((0..PARTITIONS).map(|partition| ProducerPlan {
+                topic,
+                partition,
+                acks: -1,
+                idempotent: true,
+                pause_max: Duration::from_millis(800),
+                padding_max: 1_000,
+            }));
     }
 
     fn add_balancer_properties(&mut self, config: &BalancerConfig) {

@@ -72,6 +72,9 @@ impl Plan {
                 "  the balancer runs: {racks} racks, late node {late_node:?}"
             )?;
         }
+        if let Some(directories) = &self.directories {
+            writeln!(f, "  {directories:?}")?;
+        }
         if let Some(availability) = &self.availability {
             writeln!(f, "  request memory: {:?}", availability.request_memory)?;
             for episode in &availability.episodes {

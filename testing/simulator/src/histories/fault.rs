@@ -8,6 +8,7 @@ use std::time::Duration;
 use environment_sim::{Crash, DiskOperation, Random};
 
 use super::balancer::BalancerEvent;
+use super::directories::DirectoryEvent;
 use super::lasting_fault::LastingFault;
 
 /// The node that a fault affects. Roles are resolved to a node when the fault is injected.
@@ -162,6 +163,10 @@ pub enum Fault {
     Permission(bool),
     SubscribedTopic(TopicChange),
     Balancer(BalancerEvent),
+    /// A request for the log directories of the node with this index.
+    Directory(usize, DirectoryEvent),
+    /// The node with this index checks whether it can stop.
+    StopCheck(usize),
 }
 
 impl Fault {
@@ -225,6 +230,8 @@ impl Fault {
             Self::Permission(false) => "permission taken away",
             Self::SubscribedTopic(_) => "subscribed topic changed",
             Self::Balancer(event) => event.class(),
+            Self::Directory(_, event) => event.class(),
+            Self::StopCheck(_) => "stop check",
         }
     }
 
@@ -297,7 +304,18 @@ impl Fault {
             .chain(disk)
             .chain(zookeeper)
             .chain(LastingFault::CLASSES);
-        all.chain(BalancerEvent::CLASSES).collect()
+        all.chain(Self::balancer_edition_classes()).collect()
+    }
+
+    /// Returns the names of the fault classes that were added together with the balancer.
+    pub(crate) fn balancer_edition_classes() -> Vec<&'static str> {
+        let stop_check = [Self::StopCheck(0).class()];
+        [
+            &BalancerEvent::CLASSES[..],
+            &DirectoryEvent::CLASSES,
+            &stop_check,
+        ]
+        .concat()
     }
 }
 

@@ -15,6 +15,7 @@ use super::balancer::{self, BalancerPlan};
 use super::combination::{
     random_deletion_sequence, random_fault_sequence, random_rare_fault_sequence,
 };
+use super::directories::DirectoryPlan;
 use super::fault::{Fault, Target, TransientDiskFault, random_target};
 use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
@@ -69,7 +70,7 @@ pub struct RecreatedTopicPlan {
 }
 
 /// The latest version of the plan generator, which is used by default.
-pub const LATEST_EDITION: u32 = 18;
+pub const LATEST_EDITION: u32 = 19;
 
 /// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
@@ -130,6 +131,8 @@ pub struct Plan {
     pub availability: Option<AvailabilityPlan>,
     /// The balancer's settings and racks, if it moves replicas without a request.
     pub balancer: Option<BalancerPlan>,
+    /// The use of the second log directory, if the nodes have one.
+    pub directories: Option<DirectoryPlan>,
     /// The faults, each with its injection time relative to the start of the clients.
     pub faults: Vec<(Duration, Fault)>,
 }
@@ -216,10 +219,14 @@ impl Plan {
             plan.add_groups(random);
         }
         if edition >= balancer::FIRST_EDITION {
-            plan.add_balancer();
+            plan.add_maintenance(random);
         }
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
+    }
+
+    pub(super) fn random_node(&self, random: &mut Random) -> usize {
+        usize::try_from(random.below(self.nodes as u64)).unwrap_or(0)
     }
 
     /// Returns the base plan, which later versions of the plan generator extend.
@@ -285,6 +292,7 @@ impl Plan {
             recreates_compacted: false,
             availability: None,
             balancer: None,
+            directories: None,
             faults,
         }
     }
@@ -354,6 +362,13 @@ impl Plan {
 }
 
 impl Plan {
+    /// Adds the balancer, moves between log directories and stop checks, each to some plans.
+    fn add_maintenance(&mut self, random: &mut Random) {
+        self.add_balancer();
+        self.add_log_directories(random);
+        self.add_stop_checks(random);
+    }
+
     /// Adds very slow disks to plans in which acknowledgements wait for flushes.
     fn add_slow_disks(&mut self, random: &mut Random) {
         if self.durability != Durability::Flushed || random.below(2) == 0 {

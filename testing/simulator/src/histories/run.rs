@@ -9,6 +9,7 @@ mod availability;
 mod balancer;
 mod change_detector;
 mod corruption;
+mod directories;
 mod faults;
 mod groups;
 mod lasting_faults;
@@ -17,6 +18,7 @@ mod phases;
 mod recreation;
 mod restarts;
 mod stale_expansion;
+mod stop_checks;
 mod table;
 mod zookeeper;
 
@@ -33,7 +35,7 @@ use super::fault::Fault;
 use super::permissions::PermissionTracker;
 use super::plan::Plan;
 use crate::checkers::{
-    self, AuditChecker, BalancerChecker, ClusterChecker, ClusterView, NodeView,
+    self, AuditChecker, BalancerChecker, ClusterChecker, ClusterView, DirectoryChecker, NodeView,
     ReplicasServeSameData, SegmentCache,
 };
 use crate::clients::{Clients, GroupHandle, GroupWorkload, Recorder};
@@ -114,6 +116,7 @@ pub struct Run {
     scan_checker: ReplicasServeSameData,
     pub(super) audit_checker: Option<AuditChecker>,
     balancer_checker: Option<BalancerChecker>,
+    directory_checker: Option<DirectoryChecker>,
     /// The nodes that have not joined yet or stay dead, and so must not be started.
     absent_nodes: BTreeSet<usize>,
     segment_caches: Vec<SegmentCache>,
@@ -141,6 +144,10 @@ pub struct Run {
 const ALTER_PARTITION: i16 = 56;
 /// Maximum time between two invariant checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
+
+fn broker_id(member: usize) -> BrokerId {
+    BrokerId(i32::try_from(member).unwrap_or(0) + 1)
+}
 
 /// Executes a plan and returns its outcome.
 #[must_use]
@@ -200,6 +207,9 @@ impl Run {
             ),
             audit_checker: plan.audit_checker(),
             balancer_checker: plan.balancer_checker(),
+            directory_checker: plan
+                .directories
+                .map(|it| DirectoryChecker::new(it.cordoned_node.map(broker_id))),
             absent_nodes: BTreeSet::new(),
             segment_caches: (0..plan.nodes).map(|_| SegmentCache::default()).collect(),
             actions: BTreeMap::new(),
@@ -225,10 +235,13 @@ impl Run {
     /// Returns the newest controller image and the image of each running broker.
     pub(super) fn images(&self) -> (Option<Image>, Vec<(usize, Image)>) {
         let nodes = 0..self.plan.nodes;
-        let controllers = nodes.clone().filter_map(|it| self.cluster.controller(it));
-        let newest = controllers.map(|it| it.image());
         let brokers = nodes.filter_map(|it| Some((it, self.cluster.broker(it)?.image())));
-        (newest.max_by_key(Image::position), brokers.collect())
+        (self.newest_image(), brokers.collect())
+    }
+
+    fn newest_image(&self) -> Option<Image> {
+        let controllers = (0..self.plan.nodes).filter_map(|it| self.cluster.controller(it));
+        controllers.map(|it| it.image()).max_by_key(Image::position)
     }
 
     fn schedule(&mut self, after: Duration, action: Action) {
@@ -256,14 +269,17 @@ impl Run {
     }
 
     pub(super) fn view(&self) -> ClusterView<'_> {
+        let newest_image = self.newest_image();
         let nodes = (0..self.plan.nodes).map(|member| {
             let process = self.cluster.process(member);
             let broker = self.cluster.broker(member);
             NodeView {
-                id: BrokerId(i32::try_from(member).unwrap_or(0) + 1),
+                id: broker_id(member),
                 is_running: broker.is_some(),
                 replicas: broker.map(|it| it.replica_views()).unwrap_or_default(),
                 disk: self.cluster.simulation.disk(process),
+                has_second_directory: self.plan.directories.is_some(),
+                newest_image: newest_image.clone(),
                 segment_cache: &self.segment_caches[member],
                 batch_cache: Default::default(),
                 image: self.cluster.controller(member).map(|it| it.image()),
@@ -354,6 +370,7 @@ impl Run {
         (self.checker, self.scan_checker, self.audit_checker) = (checker, scan_checker, audit);
         self.outcome.violations.extend(checked.err());
         self.check_moves();
+        self.check_directories();
         self.recreate_during_cleaning();
         self.track_permission();
         self.update_group_topics();
@@ -493,7 +510,10 @@ impl Run {
             .balancer_checker
             .as_ref()
             .map(BalancerChecker::move_count);
+        let directory_moves = self.directory_checker.as_ref();
+        let directory_moves = directory_moves.map_or(0, DirectoryChecker::move_count);
         for (name, count) in [
+            ("a move between log directories", directory_moves),
             ("a move by the balancer", moves.unwrap_or(0)),
             ("an unclean election", self.checker.unclean_elections()),
             ("a committed record lost to an unclean election", lost),

@@ -30,7 +30,11 @@ fn final_replicas(partition: &PartitionRegistration) -> Vec<BrokerId> {
 }
 
 /// Returns whether a replica's broker is active and its log directory is online.
-fn is_online(snapshot: &Snapshot, partition: &PartitionRegistration, id: BrokerId) -> bool {
+pub(super) fn is_online(
+    snapshot: &Snapshot,
+    partition: &PartitionRegistration,
+    id: BrokerId,
+) -> bool {
     let location = snapshot.image.broker(id).zip(partition.directory(id));
     location.is_some_and(|(it, directory)| it.is_active() && it.has_online_directory(directory))
 }

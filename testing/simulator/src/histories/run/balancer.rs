@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use environment_sim::Crash;
 use settings::{BalancerConfig, BalancerRequest};
-use types::BrokerId;
 
-use super::Run;
+use super::{Run, broker_id};
 use crate::checkers::health_problems;
 use crate::clients::AdminOperation;
 use crate::cluster::rack;
@@ -14,10 +13,6 @@ use crate::histories::balancer::BalancerEvent;
 
 /// The number of planning intervals without a move after which the balancer counts as idle.
 const QUIET_INTERVALS: u32 = 3;
-
-fn broker_id(member: usize) -> BrokerId {
-    BrokerId(i32::try_from(member).unwrap_or(0) + 1)
-}
 
 impl Run {
     /// Assigns the racks, and keeps the late node from starting.
@@ -76,10 +71,11 @@ impl Run {
     }
 
     pub(super) fn check_moves(&mut self) {
+        let rejections = self.clients.take_min_isr_rejections();
         let Some(mut checker) = self.balancer_checker.take() else {
             return;
         };
-        let violations = checker.check(&self.view());
+        let violations = checker.check(&self.view(), rejections);
         self.outcome.violations.extend(violations);
         self.balancer_checker = Some(checker);
     }
@@ -109,6 +105,12 @@ impl Run {
         let quiet_period = balancer.config.settle + balancer.config.interval * QUIET_INTERVALS;
         if let Some(checker) = &mut self.balancer_checker {
             checker.limit_further_moves();
+            // After such a repair, the broker gets its share again only on request.
+            if checker.has_moved_failed_replica() {
+                self.increment_counter("a balance request after a disk failure");
+                self.inject_balancer_event(BalancerEvent::RequestBalance);
+                self.wait_until_resolved("balance request", Self::unfinished_requests);
+            }
         }
         self.wait_until_resolved("the balancer converges", |run| {
             let mut problems = health_problems(&run.view());

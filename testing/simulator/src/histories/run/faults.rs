@@ -189,6 +189,8 @@ impl Run {
             Fault::Deposed => self.cluster.depose_controller(),
             Fault::ClockStep(..) | Fault::Drift(..) => self.inject_clock_fault(fault),
             Fault::Balancer(event) => self.inject_balancer_event(*event),
+            Fault::Directory(member, event) => self.inject_directory_event(*member, *event),
+            Fault::StopCheck(member) => self.check_stop(*member),
             change => self.submit_admin_change(change),
         };
         if is_injected {

@@ -39,6 +39,7 @@ fn create_recreated_topic_operation() -> AdminOperation {
 impl Run {
     pub(super) fn run_phases(&mut self) {
         self.prepare_balancer();
+        self.prepare_directories();
         self.form_cluster();
         if self.has_violations() {
             return;
@@ -55,6 +56,7 @@ impl Run {
         self.await_repairs();
         self.await_recovery();
         self.await_balance();
+        self.await_directory_moves();
         self.advance(Duration::from_secs(2));
         self.await_group_convergence();
         self.read_and_verify();
@@ -129,7 +131,7 @@ impl Run {
         self.wait_until_resolved("topic creation", Self::unfinished_requests);
     }
 
-    fn unfinished_requests(&mut self) -> Vec<String> {
+    pub(super) fn unfinished_requests(&mut self) -> Vec<String> {
         match self.clients.unfinished() {
             0 => Vec::new(),
             count => vec![format!(

@@ -1,6 +1,5 @@
 //! Deletes and recreates a compacted topic just before the log cleaner's last step.
 
-use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
@@ -8,6 +7,7 @@ use environment::Disk;
 use super::Run;
 use crate::checkers::RECREATED_COMPACTED_TOPIC;
 use crate::clients::{AdminOperation, ProducerSettings};
+use crate::log_dirs;
 
 const FIRST_PRODUCER: u32 = 7000;
 const SEGMENT_ROLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -71,10 +71,11 @@ impl Run {
         if self.recreate_until.is_none_or(|until| until < self.now()) {
             return;
         }
-        let directory = Path::new("/data").join(format!("{RECREATED_COMPACTED_TOPIC}-0"));
+        let partition = format!("{RECREATED_COMPACTED_TOPIC}-0");
         let mut files = (0..self.plan.nodes).flat_map(|member| {
             let disk = self.cluster.simulation.disk(self.cluster.process(member));
-            disk.list(&directory).unwrap_or_default()
+            disk.list(&log_dirs::partition_path(disk, &partition))
+                .unwrap_or_default()
         });
         if files.any(|file| file.name.ends_with(".log.deleted")) {
             self.recreate_until = None;

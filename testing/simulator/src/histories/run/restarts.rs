@@ -5,16 +5,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, DiskCorruption};
+use environment_sim::{Crash, DiskCorruption, SimDisk};
 use records::{BatchHeader, HEADER_LEN};
 
 use super::corruption::batch_ranges_below;
 use super::table::transactional_partitions;
 use super::{Action, Run};
 use crate::histories::{Fault, Target, TransientDiskFault};
+use crate::log_dirs;
 
-fn partition_directory((topic, partition): (&str, i32)) -> PathBuf {
-    Path::new("/data").join(format!("{topic}-{partition}"))
+fn partition_directory(disk: &SimDisk, (topic, partition): (&str, i32)) -> PathBuf {
+    log_dirs::partition_path(disk, &format!("{topic}-{partition}"))
 }
 
 /// Returns the byte ranges of the committed transaction markers that are safe to corrupt.
@@ -69,10 +70,8 @@ impl Run {
         }
         let process = self.cluster.process(member);
         let disk = self.cluster.simulation.disk(process).clone();
-        for directory in transactional_partitions()
-            .into_iter()
-            .map(partition_directory)
-        {
+        for partition in transactional_partitions() {
+            let directory = partition_directory(&disk, partition);
             let files = disk.files_below(&directory).into_iter();
             for path in files.filter(|path| path.ends_with("index")) {
                 if let Err(error) = self.cluster.simulation.lose_file(process, Path::new(&path)) {
@@ -133,10 +132,11 @@ impl Run {
             let replica = replicas
                 .iter()
                 .find(|it| (it.name.topic.as_str(), it.name.partition.0) == partition)?;
-            let names = disk.list(&partition_directory(partition)).ok()?.into_iter();
+            let directory = partition_directory(disk, partition);
+            let names = disk.list(&directory).ok()?.into_iter();
             let names = names.map(|entry| entry.name);
             let active = names.filter(|name| name.ends_with(".log")).max()?;
-            let path = partition_directory(partition).join(active);
+            let path = directory.join(active);
             let end = replica.high_watermark.0;
             let markers = disk.inspect(&path, |bytes| committed_markers(bytes, end))?;
             (!markers.is_empty()).then_some((path, markers))
