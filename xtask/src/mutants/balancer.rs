@@ -1,10 +1,14 @@
-//! Planted bugs in the balancer. Finding them requires the simulator's `--edition 19` or later.
+//! Planted bugs in the balancer, in moves between log directories and in the stop check. Finding
+//! them requires the simulator's `--edition 19` or later.
 
 use super::table::{Mutant, edit};
 
 const LAYOUT: &str = "controller/balancer-core/src/layout.rs";
 const STEPS: &str = "controller/balancer-core/src/steps.rs";
 const EVACUATION: &str = "controller/balancer-core/src/goals/evacuation.rs";
+/// The controller checks each planned step again, which would hide some bugs in the planner.
+const VALIDATION: &str = "controller/controller-core/src/balancer/steps.rs";
+const STOP: &str = "controller/maintenance-core/src/stop.rs";
 
 pub(super) const BALANCER: &[Mutant] = &[
     Mutant {
@@ -13,11 +17,18 @@ pub(super) const BALANCER: &[Mutant] = &[
     },
     Mutant {
         name: "balancer: a draining broker is given replicas",
-        edits: &[edit(
-            LAYOUT,
-            "!broker.draining && !broker.cordoned",
-            "(MUTATED || !broker.draining) && !broker.cordoned",
-        )],
+        edits: &[
+            edit(
+                LAYOUT,
+                "!broker.draining && !broker.cordoned",
+                "(MUTATED || !broker.draining) && !broker.cordoned",
+            ),
+            edit(
+                VALIDATION,
+                "!planned.config.drain_brokers.contains(id)",
+                "(MUTATED || !planned.config.drain_brokers.contains(id))",
+            ),
+        ],
     },
     Mutant {
         name: "balancer: a difference of one replica is corrected back and forth",
@@ -61,6 +72,40 @@ pub(super) const BALANCER: &[Mutant] = &[
             STEPS,
             "None => selection.reorder(",
             "None if MUTATED => {} None => selection.reorder(",
+        )],
+    },
+    Mutant {
+        name: "balancer: a replica that is being added raises the leader's minimum ISR",
+        edits: &[edit(
+            "broker/replica-core/src/leader/mod.rs",
+            "if assignment.has_eligible_leaders {",
+            "if MUTATED || assignment.has_eligible_leaders {",
+        )],
+    },
+    Mutant {
+        name: "directory move: the switch does not copy the latest records",
+        edits: &[edit(
+            "storage/partition-log/src/moving/switch.rs",
+            "log_move.finish_round()?;",
+            "if !MUTATED { log_move.finish_round()?; }",
+        )],
+    },
+    Mutant {
+        name: "directory move: the copy of a cancelled or interrupted move is kept",
+        edits: &[edit(
+            "storage/partition-log/src/directory/departures.rs",
+            "if !self.disk().exists(path) {\n            return Ok(());",
+            "if MUTATED || !self.disk().exists(path) { return Ok(());",
+        )],
+    },
+    Mutant {
+        name: "stop check: a dead broker counts until it leaves the ISR",
+        edits: &[edit(
+            STOP,
+            "let remaining = self.remaining(in_sync, &self.live_brokers);",
+            "let remaining = if MUTATED { \
+             self.remaining(in_sync, &partition.in_sync.iter().copied().collect()) \
+             } else { self.remaining(in_sync, &self.live_brokers) };",
         )],
     },
 ];
