@@ -60,11 +60,18 @@ pub(super) const BALANCER: &[Mutant] = &[
     },
     Mutant {
         name: "balancer: mode advise replaces lost replicas",
-        edits: &[edit(
-            EVACUATION,
-            "options.goals >= Goals::Repair",
-            "MUTATED || options.goals >= Goals::Repair",
-        )],
+        edits: &[
+            edit(
+                EVACUATION,
+                "options.goals >= Goals::Repair",
+                "MUTATED || options.goals >= Goals::Repair",
+            ),
+            edit(
+                "controller/controller/src/balancer/mod.rs",
+                "config.request.is_some() || !config.drain_brokers.is_empty()",
+                "MUTATED || config.request.is_some() || !config.drain_brokers.is_empty()",
+            ),
+        ],
     },
     Mutant {
         name: "balancer: preferred leaders are never reordered",
