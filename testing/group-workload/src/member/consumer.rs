@@ -23,13 +23,14 @@ pub(super) struct ConsumerProtocol {
     /// The heartbeat version. With version 0, the coordinator generates the member ID.
     version: i16,
     assignor: Option<&'static str>,
+    /// Whether this member or an earlier process of it may have subscribed to a regular expression.
+    may_use_regex: bool,
     /// The latest assignment, which may include topic IDs that the member cannot resolve yet.
     assignment: Vec<response::TopicPartitions>,
     needs_acknowledgement: bool,
     /// The subscription that the coordinator knows. If `None`, the next heartbeat has all fields.
     sent_subscription: Option<Subscription>,
     sent_partitions: Partitions,
-    has_sent_regex: bool,
     /// Whether the request in flight lists the owned partitions.
     is_claiming: bool,
     /// Whether a heartbeat may still arrive late. Its response may contain an assignment that the
@@ -44,11 +45,11 @@ impl ConsumerProtocol {
         Self {
             version: i16::from(needs_regex || !context.one_in(4)),
             assignor: plan.assignor,
+            may_use_regex: needs_regex,
             assignment: Vec::new(),
             needs_acknowledgement: false,
             sent_subscription: None,
             sent_partitions: Partitions::new(),
-            has_sent_regex: false,
             is_claiming: false,
             has_unanswered_heartbeat: false,
         }
@@ -70,10 +71,10 @@ impl ConsumerProtocol {
         }
         if is_full || self.sent_subscription != Some(session.subscription) {
             let (names, regex) = match session.subscription {
-                Subscription::Topics(names) => (names, self.has_sent_regex.then(Text::default)),
+                // Null would keep an earlier expression, even that of a replaced static member.
+                Subscription::Topics(names) => (names, self.may_use_regex.then(Text::default)),
                 Subscription::Prefix(prefix) => (&[][..], Some(format!("{prefix}.*").into())),
             };
-            self.has_sent_regex = regex.is_some();
             request.subscribed_topic_names = Some(names.iter().copied().map(Text::from).collect());
             request.subscribed_topic_regex = regex;
             self.sent_subscription = Some(session.subscription);
