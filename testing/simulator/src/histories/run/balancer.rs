@@ -105,21 +105,25 @@ impl Run {
         let quiet_period = balancer.config.settle + balancer.config.interval * QUIET_INTERVALS;
         if let Some(checker) = &mut self.balancer_checker {
             checker.limit_further_moves();
-            // After such a repair, the broker gets its share again only on request.
-            if checker.has_moved_failed_replica() {
-                self.increment_counter("a balance request after a disk failure");
-                self.inject_balancer_event(BalancerEvent::RequestBalance);
-                self.wait_until_resolved("balance request", Self::unfinished_requests);
-            }
         }
         self.wait_until_resolved("the balancer converges", |run| {
             let mut problems = health_problems(&run.view());
-            if let Some(checker) = &run.balancer_checker {
-                problems.extend(checker.unmet_goals());
-                if run.now().since(checker.last_move_at()) < quiet_period {
-                    problems.push("replicas are still being moved".to_owned());
-                }
+            problems.extend(run.unfinished_requests());
+            let Some(checker) = &run.balancer_checker else {
+                return problems;
+            };
+            if run.now().since(checker.last_move_at()) < quiet_period {
+                problems.push("replicas are still being moved".to_owned());
             }
+            let unmet_goals = checker.unmet_goals();
+            // After a repair of its disk, a broker gets its share again only on request. The
+            // controller rejects that request while the disk is still slow, so it is repeated.
+            if problems.is_empty() && !unmet_goals.is_empty() && checker.has_moved_failed_replica()
+            {
+                run.increment_counter("a balance request after a disk failure");
+                run.inject_balancer_event(BalancerEvent::RequestBalance);
+            }
+            problems.extend(unmet_goals);
             problems
         });
     }
