@@ -14,6 +14,7 @@ use authorizer::{AuthorizerConfig, read_authorizer};
 
 use crate::balancer::BalancerConfig;
 use crate::cleaner::{CleanerConfig, read_cleaner_config};
+use crate::console::{ConsoleConfig, read_console_config};
 use crate::consumer_groups::{ConsumerGroupConfig, read_consumer_group_config};
 use crate::delegation_tokens::{DelegationTokensConfig, read_delegation_tokens};
 use crate::derived_defaults::heartbeat_timing;
@@ -74,6 +75,8 @@ pub struct BrokerConfig {
     pub fence_on_refused: bool,
     /// Host and port of `highwater.metrics.listener`, or `None` if metrics are disabled.
     pub metrics_listener: Option<(String, u16)>,
+    /// `None` if the console is disabled.
+    pub console: Option<ConsoleConfig>,
     /// `None` in KRaft mode.
     pub zookeeper: Option<ZookeeperConfig>,
     pub quorum: QuorumConfig,
@@ -415,7 +418,8 @@ impl BrokerConfig {
             controlled_shutdown_enable: read.boolean("controlled.shutdown.enable"),
             request_timeout: read.duration("request.timeout.ms"),
             fence_on_refused: read.boolean("highwater.fence.on.refused"),
-            metrics_listener: read_metrics_listener(&read, errors),
+            metrics_listener: read_address(&read, "highwater.metrics.listener", 9464, errors),
+            console: read_console_config(&read, errors),
             zookeeper,
             quorum: quorum_config(&read, voters),
             network: read_network_config(&read),
@@ -542,17 +546,20 @@ fn read_log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -
     directories
 }
 
-fn read_metrics_listener(
+/// Reads an optional `HOST:PORT` setting.
+pub(crate) fn read_address(
     read: &SettingsReader<'_, '_>,
+    key: &str,
+    example_port: u16,
     errors: &mut Vec<ConfigError>,
 ) -> Option<(String, u16)> {
-    let key = "highwater.metrics.listener";
     let text = read.static_text(key)?;
     let split = split_address(text);
     if split.is_none() {
         errors.push(
-            ConfigError::new(key, Some(text), "Expected HOST:PORT")
-                .remedy(format!("Write {key}=127.0.0.1:9464, or leave it out")),
+            ConfigError::new(key, Some(text), "Expected HOST:PORT").remedy(format!(
+                "Write {key}=127.0.0.1:{example_port}, or leave it out"
+            )),
         );
     }
     split.map(|(host, port)| (host.to_owned(), port))

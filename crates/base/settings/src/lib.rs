@@ -13,6 +13,7 @@ mod balancer;
 mod broker;
 mod cleaner;
 mod consistency;
+mod console;
 mod consumer_groups;
 mod cordon;
 mod delegation_tokens;
@@ -61,6 +62,7 @@ pub use broker::{
     ReplicaConfig,
 };
 pub use cleaner::CleanerConfig;
+pub use console::ConsoleConfig;
 pub use consumer_groups::{ConsumerGroupConfig, EffectiveGroupConfig, MigrationPolicy};
 pub use delegation_tokens::DelegationTokensConfig;
 pub use describe::{

@@ -17,7 +17,6 @@ mod failure;
 #[cfg(test)]
 mod fixtures;
 mod group;
-mod humanize;
 mod import;
 mod log;
 mod log_filter;
@@ -41,6 +40,7 @@ mod voters;
 mod zookeeper_client;
 
 use clap::Parser as _;
+use views::humanize;
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};
@@ -65,7 +65,7 @@ pub(crate) fn run() -> u8 {
     };
     match dispatch(&arguments) {
         Ok(()) => 0,
-        Err(failure) => failure.report(),
+        Err(failure) => failure::report(&failure),
     }
 }
 

@@ -2,6 +2,7 @@
 
 use std::io::{self, Write as _};
 
+use serde::Serialize;
 use serde_json::{Map, Value};
 
 use super::Failure;
@@ -35,6 +36,11 @@ impl Output {
 
     pub(crate) fn print_json(self, value: &Value) -> Result<(), Failure> {
         print_text(&format!("{value:#}\n"))
+    }
+
+    /// Prints a view as JSON, with sorted keys.
+    pub(crate) fn print_view(self, view: &impl Serialize) -> Result<(), Failure> {
+        self.print_json(&views::to_json(view))
     }
 
     /// Prints the result of an operation: `sentence` in table format, or `value` in JSON format.

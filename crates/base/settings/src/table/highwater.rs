@@ -8,6 +8,24 @@ pub(super) const SETTINGS: &[Setting] = &[
          authentication, denied request and administrative change. It is reopened after log \
          rotation.",
     ),
+    Setting::highwater_only("highwater.console.client.listener", Kind::Text, "").doc(
+        "Name of the Kafka listener that the console connects to, with each user's own \
+         credentials. Required if the broker has more than one listener.",
+    ),
+    Setting::highwater_only("highwater.console.insecure", Kind::Boolean, "false").doc(
+        "Whether the console may be reachable from other machines although its Kafka listener \
+         does not use SASL_SSL.",
+    ),
+    Setting::highwater_only("highwater.console.listener", Kind::Text, "").doc(
+        "HOST:PORT on which a broker serves the web console and the HTTP API. If not set, they \
+         are disabled.",
+    ),
+    Setting::highwater_only("highwater.console.read.only", Kind::Boolean, "false")
+        .doc("Whether the console and the HTTP API reject all changes."),
+    Setting::highwater_only("highwater.console.url", Kind::Text, "").doc(
+        "URL at which browsers reach the console behind a proxy or load balancer, such as \
+         https://kafka.example.com/console.",
+    ),
     Setting::highwater_only("highwater.disk.reserve.bytes", Kind::Long, "268435456")
         .at_least(0)
         .doc(

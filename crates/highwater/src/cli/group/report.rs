@@ -8,9 +8,9 @@ use client::ClientError;
 use serde_json::Value;
 use types::is_unsafe_in_log;
 
-use crate::cli::Failure;
 use crate::cli::arguments::WatchArguments;
 use crate::cli::output::{self, Output};
+use crate::cli::{Failure, failure};
 
 const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
@@ -63,7 +63,7 @@ pub(super) fn print_reports(
         };
         // Watching continues through failures, because a failover is a common reason to watch.
         if let Err(failure) = result {
-            failure.report();
+            failure::report(&failure);
         }
         thread::sleep(interval.saturating_sub(started.elapsed()));
         started = Instant::now();
@@ -119,7 +119,7 @@ mod tests {
             warnings: Vec::new(),
             omissions: vec![error.clone()],
         };
-        let code = report.report_omissions().unwrap_err().report();
-        assert_eq!(code, Failure::from(error).report());
+        let code = report.report_omissions().unwrap_err().exit_code();
+        assert_eq!(code, Failure::from(error).exit_code());
     }
 }

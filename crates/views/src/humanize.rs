@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 /// Formats a count with its noun, in singular or plural.
-pub(crate) fn count(number: usize, noun: &str) -> String {
+pub fn count(number: usize, noun: &str) -> String {
     match number {
         1 => format!("1 {noun}"),
         number => format!("{number} {noun}s"),
@@ -11,12 +11,12 @@ pub(crate) fn count(number: usize, noun: &str) -> String {
 }
 
 /// Converts a broker ID to JSON. A negative ID becomes null.
-pub(crate) fn broker(id: i32) -> Value {
+pub fn broker(id: i32) -> Value {
     if id < 0 { Value::Null } else { id.into() }
 }
 
 /// Formats IDs as `1, 2 and 3`.
-pub(crate) fn list(ids: &[i32]) -> String {
+pub fn list(ids: &[i32]) -> String {
     match ids {
         [] => "none".to_owned(),
         [id] => id.to_string(),
@@ -28,7 +28,7 @@ pub(crate) fn list(ids: &[i32]) -> String {
 }
 
 /// Formats IDs as `broker 1` or `brokers 1 and 2`.
-pub(crate) fn nodes(noun: &str, ids: &[i32]) -> String {
+pub fn nodes(noun: &str, ids: &[i32]) -> String {
     let plural = if ids.len() == 1 { "" } else { "s" };
     format!("{noun}{plural} {}", list(ids))
 }
@@ -38,7 +38,7 @@ pub(crate) fn nodes(noun: &str, ids: &[i32]) -> String {
     clippy::cast_precision_loss,
     reason = "displayed with one decimal place"
 )]
-pub(crate) fn bytes(bytes: u64) -> String {
+pub fn bytes(bytes: u64) -> String {
     const UNITS: [&str; 5] = ["KB", "MB", "GB", "TB", "PB"];
     if bytes < 1000 {
         return format!("{bytes} bytes");
@@ -53,7 +53,7 @@ pub(crate) fn bytes(bytes: u64) -> String {
 }
 
 /// Formats Unix milliseconds as an RFC 3339 timestamp in UTC.
-pub(crate) fn timestamp(milliseconds: i64) -> String {
+pub fn timestamp(milliseconds: i64) -> String {
     let (seconds, millis) = (milliseconds.div_euclid(1000), milliseconds.rem_euclid(1000));
     let (days, second) = (seconds.div_euclid(86400), seconds.rem_euclid(86400));
     let (year, month, day) = date_from_days(days);
