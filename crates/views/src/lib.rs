@@ -8,7 +8,10 @@
 //! description.
 
 pub mod failure;
+#[doc(hidden)]
+pub mod fixtures;
 pub mod humanize;
+pub mod partition_names;
 
 pub use failure::Failure;
 

@@ -14,8 +14,6 @@ mod docs;
 mod environment;
 mod explain;
 mod failure;
-#[cfg(test)]
-mod fixtures;
 mod group;
 mod import;
 mod log;
@@ -23,7 +21,6 @@ mod log_filter;
 mod log_format;
 mod offsets;
 mod output;
-mod partition_names;
 mod position;
 mod produce;
 mod progress;
@@ -40,7 +37,9 @@ mod voters;
 mod zookeeper_client;
 
 use clap::Parser as _;
-use views::humanize;
+#[cfg(test)]
+use views::fixtures;
+use views::{humanize, partition_names};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};

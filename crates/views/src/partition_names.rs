@@ -6,12 +6,12 @@ use std::fmt::Display;
 
 use client::{PartitionName, TopicState};
 
-use super::failure::REJECTED;
-use super::{Failure, humanize};
+use crate::failure::REJECTED;
+use crate::{Failure, humanize};
 
 /// Resolves arguments to partitions. An existing topic name takes precedence over
 /// `TOPIC-PARTITION`.
-pub(crate) fn partitions(
+pub fn partitions(
     arguments: &[String],
     topics: &[TopicState],
 ) -> Result<BTreeSet<PartitionName>, Failure> {
@@ -26,7 +26,7 @@ pub(crate) fn partitions(
     Ok(resolved)
 }
 
-pub(crate) fn all_partitions(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
+pub fn all_partitions(topic: &TopicState) -> impl Iterator<Item = PartitionName> {
     topic.partitions.iter().map(|partition| PartitionName {
         topic: topic.name.clone(),
         index: partition.index,
@@ -34,7 +34,7 @@ pub(crate) fn all_partitions(topic: &TopicState) -> impl Iterator<Item = Partiti
 }
 
 /// Resolves `TOPIC-PARTITION` to an existing partition.
-pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
+pub fn partition(argument: &str, topics: &[TopicState]) -> Result<PartitionName, Failure> {
     let unknown = |name: &str| {
         Failure::new(
             REJECTED,
@@ -66,7 +66,7 @@ pub(crate) fn partition(argument: &str, topics: &[TopicState]) -> Result<Partiti
 }
 
 /// Returns the failure for a partition index that is out of range.
-pub(crate) fn unknown_partition_error(topic: &str, index: impl Display, count: usize) -> Failure {
+pub fn unknown_partition_error(topic: &str, index: impl Display, count: usize) -> Failure {
     Failure::new(
         REJECTED,
         format!(
@@ -78,7 +78,7 @@ pub(crate) fn unknown_partition_error(topic: &str, index: impl Display, count: u
 }
 
 /// Parses `TOPIC-PARTITION` or `TOPIC:PARTITION`.
-pub(crate) fn parse_partition_name(argument: &str) -> Option<PartitionName> {
+pub fn parse_partition_name(argument: &str) -> Option<PartitionName> {
     let (topic, index) = argument.rsplit_once(['-', ':'])?;
     let index: i32 = index.parse().ok().filter(|index| *index >= 0)?;
     Some(PartitionName {
@@ -90,7 +90,7 @@ pub(crate) fn parse_partition_name(argument: &str) -> Option<PartitionName> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::partition as state;
+    use crate::fixtures::partition as state;
 
     fn topic(name: &str, partitions: i32) -> TopicState {
         let partitions = (0..partitions).map(|index| {

@@ -1,9 +1,9 @@
-//! Sample values for the unit tests of several commands.
+//! Sample values for the unit tests of the views, the commands and the console.
 
 use client::PartitionState;
 
 /// Returns partition 0 with replicas 1, 2 and 3. The replicas outside the ISR are offline.
-pub(crate) fn partition(leader: i32, in_sync: &[i32], eligible: &[i32]) -> PartitionState {
+pub fn partition(leader: i32, in_sync: &[i32], eligible: &[i32]) -> PartitionState {
     let replicas = vec![1, 2, 3];
     let offline = replicas
         .iter()
