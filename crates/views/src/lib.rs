@@ -11,6 +11,7 @@ pub mod failure;
 #[doc(hidden)]
 pub mod fixtures;
 pub mod humanize;
+pub mod position;
 pub mod partition_names;
 
 pub use failure::Failure;

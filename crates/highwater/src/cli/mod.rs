@@ -21,7 +21,6 @@ mod log_filter;
 mod log_format;
 mod offsets;
 mod output;
-mod position;
 mod produce;
 mod progress;
 mod quota;
@@ -39,7 +38,7 @@ mod zookeeper_client;
 use clap::Parser as _;
 #[cfg(test)]
 use views::fixtures;
-use views::{humanize, partition_names};
+use views::{humanize, partition_names, position};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};

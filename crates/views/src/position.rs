@@ -7,25 +7,25 @@ use client::OffsetSpec;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::failure::USAGE;
-use super::{Failure, humanize};
+use crate::failure::USAGE;
+use crate::{Failure, humanize};
 
 /// Unix times that fall in the years 1973 to 5138 if they are seconds, but before March 1973 if
 /// they are milliseconds.
-pub(crate) const PROBABLY_SECONDS: std::ops::Range<i64> = 100_000_000..100_000_000_000;
+pub const PROBABLY_SECONDS: std::ops::Range<i64> = 100_000_000..100_000_000_000;
 
 const SYNTAX: &str = "Use earliest, latest, an offset (1500), a distance from the end (-10), a \
                       duration before now (-1h30m), a timestamp (2026-01-31T09:00:00Z) or Unix \
                       milliseconds (@1769850000000).";
 
 /// Returns the current Unix time in milliseconds.
-pub(crate) fn now_ms() -> i64 {
+pub fn now_ms() -> i64 {
     let elapsed = SystemTime::now().duration_since(UNIX_EPOCH);
     i64::try_from(elapsed.unwrap_or_default().as_millis()).unwrap_or(i64::MAX)
 }
 
 /// Parses the value of `option`. Durations are relative to `now_ms`.
-pub(crate) fn parse_position(option: &str, text: &str, now_ms: i64) -> Result<OffsetSpec, Failure> {
+pub fn parse_position(option: &str, text: &str, now_ms: i64) -> Result<OffsetSpec, Failure> {
     parse_spec(text.trim(), now_ms).map_err(|InvalidPosition { reason, remedy }| {
         Failure::new(USAGE, format!("{option} {text:?} {reason}"), remedy)
     })
@@ -150,7 +150,7 @@ fn parse_rfc3339(text: &str) -> Result<i64, time::error::Parse> {
 }
 
 /// Converts a duration such as `90s` or `1h30m` to milliseconds.
-pub(crate) fn parse_duration(mut text: &str) -> Option<i64> {
+pub fn parse_duration(mut text: &str) -> Option<i64> {
     let mut total_ms: i64 = 0;
     loop {
         let (digits, rest) = text.split_at(text.find(|it: char| !it.is_ascii_digit())?);
