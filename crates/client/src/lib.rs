@@ -8,6 +8,7 @@
 
 mod acls;
 mod admin;
+mod authorized_operations;
 mod balancer;
 mod broker_settings;
 mod cluster;
@@ -47,6 +48,7 @@ pub use admin::{
     ChangeMode, CreatedTopic, IsolationLevel, NewTopic, OffsetSpec, PartitionState, TopicOffsets,
     TopicPartitions, TopicState,
 };
+pub use authorized_operations::{AclOperation, AuthorizedOperations};
 pub use broker_settings::BrokerSettings;
 pub use cluster::{Broker, Cluster, Options};
 pub use configs::{ConfigChange, ConfigEntry, Resource};
