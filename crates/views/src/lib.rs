@@ -7,12 +7,17 @@
 //! Field names are part of the stable interface, and doc comments appear in the OpenAPI
 //! description.
 
+pub mod acl;
 pub mod failure;
 #[doc(hidden)]
 pub mod fixtures;
+pub mod group;
 pub mod humanize;
-pub mod position;
+pub mod offsets;
 pub mod partition_names;
+pub mod position;
+pub mod quota;
+pub mod user;
 
 pub use failure::Failure;
 

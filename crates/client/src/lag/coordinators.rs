@@ -3,7 +3,7 @@
 //! Groups are queried in batches, so the number of requests depends on the number of brokers rather
 //! than on the number of groups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use lag_core::{PARTIAL_LIST, PROGRESS_KEY, PartitionProgress};
 
@@ -13,7 +13,7 @@ use super::queries::ResourceType;
 use crate::admin::empty_response_error;
 use crate::cluster::AutoCreate;
 use crate::group_admin::CommittedOffsets;
-use crate::{ClientError, Cluster, GroupState, ListedGroup, PartitionName};
+use crate::{ClientError, Cluster, GroupListing, GroupState, ListedGroup, PartitionName};
 
 /// Maximum number of groups in one request, which bounds the size of the response.
 const GROUPS_PER_REQUEST: usize = 500;
@@ -49,14 +49,7 @@ impl Cluster {
 
     /// Returns the lag of many groups on their committed partitions.
     pub fn lag_of_groups(&mut self, groups: &[ListedGroup]) -> Result<LagByGroup, ClientError> {
-        let mut by_coordinator: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
-        for group in groups {
-            by_coordinator
-                .entry(group.coordinator)
-                .or_default()
-                .push(&group.name);
-        }
-        let offsets: Vec<(i32, OffsetsByGroup)> = by_coordinator
+        let offsets: Vec<(i32, OffsetsByGroup)> = group_by_coordinator(groups)
             .into_iter()
             .map(|(broker, names)| (broker, self.fetch_offsets_in_batches(broker, &names)))
             .collect();
@@ -78,6 +71,28 @@ impl Cluster {
             all_lags.extend(lags);
         }
         Ok(all_lags)
+    }
+
+    /// Removes the groups without a committed offset for `topic`. Groups whose offsets cannot be
+    /// read are removed too, and one error per coordinator is added to the listing's failures.
+    pub fn retain_groups_of_topic(&mut self, listing: &mut GroupListing, topic: &str) {
+        let mut consumers = BTreeSet::new();
+        for (coordinator, names) in group_by_coordinator(&listing.groups) {
+            let mut failure = None;
+            for (name, result) in self.fetch_offsets_in_batches(coordinator, &names) {
+                match result {
+                    Ok(offsets) if offsets.keys().any(|it| it.topic == topic) => {
+                        consumers.insert(name);
+                    }
+                    Ok(_) => {}
+                    Err(error) => failure = Some(error),
+                }
+            }
+            listing.failures.extend(failure);
+        }
+        listing
+            .groups
+            .retain(|group| consumers.contains(&group.name));
     }
 
     /// Omits topics that are missing or denied.
@@ -141,6 +156,17 @@ impl Cluster {
             }
         }
     }
+}
+
+fn group_by_coordinator(groups: &[ListedGroup]) -> BTreeMap<i32, Vec<&str>> {
+    let mut by_coordinator: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
+    for group in groups {
+        by_coordinator
+            .entry(group.coordinator)
+            .or_default()
+            .push(&group.name);
+    }
+    by_coordinator
 }
 
 fn has_detailed_log(lag: &GroupLag) -> bool {

@@ -25,7 +25,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 
-pub(crate) use access::{AclArguments, AclCommand, AclWord, ResourceName, to_kebab_case};
+pub(crate) use access::{AclArguments, AclCommand, AclWord};
 pub(crate) use balancer::{BalanceCommand, DrainCommand};
 pub(crate) use cluster::{ClusterCommand, ElectCommand, ElectionKind, ImportCommand};
 pub(crate) use features::{FeatureUpdateCommand, FeaturesCommand};

@@ -19,7 +19,6 @@ mod import;
 mod log;
 mod log_filter;
 mod log_format;
-mod offsets;
 mod output;
 mod produce;
 mod progress;
@@ -38,7 +37,7 @@ mod zookeeper_client;
 use clap::Parser as _;
 #[cfg(test)]
 use views::fixtures;
-use views::{humanize, partition_names, position};
+use views::{humanize, offsets, partition_names, position};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};

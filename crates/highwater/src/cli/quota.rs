@@ -1,7 +1,8 @@
 //! `highwater quota`: lists, sets and removes client quotas.
 
-use client::{Cluster, EntityPart, QuotaChange};
-use serde_json::{Value, json};
+use client::{Cluster, QuotaChange};
+use serde_json::json;
+use views::quota::format_entity;
 
 use super::Failure;
 use super::arguments::{EntityName, QuotaCommand};
@@ -14,11 +15,13 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     match command {
         QuotaCommand::List => {
-            let quotas = cluster.quotas()?.into_iter();
-            let rows = quotas.map(|quota| {
-                let entity = format_entity(&quota.entity).into();
-                vec![entity, quota.key.into(), number_to_json(quota.value)]
-            });
+            let quotas = views::quota::list(cluster)?;
+            if output.is_json() {
+                return output.print_view(&quotas);
+            }
+            let rows = quotas
+                .into_iter()
+                .map(|it| vec![it.entity.into(), it.quota.into(), it.value]);
             output.print_rows(&["entity", "quota", "value"], rows.collect())
         }
         QuotaCommand::Set {
@@ -54,25 +57,4 @@ pub(crate) fn run(
             output.print_result(&format!("removed: {name}"), &json!({"removed": name}))
         }
     }
-}
-
-/// Converts a quota value to JSON, as an integer if it is a whole number.
-fn number_to_json(value: f64) -> Value {
-    #[allow(clippy::cast_possible_truncation, reason = "the range is checked")]
-    match value.fract() == 0.0 && value.abs() < 1e15 {
-        true => (value as i64).into(),
-        false => value.into(),
-    }
-}
-
-/// Formats an entity in command-line syntax, with the user first.
-fn format_entity(entity: &[EntityPart]) -> String {
-    let mut entity: Vec<_> = entity.iter().collect();
-    entity.sort_by(|one, other| other.entity_type.cmp(&one.entity_type));
-    let parts = entity.into_iter();
-    let parts = parts.map(|part| {
-        let name = part.name.as_deref().unwrap_or("*");
-        format!("{}:{name}", part.entity_type)
-    });
-    parts.collect::<Vec<_>>().join(",")
 }

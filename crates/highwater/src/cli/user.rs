@@ -7,7 +7,7 @@ use authentication::{Hash, ITERATIONS_MIN};
 use client::{Cluster, SaltedPassword};
 use environment::Entropy as _;
 use environment_os::OsEntropy;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::Failure;
 use super::arguments::{ScramMechanism, UserCommand};
@@ -21,11 +21,13 @@ pub(crate) fn run(
 ) -> Result<(), Failure> {
     match command {
         UserCommand::List => {
-            let users = cluster.users()?.into_iter();
-            let rows = users.map(|user| {
-                let mechanism = mechanism_name(user.mechanism);
-                vec![user.name.into(), mechanism, user.iterations.into()]
-            });
+            let users = views::user::list(cluster)?;
+            if output.is_json() {
+                return output.print_view(&users);
+            }
+            let rows = users
+                .into_iter()
+                .map(|it| vec![it.user.into(), it.mechanism.into(), it.iterations.into()]);
             output.print_rows(&["user", "mechanism", "iterations"], rows.collect())
         }
         UserCommand::Add { name, mechanism } => {
@@ -81,13 +83,5 @@ fn salt_password(hash: Hash, password: &str) -> SaltedPassword {
         iterations: iterations.get(),
         salted: hash.salt_password(password, &salt, iterations),
         salt: salt.to_vec(),
-    }
-}
-
-fn mechanism_name(number: i8) -> Value {
-    match Hash::from_number(number) {
-        Some(Hash::Sha256) => "SCRAM-SHA-256".into(),
-        Some(Hash::Sha512) => "SCRAM-SHA-512".into(),
-        None => format!("unknown ({number})").into(),
     }
 }

@@ -1,8 +1,9 @@
 //! The arguments of `highwater acl`.
 
-use authorizer_core::{Operation, ResourceType};
+use authorizer_core::Operation;
 use clap::builder::NonEmptyStringValueParser;
 use clap::{Args, Subcommand};
+use views::acl::{ResourceName, parse_operation, parse_resource};
 
 use super::Confirmation;
 
@@ -102,45 +103,4 @@ fn parse_acl_word(text: &str) -> Result<AclWord, String> {
     operations
         .map(AclWord::Operations)
         .map_err(|expected| format!("{expected}; or a resource such as topic:orders"))
-}
-
-/// A resource argument such as `topic:orders`.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct ResourceName {
-    pub(crate) resource_type: ResourceType,
-    pub(crate) name: String,
-}
-
-fn parse_operation(text: &str) -> Result<Operation, String> {
-    Operation::from_name(text).ok_or_else(|| {
-        let names = Operation::ALL
-            .iter()
-            .map(|known| to_kebab_case(known.name()));
-        let names: Vec<String> = names.collect();
-        format!("expected one of {}", names.join(", "))
-    })
-}
-
-fn parse_resource(text: &str) -> Result<ResourceName, String> {
-    if text.eq_ignore_ascii_case("cluster") {
-        return Ok(ResourceName {
-            resource_type: ResourceType::Cluster,
-            name: authorizer_core::CLUSTER_NAME.to_owned(),
-        });
-    }
-    let parts = text.split_once(':').filter(|(_, name)| !name.is_empty());
-    let parsed = parts.and_then(|(kind, name)| {
-        let resource_type = ResourceType::from_name(kind)?;
-        let name = name.to_owned();
-        Some(ResourceName {
-            resource_type,
-            name,
-        })
-    });
-    parsed.ok_or_else(|| "expected cluster, or KIND:NAME such as topic:orders".to_owned())
-}
-
-/// Converts one of Kafka's constant names to its command-line form, such as `transactional-id`.
-pub(crate) fn to_kebab_case(name: &str) -> String {
-    name.to_lowercase().replace('_', "-")
 }

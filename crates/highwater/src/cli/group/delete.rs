@@ -1,11 +1,10 @@
 //! `highwater group delete`.
 
 use client::Cluster;
-use serde_json::json;
+use views::group::{DeletedGroups, preview_deletion};
 
 use crate::cli::arguments::Confirmation;
 use crate::cli::confirm::{self, Prompt};
-use crate::cli::failure::REJECTED;
 use crate::cli::output::Output;
 use crate::cli::{Failure, humanize};
 
@@ -35,37 +34,24 @@ pub(super) fn run(
             false => cluster.delete_group(name).map_err(Failure::from),
         };
         match result {
-            Ok(()) => deleted.push(name.as_str()),
+            Ok(()) => deleted.push(name.clone()),
             Err(failure) => failures.push(failure),
         }
     }
-    if !losses.is_empty() {
-        let text = format!("would delete {}", losses.join("\nwould delete "));
-        output.print_result(&text, &json!({"deleted": deleted, "dry_run": true}))?;
-    } else if !deleted.is_empty() {
-        let text = format!("deleted {}", deleted.join(", "));
-        output.print_result(&text, &json!({"deleted": deleted}))?;
+    let view = DeletedGroups {
+        deleted,
+        dry_run: confirmation.dry_run,
+    };
+    if !view.deleted.is_empty() {
+        let text = match view.dry_run {
+            true => format!("would delete {}", losses.join("\nwould delete ")),
+            false => format!("deleted {}", view.deleted.join(", ")),
+        };
+        output.print_result(&text, &views::to_json(&view))?;
     }
-    Failure::combine(deleted.len(), failures)
+    Failure::combine(view.deleted.len(), failures)
 }
 
-/// Describes the offsets of a group. Fails if the group does not exist or has members.
 fn describe_loss(name: &str, cluster: &mut Cluster) -> Result<String, Failure> {
-    let members = cluster.describe_group(name)?.members.len();
-    if members > 0 {
-        let members = humanize::count(members, "active member");
-        let message = format!("group {name:?} has {members}, so it cannot be deleted");
-        let remedy = "Stop the group's consumers first; `highwater group describe` shows them.";
-        return Err(Failure::new(REJECTED, message, remedy));
-    }
-    let offsets = cluster.committed_offsets(name)?;
-    let partitions = humanize::count(offsets.values().map(|it| it.len()).sum(), "partition");
-    let topics: Vec<&str> = offsets.keys().map(String::as_str).collect();
-    Ok(match topics.is_empty() {
-        true => format!("{name}: no committed offsets"),
-        false => format!(
-            "{name}: committed offsets for {partitions} of {}",
-            topics.join(", ")
-        ),
-    })
+    Ok(preview_deletion(cluster, name)?.to_string())
 }

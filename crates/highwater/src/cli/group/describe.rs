@@ -1,12 +1,12 @@
 //! `highwater group describe`: shows a group's members and its lag on each partition.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
-use client::lag::{GroupLag, PartitionLag, Unavailable};
+use client::lag::{GroupLag, Unavailable};
 use client::{ClientError, Cluster, GroupMember, GroupState, GroupType, PartitionName};
-use serde_json::{Value, json};
+use serde_json::Value;
+use views::group::{GroupDescription, LagFigures, UNKNOWN};
 
-use super::figures::{Figures, UNKNOWN};
 use super::report::{Content, Report, escape_controls};
 use crate::cli::humanize;
 use crate::cli::output::{self, Output};
@@ -21,7 +21,7 @@ struct Owners<'a> {
 }
 
 struct Description<'a> {
-    name: &'a str,
+    view: GroupDescription,
     group: &'a GroupState,
     lag: &'a GroupLag,
     owners: Owners<'a>,
@@ -70,7 +70,7 @@ pub(super) fn format_heading(name: &str, group: &GroupState) -> String {
 }
 
 impl<'a> Description<'a> {
-    fn new(name: &'a str, group: &'a GroupState, lag: &'a GroupLag) -> Self {
+    fn new(name: &str, group: &'a GroupState, lag: &'a GroupLag) -> Self {
         let mut owners = Owners {
             current: BTreeMap::new(),
             target: BTreeMap::new(),
@@ -85,7 +85,7 @@ impl<'a> Description<'a> {
                 .extend(member.target.iter().flatten().map(with_index));
         }
         Self {
-            name,
+            view: GroupDescription::new(name, group, lag),
             group,
             lag,
             owners,
@@ -93,49 +93,12 @@ impl<'a> Description<'a> {
     }
 
     fn to_json(&self) -> Value {
-        let group = self.group;
-        let members = group.members.iter().map(convert_member_to_json);
-        let select_partitions = |has_commit: bool| -> Value {
-            let partitions = self.lag.partitions.iter();
-            let selected = partitions.filter(|lag| lag.committed.is_some() == has_commit);
-            selected
-                .map(|lag| self.convert_partition_to_json(lag))
-                .collect()
-        };
-        let mut fields = Figures::of_group(self.lag).add_to_json(json!({
-            "group": self.name,
-            "state": group.state,
-            "type": group.group_type.name(),
-            "protocol": group.assignor,
-            "group_epoch": group.group_epoch,
-            "assignment_epoch": group.assignment_epoch,
-            "coordinator": group.coordinator,
-            "members": members.collect::<Value>(),
-            "members_are_hidden": group.are_members_hidden,
-            "offsets": select_partitions(true),
-            "uncommitted": select_partitions(false),
-            "lag_is_partial": self.lag.is_partial(),
-        }));
-        // Scripts rely on the total being a number, even if no partition's lag is known.
-        fields["lag"] = json!(self.lag.summary().map_or(0, |summary| summary.records));
-        fields
-    }
-
-    fn convert_partition_to_json(&self, lag: &PartitionLag) -> Value {
-        let owner = self.owners.current.get(&lag.name);
-        Figures::of_partition(lag).add_to_json(json!({
-            "topic": lag.name.topic,
-            "partition": lag.name.index,
-            "committed": lag.committed,
-            "end": lag.status().map(|status| status.high_watermark.0),
-            "member": owner.map(|&index| &self.group.members[index].id),
-            "error": lag.log.as_ref().err().map(ToString::to_string),
-        }))
+        views::to_json(&self.view)
     }
 
     fn to_text(&self) -> String {
-        let figures = Figures::of_group(self.lag);
-        let heading = format_heading(self.name, self.group);
+        let figures = self.view.figures;
+        let heading = format_heading(&self.view.group, self.group);
         let mut sections = vec![format!(
             "{heading}\n{}{}\n",
             figures.describe(),
@@ -147,7 +110,7 @@ impl<'a> Description<'a> {
         if !self.group.members.is_empty() {
             sections.push(self.format_members());
         }
-        let notes = self.list_notes();
+        let notes = &self.view.notes;
         if !notes.is_empty() {
             sections.push(
                 notes
@@ -161,7 +124,7 @@ impl<'a> Description<'a> {
 
     fn format_partitions(&self, shows_lost: bool) -> String {
         let mut columns = vec!["topic", "partition", "committed", "end"];
-        columns.extend(Figures::columns(shows_lost));
+        columns.extend(LagFigures::columns(shows_lost));
         columns.push("member");
         let rows = self.lag.partitions.iter().map(|lag| {
             let end = lag.status().map(|status| status.high_watermark.0);
@@ -174,7 +137,7 @@ impl<'a> Description<'a> {
                 },
                 end.map_or(UNKNOWN.into(), Value::from),
             ];
-            row.extend(Figures::of_partition(lag).cells(shows_lost));
+            row.extend(LagFigures::of_partition(lag).cells(shows_lost));
             row.push(self.format_owner(&lag.name).into());
             row
         });
@@ -249,42 +212,6 @@ impl<'a> Description<'a> {
             .filter_map(|&(name, is_shown)| is_shown.then_some(name));
         output::format_table(&shown.collect::<Vec<_>>(), &rows.collect::<Vec<_>>())
     }
-
-    /// Explains the unknown values.
-    fn list_notes(&self) -> Vec<String> {
-        let mut topics_by_reason: BTreeMap<String, BTreeSet<&str>> = BTreeMap::new();
-        for lag in &self.lag.partitions {
-            if let Err(reason) = &lag.log {
-                topics_by_reason
-                    .entry(reason.to_string())
-                    .or_default()
-                    .insert(&lag.name.topic);
-            }
-        }
-        let notes = topics_by_reason.into_iter().map(|(reason, topics)| {
-            format!(
-                "Some lag of {} is unknown: {reason}.",
-                Vec::from_iter(topics).join(", ")
-            )
-        });
-        let mut notes: Vec<String> = notes.collect();
-        let mut logs = self.lag.partitions.iter().flat_map(|lag| &lag.log);
-        if logs.any(|log| !log.is_detailed) {
-            notes.push("Kafka and older releases of Highwater report only lag in records.".into());
-        }
-        if self
-            .lag
-            .partitions
-            .iter()
-            .any(PartitionLag::has_records_without_commit)
-        {
-            notes.push("The totals omit partitions that have no committed offset.".into());
-        }
-        if self.lag.has_hidden_topics {
-            notes.push("The user may not describe all of the group's topics.".into());
-        }
-        notes
-    }
 }
 
 /// Omits the client ID or instance ID with which the ID of a classic member begins.
@@ -299,31 +226,11 @@ fn abbreviate_member_id(member: &GroupMember) -> String {
     }
 }
 
-fn convert_member_to_json(member: &GroupMember) -> Value {
-    let group_by_topic = |partitions: &[PartitionName]| {
-        let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for partition in partitions {
-            topics
-                .entry(&partition.topic)
-                .or_default()
-                .push(partition.index);
-        }
-        json!(topics)
-    };
-    json!({
-        "id": member.id,
-        "instance_id": member.instance_id,
-        "client_id": member.client_id,
-        "host": member.host,
-        "type": member.member_type.map(GroupType::name),
-        "epoch": member.epoch,
-        "assigned": group_by_topic(&member.assigned),
-        "target": member.target.as_deref().map(group_by_topic),
-    })
-}
-
 #[cfg(test)]
 mod tests {
+    use client::lag::PartitionLag;
+    use serde_json::json;
+
     use super::*;
 
     /// Describes a group whose only partition is offline and moves to the second member.

@@ -2,14 +2,13 @@
 
 use std::io::{self, Write as _};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use client::lag::{Diagnosis, Finding, GroupFacts, Status, diagnose, format_duration};
+use client::lag::{GroupFacts, Status, format_duration};
 use client::{ClientError, Cluster};
-use serde_json::{Value, json};
+use views::group::{GroupExplanation, GroupSample, LagFinding};
 
 use super::describe::format_heading;
-use super::figures::Figures;
 use super::report::escape_controls;
 use crate::cli::arguments::ExplainGroupArguments;
 use crate::cli::output::{self, Output};
@@ -23,11 +22,11 @@ pub(super) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let max_lag = Duration::from_secs_f64(arguments.max_lag);
-    let facts = gather_facts(&arguments.name, max_lag, cluster)?;
-    let diagnosis = diagnose(&facts, max_lag);
+    let sample = sample_group(&arguments.name, max_lag, cluster)?;
+    let diagnosis = sample.explain(max_lag);
     match output.is_json() {
-        true => output.print_json(&convert_to_json(&facts, &diagnosis))?,
-        false => output::print_text(&format_text(&facts, &diagnosis))?,
+        true => output.print_view(&diagnosis)?,
+        false => output::print_text(&format_text(&sample.facts, &diagnosis))?,
     }
     match diagnosis.status {
         Status::Healthy | Status::CatchingUp | Status::Rebalancing => Ok(()),
@@ -35,16 +34,15 @@ pub(super) fn run(
     }
 }
 
-fn gather_facts(
+fn sample_group(
     name: &str,
     max_lag: Duration,
     cluster: &mut Cluster,
-) -> Result<GroupFacts, ClientError> {
-    let first = cluster.group_facts(name)?;
-    let Some(delay) = first.second_sample_delay(max_lag) else {
+) -> Result<GroupSample, ClientError> {
+    let first = GroupSample::take(cluster, name)?;
+    let Some(delay) = first.facts.second_sample_delay(max_lag) else {
         return Ok(first);
     };
-    let sampled_at = Instant::now();
     // A failure to write to standard error cannot be reported.
     let _ = writeln!(
         io::stderr(),
@@ -52,46 +50,15 @@ fn gather_facts(
         format_duration(delay)
     );
     thread::sleep(delay);
-    let mut second = cluster.group_facts(name)?;
-    second.compare_with(&first, sampled_at.elapsed());
-    Ok(second)
+    first.refine(cluster)
 }
 
-fn convert_to_json(facts: &GroupFacts, diagnosis: &Diagnosis) -> Value {
-    let convert_finding = |finding: &Finding| {
-        let partitions = finding.partitions.iter();
-        let partitions =
-            partitions.map(|name| json!({"topic": name.topic, "partition": name.index}));
-        json!({
-            "cause": finding.cause.name(),
-            "summary": finding.summary,
-            "evidence": finding.evidence,
-            "remedy": finding.remedy,
-            "client_ids": finding.client_ids,
-            "partitions": partitions.collect::<Value>(),
-        })
-    };
-    Figures::of_group(&facts.lag).add_to_json(json!({
-        "group": facts.name,
-        "type": facts.group.as_ref().map(|group| group.group_type.name()),
-        "status": diagnosis.status.name(),
-        "summary": diagnosis.summary,
-        "causes": diagnosis.causes.iter().map(convert_finding).collect::<Value>(),
-        "warnings": diagnosis.warnings.iter().map(convert_finding).collect::<Value>(),
-        "not_checked": diagnosis.not_checked,
-        "lag_is_partial": facts.group.is_none() || facts.lag.is_partial(),
-    }))
-}
-
-fn format_text(facts: &GroupFacts, diagnosis: &Diagnosis) -> String {
+fn format_text(facts: &GroupFacts, diagnosis: &GroupExplanation) -> String {
     let heading = match &facts.group {
         Some(group) => format_heading(&facts.name, group),
         None => format!("group {}", escape_controls(&facts.name)),
     };
-    let mut sections = vec![format!(
-        "{heading}\n{}\n",
-        Figures::of_group(&facts.lag).describe()
-    )];
+    let mut sections = vec![format!("{heading}\n{}\n", diagnosis.figures.describe())];
     if diagnosis.causes.is_empty() {
         sections.push(wrap_paragraph("", &diagnosis.summary));
     }
@@ -115,7 +82,7 @@ fn format_text(facts: &GroupFacts, diagnosis: &Diagnosis) -> String {
     sections.join("\n")
 }
 
-fn format_finding(label: &str, finding: &Finding) -> String {
+fn format_finding(label: &str, finding: &LagFinding) -> String {
     let mut text = wrap_paragraph(label, &finding.summary);
     text.extend(
         finding

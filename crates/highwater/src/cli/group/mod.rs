@@ -3,7 +3,6 @@
 mod delete;
 mod describe;
 mod explain;
-mod figures;
 mod list;
 mod report;
 mod reset_offsets;

@@ -4,17 +4,17 @@ use std::fmt;
 
 use client::{Cluster, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions};
 
-use super::failure::REJECTED;
-use super::{Failure, humanize, partition_names};
+use crate::failure::REJECTED;
+use crate::{Failure, humanize, partition_names};
 
 /// Maximum number of partitions that an error message lists.
 const LISTED_PARTITIONS_MAX: usize = 5;
 
-pub(crate) const POSITION_REMEDY: &str = "Use an offset in that range, earliest or latest.";
+pub const POSITION_REMEDY: &str = "Use an offset in that range, earliest or latest.";
 
 /// Returns the requested partitions of each topic, or all of them if none is requested. Fails if a
 /// topic or partition does not exist.
-pub(crate) fn select_partitions(
+pub fn select_partitions(
     cluster: &mut Cluster,
     topics: &[String],
     requested: &[i32],
@@ -35,7 +35,7 @@ pub(crate) fn select_partitions(
 }
 
 /// Resolves `spec` in each partition. An absolute offset may be out of range.
-pub(crate) fn resolve_position(
+pub fn resolve_position(
     cluster: &mut Cluster,
     partitions: &TopicPartitions,
     spec: OffsetSpec,
@@ -50,12 +50,12 @@ pub(crate) fn resolve_position(
 }
 
 /// An offset below the log start offset, or above the high watermark.
-pub(crate) struct OutOfRange {
-    pub(crate) topic: String,
-    pub(crate) partition: i32,
-    pub(crate) offset: i64,
-    pub(crate) start: i64,
-    pub(crate) end: i64,
+pub struct OutOfRange {
+    pub topic: String,
+    pub partition: i32,
+    pub offset: i64,
+    pub start: i64,
+    pub end: i64,
 }
 
 impl fmt::Display for OutOfRange {
@@ -68,7 +68,7 @@ impl fmt::Display for OutOfRange {
     }
 }
 
-pub(crate) fn find_out_of_range(
+pub fn find_out_of_range(
     cluster: &mut Cluster,
     offsets: &TopicOffsets,
 ) -> Result<Vec<OutOfRange>, Failure> {
@@ -92,7 +92,7 @@ pub(crate) fn find_out_of_range(
 }
 
 /// Formats the first few violations as the lines of an error or warning.
-pub(crate) fn describe_violations(violations: &[OutOfRange]) -> String {
+pub fn describe_violations(violations: &[OutOfRange]) -> String {
     let listed = violations.iter().take(LISTED_PARTITIONS_MAX);
     let mut lines: Vec<String> = listed.map(ToString::to_string).collect();
     let omitted = violations.len() - lines.len();
@@ -106,7 +106,7 @@ pub(crate) fn describe_violations(violations: &[OutOfRange]) -> String {
 }
 
 /// Returns the failure for violations among `partitions`. `remedy` is a complete sentence.
-pub(crate) fn out_of_range_error(
+pub fn out_of_range_error(
     violations: &[OutOfRange],
     partitions: &TopicPartitions,
     remedy: &str,

@@ -5,48 +5,99 @@ use std::time::Duration;
 use client::lag::{
     CatchUp, GroupLag, LagSummary, PartitionLag, RetentionLimit, format_duration, format_rate,
 };
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
 
 /// The cell for a value that is unknown, as opposed to one that does not apply.
-pub(super) const UNKNOWN: &str = "?";
+pub const UNKNOWN: &str = "?";
 const NOT_APPLICABLE: &str = "-";
 
-/// The lag of a partition or a group. The default value has only unknown figures.
-#[derive(Clone, Copy, Default)]
-pub(super) struct Figures {
-    summary: Option<LagSummary>,
-    /// Known even for a partition without a committed offset.
+/// The lag of a partition or a group. Unknown figures are null.
+#[derive(Clone, Copy, Debug, Default, Serialize, JsonSchema)]
+pub struct LagFigures {
+    /// Offsets between the committed offset and the end of the log.
+    pub(super) lag: Option<u64>,
+    /// Age of the oldest unread record.
+    lag_seconds: Option<f64>,
+    /// Records committed per second.
+    consume_rate: Option<f64>,
+    /// Records written per second. Known even for a partition without a committed offset.
+    #[serde(serialize_with = "serialize_rounded")]
     produce_rate: Option<f64>,
-    is_partial: bool,
-    is_retention_known: bool,
+    /// `caught_up`, `catching_up` or `never`.
+    catch_up: Option<&'static str>,
+    /// Estimated time until the lag is consumed.
+    catch_up_seconds: Option<f64>,
+    /// The limit that deletes unread records first: `time`, `size` or `none`.
+    retention_limit: Option<&'static str>,
+    /// Time until retention may delete unread records.
+    retention_seconds: Option<f64>,
+    /// Records that were deleted unread.
+    lost_records: Option<u64>,
+    #[serde(skip)]
+    pub summary: Option<LagSummary>,
+    /// Whether the figures omit partitions, which makes them lower bounds.
+    #[serde(skip)]
+    pub is_partial: bool,
 }
 
-impl Figures {
-    pub(super) fn of_partition(lag: &PartitionLag) -> Self {
+impl LagFigures {
+    pub fn of_partition(lag: &PartitionLag) -> Self {
         Self {
-            summary: lag.summary(),
             produce_rate: lag.produce_rate(),
-            is_partial: false,
-            is_retention_known: lag.is_retention_known(),
+            ..Self::of_summary(lag.summary(), lag.is_retention_known())
         }
     }
 
-    pub(super) fn of_group(lag: &GroupLag) -> Self {
+    pub fn of_group(lag: &GroupLag) -> Self {
         let summary = lag.summary();
         Self {
-            summary,
-            produce_rate: summary.and_then(|summary| summary.produce_rate),
             is_partial: lag.is_partial(),
-            is_retention_known: summary.is_some() && lag.is_retention_known(),
+            ..Self::of_summary(summary, summary.is_some() && lag.is_retention_known())
         }
     }
 
-    pub(super) fn has_lost_records(&self) -> bool {
+    fn of_summary(summary: Option<LagSummary>, is_retention_known: bool) -> Self {
+        let (catch_up, catch_up_time) = match summary.map(|lag| lag.catch_up) {
+            Some(CatchUp::CaughtUp) => (Some("caught_up"), Some(Duration::ZERO)),
+            Some(CatchUp::In(time)) => (Some("catching_up"), Some(time)),
+            Some(CatchUp::Never) => (Some("never"), None),
+            Some(CatchUp::Unknown) | None => (None, None),
+        };
+        let retention = summary.and_then(|lag| lag.retention);
+        let retention_limit = match retention.map(|deadline| deadline.limit) {
+            Some(RetentionLimit::Time) => Some("time"),
+            Some(RetentionLimit::Size) => Some("size"),
+            None => is_retention_known.then_some("none"),
+        };
+        let to_seconds = |time: Duration| round_for_json(time.as_secs_f64());
+        Self {
+            lag: summary.map(|lag| lag.records),
+            lag_seconds: summary.and_then(|lag| lag.age).map(to_seconds),
+            consume_rate: summary.and_then(|lag| lag.consume_rate).map(round_for_json),
+            produce_rate: summary.and_then(|lag| lag.produce_rate),
+            catch_up,
+            catch_up_seconds: catch_up_time.map(to_seconds),
+            retention_limit,
+            retention_seconds: retention.map(|deadline| to_seconds(deadline.remaining)),
+            lost_records: summary.map(|lag| lag.lost_records),
+            summary,
+            is_partial: false,
+        }
+    }
+
+    /// Returns whether a missing retention deadline means that there is none.
+    pub fn is_retention_known(&self) -> bool {
+        self.retention_limit.is_some()
+    }
+
+    pub fn has_lost_records(&self) -> bool {
         self.summary.is_some_and(|summary| summary.lost_records > 0)
     }
 
-    /// Returns the headings for [`Figures::cells`].
-    pub(super) fn columns(shows_lost: bool) -> Vec<&'static str> {
+    /// Returns the headings for [`LagFigures::cells`].
+    pub fn columns(shows_lost: bool) -> Vec<&'static str> {
         let columns = ["lag", "age", "consume", "produce", "catch up", "expires"];
         columns
             .into_iter()
@@ -54,7 +105,7 @@ impl Figures {
             .collect()
     }
 
-    pub(super) fn cells(&self, shows_lost: bool) -> Vec<Value> {
+    pub fn cells(&self, shows_lost: bool) -> Vec<Value> {
         let summary = self.summary.as_ref();
         let mut cells = vec![
             self.format_records(),
@@ -68,7 +119,7 @@ impl Figures {
                 CatchUp::Unknown => None,
             }),
             self.format_retention()
-                .or(self.is_retention_known.then(|| NOT_APPLICABLE.to_owned())),
+                .or(self.is_retention_known().then(|| NOT_APPLICABLE.to_owned())),
         ];
         if shows_lost {
             cells.push(summary.map(|lag| lag.lost_records.to_string()));
@@ -80,7 +131,7 @@ impl Figures {
     }
 
     /// Describes the known figures in one line, such as `lag 100, age 5s, produce 20/s`.
-    pub(super) fn describe(&self) -> String {
+    pub fn describe(&self) -> String {
         let Some(summary) = &self.summary else {
             return "lag unknown".to_owned();
         };
@@ -102,43 +153,13 @@ impl Figures {
         known.collect::<Vec<_>>().join(", ")
     }
 
-    /// Describes the time to catch up as a continuation of [`Figures::describe`].
-    pub(super) fn describe_catch_up(&self) -> String {
+    /// Describes the time to catch up as a continuation of [`LagFigures::describe`].
+    pub fn describe_catch_up(&self) -> String {
         match self.summary.map(|summary| summary.catch_up) {
             Some(CatchUp::In(time)) => format!(", catches up in {}", format_duration(time)),
             Some(CatchUp::Never) => ", not catching up".to_owned(),
             Some(CatchUp::CaughtUp | CatchUp::Unknown) | None => String::new(),
         }
-    }
-
-    /// Returns the JSON object `fields` with the figures added. Unknown figures are null.
-    pub(super) fn add_to_json(&self, mut fields: Value) -> Value {
-        let summary = self.summary.as_ref();
-        let (catch_up, catch_up_time) = match summary.map(|lag| lag.catch_up) {
-            Some(CatchUp::CaughtUp) => (Some("caught_up"), Some(Duration::ZERO)),
-            Some(CatchUp::In(time)) => (Some("catching_up"), Some(time)),
-            Some(CatchUp::Never) => (Some("never"), None),
-            Some(CatchUp::Unknown) | None => (None, None),
-        };
-        let retention = summary.and_then(|lag| lag.retention);
-        let retention_limit = match retention.map(|deadline| deadline.limit) {
-            Some(RetentionLimit::Time) => Some("time"),
-            Some(RetentionLimit::Size) => Some("size"),
-            None => self.is_retention_known.then_some("none"),
-        };
-        let to_seconds = |time: Duration| round_for_json(time.as_secs_f64());
-        fields["lag"] = json!(summary.map(|lag| lag.records));
-        fields["lag_seconds"] = json!(summary.and_then(|lag| lag.age).map(to_seconds));
-        fields["consume_rate"] =
-            json!(summary.and_then(|lag| lag.consume_rate).map(round_for_json));
-        fields["produce_rate"] = json!(self.produce_rate.map(round_for_json));
-        fields["catch_up"] = json!(catch_up);
-        fields["catch_up_seconds"] = json!(catch_up_time.map(to_seconds));
-        fields["retention_limit"] = json!(retention_limit);
-        fields["retention_seconds"] =
-            json!(retention.map(|deadline| to_seconds(deadline.remaining)));
-        fields["lost_records"] = json!(summary.map(|lag| lag.lost_records));
-        fields
     }
 
     fn format_records(&self) -> Option<String> {
@@ -162,6 +183,10 @@ impl Figures {
     }
 }
 
+fn serialize_rounded<S: Serializer>(value: &Option<f64>, serializer: S) -> Result<S::Ok, S::Error> {
+    value.map(round_for_json).serialize(serializer)
+}
+
 fn round_for_json(value: f64) -> f64 {
     (value * 1000.0).round() / 1000.0
 }
@@ -172,9 +197,9 @@ mod tests {
 
     #[test]
     fn unknown_figures_are_never_zero() {
-        let figures = Figures::default();
+        let figures = LagFigures::default();
         assert_eq!(figures.cells(true), [UNKNOWN; 7]);
-        let fields = figures.add_to_json(json!({}));
+        let fields = crate::to_json(&figures);
         assert!(
             fields.as_object().unwrap().values().all(Value::is_null),
             "{fields}"
@@ -190,15 +215,14 @@ mod tests {
             catch_up: CatchUp::Never,
             ..LagSummary::default()
         };
-        let figures = Figures {
-            summary: Some(summary),
+        let figures = LagFigures {
             is_partial: true,
-            ..Figures::default()
+            ..LagFigures::of_summary(Some(summary), false)
         };
         assert_eq!(
             figures.cells(false),
             [">=70", ">=1m05s", "0/s", "?", "never", "?"]
         );
-        assert_eq!(figures.add_to_json(json!({}))["lag_seconds"], 65.5);
+        assert_eq!(crate::to_json(&figures)["lag_seconds"], 65.5);
     }
 }
