@@ -8,6 +8,8 @@
 //! description.
 
 pub mod acl;
+pub mod cluster;
+pub mod explain;
 pub mod failure;
 #[doc(hidden)]
 pub mod fixtures;
@@ -18,6 +20,9 @@ pub mod partition_names;
 pub mod position;
 pub mod quota;
 pub mod user;
+pub mod partition_names;
+pub mod position;
+pub mod sizes;
 
 pub use failure::Failure;
 

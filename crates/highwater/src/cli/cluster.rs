@@ -2,22 +2,18 @@
 
 mod balancer;
 pub(super) mod can_stop;
-mod certificate_expiry;
 mod describe;
 mod elect;
 mod features;
 pub(super) mod health;
 mod log_level;
 pub(super) mod move_replicas;
-mod quorum;
-mod status;
-mod tally;
 mod throttle;
 mod wait;
 mod zookeeper;
 
 use client::{Cluster, RegisteredBroker, TopicState};
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::arguments::{ClusterCommand, Confirmation};
 use super::confirm::{self, Prompt};
@@ -105,45 +101,10 @@ fn unregister_error(
     is_running.then(|| rejected(format!("broker {broker} is running"), "Stop it first."))
 }
 
-fn merge_json(into: &mut Value, from: Value) {
-    if let (Value::Object(into), Value::Object(from)) = (into, from) {
-        into.extend(from);
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::fixtures::partition;
-    use client::Broker;
-
-    pub(super) fn topics() -> Vec<TopicState> {
-        let topic = |name: &str, partitions| TopicState {
-            name: name.to_owned(),
-            id: String::new(),
-            internal: false,
-            partitions,
-        };
-        vec![
-            topic(
-                "a",
-                vec![partition(1, &[1, 2, 3], &[]), partition(1, &[1, 2], &[])],
-            ),
-            topic("b", vec![partition(-1, &[], &[3])]),
-        ]
-    }
-
-    pub(super) fn registered_broker(id: i32, fenced: bool) -> RegisteredBroker {
-        RegisteredBroker {
-            broker: Broker {
-                id,
-                host: "h".to_owned(),
-                port: 9092,
-                rack: None,
-            },
-            fenced,
-        }
-    }
+    use crate::cli::fixtures::{registered_broker, topics};
 
     #[test]
     fn only_stopped_broker_without_replicas_can_be_unregistered() {

@@ -87,6 +87,13 @@ pub(crate) fn rows_to_objects(columns: &[&str], rows: Vec<Vec<Value>>) -> Vec<Va
     rows.into_iter().map(object).collect()
 }
 
+/// Converts views to rows. Each column shows the field of the same name.
+pub(crate) fn views_to_rows(columns: &[&str], items: &[impl Serialize]) -> Vec<Vec<Value>> {
+    let keys: Vec<String> = columns.iter().map(|it| it.replace(' ', "_")).collect();
+    let row = |mut object: Value| keys.iter().map(|key| object[key].take()).collect();
+    items.iter().map(views::to_json).map(row).collect()
+}
+
 /// Formats rows as aligned columns, two spaces apart.
 pub(crate) fn format_table(columns: &[&str], rows: &[Vec<Value>]) -> String {
     let head = columns.iter().map(|column| column.to_uppercase()).collect();

@@ -12,6 +12,9 @@ use client::{ChangeMode, Cluster, ConfigChange, Resource};
 use serde_json::json;
 use settings::{BalancerConfig, BalancerMode, BalancerRequest};
 use types::BrokerId;
+use views::cluster::balancer::{
+    describe_empty_broker, draining_brokers, no_balancer_error, override_config, read_status,
+};
 
 use self::preview::{Preview, Scope};
 use self::wait::Goal;
@@ -142,7 +145,7 @@ pub(super) fn drain(
     let text = if command.wait {
         let drains = wait::wait_for(Goal::Drain(broker), cluster)?.drains;
         let drain = drains.iter().find(|it| it.broker == broker);
-        status::describe_empty_broker(drain.expect("the wait ends when the status lists the drain"))
+        describe_empty_broker(drain.expect("the wait ends when the status lists the drain"))
     } else {
         for obstacle in preview.permanent_obstacles() {
             output::print_warning(&obstacle.to_string());
@@ -172,41 +175,8 @@ fn cancel_drain(broker: i32, cluster: &mut Cluster, output: &Output) -> Result<(
     output.print_result(&text, &json!({"broker": broker, "cancelled": was_draining}))
 }
 
-/// Returns the brokers that are marked as draining. Needs no active controller.
-pub(super) fn draining_brokers(cluster: &mut Cluster) -> Result<Vec<i32>, Failure> {
-    let config = override_config(&BalancerConfig::default(), &Resource::AllBrokers, cluster)?;
-    Ok(config.drain_brokers.iter().map(|id| id.0).collect())
-}
-
-/// Returns `config` with the balancer settings of `resource` applied to it.
-fn override_config(
-    config: &BalancerConfig,
-    resource: &Resource,
-    cluster: &mut Cluster,
-) -> Result<BalancerConfig, Failure> {
-    let entries = cluster.describe_configs(resource)?;
-    let lookup = |key: &str| entries.iter().find(|it| it.name == key)?.value.as_deref();
-    Ok(config.with_overrides(lookup))
-}
-
 fn apply_change(cluster: &mut Cluster, change: ConfigChange) -> Result<(), Failure> {
     Ok(cluster.alter_configs(&Resource::AllBrokers, &[change], ChangeMode::Apply)?)
-}
-
-/// Reads the status. Call it before changing a setting, which a cluster without a balancer would
-/// accept and ignore.
-fn read_status(cluster: &mut Cluster) -> Result<Status, Failure> {
-    let status = cluster.balancer_status(cluster.timeout())?;
-    status.ok_or_else(no_balancer_error)
-}
-
-fn no_balancer_error() -> Failure {
-    Failure::new(
-        REJECTED,
-        "this cluster has no balancer: a node runs Apache Kafka or an earlier Highwater release",
-        "Upgrade all nodes, or save the output of `--dry-run -o json` and apply it with \
-         `highwater topic reassign --plan FILE`.",
-    )
 }
 
 fn check_enabled(status: &Status) -> Result<(), Failure> {

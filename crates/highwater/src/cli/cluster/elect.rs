@@ -5,12 +5,13 @@ use std::collections::BTreeSet;
 use client::{Cluster, Election, PartitionName, PartitionResults, PartitionState, TopicState};
 use protocol::ErrorCode;
 use serde_json::{Value, json};
+use views::explain;
 
 use crate::cli::arguments::{ElectCommand, ElectionKind};
 use crate::cli::confirm::{self, Prompt};
 use crate::cli::failure::REJECTED;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, explain, humanize, partition_names};
+use crate::cli::{Failure, humanize, partition_names};
 
 pub(crate) fn run(
     command: &ElectCommand,

@@ -1,16 +1,12 @@
 //! `highwater cluster health`: prints the findings, and reports the verdict in the exit code.
 
-use client::{Cluster, TopicState};
-use serde_json::json;
+use client::Cluster;
+use views::cluster::{ClusterHealth, ClusterStatus, Verdict};
 
-use super::status::{ClusterStatus, Verdict};
-use super::{merge_json, wait};
+use super::wait;
 use crate::cli::arguments::HealthCommand;
 use crate::cli::output::{self, Output};
 use crate::cli::{Arguments, Failure, failure};
-
-/// Maximum number of unreplicated topics that are named.
-const TOPICS_LISTED_MAX: usize = 5;
 
 pub(crate) fn run(
     command: &HealthCommand,
@@ -30,28 +26,10 @@ pub(crate) fn run(
 }
 
 fn report(id: &str, status: &ClusterStatus, output: &Output) -> Result<(), Failure> {
-    let findings = status.findings();
-    let verdict = findings.verdict();
-    let state = match verdict {
-        Verdict::Healthy => "healthy",
-        Verdict::Unhealthy => "unhealthy",
-        Verdict::Unknown | Verdict::Denied => "unknown",
-    };
-    let tolerance = status.failure_tolerance();
+    let health = ClusterHealth::new(status);
+    let (verdict, state) = (health.verdict, health.state);
     if output.is_json() {
-        let tolerance = tolerance.map(
-            |it| json!({"writes": it.writes, "reads": it.reads, "acknowledged": it.acknowledged}),
-        );
-        let mut value = json!({
-            "healthy": verdict == Verdict::Healthy,
-            "state": state,
-            "findings": findings.blocking_findings(),
-            "not_checked": findings.not_checked,
-            "survives": tolerance,
-            "controller_failures_tolerated": status.quorum.failures_tolerated(),
-        });
-        merge_json(&mut value, status.partition_counts.as_json());
-        output.print_json(&value)?;
+        output.print_view(&health)?;
     } else {
         let mut text = match verdict {
             Verdict::Healthy | Verdict::Unhealthy => format!("cluster {id} is {state}\n"),
@@ -59,10 +37,12 @@ fn report(id: &str, status: &ClusterStatus, output: &Output) -> Result<(), Failu
                 format!("the health of cluster {id} is {state}\n")
             }
         };
-        text.push_str(&findings.as_text());
-        if let Some(tolerance) = tolerance {
+        text.push_str(&status.findings().as_text());
+        if let Some(tolerance) = status.failure_tolerance() {
             text.push_str(&format!("{}\n", tolerance.summary()));
-            text.push_str(&describe_unreplicated_topics(&status.topics));
+            if let Some(topics) = &health.unreplicated_topics {
+                text.push_str(&format!("Topics with only one replica: {topics}\n"));
+            }
         }
         text.push_str(&status.quorum.tolerance_as_text());
         output::print_text(&text)?;
@@ -72,22 +52,4 @@ fn report(id: &str, status: &ClusterStatus, output: &Output) -> Result<(), Failu
         Verdict::Unhealthy | Verdict::Unknown => Err(Failure::silent(failure::FAILED)),
         Verdict::Denied => Err(Failure::silent(failure::REJECTED)),
     }
-}
-
-/// Returns a line that names the topics with a single replica, which tolerate no broker failure.
-/// It is empty if there are none.
-fn describe_unreplicated_topics(topics: &[TopicState]) -> String {
-    let unreplicated = topics.iter().filter(|topic| {
-        let mut partitions = topic.partitions.iter();
-        partitions.any(|partition| partition.replication_factor() == 1)
-    });
-    let mut names: Vec<String> = unreplicated.map(|topic| topic.name.clone()).collect();
-    if names.is_empty() {
-        return String::new();
-    }
-    if names.len() > TOPICS_LISTED_MAX {
-        let omitted = names.split_off(TOPICS_LISTED_MAX).len();
-        names.push(format!("and {omitted} more"));
-    }
-    format!("Topics with only one replica: {}\n", names.join(", "))
 }

@@ -13,7 +13,7 @@ use settings::BalancerConfig;
 use crate::cli::arguments::{ThrottleChange, ThrottleCommand};
 use crate::cli::failure::PARTIAL;
 use crate::cli::output::{self, Output};
-use crate::cli::{Failure, humanize, sizes};
+use crate::cli::{Failure, humanize};
 
 const RATE_KEYS: [&str; 2] = [
     "leader.replication.throttled.rate",
@@ -244,7 +244,7 @@ fn warn_of_hidden_topics(brokers: &BrokerSettings, cluster: &mut Cluster) -> Res
     let responsive = brokers.iter().filter(|(_, entries)| entries.is_ok());
     let usage = cluster.disk_usage(&responsive.map(|(id, _)| *id).collect::<Vec<_>>());
     let visible = cluster.topics(None)?;
-    let Some(warning) = sizes::describe_hidden_topics(&usage, &visible, cluster)? else {
+    let Some(warning) = views::sizes::describe_hidden_topics(&usage, &visible, cluster)? else {
         return Ok(());
     };
     output::print_warning(&warning);

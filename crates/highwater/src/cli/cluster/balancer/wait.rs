@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use balancer_core::{Activity, Obstacle, ObstacleKind, Status};
 use client::Cluster;
+use views::cluster::balancer::describe_progress;
 
-use super::status::describe_progress;
 use super::{check_enabled, fail_on_obstacles, no_balancer_error};
 use crate::cli::Failure;
 use crate::cli::failure::FAILED;

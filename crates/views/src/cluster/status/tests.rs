@@ -6,7 +6,7 @@ use client::{BrokerReport, Quorum, QuorumReplica};
 use protocol::ErrorCode;
 
 use super::*;
-use crate::cli::cluster::tests::{registered_broker, topics};
+use crate::fixtures::{registered_broker, topics};
 
 const NOW: i64 = 1_000_000;
 

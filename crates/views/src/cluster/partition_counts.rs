@@ -3,27 +3,30 @@
 use std::collections::BTreeMap;
 
 use client::{FailureTolerance, PartitionHealth, TopicState};
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::Serialize;
 
-use crate::cli::humanize;
+use crate::humanize;
 
 /// The number of partitions in each state.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct PartitionCounts {
-    pub(super) topics: usize,
-    pub(super) partitions: usize,
-    pub(super) offline: usize,
-    pub(super) under_replicated: usize,
-    pub(super) under_min_in_sync: usize,
-    at_min_in_sync: usize,
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, JsonSchema)]
+pub struct PartitionCounts {
+    pub topics: usize,
+    pub partitions: usize,
+    #[serde(rename = "partitions_without_leader")]
+    pub offline: usize,
+    #[serde(rename = "partitions_under_replicated")]
+    pub under_replicated: usize,
+    #[serde(rename = "partitions_under_min_isr")]
+    pub under_min_in_sync: usize,
+    #[serde(rename = "partitions_at_min_isr")]
+    pub at_min_in_sync: usize,
+    #[serde(skip)]
     pub(super) failure_tolerance: Option<FailureTolerance>,
 }
 
 impl PartitionCounts {
-    pub(super) fn from_topics(
-        topics: &[TopicState],
-        min_isr_by_topic: &BTreeMap<String, usize>,
-    ) -> Self {
+    pub fn from_topics(topics: &[TopicState], min_isr_by_topic: &BTreeMap<String, usize>) -> Self {
         let all: Vec<PartitionHealth<'_>> = topics
             .iter()
             .flat_map(|topic| {
@@ -52,21 +55,10 @@ impl PartitionCounts {
             ),
         }
     }
-
-    pub(super) fn as_json(self) -> Value {
-        json!({
-            "topics": self.topics,
-            "partitions": self.partitions,
-            "partitions_without_leader": self.offline,
-            "partitions_under_replicated": self.under_replicated,
-            "partitions_under_min_isr": self.under_min_in_sync,
-            "partitions_at_min_isr": self.at_min_in_sync,
-        })
-    }
 }
 
 /// Returns a phrase for each degraded state that has partitions.
-pub(super) fn degraded_states(partition_counts: PartitionCounts) -> Vec<String> {
+pub fn degraded_states(partition_counts: PartitionCounts) -> Vec<String> {
     let counts = [
         (partition_counts.offline, "without a leader"),
         (partition_counts.under_min_in_sync, "under min ISR"),
@@ -83,7 +75,7 @@ pub(super) fn degraded_states(partition_counts: PartitionCounts) -> Vec<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::cli::cluster::tests::topics;
+    use crate::fixtures::topics;
 
     #[test]
     fn partitions_are_counted_by_state() {

@@ -6,9 +6,9 @@ use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaP
 
 /// The collected state of a partition, from which its explanation is derived.
 #[derive(Clone, Debug)]
-pub(crate) struct PartitionSnapshot {
+pub struct PartitionSnapshot {
     pub(crate) partition: PartitionName,
-    pub(crate) state: PartitionState,
+    pub state: PartitionState,
     /// The topic's `min.insync.replicas`.
     pub(crate) min_in_sync: usize,
     /// The topic's `unclean.leader.election.enable`.
@@ -120,31 +120,9 @@ pub(crate) fn common_prefix(a: &ReplicaLog, b: &ReplicaLog) -> Option<i64> {
 }
 
 #[cfg(test)]
-pub(crate) mod tests {
+mod tests {
     use super::*;
-
-    /// Returns a log that starts at offset 0 and has one record for each entry of `epochs`.
-    pub(crate) fn log(epochs: &[i32]) -> ReplicaLog {
-        let mut ends: Vec<EpochEnd> = Vec::new();
-        for (index, &epoch) in epochs.iter().enumerate() {
-            let end = i64::try_from(index + 1).expect("small");
-            match ends.last_mut() {
-                Some(last) if last.epoch == epoch => last.end = end,
-                _ => ends.push(EpochEnd { epoch, end }),
-            }
-        }
-        ends.reverse();
-        ReplicaLog {
-            start: 0,
-            end: i64::try_from(epochs.len()).expect("small"),
-            high_watermark: Some(0),
-            epochs: ends,
-            max_timestamp: Some(0),
-            size_bytes: Some(100 * epochs.len() as u64),
-            directory: None,
-            losses: Vec::new(),
-        }
-    }
+    use crate::explain::fixtures::log;
 
     fn common_length(a: &[i32], b: &[i32]) -> i64 {
         let same = a.iter().zip(b).take_while(|(a, b)| a == b).count();

@@ -7,7 +7,7 @@ use client::{PartitionHealth, ReplicaLog};
 
 use super::facts::{BrokerStatus, PartitionSnapshot, ProbeError, common_prefix};
 use super::problems;
-use crate::cli::humanize;
+use crate::humanize;
 
 /// The diagnosis of a partition.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -8,7 +8,7 @@ const VOTER_TIMEOUT_MS: i64 = 3000;
 
 /// The state of the controllers, combined from the responses of all brokers.
 #[derive(Clone, Debug)]
-pub(super) enum QuorumStatus {
+pub enum QuorumStatus {
     Active(Quorum),
     /// Brokers respond, but none of them reaches an active controller.
     NoController,
@@ -95,7 +95,7 @@ impl QuorumStatus {
     }
 
     /// Formats [`Self::failures_tolerated`] as a line of output.
-    pub(super) fn tolerance_as_text(&self) -> String {
+    pub fn tolerance_as_text(&self) -> String {
         let is_known = matches!(self, Self::NoController) || self.has_fetch_times();
         let count = match self.failures_tolerated() {
             Some(count) => count.to_string(),
@@ -113,7 +113,7 @@ impl QuorumStatus {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum VoterState {
+pub enum VoterState {
     Current,
     /// Not fetching from the leader.
     Silent,

@@ -11,19 +11,20 @@ use client::{
 };
 
 use super::certificate_expiry;
+use super::partition_counts::PartitionCounts;
 use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
-use super::tally::PartitionCounts;
-use crate::cli::{Failure, humanize};
+use crate::{Failure, humanize};
 
 /// Maximum number of replicas that are listed for each broker and kind of problem.
 const REPLICAS_LISTED_MAX: usize = 3;
 
 /// The metadata of a cluster, and the reports of its unfenced brokers.
-pub(super) struct ClusterStatus {
-    pub(super) topics: Vec<TopicState>,
-    pub(super) partition_counts: PartitionCounts,
-    pub(super) members: Vec<RegisteredBroker>,
-    pub(super) quorum: QuorumStatus,
+#[derive(Debug)]
+pub struct ClusterStatus {
+    pub topics: Vec<TopicState>,
+    pub partition_counts: PartitionCounts,
+    pub members: Vec<RegisteredBroker>,
+    pub quorum: QuorumStatus,
     reports: BrokerReports,
     /// The error if ACLs deny reading `min.insync.replicas`. The partition counts then assume a
     /// value of 1.
@@ -31,7 +32,7 @@ pub(super) struct ClusterStatus {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum Verdict {
+pub enum Verdict {
     Healthy,
     Unhealthy,
     /// No problem was found, but a query failed.
@@ -42,17 +43,17 @@ pub(super) enum Verdict {
 
 /// The results of all checks, one line each.
 #[derive(Debug, Default)]
-pub(super) struct Findings {
+pub struct Findings {
     problems: Vec<String>,
     failed_queries: Vec<String>,
     is_denied: bool,
     /// Checks that this cluster does not support. They do not affect the verdict: a cluster must
     /// be able to pass during a rolling upgrade or a migration.
-    pub(super) not_checked: Vec<String>,
+    pub not_checked: Vec<String>,
 }
 
 impl Findings {
-    pub(super) fn verdict(&self) -> Verdict {
+    pub fn verdict(&self) -> Verdict {
         if !self.problems.is_empty() {
             Verdict::Unhealthy
         } else if self.is_denied {
@@ -65,12 +66,12 @@ impl Findings {
     }
 
     /// The findings that prevent a healthy verdict.
-    pub(super) fn blocking_findings(&self) -> Vec<&str> {
+    pub fn blocking_findings(&self) -> Vec<&str> {
         let lines = self.problems.iter().chain(&self.failed_queries);
         lines.map(String::as_str).collect()
     }
 
-    pub(super) fn as_text(&self) -> String {
+    pub fn as_text(&self) -> String {
         let mut text = String::new();
         for line in self.blocking_findings() {
             text.push_str(&format!("  {line}\n"));
@@ -93,7 +94,7 @@ impl Findings {
 }
 
 impl ClusterStatus {
-    pub(super) fn collect(cluster: &mut Cluster) -> Result<Self, Failure> {
+    pub fn collect(cluster: &mut Cluster) -> Result<Self, Failure> {
         let topics = cluster.with_adding_replicas(|cluster| cluster.describe_topics(None))?;
         let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
         let (min_isr_by_topic, min_in_sync_error) = match cluster.min_in_sync(&names) {
@@ -117,7 +118,7 @@ impl ClusterStatus {
     }
 
     /// The brokers that responded and allowed a query of their settings.
-    pub(super) fn describable_brokers(&self) -> Vec<i32> {
+    pub fn describable_brokers(&self) -> Vec<i32> {
         let reports = self.reports.iter();
         let reports =
             reports.filter(|(_, it)| it.as_ref().is_ok_and(|it| it.listener_problems.is_ok()));
@@ -125,12 +126,12 @@ impl ClusterStatus {
     }
 
     /// The broker failures that all partitions tolerate, if that is known.
-    pub(super) fn failure_tolerance(&self) -> Option<FailureTolerance> {
+    pub fn failure_tolerance(&self) -> Option<FailureTolerance> {
         let is_known = self.min_in_sync_error.is_none();
         self.partition_counts.failure_tolerance.filter(|_| is_known)
     }
 
-    pub(super) fn findings(&self) -> Findings {
+    pub fn findings(&self) -> Findings {
         let mut findings = Findings::default();
         self.check_metadata(&mut findings);
         self.check_quorum(&mut findings);
@@ -151,12 +152,12 @@ impl ClusterStatus {
                 humanize::nodes("broker", &fenced)
             ));
         }
-        let tally = self.partition_counts;
+        let counts = self.partition_counts;
         for (count, state, option) in [
-            (tally.offline, "without a leader", "unavailable"),
-            (tally.under_min_in_sync, "under min ISR", "under-min-isr"),
+            (counts.offline, "without a leader", "unavailable"),
+            (counts.under_min_in_sync, "under min ISR", "under-min-isr"),
             (
-                tally.under_replicated,
+                counts.under_replicated,
                 "under-replicated",
                 "under-replicated",
             ),

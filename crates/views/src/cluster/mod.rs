@@ -1,0 +1,18 @@
+//! The brokers, controllers and health of a cluster.
+
+pub mod balancer;
+pub mod can_stop;
+mod certificate_expiry;
+mod describe;
+mod health;
+mod partition_counts;
+mod quorum;
+mod status;
+mod zookeeper;
+
+pub use describe::{BrokerDescription, ClusterDescription, QuorumDescription, QuorumMember};
+pub use health::{ClusterHealth, ToleratedFailures};
+pub use partition_counts::{PartitionCounts, degraded_states};
+pub use quorum::{QuorumStatus, VoterState};
+pub use status::{ClusterStatus, Findings, Verdict};
+pub use zookeeper::{SessionProbe, ZookeeperInfo};
