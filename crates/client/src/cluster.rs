@@ -1,5 +1,7 @@
 //! Broker connections, cached metadata and request retries.
 
+mod revalidation;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::thread;
@@ -14,7 +16,7 @@ use tls::rustls::ClientConfig;
 
 use crate::ClientError;
 use crate::connection::Connection;
-use crate::failover::first_success;
+use crate::failover::{HEAD_START, first_success};
 
 #[derive(Clone, Debug)]
 pub struct Options {
@@ -49,6 +51,10 @@ pub struct Cluster {
     cluster_id: String,
     controller_id: i32,
     connections: BTreeMap<i32, Connection>,
+    /// The broker for requests that any broker can handle, as long as it is connected.
+    preferred_broker: Option<i32>,
+    /// The brokers whose last request timed out. They are tried last.
+    unresponsive_brokers: BTreeSet<i32>,
     /// Cached leader IDs by topic, indexed by partition.
     leaders: BTreeMap<String, Vec<i32>>,
     /// Whether looking up a coordinator may create its internal topic.
@@ -97,6 +103,8 @@ impl Cluster {
             cluster_id: String::new(),
             controller_id: -1,
             connections: BTreeMap::new(),
+            preferred_broker: None,
+            unresponsive_brokers: BTreeSet::new(),
             leaders: BTreeMap::new(),
             create_internal_topics: AutoCreate::Yes,
         }
@@ -149,16 +157,24 @@ impl Cluster {
             let (address, options) = (address.to_owned(), self.options.clone());
             move || request_broker_list(&address, &options)
         });
-        let reason = match first_success(attempts) {
-            Some(Ok(response)) => {
-                self.update_metadata(&broker_list_request(), &response);
-                return Ok(());
-            }
+        let (_, response) = self.require_response(first_success(attempts, HEAD_START))?;
+        self.update_metadata(&broker_list_request(), &response);
+        Ok(())
+    }
+
+    /// Reports the failure of all connection attempts as [`ClientError::Unreachable`].
+    fn require_response<T>(
+        &self,
+        result: Option<Result<T, ClientError>>,
+    ) -> Result<T, ClientError> {
+        let reason = match result {
+            Some(Ok(response)) => return Ok(response),
             Some(Err(error @ ClientError::AuthenticationFailed { .. })) => return Err(error),
             Some(Err(ClientError::Disconnected { reason, .. })) => reason,
             Some(Err(error)) => error.to_string(),
             None => "no bootstrap address specified".to_owned(),
         };
+        let addresses = self.options.bootstrap.clone();
         Err(ClientError::Unreachable { addresses, reason })
     }
 
@@ -213,7 +229,8 @@ impl Cluster {
 
     /// Returns the connection to a broker, opening it if necessary.
     pub(crate) fn connection(&mut self, node: i32) -> Result<&mut Connection, ClientError> {
-        if !self.connections.contains_key(&node) {
+        if self.connections.get(&node).is_none_or(Connection::is_stale) {
+            self.drop_connection(node);
             let Some(broker) = self.brokers.get(&node) else {
                 return Err(ClientError::rejected(
                     format!("broker {node}"),
@@ -229,6 +246,27 @@ impl Cluster {
             Some(connection) => Ok(connection),
             None => panic!("the connection was just inserted"),
         }
+    }
+
+    /// Removes the connection to a broker and returns it, unless it has requests in flight.
+    pub(crate) fn take_idle_connection(&mut self, node: i32) -> Option<Connection> {
+        self.connections.get(&node).filter(|it| it.is_idle())?;
+        self.connections.remove(&node).filter(|it| !it.is_stale())
+    }
+
+    /// Keeps an idle connection for later requests, unless the broker is already connected.
+    pub(crate) fn keep_connection(&mut self, node: i32, mut connection: Connection) {
+        if connection.is_idle() && connection.set_timeout(self.options.timeout).is_ok() {
+            self.connections.entry(node).or_insert(connection);
+        }
+    }
+
+    /// Records whether a request to a broker has timed out.
+    pub(crate) fn track_timeout<T>(&mut self, node: i32, result: &Result<T, ClientError>) {
+        match result {
+            Err(ClientError::TimedOut { .. }) => self.unresponsive_brokers.insert(node),
+            _ => self.unresponsive_brokers.remove(&node),
+        };
     }
 
     /// Closes the connection to a broker and discards its in-flight requests.
@@ -247,6 +285,7 @@ impl Cluster {
         let response = self
             .connection(node)
             .and_then(|connection| connection.call(request, max_version));
+        self.track_timeout(node, &response);
         if response.is_err() {
             self.drop_connection(node);
         }
@@ -258,19 +297,35 @@ impl Cluster {
         self.any_broker_except(&[])
     }
 
+    fn connected_broker(&self) -> Option<i32> {
+        let connected = self.connections.keys().copied();
+        connected.min_by_key(|id| Some(*id) != self.preferred_broker)
+    }
+
+    /// Returns the known brokers, with the fenced and the unresponsive ones last.
+    fn brokers_by_preference(&self) -> Vec<Broker> {
+        let mut brokers: Vec<Broker> = self.brokers.values().cloned().collect();
+        brokers.sort_by_key(|Broker { id, .. }| {
+            (
+                self.unresponsive_brokers.contains(id),
+                !self.live_brokers.contains(id),
+            )
+        });
+        brokers
+    }
+
     /// Like [`Cluster::any_broker`], but opens no connection to the brokers in `excluded`.
     fn any_broker_except(&mut self, excluded: &[i32]) -> Result<i32, ClientError> {
-        if let Some(id) = self.connections.keys().next() {
-            return Ok(*id);
+        if let Some(id) = self.connected_broker() {
+            return Ok(id);
         }
-        let mut candidates: Vec<Broker> = self.brokers.values().cloned().collect();
+        let mut candidates = self.brokers_by_preference();
         candidates.retain(|broker| !excluded.contains(&broker.id));
-        candidates.sort_by_key(|broker| !self.live_brokers.contains(&broker.id));
         let attempts = candidates.into_iter().map(|Broker { id, host, port, .. }| {
             let options = self.options.clone();
             move || Connection::open(&host, port, &options, options.timeout).map(|it| (id, it))
         });
-        let (id, connection) = first_success(attempts).unwrap_or_else(|| {
+        let (id, connection) = first_success(attempts, HEAD_START).unwrap_or_else(|| {
             Err(ClientError::Unreachable {
                 addresses: self.options.bootstrap.clone(),
                 reason: "the cluster reports no running broker".to_owned(),
@@ -484,12 +539,17 @@ fn broker_list_request() -> MetadataRequest {
     }
 }
 
-fn request_broker_list(address: &str, options: &Options) -> Result<MetadataResponse, ClientError> {
+fn request_broker_list(
+    address: &str,
+    options: &Options,
+) -> Result<(Connection, MetadataResponse), ClientError> {
     let (host, port) = split_address(address).ok_or_else(|| ClientError::Disconnected {
         address: address.to_owned(),
         reason: format!("{address} is not HOST:PORT"),
     })?;
-    Connection::open(host, port, options, options.timeout)?.call(&broker_list_request(), i16::MAX)
+    let mut connection = Connection::open(host, port, options, options.timeout)?;
+    let response = connection.call(&broker_list_request(), i16::MAX)?;
+    Ok((connection, response))
 }
 
 fn split_address(address: &str) -> Option<(&str, u16)> {

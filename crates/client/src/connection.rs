@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
 use std::ops::RangeInclusive;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use authentication::{Credentials, SaslClient};
 use bytes::Bytes;
@@ -28,6 +28,14 @@ pub(crate) struct Connection {
     versions: BTreeMap<i16, RangeInclusive<i16>>,
     correlation_id: i32,
     in_flight: VecDeque<InFlightRequest>,
+    /// Whether the response to the last request has been read. False after a timeout, and after a
+    /// request without a response, whose failure the broker reports by closing the connection.
+    is_idle: bool,
+    opened_at: Instant,
+    /// Duration of the first request.
+    round_trip: Duration,
+    /// Time after which the broker requires authentication again (KIP-368).
+    session_lifetime: Option<Duration>,
 }
 
 /// A request that is awaiting its response.
@@ -77,6 +85,10 @@ impl Connection {
             versions: BTreeMap::new(),
             correlation_id: 0,
             in_flight: VecDeque::new(),
+            is_idle: false,
+            opened_at: Instant::now(),
+            round_trip: Duration::ZERO,
+            session_lifetime: None,
         };
         let negotiated = connection.negotiate_versions();
         negotiated.map_err(|error| match error {
@@ -87,6 +99,7 @@ impl Connection {
             }
             error => error,
         })?;
+        connection.round_trip = connection.age();
         if let Some(credentials) = &options.sasl_credentials {
             connection.authenticate(credentials)?;
         }
@@ -132,6 +145,8 @@ impl Connection {
                 let reported = response.error_message.unwrap_or_default();
                 return Err(auth_error(reported.as_str().to_owned()));
             }
+            let lifetime_ms = u64::try_from(response.session_lifetime_ms).ok();
+            self.session_lifetime = lifetime_ms.filter(|ms| *ms > 0).map(Duration::from_millis);
             match sasl_client.evaluate_challenge(&response.auth_bytes) {
                 Ok(Some(next)) => message = next,
                 Ok(None) => return Ok(()),
@@ -150,7 +165,33 @@ impl Connection {
         self.stream.certificate_expiry()
     }
 
-    fn negotiate_versions(&mut self) -> Result<(), ClientError> {
+    pub(crate) fn is_idle(&self) -> bool {
+        self.is_idle
+    }
+
+    pub(crate) fn age(&self) -> Duration {
+        self.opened_at.elapsed()
+    }
+
+    pub(crate) fn round_trip(&self) -> Duration {
+        self.round_trip
+    }
+
+    /// Returns whether the connection is idle and must be replaced, because the broker has closed
+    /// it or its SASL session is about to expire.
+    pub(crate) fn is_stale(&self) -> bool {
+        let is_expiring = |lifetime: Duration| self.age() >= lifetime / 10 * 9;
+        self.is_idle
+            && (self.session_lifetime.is_some_and(is_expiring) || !self.stream.is_open_and_empty())
+    }
+
+    pub(crate) fn set_timeout(&mut self, timeout: Duration) -> Result<(), ClientError> {
+        self.timeout = timeout;
+        let result = self.stream.set_write_timeout(timeout);
+        result.map_err(|error| self.disconnected_error(&error))
+    }
+
+    pub(crate) fn negotiate_versions(&mut self) -> Result<(), ClientError> {
         let request = ApiVersionsRequest {
             client_software_name: "highwater".into(),
             client_software_version: env!("CARGO_PKG_VERSION").into(),
@@ -243,6 +284,7 @@ impl Connection {
         let length = u32::try_from(body.len()).unwrap_or(u32::MAX);
         message.extend_from_slice(&length.to_be_bytes());
         message.extend_from_slice(&body);
+        self.is_idle = false;
         self.stream
             .write_all(&message)
             .map_err(|error| self.disconnected_error(&error))?;
@@ -295,6 +337,7 @@ impl Connection {
                 pending.correlation_id
             )));
         }
+        self.is_idle = correlation_id == self.correlation_id;
         Ok(response)
     }
 

@@ -6,16 +6,17 @@ use std::time::Duration;
 
 use crate::ClientError;
 
-/// Time that an attempt runs alone before the next one starts.
-const HEAD_START: Duration = Duration::from_secs(1);
+/// Default time that an attempt runs alone before the next one starts.
+pub(crate) const HEAD_START: Duration = Duration::from_secs(1);
 
 /// Runs `attempts` in order, and returns the first success or else the last error. Returns `None`
 /// if there are no attempts.
 ///
-/// The next attempt starts when one fails or after [`HEAD_START`]. Slower attempts continue in the
+/// The next attempt starts when one fails or after `head_start`. Slower attempts continue in the
 /// background until they time out, so they must not change anything in the cluster.
 pub(crate) fn first_success<T, F>(
     attempts: impl IntoIterator<Item = F>,
+    head_start: Duration,
 ) -> Option<Result<T, ClientError>>
 where
     T: Send + 'static,
@@ -34,7 +35,7 @@ where
         let sender = sender.clone();
         // Sending fails if another attempt has already succeeded.
         thread::spawn(move || drop(sender.send(attempt())));
-        match receiver.recv_timeout(HEAD_START) {
+        match receiver.recv_timeout(head_start) {
             Ok(result) if is_final(&result) => return Some(result),
             Ok(failure) => last_failure = Some(failure),
             Err(_) => {}

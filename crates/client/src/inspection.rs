@@ -9,7 +9,7 @@ use protocol::messages::describe_cluster::DescribeClusterRequest;
 use crate::connection::Connection;
 use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
 
-/// Timeout for each request. Also limits the time spent retrying transient failures.
+/// Maximum time spent retrying transient failures.
 const TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
@@ -36,21 +36,13 @@ pub type BrokerReports = BTreeMap<i32, Result<BrokerReport, ClientError>>;
 impl Cluster {
     /// Collects a report from each broker, including the problems of its replicas of `topics`.
     pub fn inspect<'a>(
-        &self,
+        &mut self,
         brokers: impl Iterator<Item = &'a Broker>,
         topics: &[&str],
     ) -> BrokerReports {
-        thread::scope(|scope| {
-            let spawn = |broker: &'a Broker| {
-                let thread = scope.spawn(move || self.inspect_broker(broker, topics));
-                (broker.id, thread)
-            };
-            let threads: Vec<_> = brokers.map(spawn).collect();
-            let joined = threads.into_iter().map(|(id, thread)| match thread.join() {
-                Ok(report) => (id, report),
-                Err(panic) => std::panic::resume_unwind(panic),
-            });
-            joined.collect()
+        let limit = self.timeout().min(TIMEOUT);
+        self.query_addresses(brokers, |id, connection| {
+            inspect_broker(id, connection, topics, limit)
         })
     }
 
@@ -61,68 +53,69 @@ impl Cluster {
         broker: &Broker,
         topic: &str,
     ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
-        self.persistent_problems(&mut self.open_for_inspection(broker)?, &[topic])
+        let mut connection = self.connect_with_short_timeout(broker, None)?;
+        persistent_problems(&mut connection, &[topic], self.timeout().min(TIMEOUT))
     }
+}
 
-    fn inspect_broker(
-        &self,
-        broker: &Broker,
-        topics: &[&str],
-    ) -> Result<BrokerReport, ClientError> {
-        let mut connection = self.open_for_inspection(broker)?;
-        let problems =
-            propagate_connection_error(self.persistent_problems(&mut connection, topics))?;
-        let listener_problems =
-            propagate_connection_error(connection.listener_problems(broker.id))?;
-        let directories = propagate_connection_error(connection.log_directories(broker.id))?;
-        let fenced = connection.fenced_brokers()?;
-        // DescribeQuorum is sent last: a broker that cannot reach a controller delays the response,
-        // which blocks the connection.
-        let quorum = self.retry_while(
-            || connection.describe_quorum(),
-            |result| {
-                matches!(result,
+fn inspect_broker(
+    id: i32,
+    connection: &mut Connection,
+    topics: &[&str],
+    retry_limit: Duration,
+) -> Result<BrokerReport, ClientError> {
+    let problems =
+        propagate_connection_error(persistent_problems(connection, topics, retry_limit))?;
+    let listener_problems = propagate_connection_error(connection.listener_problems(id))?;
+    let directories = propagate_connection_error(connection.log_directories(id))?;
+    let fenced = connection.fenced_brokers()?;
+    // DescribeQuorum is sent last: a broker that cannot reach a controller delays the response,
+    // which blocks the connection.
+    let quorum = retry_while(
+        retry_limit,
+        || connection.describe_quorum(),
+        |result| {
+            matches!(result,
                 Err(ClientError::Rejected { code, .. }) if code.is_retriable())
-            },
-        );
-        Ok(BrokerReport {
-            problems,
-            listener_problems,
-            directories,
-            fenced,
-            quorum,
-            certificate_expiry: connection.certificate_expiry(),
-        })
-    }
+        },
+    );
+    Ok(BrokerReport {
+        problems,
+        listener_problems,
+        directories,
+        fenced,
+        quorum,
+        certificate_expiry: connection.certificate_expiry(),
+    })
+}
 
-    fn open_for_inspection(&self, broker: &Broker) -> Result<Connection, ClientError> {
-        let timeout = self.timeout().min(TIMEOUT);
-        Connection::open(&broker.host, broker.port, self.options(), timeout)
-    }
-
-    fn persistent_problems(
-        &self,
-        connection: &mut Connection,
-        topics: &[&str],
-    ) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
-        self.retry_while(
-            || connection.replica_problems(topics),
-            |result| {
-                matches!(result,
+fn persistent_problems(
+    connection: &mut Connection,
+    topics: &[&str],
+    retry_limit: Duration,
+) -> Result<Option<Vec<ReplicaProblem>>, ClientError> {
+    retry_while(
+        retry_limit,
+        || connection.replica_problems(topics),
+        |result| {
+            matches!(result,
                 Ok(Some(all)) if all.iter().any(ReplicaProblem::may_be_transient))
-            },
-        )
-    }
+        },
+    )
+}
 
-    fn retry_while<T>(&self, mut query: impl FnMut() -> T, is_transient: impl Fn(&T) -> bool) -> T {
-        let deadline = Instant::now() + self.timeout().min(TIMEOUT);
-        loop {
-            let result = query();
-            if !is_transient(&result) || Instant::now() + RETRY_BACKOFF >= deadline {
-                return result;
-            }
-            thread::sleep(RETRY_BACKOFF);
+fn retry_while<T>(
+    limit: Duration,
+    mut query: impl FnMut() -> T,
+    is_transient: impl Fn(&T) -> bool,
+) -> T {
+    let deadline = Instant::now() + limit;
+    loop {
+        let result = query();
+        if !is_transient(&result) || Instant::now() + RETRY_BACKOFF >= deadline {
+            return result;
         }
+        thread::sleep(RETRY_BACKOFF);
     }
 }
 

@@ -46,9 +46,27 @@ impl Stream {
     }
 
     pub(crate) fn set_read_timeout(&self, limit: Duration) -> io::Result<()> {
+        self.socket().set_read_timeout(Some(limit))
+    }
+
+    pub(crate) fn set_write_timeout(&self, limit: Duration) -> io::Result<()> {
+        self.socket().set_write_timeout(Some(limit))
+    }
+
+    /// Returns whether the socket is open and has no unread data. Does not block.
+    pub(crate) fn is_open_and_empty(&self) -> bool {
+        let socket = self.socket();
+        let peeked = socket
+            .set_nonblocking(true)
+            .and_then(|()| socket.peek(&mut [0]));
+        socket.set_nonblocking(false).is_ok()
+            && peeked.is_err_and(|error| error.kind() == io::ErrorKind::WouldBlock)
+    }
+
+    fn socket(&self) -> &TcpStream {
         match self {
-            Self::Plain(stream) => stream.set_read_timeout(Some(limit)),
-            Self::Encrypted(stream) => stream.get_ref().set_read_timeout(Some(limit)),
+            Self::Plain(stream) => stream,
+            Self::Encrypted(stream) => stream.get_ref(),
         }
     }
 }
