@@ -20,8 +20,6 @@ pub mod partition_names;
 pub mod position;
 pub mod quota;
 pub mod user;
-pub mod partition_names;
-pub mod position;
 pub mod sizes;
 
 pub use failure::Failure;

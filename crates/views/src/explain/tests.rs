@@ -1,6 +1,6 @@
 //! Tests the explanations for given partition states.
 
-use super::facts::{BrokerStatus, ProbeError};
+use super::facts::ProbeError;
 use super::fixtures::{log, snapshot_with_logs, with_problem};
 use super::reasons::{
     Candidate, Eligibility, EstimatedLoss, Explanation, explain, predicted_leader,
