@@ -1,0 +1,11 @@
+//! The pages and API routes, with one module for each area of the console.
+
+use crate::routes::Routes;
+
+/// The parts of the stylesheet, in cascade order.
+pub(crate) const STYLESHEETS: &[&str] = &[
+    include_str!("../../assets/layout.css"),
+    include_str!("../../assets/components.css"),
+];
+
+pub(crate) fn register(routes: &mut Routes) {}

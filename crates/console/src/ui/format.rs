@@ -1,0 +1,153 @@
+//! Formats names, numbers, times and commands.
+
+use std::fmt::Display;
+
+use maud::{Markup, Render, html};
+use types::is_unsafe_in_log;
+use views::humanize;
+
+const NAME_CHARACTERS_MAX: usize = 300;
+const SENTENCE_CHARACTERS_MAX: usize = 2000;
+
+fn is_invisible(character: char) -> bool {
+    is_unsafe_in_log(character)
+        || matches!(character, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}')
+}
+
+/// Replaces invisible characters in a name with escape sequences, and shortens it if it is long.
+pub(crate) fn visible(name: &str) -> String {
+    escape(name, NAME_CHARACTERS_MAX)
+}
+
+fn escape(text: &str, characters_max: usize) -> String {
+    let mut escaped = String::new();
+    for (index, character) in text.chars().enumerate() {
+        if index == characters_max {
+            return escaped + "…";
+        }
+        match is_invisible(character) {
+            true => escaped.extend(character.escape_default()),
+            false => escaped.push(character),
+        }
+    }
+    escaped
+}
+
+/// Renders a name that a client chose, isolated from the direction of the surrounding text.
+pub(crate) fn text(name: &str) -> Markup {
+    html! { bdi { (visible(name)) } }
+}
+
+/// Renders a message of the command line: capitalized, and with text in backticks as code.
+pub(crate) fn sentence(message: &str) -> Markup {
+    let mut message = escape(message, SENTENCE_CHARACTERS_MAX);
+    // The first word may be the name of a setting or a partition.
+    let first_word = message.split([' ', ':']).next().unwrap_or_default();
+    if first_word.chars().all(|c| c.is_ascii_lowercase())
+        && let Some(first) = message.get_mut(..1)
+    {
+        first.make_ascii_uppercase();
+    }
+    html! {
+        @for (index, part) in message.split('`').enumerate() {
+            @if index % 2 == 1 { code { (part) } } @else { (part) }
+        }
+    }
+}
+
+/// Formats an integer with thousands separators.
+pub(crate) fn number(value: impl Display) -> String {
+    let mut text = value.to_string();
+    let first_digit = usize::from(text.starts_with('-'));
+    for index in (first_digit + 1..=text.len()).rev().step_by(3).skip(1) {
+        text.insert(index, ',');
+    }
+    text
+}
+
+pub(crate) fn or_unknown(value: Option<impl Render>) -> Markup {
+    html! { @if let Some(value) = value { (value) } @else { span.muted title="Unknown" { "–" } } }
+}
+
+/// Renders Unix milliseconds in UTC, like the logs and the command line.
+pub(crate) fn time(milliseconds: i64) -> Markup {
+    let timestamp = humanize::timestamp(milliseconds);
+    html! { time datetime=(timestamp) { (timestamp.replace('T', " ").replace('Z', " UTC")) } }
+}
+
+/// Returns a command that is safe to paste into a shell. `words` is trusted, like `topic describe`.
+/// An option with an empty value is a flag.
+pub(crate) fn command(
+    words: &'static str,
+    operands: &[&str],
+    options: &[(&'static str, &str)],
+) -> String {
+    let options = options
+        .iter()
+        .map(|(name, value)| match value.chars().next() {
+            None => format!(" {name}"),
+            Some('-') => format!(" {name}={}", quote(value)),
+            Some(_) => format!(" {name} {}", quote(value)),
+        });
+    let options: String = options.collect();
+    let quoted: String = operands
+        .iter()
+        .map(|it| format!(" {}", quote(it)))
+        .collect();
+    match operands.iter().any(|operand| operand.starts_with('-')) {
+        true => format!("highwater {words}{options} --{quoted}"),
+        false => format!("highwater {words}{quoted}{options}"),
+    }
+}
+
+fn quote(word: &str) -> String {
+    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-:,/@=".contains(c);
+    if word.contains(is_invisible) || word.contains('\\') {
+        let escape = |byte: u8| match is_plain(byte.into()) {
+            true => char::from(byte).to_string(),
+            false => format!("\\{byte:03o}"),
+        };
+        format!("$'{}'", word.bytes().map(escape).collect::<String>())
+    } else if !word.is_empty() && word.chars().all(is_plain) {
+        word.to_owned()
+    } else {
+        format!("'{}'", word.replace('\'', r"'\''"))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn markup_and_control_characters_are_shown_as_text() {
+        assert_eq!(
+            text("<b>\n\u{202e}").into_string(),
+            r"<bdi>&lt;b&gt;\n\u{202e}</bdi>"
+        );
+        assert_eq!(
+            sentence("run `<b>`").into_string(),
+            "Run <code>&lt;b&gt;</code>"
+        );
+    }
+
+    #[test]
+    fn numbers_keep_all_digits() {
+        assert_eq!(
+            [0, -100, 1000, i64::MAX].map(number),
+            ["0", "-100", "1,000", "9,223,372,036,854,775,807"]
+        );
+    }
+
+    #[test]
+    fn names_cannot_add_options_or_commands() {
+        assert_eq!(
+            command("a", &["b'; $(c)"], &[("--d", "")]),
+            r"highwater a 'b'\''; $(c)' --d"
+        );
+        assert_eq!(
+            command("a", &["--yes", "\n'"], &[("--d", "-1")]),
+            r"highwater a --d=-1 -- --yes $'\012\047'"
+        );
+    }
+}
