@@ -1,5 +1,5 @@
-//! Source rules that the compiler cannot enforce: no exemptions from the argument limit, and no
-//! topic lookups in the broker that bypass authorization.
+//! Source rules that the compiler cannot enforce: no exemptions from the argument limit, no
+//! unescaped HTML, and no topic lookups in the broker that bypass authorization.
 
 use std::fs;
 use std::path::Path;
@@ -53,6 +53,11 @@ fn find_violations(sources: &[(String, String)]) -> Vec<String> {
         if text.contains("clippy::too_many_arguments") {
             problems.push(format!(
                 "{path}: allows too many arguments: group related arguments in a type"
+            ));
+        }
+        if text.contains("PreEscaped") {
+            problems.push(format!(
+                "{path}: uses `PreEscaped`, which bypasses HTML escaping: use `html!`"
             ));
         }
         let Some((_, file)) = path.split_once(BROKER_SOURCES) else {
@@ -111,6 +116,13 @@ mod tests {
     fn check_fails_if_broker_sources_have_moved() {
         let moved = [("/w/crates/moved/src/a.rs".to_owned(), LOOKUP.to_owned())];
         assert_eq!(find_violations(&moved).len(), DIRECT_TOPIC_LOOKUPS.len());
+    }
+
+    #[test]
+    fn unescaped_html_is_rejected() {
+        let page = "crates/console/src/a.rs";
+        assert_eq!(violations_with(page, "maud::PreEscaped(name)").len(), 1);
+        assert!(violations_with(page, "html! { (name) }").is_empty());
     }
 
     #[test]

@@ -124,6 +124,8 @@ pub(crate) enum Command {
     Server(ServerCommand),
     /// Run a local development cluster, with one process per broker.
     Dev(DevCommand),
+    /// Serve the web console on this machine, for a Highwater or Apache Kafka cluster.
+    Console(ConsoleCommand),
     /// Run a program that is terminated when its parent process exits.
     #[command(hide = true)]
     WithParent(WithParentCommand),
@@ -214,9 +216,33 @@ pub(crate) struct DevCommand {
     /// to 9092, or to free ports if the default ports are in use.
     #[arg(long)]
     pub(crate) port: Option<u16>,
+    /// Port of the web console. 0 selects a free port. Defaults to 9080, or to a free port if 9080
+    /// is in use.
+    #[arg(long, value_name = "PORT")]
+    pub(crate) console_port: Option<u16>,
+    /// Do not serve the web console.
+    #[arg(long, conflicts_with = "console_port")]
+    pub(crate) no_console: bool,
     /// Override a setting on all brokers. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub(crate) overrides: Vec<(String, String)>,
+}
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "The console uses the credentials in --command-config. It prints a link that \
+                  signs in\none browser; press Enter for another link.\n\nExamples:\n  highwater \
+                  console\n  highwater console -b kafka1:9093 --command-config client.properties \
+                  --read-only"
+)]
+pub(crate) struct ConsoleCommand {
+    /// Port on 127.0.0.1. 0 selects a free port. Defaults to 9080, or to a free port if 9080 is in
+    /// use.
+    #[arg(long)]
+    pub(crate) port: Option<u16>,
+    /// Reject all changes.
+    #[arg(long)]
+    pub(crate) read_only: bool,
 }
 
 #[derive(Args, Debug)]

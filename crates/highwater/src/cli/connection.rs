@@ -25,6 +25,25 @@ pub(crate) fn connect_with_timeout(
     arguments: &Arguments,
     timeout: Duration,
 ) -> Result<Cluster, Failure> {
+    let Target { options, sources } = resolve_target(arguments, timeout)?;
+    Cluster::connect(options).map_err(|error| match error {
+        ClientError::Unreachable { .. } | ClientError::AuthenticationFailed { .. }
+            if !sources.is_empty() =>
+        {
+            Failure::new(FAILED, error.to_string(), sources.join(" "))
+        }
+        error => error.into(),
+    })
+}
+
+/// The cluster that a command connects to.
+pub(super) struct Target {
+    pub(super) options: Options,
+    /// One sentence for each option that comes from an environment variable.
+    sources: Vec<String>,
+}
+
+pub(super) fn resolve_target(arguments: &Arguments, timeout: Duration) -> Result<Target, Failure> {
     let (file, file_source) = match &arguments.command_config {
         Some(file) => (Some(file.clone()), "--command-config"),
         None => (
@@ -43,7 +62,7 @@ pub(crate) fn connect_with_timeout(
         .bootstrap_server
         .as_ref()
         .or(from_variable.as_ref());
-    let connected = Cluster::connect(Options {
+    let options = Options {
         bootstrap: bootstrap
             .map_or(DEFAULT_BOOTSTRAP_SERVER, String::as_str)
             .to_owned(),
@@ -51,7 +70,7 @@ pub(crate) fn connect_with_timeout(
         timeout,
         tls_config: encryption,
         sasl_credentials: login,
-    });
+    };
     let mut sources = Vec::new();
     if from_variable.is_some() {
         sources.push(format!("The address is from {BOOTSTRAP_SERVER_VARIABLE}."));
@@ -62,14 +81,7 @@ pub(crate) fn connect_with_timeout(
             "The client settings are from {COMMAND_CONFIG_VARIABLE} ({file})."
         ));
     }
-    connected.map_err(|error| match error {
-        ClientError::Unreachable { .. } | ClientError::AuthenticationFailed { .. }
-            if !sources.is_empty() =>
-        {
-            Failure::new(FAILED, error.to_string(), sources.join(" "))
-        }
-        error => error.into(),
-    })
+    Ok(Target { options, sources })
 }
 
 /// Returns the value of an environment variable. An empty value counts as unset.

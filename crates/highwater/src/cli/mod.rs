@@ -8,6 +8,7 @@ mod command_config;
 mod config;
 mod confirm;
 mod connection;
+mod console;
 mod consume;
 mod dev;
 mod docs;
@@ -72,6 +73,7 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         Command::Server(command) if command.from_environment => environment::run(command),
         Command::Server(command) => server::run(command),
         Command::Dev(command) => dev::run(command, &output),
+        Command::Console(command) => console::run(command, arguments, &output),
         Command::WithParent(command) => signals::run_with_parent(command),
         Command::Topic(command) => topic::run(command, &mut connect(arguments)?, &output),
         Command::Produce(command) => produce::run(command, &mut connect(arguments)?, &output),

@@ -1,7 +1,9 @@
-//! Handles Ctrl-C, SIGTERM and SIGHUP for long-running commands.
+//! Handles Ctrl-C, SIGTERM, SIGHUP and the Enter key for long-running commands.
 
+use std::io::{self, BufRead as _};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, channel};
 use std::thread;
 use std::time::Duration;
 
@@ -51,6 +53,19 @@ impl StopSignal {
     pub(crate) fn is_requested(&self) -> bool {
         self.requested.load(Ordering::Relaxed)
     }
+}
+
+/// Returns a channel that receives a message for each line of standard input.
+pub(super) fn watch_enter_key() -> Receiver<()> {
+    let (sender, receiver) = channel();
+    thread::spawn(move || {
+        for line in io::stdin().lock().lines() {
+            if line.is_err() || sender.send(()).is_err() {
+                break;
+            }
+        }
+    });
+    receiver
 }
 
 /// Arranges for this process to receive SIGTERM when its parent exits. Returns `false` if the

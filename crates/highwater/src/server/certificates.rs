@@ -10,10 +10,12 @@ use metrics::{Exposition, metric};
 use settings::{BrokerConfig, TlsConfig};
 use tls::rustls::{ClientConfig, ServerConfig};
 
+pub(crate) use self::console::ConsoleTls;
 use self::rules::TlsConfigs;
 use self::stores::{Store, Stores};
 
 mod compatibility;
+mod console;
 mod rules;
 mod stores;
 

@@ -18,6 +18,7 @@ use partition_log::LogDirectory;
 use settings::{BrokerConfig, ClientAuth, Properties};
 
 use crate::server::certificates::{CertificateExpiries, Certificates};
+use crate::server::console::BoundConsole;
 use crate::server::dynamic_security::{self, OsSecurity, RestoredSettings};
 use crate::server::http::{HttpServer, MetricSources};
 use crate::server::lifecycle;
@@ -66,6 +67,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let bound = bind(&mut config, &certificates)?;
     let at_startup = Arc::new(config.clone());
     let http = start_http_server(&config)?;
+    let console = BoundConsole::bind(&config, &certificates)?;
     let settings = driver_settings(&config);
     let listeners = config.listeners.iter().map(|it| it.name.clone());
     let request_metrics = Arc::new(RequestMetrics::new(
@@ -86,6 +88,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let (mut hosted, mut sources, shared_directories) =
         assemble_nodes(config, &environment, bound, &request_metrics)?;
     sources.certificates = certificates.expiries.clone();
+    let console = console.zip(sources.broker.clone());
     let security = sources.broker.as_ref().map(|it| it.listener_security());
     if !at_startup.secured_listeners().is_empty() {
         dynamic_security::start_reloading(certificates, security.clone())
@@ -108,11 +111,23 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     }
     if !at_startup.roles.broker || driver.wait_for_ready() {
         http.iter().for_each(HttpServer::on_serving);
+        if let Some((console, broker)) = console {
+            console.start(broker);
+        }
         let closed = security.map(|it| it.closed_listeners()).unwrap_or_default();
         lifecycle::on_ready(&lifecycle::describe_ready(&at_startup, &closed));
     }
+    run_until_exit(driver, http.as_ref(), shared_directories)
+}
+
+/// Waits for a stop signal or a failure, and then shuts the node down.
+fn run_until_exit(
+    driver: Driver,
+    http: Option<&HttpServer>,
+    shared_directories: SharedDirectories,
+) -> Result<(), String> {
     let exit_reason = driver.wait();
-    http.iter().for_each(HttpServer::on_stopping);
+    http.into_iter().for_each(HttpServer::on_stopping);
     lifecycle::on_stopping();
     let clean = driver.stop(SHUTDOWN_TIMEOUT);
     drop(shared_directories);

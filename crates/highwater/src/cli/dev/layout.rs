@@ -3,11 +3,14 @@
 use std::fs;
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
+use client::Options;
 use settings::Properties;
 
 use crate::cli::Failure;
 use crate::cli::arguments::DevCommand;
+use crate::cli::command_config::{self, ClientSecurity};
 use crate::cli::failure::FAILED;
 
 use super::secure::SecurityFiles;
@@ -133,6 +136,20 @@ impl Layout {
             .map(|port| format!("127.0.0.1:{port}"))
             .collect();
         addresses.join(",")
+    }
+
+    /// Returns the options of a client that has the generated credentials, if there are any.
+    pub(super) fn client_options(&self, timeout: Duration) -> Result<Options, Failure> {
+        let security = self.secure.as_ref();
+        let security = security.map(|it| command_config::read(&it.client, "client properties"));
+        let ClientSecurity { encryption, login } = security.transpose()?.unwrap_or_default();
+        Ok(Options {
+            bootstrap: self.bootstrap(),
+            client_id: "highwater".to_owned(),
+            timeout,
+            tls_config: encryption,
+            sasl_credentials: login,
+        })
     }
 
     /// Returns the brokers' log files as a comma-separated list.
@@ -362,6 +379,8 @@ mod tests {
             brokers,
             data: Some(data.to_owned()),
             port: None,
+            console_port: None,
+            no_console: false,
             secure: false,
             zookeeper: false,
             zookeeper_jars: None,

@@ -8,18 +8,18 @@ mod temporary;
 mod zookeeper;
 
 use std::fmt::Write as _;
-use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
-use std::sync::mpsc::{Receiver, channel};
+use std::io::{self, IsTerminal as _, Write as _};
+use std::net::TcpListener;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use super::Failure;
 use super::arguments::DevCommand;
-use super::command_config::{self, ClientSecurity};
 use super::connection::{COMMAND_CONFIG_VARIABLE, variable};
 use super::output::{self, Output};
-use super::signals::StopSignal;
+use super::signals::{StopSignal, watch_enter_key};
 use client::{Cluster, Options};
+use console::{Console, Login};
 use layout::Layout;
 use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
@@ -33,10 +33,16 @@ const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> {
     let stop = StopSignal::listen();
+    // An explicit port is bound first, to fail early. The default port is bound last, so that it
+    // is never taken from a broker.
+    let console_listener = command
+        .console_port
+        .map(|port| super::console::bind(port, "--console-port"))
+        .transpose()?;
     let layout = Layout::create(command)?;
     // On error, skip the cleanup, because the message may refer to log files in the directory. The
     // next start removes it.
-    run_cluster(command, &layout, &stop, output)?;
+    run_cluster(command, &layout, console_listener, &stop, output)?;
     layout.clean_up();
     Ok(())
 }
@@ -44,6 +50,7 @@ pub(crate) fn run(command: &DevCommand, output: &Output) -> Result<(), Failure> 
 fn run_cluster(
     command: &DevCommand,
     layout: &Layout,
+    console_listener: Option<TcpListener>,
     stop: &StopSignal,
     output: &Output,
 ) -> Result<(), Failure> {
@@ -58,9 +65,13 @@ fn run_cluster(
     let mut nodes = Nodes::start(layout)?;
     let outcome = wait_until_ready(layout, &mut nodes, stop).and_then(|ready| {
         if ready {
+            let console = (!command.no_console)
+                .then(|| start_console(layout, console_listener))
+                .transpose()?;
+            let (zookeeper, console) = (zookeeper.as_ref(), console.as_ref());
             let text = match output.is_json() {
-                true => format!("{}\n", as_json(layout, &nodes, zookeeper.as_ref())),
-                false => startup_message(layout, &nodes, zookeeper.as_ref()),
+                true => format!("{}\n", as_json(layout, &nodes, zookeeper, console)),
+                false => startup_message(layout, &nodes, zookeeper, console),
             };
             // Keep running even if standard output is closed.
             let _ = output::print_text(&text);
@@ -77,6 +88,19 @@ fn run_cluster(
     outcome
 }
 
+/// Serves the console from this process, so that it outlives any broker.
+fn start_console(layout: &Layout, listener: Option<TcpListener>) -> Result<Console, Failure> {
+    let options = Options {
+        sasl_credentials: None,
+        ..layout.client_options(STARTUP_TIMEOUT)?
+    };
+    let login = match layout.secure {
+        Some(_) => Login::Sasl(secure::MECHANISMS.to_vec()),
+        None => Login::None,
+    };
+    super::console::start(listener, super::console::local_config(options, login))
+}
+
 /// Waits until all brokers are ready. Returns `false` if the user interrupts the wait.
 fn wait_until_ready(
     layout: &Layout,
@@ -84,12 +108,7 @@ fn wait_until_ready(
     stop: &StopSignal,
 ) -> Result<bool, Failure> {
     let deadline = Instant::now() + STARTUP_TIMEOUT;
-    let bootstrap = layout.bootstrap();
-    let client = layout.secure.as_ref().map(|secure| &*secure.client);
-    let security = client
-        .map(|file| command_config::read(file, "client properties"))
-        .transpose()?;
-    let ClientSecurity { encryption, login } = security.unwrap_or_default();
+    let options = layout.client_options(POLL_INTERVAL)?;
     loop {
         if stop.is_requested() {
             return Ok(false);
@@ -97,14 +116,7 @@ fn wait_until_ready(
         if let Some(exited) = nodes.take_exited().first() {
             return Err(nodes.startup_failure(exited));
         }
-        let cluster = Cluster::connect(Options {
-            bootstrap: bootstrap.clone(),
-            client_id: "highwater".to_owned(),
-            timeout: POLL_INTERVAL,
-            tls_config: encryption.clone(),
-            sasl_credentials: login.clone(),
-        });
-        match cluster {
+        match Cluster::connect(options.clone()) {
             Ok(cluster) if cluster.brokers().count() >= nodes.count() => return Ok(true),
             _ if Instant::now() >= deadline => {
                 let message = format!(
@@ -158,21 +170,13 @@ fn supervise(nodes: &mut Nodes, stop: &StopSignal, output: &Output) -> Result<()
     Ok(())
 }
 
-/// Returns a channel that receives a message for each line of standard input.
-fn watch_enter_key() -> Receiver<()> {
-    let (sender, receiver) = channel();
-    thread::spawn(move || {
-        for line in io::stdin().lock().lines() {
-            if line.is_err() || sender.send(()).is_err() {
-                break;
-            }
-        }
-    });
-    receiver
-}
-
 /// Returns the connection details for scripts.
-fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Value {
+fn as_json(
+    layout: &Layout,
+    nodes: &Nodes,
+    zookeeper: Option<&Zookeeper>,
+    console: Option<&Console>,
+) -> Value {
     let brokers = nodes.running().map(
         |RunningBroker {
              id,
@@ -186,6 +190,7 @@ fn as_json(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> Val
         "bootstrap_servers": layout.bootstrap(),
         "brokers": brokers.collect::<Vec<_>>(),
         "command_config": layout.secure.as_ref().map(|secure| &secure.client),
+        "console": console.map(Console::link),
         "zookeeper": zookeeper.map(Zookeeper::as_json),
         "process": std::process::id(),
         "directory": layout.directory(),
@@ -206,7 +211,12 @@ fn connection_options(layout: &Layout) -> String {
     format!(" -b {}{command_config}", layout.bootstrap())
 }
 
-fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>) -> String {
+fn startup_message(
+    layout: &Layout,
+    nodes: &Nodes,
+    zookeeper: Option<&Zookeeper>,
+    console: Option<&Console>,
+) -> String {
     let option = connection_options(layout);
     let kept = if layout.keeps_data() {
         "kept"
@@ -232,6 +242,13 @@ fn startup_message(layout: &Layout, nodes: &Nodes, zookeeper: Option<&Zookeeper>
     if let Some(secure) = &layout.secure {
         let client = secure.client.display();
         let _ = writeln!(text, "  clients authenticate with the settings in {client}");
+    }
+    if let Some(console) = console {
+        let _ = writeln!(text, "\nWeb console: {}", console.link());
+        if let Some(files) = &layout.secure {
+            let (user, client) = (secure::CLIENT_USER, files.client.display());
+            let _ = writeln!(text, "  sign in as {user}, with the password in {client}");
+        }
     }
     let _ = write!(
         text,

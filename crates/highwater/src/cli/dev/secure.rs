@@ -6,6 +6,7 @@ use std::io::Write as _;
 use std::os::unix::fs::OpenOptionsExt as _;
 use std::path::{Path, PathBuf};
 
+use authentication::{Hash, Mechanism};
 use environment::Entropy as _;
 use environment_os::OsEntropy;
 use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, KeyPair};
@@ -13,8 +14,10 @@ use rcgen::{BasicConstraints, CertificateParams, CertifiedIssuer, DnType, IsCa, 
 use crate::cli::Failure;
 
 /// The user names for clients and for inter-node connections.
-const CLIENT_USER: &str = "admin";
+pub(super) const CLIENT_USER: &str = "admin";
 const NODE_USER: &str = "node";
+/// The SASL mechanisms of the client listener. [`CLIENT_USER`] uses PLAIN.
+pub(super) const MECHANISMS: [Mechanism; 2] = [Mechanism::Scram(Hash::Sha512), Mechanism::Plain];
 /// The subject alternative names of the node certificate.
 const HOSTS: [&str; 2] = ["localhost", "127.0.0.1"];
 
@@ -64,10 +67,11 @@ impl SecurityFiles {
             "scram-sha-512.sasl.jaas.config=org.apache.kafka.common.security.scram.ScramLoginModule \
              required username=\"{NODE_USER}\" password=\"{node_password}\";"
         );
+        let mechanisms = MECHANISMS.map(Mechanism::name).join(",");
         let nodes = format!(
             "listener.security.protocol.map=SASL_SSL:SASL_SSL,CONTROLLER:SASL_SSL\n\
              security.inter.broker.protocol=SASL_SSL\n\
-             sasl.enabled.mechanisms=SCRAM-SHA-512,PLAIN\n\
+             sasl.enabled.mechanisms={mechanisms}\n\
              listener.name.controller.sasl.enabled.mechanisms=SCRAM-SHA-512\n\
              sasl.mechanism.inter.broker.protocol=SCRAM-SHA-512\n\
              sasl.mechanism.controller.protocol=SCRAM-SHA-512\n\

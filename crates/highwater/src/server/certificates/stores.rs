@@ -72,6 +72,13 @@ impl Stores {
         self.versions[store as usize] != file_version(store, config)
     }
 
+    /// Returns whether both were read from the same file versions and have the same certificates.
+    pub(super) fn is_same_version(&self, other: &Self) -> bool {
+        self.versions == other.versions
+            && self.certificate() == other.certificate()
+            && self.trusted == other.trusted
+    }
+
     /// The node's own certificate.
     pub(super) fn certificate(&self) -> Option<&CertificateDer<'static>> {
         self.identity.as_ref()?.chain.first()
@@ -135,7 +142,9 @@ fn load_identity(config: &TlsConfig) -> Result<Option<Identity>, String> {
     Ok(Some(identity))
 }
 
-fn trusted_certificates(config: &TlsConfig) -> Result<Vec<CertificateDer<'static>>, String> {
+pub(super) fn trusted_certificates(
+    config: &TlsConfig,
+) -> Result<Vec<CertificateDer<'static>>, String> {
     match &config.trust {
         Some(TrustSource::File(path)) => read_store_file("ssl.truststore", path, |bytes| {
             trusted(bytes, secret_text(config.trust_store_password.as_ref()))

@@ -8,7 +8,7 @@ use environment_os::{DryRunDisk, OsClock, OsEntropy};
 use settings::{BrokerConfig, SigningKeys, TokenConfig};
 
 use super::own_address;
-use crate::server::{certificates, dynamic_security};
+use crate::server::{certificates, console, dynamic_security};
 
 /// The results of a startup check.
 #[derive(Default)]
@@ -88,6 +88,10 @@ fn check_addresses(config: &BrokerConfig) -> Findings {
     findings
         .errors
         .extend(certificates::find_load_error(config));
+    match console::check(config) {
+        Ok(warnings) => findings.warnings.extend(warnings),
+        Err(error) => findings.errors.push(error),
+    }
     let tokens = config.sasl.values().filter_map(|it| it.tokens.as_ref());
     findings
         .errors

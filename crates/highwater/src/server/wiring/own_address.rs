@@ -33,6 +33,15 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     let metrics = config.metrics_listener.iter();
     let metrics =
         metrics.map(|(host, port)| ("highwater.metrics.listener", String::new(), host, *port));
+    let console = config.console.iter();
+    let console = console.map(|it| {
+        (
+            "highwater.console.listener",
+            String::new(),
+            &it.host,
+            it.port,
+        )
+    });
     let listener_error = |(key, name, host, port): (&str, String, &String, u16)| {
         let problem = bind_problem(host)?;
         let address = settings::format_address(host, port);
@@ -43,6 +52,7 @@ pub(super) fn check_listeners(config: &BrokerConfig) -> Vec<String> {
     };
     listeners
         .chain(metrics)
+        .chain(console)
         .filter_map(listener_error)
         .collect()
 }

@@ -1,0 +1,9 @@
+//! Tests the web console and the HTTP API against running clusters.
+
+mod harness;
+#[path = "../nodes/mod.rs"]
+mod nodes;
+
+mod broker_listener;
+mod commands;
+mod validation;
