@@ -19,7 +19,9 @@ function delay(milliseconds) {
 /** @returns {Promise<void>} */
 async function untilVisible() {
   while (document.hidden) {
-    await new Promise((resolve) => document.addEventListener("visibilitychange", resolve, { once: true }));
+    await new Promise((resolve) =>
+      document.addEventListener("visibilitychange", resolve, { once: true }),
+    );
   }
 }
 
@@ -38,7 +40,12 @@ function identity(node) {
   if (!(node instanceof Element)) return node.nodeName;
   const names = ["id", "name", "data-live", "data-stream", "data-copy"];
   const title = node.matches("section") ? node.querySelector("h2")?.textContent : "";
-  return [node.nodeName, node.classList[0], title, ...names.map((it) => node.getAttribute(it))].join();
+  return [
+    node.nodeName,
+    node.classList[0],
+    title,
+    ...names.map((it) => node.getAttribute(it)),
+  ].join();
 }
 
 /**
@@ -47,20 +54,25 @@ function identity(node) {
  * @param {Node} target @param {Node} source @returns {void}
  */
 function patchChildren(target, source) {
-  const current = [...target.childNodes];
-  const keys = current.map(identity);
-  let position = 0;
-  for (const wanted of [...source.childNodes]) {
-    const match = keys.indexOf(identity(wanted), position);
-    if (match < 0) {
-      target.insertBefore(wanted, current[position] ?? null);
-      continue;
-    }
-    for (const obsolete of current.slice(position, match)) obsolete.remove();
-    patch(current[match], wanted);
-    position = match + 1;
+  /** @type {Map<string, ChildNode[]>} */
+  const unused = new Map();
+  for (const child of target.childNodes) {
+    const key = identity(child);
+    if (!unused.has(key)) unused.set(key, []);
+    unused.get(key)?.push(child);
   }
-  for (const obsolete of current.slice(position)) obsolete.remove();
+  const children = [...source.childNodes].map((wanted) => {
+    const existing = unused.get(identity(wanted))?.shift();
+    if (existing) patch(existing, wanted);
+    return existing ?? wanted;
+  });
+  for (const obsolete of [...unused.values()].flat()) obsolete.remove();
+  let next = target.firstChild;
+  for (const child of children) {
+    // Moving a node would remove its focus, so its siblings move around it.
+    if (child === next || child.contains(document.activeElement)) next = child.nextSibling;
+    else target.insertBefore(child, next);
+  }
 }
 
 /** @param {Node} target @param {Node} source @returns {void} */
@@ -87,7 +99,7 @@ function patch(target, source) {
 async function update(region) {
   const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS);
   const response = await fetch(region.dataset.live ?? location.href, { signal });
-  if (response.redirected) return location.reload();
+  if (response.redirected || response.status === 401) return location.reload();
   // A proxy's error page has no such header.
   if (!response.headers.has("content-security-policy")) throw new Error(response.statusText);
   if (!response.headers.get("content-type")?.startsWith("text/html")) throw new Error("not HTML");
@@ -107,7 +119,10 @@ async function poll(region) {
   if (!region.dataset.live) await delay(Number(region.dataset.interval));
   while (region.isConnected && region.dataset.interval) {
     await untilVisible();
-    const succeeded = await update(region).then(() => true, () => false);
+    const succeeded = await update(region).then(
+      () => true,
+      () => false,
+    );
     document.getElementById("offline")?.toggleAttribute("hidden", succeeded);
     startRegions();
     await delay(Number(region.dataset.interval));
@@ -119,15 +134,22 @@ async function poll(region) {
  */
 function openStream(region, onEnd) {
   const source = new EventSource(region.dataset.stream ?? "");
-  const [rows, status] = [region.querySelector("[data-rows]"), region.querySelector("[data-status]")];
+  const [rows, status] = [
+    region.querySelector("[data-rows]"),
+    region.querySelector("[data-status]"),
+  ];
   source.addEventListener("rows", (event) => {
     rows?.prepend(parse(JSON.parse(event.data)));
     while (rows && rows.childElementCount > STREAM_ROWS_MAX) rows.lastElementChild?.remove();
   });
   source.addEventListener("open", () => status?.replaceChildren("Connected"));
-  source.addEventListener("status", (event) => status?.replaceChildren(parse(JSON.parse(event.data))));
+  source.addEventListener("status", (event) =>
+    status?.replaceChildren(parse(JSON.parse(event.data))),
+  );
   source.addEventListener("failure", (event) => onEnd(`Failed: ${JSON.parse(event.data).message}`));
-  source.addEventListener("error", () => onEnd("The console is unreachable, has too many streams, or signed you out"));
+  source.addEventListener("error", () =>
+    onEnd("The console is unreachable, has too many streams, or signed you out"),
+  );
   return source;
 }
 
@@ -179,7 +201,9 @@ function startRegions() {
 /** @returns {void} */
 function showAge() {
   const label = document.querySelector("[data-age]");
-  const seconds = Math.floor((Number(label?.getAttribute("data-age")) + Date.now() - pageLoadedAt) / 1000);
+  const seconds = Math.floor(
+    (Number(label?.getAttribute("data-age")) + Date.now() - pageLoadedAt) / 1000,
+  );
   const age = seconds < 120 ? `${seconds} s` : `${Math.floor(seconds / 60)} min`;
   label?.replaceChildren(`Updated ${age} ago`);
 }
