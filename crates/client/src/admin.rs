@@ -16,6 +16,11 @@ use protocol::messages::metadata::MetadataResponseTopic;
 use crate::cluster::AutoCreate;
 use crate::{ClientError, Cluster};
 
+/// The ListOffsets timestamp that selects the log start offset.
+pub(crate) const EARLIEST_TIMESTAMP: i64 = -2;
+/// The ListOffsets timestamp that selects the end of the log.
+pub(crate) const LATEST_TIMESTAMP: i64 = -1;
+
 /// The parameters of a CreateTopics request.
 #[derive(Clone, Debug)]
 pub struct NewTopic {
@@ -50,6 +55,17 @@ pub struct TopicState {
     pub id: String,
     pub internal: bool,
     pub partitions: Vec<PartitionState>,
+}
+
+impl TopicState {
+    /// Returns the highest replication factor of any partition.
+    pub fn replication_factor(&self) -> usize {
+        let factors = self
+            .partitions
+            .iter()
+            .map(PartitionState::replication_factor);
+        factors.max().unwrap_or(0)
+    }
 }
 
 /// The leader and replica sets of a partition.
@@ -252,20 +268,24 @@ impl Cluster {
     ) -> Result<BTreeMap<i32, i64>, ClientError> {
         match spec {
             OffsetSpec::At(offset) => Ok(partitions.iter().map(|&index| (index, offset)).collect()),
-            OffsetSpec::Earliest => self.list_offsets(topic, partitions, -2, isolation),
-            OffsetSpec::Latest => self.list_offsets(topic, partitions, -1, isolation),
+            OffsetSpec::Earliest => {
+                self.list_offsets(topic, partitions, EARLIEST_TIMESTAMP, isolation)
+            }
+            OffsetSpec::Latest => self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation),
             OffsetSpec::AtTime(time) => {
                 // Search beyond the last stable offset, which may precede older records. Get the
                 // end first, so that a record appended between the requests is not skipped.
                 let isolation = IsolationLevel::ReadUncommitted;
-                let mut offsets = self.list_offsets(topic, partitions, -1, isolation)?;
+                let mut offsets =
+                    self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation)?;
                 let found = self.list_offsets(topic, partitions, time, isolation)?;
                 offsets.extend(found.into_iter().filter(|(_, offset)| *offset >= 0));
                 Ok(offsets)
             }
             OffsetSpec::BeforeEnd(count) => {
-                let first = self.list_offsets(topic, partitions, -2, isolation)?;
-                let mut found = self.list_offsets(topic, partitions, -1, isolation)?;
+                let first = self.list_offsets(topic, partitions, EARLIEST_TIMESTAMP, isolation)?;
+                let mut found =
+                    self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation)?;
                 for (index, offset) in &mut found {
                     let first = first.get(index).copied().unwrap_or(0);
                     *offset = offset.saturating_sub(count).max(first);
@@ -320,7 +340,11 @@ impl Cluster {
     }
 }
 
-fn offsets_request(topic: &str, partitions: &[i32], timestamp: i64) -> ListOffsetsRequest {
+pub(crate) fn offsets_request(
+    topic: &str,
+    partitions: &[i32],
+    timestamp: i64,
+) -> ListOffsetsRequest {
     let partition = |&partition_index: &i32| ListOffsetsPartition {
         partition_index,
         timestamp,

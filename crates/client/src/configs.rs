@@ -12,6 +12,9 @@ use protocol::messages::incremental_alter_configs::{
 use crate::admin::{check_error_code, empty_response_error};
 use crate::{ChangeMode, ClientError, Cluster};
 
+const TOPIC_SOURCE: &str = "topic";
+const DYNAMIC_DEFAULT_SOURCE: &str = "all brokers (live)";
+const GROUP_SOURCE: &str = "group";
 const DYNAMIC_BROKER_SOURCE: &str = "broker (live)";
 
 /// The resource that a config belongs to.
@@ -56,7 +59,25 @@ impl ConfigEntry {
     }
 }
 
+/// One of the configs that can supply a value, such as `log.retention.hours` for `retention.ms`.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ConfigSynonym {
+    pub name: String,
+    pub value: Option<String>,
+    pub source: &'static str,
+}
+
 impl Resource {
+    /// Returns the source of the values that are set on this resource rather than inherited.
+    pub fn override_source(&self) -> &'static str {
+        match self {
+            Self::Topic(_) => TOPIC_SOURCE,
+            Self::Group(_) => GROUP_SOURCE,
+            Self::Broker(_) => DYNAMIC_BROKER_SOURCE,
+            Self::AllBrokers => DYNAMIC_DEFAULT_SOURCE,
+        }
+    }
+
     pub(crate) fn resource_type(&self) -> i8 {
         match self {
             Self::Topic(_) => 2,
@@ -73,7 +94,8 @@ impl Resource {
         }
     }
 
-    fn label(&self) -> String {
+    /// Returns a name for messages, such as `topic orders`.
+    pub fn label(&self) -> String {
         match self {
             Self::Topic(name) => format!("topic {name}"),
             Self::Group(name) => format!("group {name}"),
@@ -90,14 +112,44 @@ impl Cluster {
         &mut self,
         resource: &Resource,
     ) -> Result<Vec<ConfigEntry>, ClientError> {
+        let configs = self.query_configs(resource, None)?;
+        let mut entries: Vec<ConfigEntry> = configs.into_iter().map(config_entry).collect();
+        entries.sort_by(|a, b| a.name.cmp(&b.name));
+        Ok(entries)
+    }
+
+    /// Returns the values that apply to `key`, in order of precedence.
+    pub fn config_synonyms(
+        &mut self,
+        resource: &Resource,
+        key: &str,
+    ) -> Result<Vec<ConfigSynonym>, ClientError> {
+        let configs = self.query_configs(resource, Some(key))?;
+        let matching = configs.iter().filter(|config| config.name.as_str() == key);
+        let synonyms = matching
+            .flat_map(|config| &config.synonyms)
+            .map(|it| ConfigSynonym {
+                name: it.name.to_string(),
+                value: it.value.as_ref().map(ToString::to_string),
+                source: source_label(it.source),
+            });
+        Ok(synonyms.collect())
+    }
+
+    /// Returns one config with its synonyms, or all configs with their documentation.
+    fn query_configs(
+        &mut self,
+        resource: &Resource,
+        key: Option<&str>,
+    ) -> Result<Vec<DescribeConfigsResourceResult>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: resource.resource_type(),
                 resource_name: resource.name().into(),
-                configuration_keys: None,
+                configuration_keys: key.map(|key| vec![key.into()]),
             }],
-            include_synonyms: false,
-            include_documentation: true,
+            include_synonyms: key.is_some(),
+            include_documentation: key.is_none(),
         };
         let response = self.with_retries(|cluster| match resource {
             Resource::Broker(id) => cluster.call(*id, &request, i16::MAX),
@@ -112,9 +164,7 @@ impl Cluster {
             .ok_or_else(|| empty_response_error("DescribeConfigs"))?;
         let context = format!("settings of {}", resource.label());
         check_error_code(context, result.error_code, result.error_message.as_deref())?;
-        let mut entries: Vec<ConfigEntry> = result.configs.into_iter().map(config_entry).collect();
-        entries.sort_by(|a, b| a.name.cmp(&b.name));
-        Ok(entries)
+        Ok(result.configs)
     }
 
     /// Returns the value of config `key` for each topic. Topics without a value are omitted.
@@ -214,17 +264,21 @@ pub(crate) fn config_entry(result: DescribeConfigsResourceResult) -> ConfigEntry
     ConfigEntry {
         name: result.name.to_string(),
         value: result.value.as_ref().map(ToString::to_string),
-        source: match result.config_source {
-            1 => "topic",
-            2 => DYNAMIC_BROKER_SOURCE,
-            3 => "all brokers (live)",
-            4 => "broker file",
-            5 => "default",
-            8 => "group",
-            _ => "other",
-        },
+        source: source_label(result.config_source),
         read_only: result.read_only,
         sensitive: result.is_sensitive,
         documentation: result.documentation.as_ref().map(ToString::to_string),
+    }
+}
+
+fn source_label(source: i8) -> &'static str {
+    match source {
+        1 => TOPIC_SOURCE,
+        2 => DYNAMIC_BROKER_SOURCE,
+        3 => DYNAMIC_DEFAULT_SOURCE,
+        4 => "broker file",
+        5 => "default",
+        8 => GROUP_SOURCE,
+        _ => "other",
     }
 }

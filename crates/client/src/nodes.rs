@@ -2,13 +2,13 @@
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
 use protocol::messages::describe_log_dirs::{
-    DescribableLogDirTopic, DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
+    DescribeLogDirsRequest, DescribeLogDirsResponse, DescribeLogDirsResult,
 };
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 
 use crate::admin::check_error_code;
 use crate::connection::Connection;
-use crate::{Broker, ClientError, Cluster, PartitionName};
+use crate::{Broker, ClientError, Cluster};
 
 /// A registered broker, which may be fenced (KIP-1073).
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,23 +77,6 @@ impl Cluster {
             response.error_code,
             response.error_message.as_deref(),
         )
-    }
-
-    /// Looks up a partition's replica on one broker. Returns `None` if the broker has no such
-    /// replica, and fails if it may be in an offline log directory.
-    pub fn stored_replica(
-        &mut self,
-        broker: i32,
-        partition: &PartitionName,
-    ) -> Result<Option<StoredReplica>, ClientError> {
-        let request = DescribeLogDirsRequest {
-            topics: Some(vec![DescribableLogDirTopic {
-                topic: partition.topic.as_str().into(),
-                partitions: vec![partition.index],
-            }]),
-        };
-        let response = self.call(broker, &request, i16::MAX)?;
-        find_stored_replica(broker, &response)
     }
 }
 

@@ -246,6 +246,15 @@ fn reassign_during_move_keeps_replication_factor() {
 }
 
 #[test]
+fn reassign_over_brokers_fails_if_reassignments_cannot_be_listed() {
+    let [(_first, port), _second] = start_slow_move();
+    assert_run(port, "acl add alice describe cluster", 0, "");
+    // The plan would otherwise keep both the old and the new replica.
+    let reassign = "topic reassign orders --brokers 1,2 --dry-run";
+    assert_run_eventually(port, reassign, 3, "CLUSTER_AUTHORIZATION_FAILED");
+}
+
+#[test]
 fn partition_is_healthy_while_new_replica_is_copied() {
     let [(_first, port), (second, _)] = start_slow_move();
     assert_run(port, "cluster health --wait 20", 0, "is healthy");

@@ -9,6 +9,7 @@
 
 pub mod acl;
 pub mod cluster;
+pub mod configs;
 pub mod explain;
 pub mod failure;
 #[doc(hidden)]
@@ -19,8 +20,10 @@ pub mod offsets;
 pub mod partition_names;
 pub mod position;
 pub mod quota;
-pub mod user;
+pub mod reassignment;
 pub mod sizes;
+pub mod topics;
+pub mod user;
 
 pub use failure::Failure;
 

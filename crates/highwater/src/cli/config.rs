@@ -1,7 +1,7 @@
 //! `highwater config` and `highwater topic config`.
 
-use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
-use serde_json::{Value, json};
+use client::{ChangeMode, Cluster, ConfigChange, Resource};
+use views::configs::{self, DescribeOptions, SettingChanges};
 
 use super::Failure;
 use super::arguments::ConfigCommand;
@@ -74,74 +74,29 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     }
 }
 
-/// The optional parts of `config describe` output.
-#[derive(Clone, Copy)]
-pub(crate) struct DescribeOptions {
-    pub(crate) include_defaults: bool,
-    pub(crate) documentation: bool,
-}
-
 pub(crate) fn describe(
     resource: &Resource,
     detail: DescribeOptions,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let mut entries = cluster.describe_configs(resource)?;
-    let hidden = entries.len();
-    entries.retain(|entry| detail.include_defaults || entry.source != "default");
-    let hidden = hidden - entries.len();
+    let list = configs::describe(cluster, resource, detail)?;
+    if output.is_json() {
+        return output.print_view(&list);
+    }
     let mut columns = vec!["key", "value", "source", "change"];
     if detail.documentation {
         columns.push("what it does");
     }
-    let mut notes = Vec::new();
-    let mut rows = Vec::new();
-    for entry in entries {
-        if let Some(note) = ignored_setting_note(&entry) {
-            notes.push(format!(
-                "note: {}={}: {note}\n",
-                entry.name,
-                entry.value.as_deref().unwrap_or("")
-            ));
-        }
-        let value = match entry.sensitive {
-            true => Value::from("(hidden)"),
-            false => entry.value.map_or(Value::Null, Value::from),
-        };
-        let change = if entry.read_only { "restart" } else { "live" };
-        let mut row = vec![entry.name.into(), value, entry.source.into(), change.into()];
-        if detail.documentation {
-            row.push(entry.documentation.unwrap_or_default().into());
-        }
-        rows.push(row);
-    }
-    if output.is_json() {
-        let settings = output::rows_to_objects(&columns, rows);
-        let notes: Vec<&str> = notes.iter().map(|note| note.trim()).collect();
-        return output.print_json(&json!({"settings": settings, "notes": notes}));
-    }
-    let mut text = output::format_table(&columns, &rows);
-    text.push_str(&notes.concat());
+    let mut text = output::format_table(&columns, &output::views_to_rows(&columns, &list.settings));
+    text.extend(list.notes.iter().map(|note| format!("{note}\n")));
+    let hidden = list.omitted_defaults;
     if hidden > 0 {
         text.push_str(&format!(
             "{hidden} more settings have their default value; --all shows them\n"
         ));
     }
     output::print_text(&text)
-}
-
-/// Returns why the broker ignores a setting, or `None` if it does not. Only Highwater brokers are
-/// checked; they are recognized by the documentation text that they return.
-fn ignored_setting_note(entry: &ConfigEntry) -> Option<&'static str> {
-    let is_highwater = settings::topic_setting(&entry.name)
-        .or_else(|| settings::group_setting(&entry.name))
-        .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
-    if is_highwater {
-        settings::ignored_reason(&entry.name, entry.value.as_deref()?)
-    } else {
-        None
-    }
 }
 
 pub(crate) fn change_mode(dry_run: bool) -> ChangeMode {
@@ -160,14 +115,7 @@ pub(crate) fn alter_settings(
     output: &Output,
 ) -> Result<(), Failure> {
     cluster.alter_configs(resource, changes, mode)?;
-    let dry_run = mode == ChangeMode::ValidateOnly;
-    let descriptions = |change: &ConfigChange| match change {
-        ConfigChange::Set(key, value) => format!("{key}={value}"),
-        ConfigChange::Delete(key) => format!("{key} deleted"),
-        ConfigChange::Append(key, element) => format!("{element} added to {key}"),
-        ConfigChange::Subtract(key, element) => format!("{element} removed from {key}"),
-    };
-    let descriptions: Vec<String> = changes.iter().map(descriptions).collect();
+    let result = SettingChanges::new(changes, mode);
     let unknown = changes
         .iter()
         .filter_map(|change| match (resource, change) {
@@ -185,14 +133,13 @@ pub(crate) fn alter_settings(
             unknown.join(", ")
         ),
     };
-    let verb = if dry_run {
+    let verb = if result.dry_run {
         "would be changed"
     } else {
         "changed"
     };
-    let value = json!({"changed": descriptions, "dry_run": dry_run});
     output.print_result(
-        &format!("{verb}: {}{note}", descriptions.join(", ")),
-        &value,
+        &format!("{verb}: {}{note}", result.changed.join(", ")),
+        &views::to_json(&result),
     )
 }

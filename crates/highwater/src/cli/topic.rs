@@ -4,13 +4,13 @@ mod delete;
 mod delete_records;
 mod describe;
 
-use client::{
-    ChangeMode, Cluster, ConfigChange, CreatedTopic, NewTopic, PartitionState, Resource, TopicState,
-};
+use client::{ChangeMode, Cluster, ConfigChange, NewTopic, Resource};
 use serde_json::json;
+use views::configs::DescribeOptions;
+use views::topics;
 
 use super::arguments::TopicCommand;
-use super::output::Output;
+use super::output::{Output, views_to_rows};
 use super::{Failure, config, humanize, reassign, sizes};
 use protocol::ErrorCode;
 
@@ -52,9 +52,10 @@ pub(crate) fn run(
             count,
             dry_run,
         } => {
-            cluster.create_partitions(name, *count, config::change_mode(*dry_run))?;
+            let result =
+                topics::add_partitions(cluster, name, *count, config::change_mode(*dry_run))?;
             let verb = if *dry_run { "would have" } else { "has" };
-            let value = json!({"topic": name, "partitions": count, "dry_run": dry_run});
+            let value = views::to_json(&result);
             output.print_result(&format!("topic {name} {verb} {count} partitions"), &value)
         }
         TopicCommand::Config {
@@ -65,7 +66,7 @@ pub(crate) fn run(
         } => {
             let resource = Resource::Topic(name.clone());
             if set.is_empty() && delete.is_empty() {
-                let detail = config::DescribeOptions {
+                let detail = DescribeOptions {
                     include_defaults: *all,
                     documentation: false,
                 };
@@ -88,11 +89,8 @@ fn create(
     output: &Output,
 ) -> Result<(), Failure> {
     let name = &topic.name;
-    match cluster.create_topic(topic) {
-        Ok(CreatedTopic {
-            partitions,
-            replication_factor: replicas,
-        }) => {
+    match topics::create(cluster, topic) {
+        Ok(created) => {
             let verb = if topic.validate_only {
                 "can be created"
             } else {
@@ -100,17 +98,12 @@ fn create(
             };
             // The response omits both numbers if the user may not describe the topic's configs.
             let size = describe_size(
-                usize::try_from(partitions.max(topic.partitions)).ok(),
-                usize::try_from(replicas.max(topic.replication_factor)).ok(),
+                usize::try_from(created.partitions.max(topic.partitions)).ok(),
+                usize::try_from(created.replication_factor.max(topic.replication_factor)).ok(),
             );
             output.print_result(
                 &format!("topic {name} {verb}{size}"),
-                &json!({
-                    "topic": name,
-                    "partitions": partitions,
-                    "replication_factor": replicas,
-                    "dry_run": topic.validate_only,
-                }),
+                &views::to_json(&created),
             )
         }
         Err(error) if if_not_exists && error.code() == Some(ErrorCode::TopicAlreadyExists) => {
@@ -134,43 +127,11 @@ fn describe_size(partitions: Option<usize>, replicas: Option<usize>) -> String {
 }
 
 fn list(internal: bool, cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
-    let topics = cluster.with_adding_replicas(|cluster| cluster.topics(None))?;
-    let rows = topics
-        .iter()
-        .filter(|topic| internal || !topic.internal)
-        .map(|topic| {
-            let replicas = topic
-                .partitions
-                .iter()
-                .map(PartitionState::replication_factor)
-                .max();
-            vec![
-                topic.name.as_str().into(),
-                topic.partitions.len().into(),
-                replicas.unwrap_or(0).into(),
-                health_summary(topic).into(),
-            ]
-        });
-    output.print_rows(
-        &["name", "partitions", "replicas", "health"],
-        rows.collect(),
-    )
-}
-
-/// Returns the `health` column of `topic list`.
-fn health_summary(topic: &TopicState) -> String {
-    let count = |predicate: fn(&PartitionState) -> bool| {
-        topic
-            .partitions
-            .iter()
-            .filter(|partition| predicate(partition))
-            .count()
-    };
-    let leaderless = count(|partition| partition.leader < 0);
-    let under_replicated = count(PartitionState::is_under_replicated);
-    match (leaderless, under_replicated) {
-        (0, 0) => "good".to_owned(),
-        (0, under_replicated) => format!("{under_replicated} under-replicated"),
-        (leaderless, _) => format!("{leaderless} without a leader"),
+    let mut topics = topics::list(cluster)?;
+    topics.retain(|topic| internal || !topic.state.internal);
+    if output.is_json() {
+        return output.print_view(&topics);
     }
+    let columns = ["name", "partitions", "replicas", "health"];
+    output.print_rows(&columns, views_to_rows(&columns, &topics))
 }

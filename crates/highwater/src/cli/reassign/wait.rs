@@ -5,9 +5,9 @@ use std::thread;
 use std::time::Duration;
 
 use client::{Cluster, PartitionName, PartitionState, Reassignment, TopicState};
+use views::reassignment::plan::Plan;
+use views::reassignment::{current_assignment, topic_names};
 
-use super::current_assignment;
-use super::plan::Plan;
 use crate::cli::failure::FAILED;
 use crate::cli::progress::{WaitProgress, WaitReason};
 use crate::cli::{Failure, humanize};
@@ -17,8 +17,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// Waits until the reassignments finish, and verifies that each partition has its target replicas.
 pub(super) fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
     let names: BTreeSet<PartitionName> = moves.keys().cloned().collect();
-    let topics: BTreeSet<&str> = names.iter().map(|name| name.topic.as_str()).collect();
-    let topics: Vec<String> = topics.into_iter().map(str::to_owned).collect();
+    let topics = topic_names(&names);
     let mut progress = WaitProgress::new();
     for poll in 0_u64.. {
         let ongoing = cluster.reassignments(Some(&names))?;

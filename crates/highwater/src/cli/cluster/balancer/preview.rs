@@ -239,7 +239,7 @@ mod tests {
     use types::{PartitionIndex, TopicName, TopicPartition};
 
     use super::*;
-    use crate::cli::reassign::plan::from_json;
+    use views::reassignment::plan::parse;
 
     /// Returns a plan that moves `count` partitions of 1 MB from broker 1 to broker 2.
     fn preview(count: u16) -> Preview {
@@ -295,7 +295,7 @@ mod tests {
     fn long_plan_is_abbreviated_in_text_and_complete_in_json() {
         let preview = preview(60);
         assert!(preview.as_text().contains("\nand 10 more;"));
-        let plan = from_json(&preview.as_json().to_string()).expect("a reassignment plan");
+        let (plan, _) = parse(&preview.as_json().to_string()).expect("a reassignment plan");
         assert_eq!(plan.into_values().collect::<Vec<_>>(), vec![[2]; 60]);
     }
 }

@@ -3,15 +3,12 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use client::{Cluster, PartitionName};
+use client::PartitionName;
 use serde_json::Value;
-
-use crate::cli::Failure;
-use crate::cli::cluster::move_replicas::{Destinations, start_moves, wait_for_moves};
 
 /// The requested log directories, by broker ID.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(super) struct RequestedDirectories(BTreeMap<i32, Destinations>);
+pub struct RequestedDirectories(BTreeMap<i32, BTreeMap<PartitionName, String>>);
 
 impl RequestedDirectories {
     /// Adds the `log_dirs` of a plan entry, which has one path or `any` for each of `replicas`.
@@ -46,21 +43,11 @@ impl RequestedDirectories {
         Ok(())
     }
 
-    pub(super) fn count(&self) -> usize {
-        self.0.values().map(Destinations::len).sum()
+    pub fn count(&self) -> usize {
+        self.0.values().map(BTreeMap::len).sum()
     }
 
-    /// Sends the requests. This precedes the reassignment, so that new replicas start in the right
-    /// directory.
-    pub(super) fn request(&self, cluster: &mut Cluster) -> Result<(), Failure> {
-        self.0
-            .iter()
-            .try_for_each(|(broker, paths)| start_moves(cluster, *broker, paths))
-    }
-
-    pub(super) fn wait(&self, cluster: &mut Cluster) -> Result<(), Failure> {
-        self.0
-            .iter()
-            .try_for_each(|(broker, paths)| wait_for_moves(cluster, *broker, paths))
+    pub fn by_broker(&self) -> &BTreeMap<i32, BTreeMap<PartitionName, String>> {
+        &self.0
     }
 }

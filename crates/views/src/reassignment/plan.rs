@@ -3,14 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::PartitionName;
-use serde_json::{Value, json};
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::directories::RequestedDirectories;
 use super::leaders::spread_leaders;
-use crate::cli::humanize;
+use crate::humanize;
 
 /// The target replicas of each partition, with the preferred leader first.
-pub(crate) type Plan = BTreeMap<PartitionName, Vec<i32>>;
+pub type Plan = BTreeMap<PartitionName, Vec<i32>>;
 
 /// A broker that replicas can be assigned to.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -19,26 +21,45 @@ pub(crate) struct TargetBroker {
     pub(crate) rack: Option<String>,
 }
 
-/// Converts a plan to the JSON format of Kafka's reassignment tool.
-pub(crate) fn to_json(plan: &Plan) -> Value {
-    let partitions = plan.iter().map(|(partition, replicas)| {
-        json!({
-            "topic": partition.topic,
-            "partition": partition.index,
-            "replicas": replicas,
-        })
-    });
-    json!({"version": 1, "partitions": partitions.collect::<Vec<_>>()})
+/// A plan in the format of Kafka's reassignment tool.
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct ReassignmentPlan {
+    /// Always 1.
+    pub version: u8,
+    pub partitions: Vec<PlannedReplicas>,
 }
 
-/// Parses a plan in the format of Kafka's reassignment tool, and ignores its `log_dirs`.
-#[cfg(test)]
-pub(crate) fn from_json(text: &str) -> Result<Plan, String> {
-    parse(text).map(|(plan, _)| plan)
+#[derive(Clone, Debug, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields)]
+pub struct PlannedReplicas {
+    pub topic: String,
+    pub partition: i32,
+    /// The broker IDs, with the preferred leader first.
+    pub replicas: Vec<i32>,
+}
+
+impl From<&Plan> for ReassignmentPlan {
+    fn from(plan: &Plan) -> Self {
+        let partitions = plan.iter().map(|(partition, replicas)| PlannedReplicas {
+            topic: partition.topic.clone(),
+            partition: partition.index,
+            replicas: replicas.clone(),
+        });
+        Self {
+            version: 1,
+            partitions: partitions.collect(),
+        }
+    }
+}
+
+/// Converts a plan to the JSON format of Kafka's reassignment tool.
+pub fn to_json(plan: &Plan) -> Value {
+    crate::to_json(&ReassignmentPlan::from(plan))
 }
 
 /// Parses a plan in the format of Kafka's reassignment tool.
-pub(super) fn parse(text: &str) -> Result<(Plan, RequestedDirectories), String> {
+pub fn parse(text: &str) -> Result<(Plan, RequestedDirectories), String> {
     let value = match serde_json::from_str(text) {
         Ok(value) => value,
         Err(error) => {
@@ -111,7 +132,7 @@ fn entry_from_json(entry: &Value) -> Result<(PartitionName, Vec<i32>), String> {
 }
 
 /// Checks that a replica list is not empty and has no duplicates.
-pub(crate) fn check_replicas(replicas: &[i32]) -> Result<(), String> {
+pub fn check_replicas(replicas: &[i32]) -> Result<(), String> {
     let distinct: BTreeSet<&i32> = replicas.iter().collect();
     if replicas.is_empty() {
         return Err("has an empty list of replicas".to_owned());
@@ -266,6 +287,10 @@ impl<'a> PlanBuilder<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn from_json(text: &str) -> Result<Plan, String> {
+        parse(text).map(|(plan, _)| plan)
+    }
 
     fn partition_name(index: i32) -> PartitionName {
         PartitionName {

@@ -1,12 +1,8 @@
-//! Spreads the preferred leaders of a reassignment plan, and elects them.
+//! Spreads the preferred leaders of a reassignment plan.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-
-use client::{Cluster, Election, PartitionName};
-use protocol::ErrorCode;
+use std::collections::{BTreeMap, VecDeque};
 
 use super::plan::Plan;
-use crate::cli::output;
 
 /// Reorders replica lists until the preferred leaders are as evenly spread as the replicas allow.
 ///
@@ -97,33 +93,10 @@ impl<'a> Leaders<'a> {
     }
 }
 
-/// Elects the preferred leaders that `moves` changed. A failure is only a warning, because the
-/// controller elects preferred leaders periodically.
-pub(super) fn elect_new_leaders(moves: &Plan, before: &Plan, cluster: &mut Cluster) {
-    let has_new_leader = |name: &&PartitionName| {
-        before.get(name).and_then(|replicas| replicas.first()) != moves[name].first()
-    };
-    let changed: BTreeSet<PartitionName> = moves.keys().filter(has_new_leader).cloned().collect();
-    if changed.is_empty() {
-        return;
-    }
-    let error = match cluster.elect_leaders(Election::Preferred, Some(&changed)) {
-        Ok(results) => results
-            .into_values()
-            .filter_map(Result::err)
-            .find(|error| error.code() != Some(ErrorCode::ElectionNotNeeded)),
-        Err(error) => Some(error),
-    };
-    if let Some(error) = error {
-        output::print_warning(&format!(
-            "cannot elect all new preferred leaders: {error}. `highwater cluster elect-leaders \
-             --all` tries again."
-        ));
-    }
-}
-
 #[cfg(test)]
 mod tests {
+    use client::PartitionName;
+
     use super::*;
 
     fn spread(lists: &[&[i32]]) -> Vec<Vec<i32>> {

@@ -1,0 +1,136 @@
+//! Describes and changes topic, group and broker settings.
+
+mod preview;
+
+use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
+use schemars::JsonSchema;
+use serde::Serialize;
+
+use crate::Failure;
+pub use preview::{SettingPreview, preview};
+
+/// The replacement for a sensitive value.
+pub const HIDDEN: &str = "(hidden)";
+
+/// The optional parts of a [`SettingList`].
+#[derive(Clone, Copy, Debug)]
+pub struct DescribeOptions {
+    pub include_defaults: bool,
+    pub documentation: bool,
+}
+
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SettingList {
+    pub settings: Vec<SettingValue>,
+    /// Notes about values that the broker ignores.
+    pub notes: Vec<String>,
+    #[serde(skip)]
+    pub omitted_defaults: usize,
+}
+
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SettingValue {
+    pub key: String,
+    /// Null if the setting is unset, and `(hidden)` if it is sensitive.
+    pub value: Option<String>,
+    /// The origin of the value, such as `topic`, `broker file` or `default`.
+    pub source: &'static str,
+    /// `live`, or `restart` if the setting cannot be changed dynamically.
+    pub change: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub what_it_does: Option<String>,
+}
+
+#[derive(Clone, Debug, Serialize, JsonSchema)]
+pub struct SettingChanges {
+    /// The changes, such as `retention.ms=1000` or `retention.ms deleted`.
+    pub changed: Vec<String>,
+    pub dry_run: bool,
+}
+
+impl SettingChanges {
+    pub fn new(changes: &[ConfigChange], mode: ChangeMode) -> Self {
+        let describe = |change: &ConfigChange| match change {
+            ConfigChange::Set(key, value) => format!("{key}={value}"),
+            ConfigChange::Delete(key) => format!("{key} deleted"),
+            ConfigChange::Append(key, element) => format!("{element} added to {key}"),
+            ConfigChange::Subtract(key, element) => format!("{element} removed from {key}"),
+        };
+        Self {
+            changed: changes.iter().map(describe).collect(),
+            dry_run: mode == ChangeMode::ValidateOnly,
+        }
+    }
+}
+
+pub fn describe(
+    cluster: &mut Cluster,
+    resource: &Resource,
+    options: DescribeOptions,
+) -> Result<SettingList, Failure> {
+    let mut entries = cluster.describe_configs(resource)?;
+    let total = entries.len();
+    entries.retain(|entry| options.include_defaults || entry.source != "default");
+    let note = |entry: &ConfigEntry| {
+        let reason = ignored_setting_note(entry)?;
+        Some(format!(
+            "note: {}={}: {reason}",
+            entry.name,
+            entry.value.as_ref()?
+        ))
+    };
+    let convert = |entry: ConfigEntry| SettingValue {
+        key: entry.name,
+        value: entry.sensitive.then(|| HIDDEN.to_owned()).or(entry.value),
+        source: entry.source,
+        change: if entry.read_only { "restart" } else { "live" },
+        what_it_does: options
+            .documentation
+            .then(|| entry.documentation.unwrap_or_default()),
+    };
+    Ok(SettingList {
+        omitted_defaults: total - entries.len(),
+        notes: entries.iter().filter_map(note).collect(),
+        settings: entries.into_iter().map(convert).collect(),
+    })
+}
+
+/// Returns whether a value must be hidden. As in Kafka, this includes unknown broker settings,
+/// which may belong to a plugin.
+pub fn is_sensitive(resource: &Resource, key: &str) -> bool {
+    let listener_key = key
+        .strip_prefix("listener.name.")
+        .and_then(|rest| rest.split_once('.'));
+    let setting = settings::broker_setting(listener_key.map_or(key, |(_, key)| key))
+        .or_else(|| settings::security_setting(key));
+    let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
+    setting.map_or(is_broker, settings::Setting::is_sensitive)
+}
+
+/// Returns why the broker ignores a setting, or `None` if it does not. Only Highwater brokers are
+/// checked; they are recognized by the documentation text that they return.
+fn ignored_setting_note(entry: &ConfigEntry) -> Option<&'static str> {
+    let is_highwater = settings::topic_setting(&entry.name)
+        .or_else(|| settings::group_setting(&entry.name))
+        .is_some_and(|setting| entry.documentation.as_deref() == Some(setting.doc));
+    if is_highwater {
+        settings::ignored_reason(&entry.name, entry.value.as_deref()?)
+    } else {
+        None
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn passwords_and_unknown_broker_settings_are_sensitive() {
+        let check = |key| is_sensitive(&Resource::Broker(1), key);
+        assert!(check("ssl.key.password"));
+        assert!(check("listener.name.a.plain.sasl.jaas.config"));
+        assert!(check("plugin.token"));
+        assert!(!check("listener.name.a.max.connections"));
+        assert!(!check("log.retention.ms"));
+    }
+}
