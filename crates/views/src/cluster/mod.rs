@@ -5,6 +5,7 @@ pub mod can_stop;
 mod certificate_expiry;
 mod describe;
 mod health;
+pub mod map;
 mod partition_counts;
 mod quorum;
 mod status;
