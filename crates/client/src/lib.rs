@@ -26,6 +26,7 @@ mod group_admin;
 mod group_description;
 mod health;
 mod hidden_topics;
+mod high_watermarks;
 mod inspection;
 pub mod lag;
 mod log_statistics;

@@ -77,6 +77,14 @@ impl Failure {
         self
     }
 
+    /// Sets the cause, from which the console derives the HTTP status.
+    pub(crate) fn with_cause(self, cause: ClientError) -> Self {
+        Self {
+            cause: Some(Box::new(cause)),
+            ..self
+        }
+    }
+
     /// Returns whether retrying cannot help, because the arguments are invalid or were rejected.
     pub fn is_permanent(&self) -> bool {
         matches!(self.code, USAGE | REJECTED)

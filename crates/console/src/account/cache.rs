@@ -68,6 +68,14 @@ impl Cache {
         ))
     }
 
+    /// Returns the latest result if it is a success, without starting or waiting for a query.
+    pub(crate) fn peek<T: Send + Sync + 'static>(&self, key: &str) -> Option<Arc<T>> {
+        let key = (TypeId::of::<T>(), key.to_owned());
+        let (_, entry) = lock(&self.entries).get(&key)?.clone();
+        let (_, value) = lock(&entry.state).result.clone()?;
+        value.ok()?.downcast().ok()
+    }
+
     fn entry(&self, key: Key, max_age: Duration) -> Arc<Entry> {
         let mut entries = lock(&self.entries);
         let entry = entries

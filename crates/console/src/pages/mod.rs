@@ -1,11 +1,18 @@
 //! The pages and API routes, with one module for each area of the console.
 
+mod cluster;
+mod maintenance;
+
 use crate::routes::Routes;
 
 /// The parts of the stylesheet, in cascade order.
 pub(crate) const STYLESHEETS: &[&str] = &[
     include_str!("../../assets/layout.css"),
     include_str!("../../assets/components.css"),
+    include_str!("../../assets/cluster.css"),
 ];
 
-pub(crate) fn register(routes: &mut Routes) {}
+pub(crate) fn register(routes: &mut Routes) {
+    cluster::register(routes);
+    maintenance::register(routes);
+}

@@ -5,5 +5,6 @@ mod harness;
 mod nodes;
 
 mod broker_listener;
+mod cluster;
 mod commands;
 mod validation;

@@ -2,9 +2,10 @@
 
 use std::collections::BTreeSet;
 
-use client::{Cluster, StopCheckError, StopReport};
+use client::{ClientError, Cluster, StopCheckError, StopReport};
 pub use maintenance_core::Downtime;
 use maintenance_core::Shortfall;
+use protocol::ErrorCode;
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -133,25 +134,28 @@ fn remaining_ids(shortfall: &Shortfall) -> Vec<i32> {
 }
 
 fn to_failure(error: StopCheckError) -> Failure {
-    let is_denied = match &error {
+    let message = format!("cannot determine whether stopping is safe: {error}");
+    let unknown = Failure::new(
+        failure::FAILED,
+        &message,
+        "`highwater cluster health` shows the cluster's problems.",
+    );
+    let denied = Failure::new(
+        failure::REJECTED,
+        message,
+        "Allow DESCRIBE on the cluster, and DESCRIBE and DESCRIBE_CONFIGS on all topics.",
+    );
+    match error {
         StopCheckError::UnknownNode(_) => {
             let remedy = "`highwater cluster describe` shows the nodes.";
-            return Failure::new(failure::USAGE, error.to_string(), remedy);
+            Failure::new(failure::USAGE, error.to_string(), remedy)
         }
-        StopCheckError::HiddenTopics(_) => true,
-        StopCheckError::Request(error) => error.is_denied(),
-        StopCheckError::NoController | StopCheckError::NoMinInSync(_) => false,
-    };
-    let message = format!("cannot determine whether stopping is safe: {error}");
-    match is_denied {
-        true => {
-            let remedy = "Allow DESCRIBE on the cluster, and DESCRIBE and DESCRIBE_CONFIGS on all \
-                          topics.";
-            Failure::new(failure::REJECTED, message, remedy)
+        StopCheckError::HiddenTopics(_) => {
+            let code = ErrorCode::TopicAuthorizationFailed.code();
+            denied.with_cause(ClientError::rejected("describing topics", code, None))
         }
-        false => {
-            let remedy = "`highwater cluster health` shows the cluster's problems.";
-            Failure::new(failure::FAILED, message, remedy)
-        }
+        StopCheckError::Request(cause) if cause.is_denied() => denied.with_cause(cause),
+        StopCheckError::Request(cause) => unknown.with_cause(cause),
+        StopCheckError::NoController | StopCheckError::NoMinInSync(_) => unknown,
     }
 }

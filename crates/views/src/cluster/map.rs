@@ -8,6 +8,7 @@ mod tests;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::hash::{DefaultHasher, Hash as _, Hasher as _};
 
 use client::{Cluster, PartitionState, RegisteredBroker, TopicState};
 use schemars::JsonSchema;
@@ -141,13 +142,14 @@ impl Placement {
         }
     }
 
-    /// Returns whether `status` has the same brokers, leaders, replicas and ISRs.
+    /// Returns a hash of the live brokers, leaders, replicas and ISRs.
+    pub fn fingerprint(&self) -> u64 {
+        fingerprint(&self.brokers, &self.topics)
+    }
+
+    /// Returns whether `status` has the same live brokers, leaders, replicas and ISRs.
     pub fn matches(&self, status: &ClusterStatus) -> bool {
-        fn states(topics: &[TopicState]) -> impl Iterator<Item = (i32, &[i32], &[i32])> {
-            let partitions = topics.iter().flat_map(|topic| &topic.partitions);
-            partitions.map(|it| (it.leader, &it.replicas[..], &it.in_sync[..]))
-        }
-        self.brokers == status.members && states(&self.topics).eq(states(&status.topics))
+        self.fingerprint() == fingerprint(&status.members, &status.topics)
     }
 
     /// Returns whether a broker is fenced, or a partition is offline or under-replicated.
@@ -229,6 +231,17 @@ impl Placement {
             pages,
         }
     }
+}
+
+fn fingerprint(brokers: &[RegisteredBroker], topics: &[TopicState]) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    for member in brokers {
+        (member.broker.id, member.fenced).hash(&mut hasher);
+    }
+    for partition in topics.iter().flat_map(|topic| &topic.partitions) {
+        (partition.leader, &partition.replicas, &partition.in_sync).hash(&mut hasher);
+    }
+    hasher.finish()
 }
 
 fn condition(partition: &PartitionState) -> MapCondition {

@@ -9,6 +9,7 @@ pub mod map;
 mod partition_counts;
 mod quorum;
 mod status;
+mod throughput;
 mod zookeeper;
 
 pub use describe::{BrokerDescription, ClusterDescription, QuorumDescription, QuorumMember};
@@ -16,4 +17,5 @@ pub use health::{ClusterHealth, ToleratedFailures};
 pub use partition_counts::{PartitionCounts, degraded_states};
 pub use quorum::{QuorumStatus, VoterState};
 pub use status::{ClusterStatus, Findings, Verdict};
+pub use throughput::RecordCounter;
 pub use zookeeper::{SessionProbe, ZookeeperInfo};

@@ -38,11 +38,9 @@ pub fn explain(
 ) -> Result<PartitionExplanation, Failure> {
     let count = cluster.find_topic(&name.topic)?;
     if !usize::try_from(name.index).is_ok_and(|index| index < count) {
-        return Err(partition_names::unknown_partition_error(
-            &name.topic,
-            name.index,
-            count,
-        ));
+        let failure = partition_names::unknown_partition_error(&name.topic, name.index, count);
+        let code = ErrorCode::UnknownTopicOrPartition.code();
+        return Err(failure.with_cause(ClientError::rejected(name.to_string(), code, None)));
     }
     Ok(PartitionExplanation::new(&collect(name, cluster)?))
 }

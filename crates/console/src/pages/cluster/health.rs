@@ -1,0 +1,113 @@
+//! The verdict, the findings and the number of failures that the cluster tolerates.
+
+use maud::{Markup, html};
+use views::cluster::map::Placement;
+use views::cluster::{ClusterHealth, ToleratedFailures, Verdict};
+use views::humanize;
+
+use super::queries::Overview;
+use crate::error::Error;
+use crate::ui::{self, Tone};
+
+/// Number of findings that are visible without expanding the list.
+const FINDINGS_VISIBLE_MAX: usize = 4;
+
+pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement) -> Markup {
+    let current = overview.ok().filter(|it| !it.predates_failure(placement));
+    let health = current.map(|it| &it.health);
+    let (tone, verdict) = match health {
+        Some(health) => describe_verdict(health),
+        None if overview.is_ok() => (Tone::Warning, "Checking…"),
+        None => (Tone::Neutral, "Unknown"),
+    };
+    let brokers = placement.columns();
+    let live = brokers.iter().filter(|it| it.live).count();
+    let tolerance = |label, detail, count: fn(ToleratedFailures) -> Option<usize>| match health
+        .and_then(|it| it.survives)
+        .map(count)
+    {
+        Some(Some(count)) => tolerance_stat(label, count, detail),
+        Some(None) => ui::stat(Tone::Bad, label, "Unavailable", "on at least one partition"),
+        None if placement.topics.is_empty() => ui::stat(Tone::Neutral, label, "–", "no partitions"),
+        None => unknown_stat(label),
+    };
+    html! {
+        dl.stats.health data-health=(health.map_or("unknown", |it| it.state)) {
+            .stat.(tone.class()) {
+                dt { "Health" }
+                dd.value aria-live="polite" { (verdict) }
+                dd.muted { (live) " of " (humanize::count(brokers.len(), "broker")) " live" }
+            }
+            (tolerance("Writes", "tolerated with acks=all", |it| it.writes))
+            (tolerance("Reads", "tolerated by all partitions", |it| it.reads))
+            (tolerance("Data", "tolerated without loss", |it| Some(it.acknowledged)))
+            (controller_stat(current))
+        }
+        @if let Err(error) = overview { (ui::problem(error)) }
+        @if let Some(health) = health { (findings(health, tone)) }
+    }
+}
+
+fn describe_verdict(health: &ClusterHealth) -> (Tone, &'static str) {
+    match health.verdict {
+        Verdict::Healthy => (Tone::Good, "Healthy"),
+        Verdict::Unhealthy => (Tone::Bad, "Unhealthy"),
+        Verdict::Unknown | Verdict::Denied => (Tone::Warning, "Unknown"),
+    }
+}
+
+fn tolerance_stat(label: &str, count: usize, detail: &str) -> Markup {
+    let tone = if count == 0 {
+        Tone::Warning
+    } else {
+        Tone::Neutral
+    };
+    ui::stat(tone, label, humanize::count(count, "failure"), detail)
+}
+
+fn unknown_stat(label: &str) -> Markup {
+    ui::stat(Tone::Neutral, label, "–", "tolerance unknown")
+}
+
+fn controller_stat(overview: Option<&Overview>) -> Markup {
+    let label = "Controllers";
+    let description = overview.map(|it| &it.description);
+    match description.map(|it| (it.controller, it.controller_failures_tolerated)) {
+        Some((Some(..0), _)) => ui::stat(Tone::Bad, label, "None active", "no leader elections"),
+        Some((_, Some(count))) => tolerance_stat(label, count, "tolerated by the quorum"),
+        _ => unknown_stat(label),
+    }
+}
+
+fn findings(health: &ClusterHealth, tone: Tone) -> Markup {
+    let list = |lines: &[String]| html! { ul { @for it in lines { li { (ui::sentence(it)) } } } };
+    let visible_count = health.findings.len().min(FINDINGS_VISIBLE_MAX);
+    let (visible, collapsed) = health.findings.split_at(visible_count);
+    html! {
+        @if !visible.is_empty() {
+            .notice.findings.(tone.class()) {
+                div {
+                    (list(visible))
+                    @if !collapsed.is_empty() {
+                        details {
+                            summary { (humanize::count(collapsed.len(), "more finding")) }
+                            (list(collapsed))
+                        }
+                    }
+                }
+                @if health.verdict == Verdict::Unhealthy {
+                    a.button.small href="timeline" { "Open the timeline" }
+                }
+            }
+        }
+        @if let Some(topics) = &health.unreplicated_topics {
+            p.muted { "Topics with one replica tolerate no failure: " (ui::text(topics)) }
+        }
+        @if !health.not_checked.is_empty() {
+            details.muted {
+                summary { (humanize::count(health.not_checked.len(), "check")) " skipped" }
+                (list(&health.not_checked))
+            }
+        }
+    }
+}
