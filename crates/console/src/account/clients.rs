@@ -11,7 +11,7 @@ use crate::{Config, Login, lock};
 
 /// Timeout for a request that only reads.
 pub(crate) const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
-const IDLE_CLIENTS_MAX: usize = 4;
+const IDLE_CLIENTS_MAX: usize = 8;
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// Opens clients for all accounts.
@@ -94,7 +94,11 @@ impl Clients {
 
     fn take(&self) -> Result<Cluster, ClientError> {
         let pooled = lock(&self.idle).pop();
-        pooled.map_or_else(|| self.connect(QUERY_TIMEOUT), |(_, cluster)| Ok(cluster))
+        let Some((_, mut cluster)) = pooled else {
+            return self.connect(QUERY_TIMEOUT);
+        };
+        cluster.revalidate()?;
+        Ok(cluster)
     }
 
     fn put_back(&self, cluster: Cluster) {
