@@ -2,6 +2,7 @@
 
 mod cluster;
 mod maintenance;
+mod topics;
 
 use crate::routes::Routes;
 
@@ -15,4 +16,5 @@ pub(crate) const STYLESHEETS: &[&str] = &[
 pub(crate) fn register(routes: &mut Routes) {
     cluster::register(routes);
     maintenance::register(routes);
+    topics::register(routes);
 }

@@ -7,4 +7,5 @@ mod nodes;
 mod broker_listener;
 mod cluster;
 mod commands;
+mod topics;
 mod validation;
