@@ -11,6 +11,7 @@ mod admin;
 mod authorized_operations;
 mod balancer;
 mod broker_settings;
+mod certificates;
 mod cluster;
 mod configs;
 mod connection;

@@ -21,6 +21,7 @@ mod error;
 mod fields;
 mod http;
 mod login;
+mod names;
 mod openapi;
 mod pages;
 mod routes;

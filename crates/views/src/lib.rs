@@ -8,6 +8,7 @@
 //! description.
 
 pub mod acl;
+pub mod certificate;
 pub mod cluster;
 pub mod configs;
 pub mod explain;

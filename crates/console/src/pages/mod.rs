@@ -1,7 +1,9 @@
 //! The pages and API routes, with one module for each area of the console.
 
 mod cluster;
+mod groups;
 mod maintenance;
+mod security;
 mod topics;
 
 use crate::routes::Routes;
@@ -17,4 +19,6 @@ pub(crate) fn register(routes: &mut Routes) {
     cluster::register(routes);
     maintenance::register(routes);
     topics::register(routes);
+    groups::register(routes);
+    security::register(routes);
 }

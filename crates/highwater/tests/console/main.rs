@@ -7,5 +7,7 @@ mod nodes;
 mod broker_listener;
 mod cluster;
 mod commands;
+mod groups;
+mod security;
 mod topics;
 mod validation;

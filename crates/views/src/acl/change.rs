@@ -4,8 +4,8 @@ use authorizer_core::{
     CreateAclError, Operation, PatternType, Permission, Resource, ResourceType, decide_create_acls,
 };
 use client::Cluster;
-use metadata::Image;
 use metadata::records::AccessControlEntryRecord;
+use metadata::{AddressRange, Image};
 use schemars::JsonSchema;
 use serde::Serialize;
 
@@ -139,9 +139,18 @@ impl AclRequest {
 /// Validates ACLs locally, because CreateAcls has no dry run.
 pub fn preview_addition(acls: &[Acl]) -> Result<AddedAcls, Failure> {
     let (_, results) = decide_create_acls(&Image::empty(), &to_entries(acls));
-    let mut errors = results.into_iter().filter_map(Result::err);
-    // Only the controller knows whether its metadata version supports address ranges.
-    match errors.find(|error| !matches!(error, CreateAclError::RangesNeedLevel(_))) {
+    let error = acls
+        .iter()
+        .zip(results)
+        .find_map(|(acl, result)| match result.err()? {
+            // Only the controller knows whether its metadata version supports address ranges.
+            CreateAclError::RangesNeedLevel(_) => {
+                let reason = acl.host.parse::<AddressRange>().err()?;
+                Some(CreateAclError::Range(acl.host.clone(), reason))
+            }
+            error => Some(error),
+        });
+    match error {
         Some(error) => Err(Failure::new(USAGE, error.to_string(), "")),
         None => Ok(AddedAcls {
             added: describe_all(acls),

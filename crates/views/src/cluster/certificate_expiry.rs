@@ -4,8 +4,8 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use client::BrokerReports;
 
-/// A certificate is reported if it expires in fewer than this many days.
-const WARNING_DAYS: u64 = 30;
+use crate::certificate::WARNING_DAYS;
+
 const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
 
 /// Returns a finding for each responding broker whose certificate expires soon.

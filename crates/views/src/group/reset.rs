@@ -16,7 +16,7 @@ use crate::{Failure, offsets};
 pub struct ResetRequest<'a> {
     pub group: &'a str,
     pub scope: ResetScope<'a>,
-    pub target: ResetTarget,
+    pub target: ResetTarget<'a>,
     /// Whether a missing group is created, if the scope and target need no committed offsets.
     pub may_create: bool,
 }
@@ -33,9 +33,11 @@ pub enum ResetScope<'a> {
 }
 
 #[derive(Clone, Copy, Debug)]
-pub enum ResetTarget {
+pub enum ResetTarget<'a> {
     Position(OffsetSpec),
     ShiftBy(i64),
+    /// The offsets of an earlier plan for the same scope.
+    Previewed(&'a TopicOffsets),
 }
 
 /// The old and the new committed offset of a partition.
@@ -103,6 +105,11 @@ pub fn plan_reset(
     let after = match request.target {
         ResetTarget::Position(spec) => resolve_target(cluster, &partitions, spec)?,
         ResetTarget::ShiftBy(distance) => shift_offsets(cluster, &partitions, &before, distance)?,
+        ResetTarget::Previewed(offsets) => {
+            let remedy = "The log has changed since the preview. Preview the reset again.";
+            check_in_range(cluster, &TopicPartitions::new(), offsets, remedy)?;
+            offsets.clone()
+        }
     };
     Ok(ResetPlan {
         group: group.to_owned(),
