@@ -1,5 +1,7 @@
 //! A connection to one broker. Requests can be pipelined, and responses arrive in request order.
 
+pub(crate) mod bounded;
+
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, Read, Write};
 use std::net::{TcpStream, ToSocketAddrs};
@@ -314,13 +316,9 @@ impl Connection {
         self.stream
             .set_read_timeout(limit)
             .map_err(|error| self.disconnected_error(&error))?;
-        let frame = self.read_frame().map_err(|error| match error.kind() {
-            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::TimedOut {
-                context: format!("{context} at {}", self.address),
-                limit,
-            },
-            _ => self.disconnected_error(&error),
-        })?;
+        let frame = self
+            .read_frame()
+            .map_err(|error| self.read_error(pending.api, &error, limit))?;
         let protocol_error = |reason: String| ClientError::Protocol {
             context: context.to_owned(),
             reason,
@@ -379,6 +377,16 @@ impl Connection {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
         Ok(frame.into())
+    }
+
+    fn read_error(&self, api: ApiKey, error: &io::Error, limit: Duration) -> ClientError {
+        match error.kind() {
+            io::ErrorKind::WouldBlock | io::ErrorKind::TimedOut => ClientError::TimedOut {
+                context: format!("{} at {}", api.name(), self.address),
+                limit,
+            },
+            _ => self.disconnected_error(error),
+        }
     }
 
     fn disconnected_error(&self, error: &io::Error) -> ClientError {

@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use records::{Batch, BatchError, Record};
 
-use self::aborted::AbortedFilter;
+pub use self::aborted::AbortedFilter;
 use crate::{ClientError, Cluster, IsolationLevel, OffsetSpec, PartitionName, TopicOffsets};
 
 /// The last Fetch version that identifies topics by name.

@@ -44,6 +44,7 @@ mod quotas;
 mod stop_check;
 mod stream;
 mod tokens;
+mod topic_reader;
 mod transactions;
 mod users;
 
@@ -59,7 +60,7 @@ pub use delete_records::DeletionResults;
 pub use disk_usage::{DirectoryUsage, DiskUsage, ReplicaSize};
 pub use error::ClientError;
 pub use features::{ClusterFeatures, FeatureDirection};
-pub use fetcher::{FetchedRecord, Fetcher, PositionReset};
+pub use fetcher::{AbortedFilter, FetchedRecord, Fetcher, PositionReset};
 pub use group::Membership;
 pub use group_admin::{GroupListing, ListedGroup};
 pub use group_description::{GroupMember, GroupState, GroupType};
@@ -68,6 +69,7 @@ pub use inspection::{BrokerReport, BrokerReports};
 pub use log_statistics::LogSizes;
 pub use losses::Loss;
 pub use nodes::{LogDirectoryState, RegisteredBroker, StoredReplica};
+pub use partitioner::partition_for_key;
 pub use partitions::{Election, PartitionName, PartitionResults, Reassignment};
 pub use probe::{EpochEnd, ReplicaLog};
 pub use problems::ReplicaProblem;
@@ -76,5 +78,9 @@ pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{EntityPart, Quota, QuotaChange};
 pub use stop_check::{StopCheckError, StopReport};
 pub use tokens::DelegationToken;
+pub use topic_reader::{
+    FetchedBatches, PartitionFetch, READER_BATCH_BYTES_MAX, READER_FETCH_BYTES_MAX,
+    ResultsByPartition, TopicReader,
+};
 pub use transactions::{ReadableOffsets, TransactionState};
 pub use users::{SaltedPassword, UserCredential};

@@ -1,7 +1,7 @@
 //! Maps record keys to partitions in the same way as the Java client.
 
 /// Returns the partition for a key, as the Java producer's default partitioner does.
-pub(crate) fn partition_for_key(key: &[u8], partitions: usize) -> usize {
+pub fn partition_for_key(key: &[u8], partitions: usize) -> usize {
     let hash = usize::try_from(murmur2(key) & 0x7fff_ffff).unwrap_or(0);
     hash % partitions.max(1)
 }

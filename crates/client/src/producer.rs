@@ -103,6 +103,25 @@ impl<'c> Producer<'c> {
         options: ProducerOptions,
     ) -> Result<Self, ClientError> {
         let partitions = cluster.find_or_create_topic(topic)?;
+        Self::with_partitions(cluster, topic, partitions, options)
+    }
+
+    /// Like [`Producer::new`], but fails if the topic does not exist.
+    pub fn for_existing_topic(
+        cluster: &'c mut Cluster,
+        topic: &str,
+        options: ProducerOptions,
+    ) -> Result<Self, ClientError> {
+        let partitions = cluster.find_topic(topic)?;
+        Self::with_partitions(cluster, topic, partitions, options)
+    }
+
+    fn with_partitions(
+        cluster: &'c mut Cluster,
+        topic: &str,
+        partitions: usize,
+        options: ProducerOptions,
+    ) -> Result<Self, ClientError> {
         let identity = match options.acks {
             -1 => Some(init_producer_id(cluster)?),
             _ => None,

@@ -24,6 +24,8 @@ pub mod quota;
 pub mod reassignment;
 pub mod sizes;
 pub mod topics;
+pub mod records;
+pub mod sizes;
 pub mod user;
 
 pub use failure::Failure;

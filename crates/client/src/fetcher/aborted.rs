@@ -13,7 +13,7 @@ use records::{Batch, BatchError, ControlRecordType};
 use super::DECOMPRESSED_BYTES_MAX;
 
 /// The filter state for one partition of one response.
-pub(super) struct AbortedFilter {
+pub struct AbortedFilter {
     /// Aborted transactions that start after the batches seen so far, with the earliest last.
     upcoming: Vec<AbortedTransaction>,
     /// IDs of the producers whose current transaction is aborted.
@@ -21,7 +21,7 @@ pub(super) struct AbortedFilter {
 }
 
 impl AbortedFilter {
-    pub(super) fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
+    pub fn new(mut aborted: Vec<AbortedTransaction>) -> Self {
         aborted.sort_by_key(|transaction| Reverse(transaction.first_offset));
         Self {
             upcoming: aborted,
@@ -31,7 +31,7 @@ impl AbortedFilter {
 
     /// Returns whether the batch is aborted or a control batch. Must be called for every batch, in
     /// offset order.
-    pub(super) fn should_skip(&mut self, batch: &Batch) -> Result<bool, BatchError> {
+    pub fn should_skip(&mut self, batch: &Batch) -> Result<bool, BatchError> {
         let header = batch.header();
         let has_started = |transaction: &mut AbortedTransaction| {
             transaction.first_offset <= header.last_offset().0

@@ -12,7 +12,7 @@ use std::time::Duration;
 use client::{Cluster, DeliveryStats, NewRecord, Producer, ProducerOptions};
 use protocol::ErrorCode;
 use records::Compression;
-use serde_json::json;
+use views::records::ProduceSummary;
 
 use self::lines::LineReader;
 use self::timestamps::TimestampCheck;
@@ -79,9 +79,11 @@ pub(crate) fn run(
         });
     }
     match output.is_json() {
-        true => {
-            output.print_json(&json!({"topic": command.topic, "records": records, "bytes": bytes}))
-        }
+        true => output.print_json(&views::to_json(&ProduceSummary {
+            bytes,
+            records,
+            topic: command.topic.clone(),
+        })),
         false => Ok(()),
     }
 }

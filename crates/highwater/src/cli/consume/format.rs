@@ -3,7 +3,7 @@
 use std::io::{self, Write};
 
 use client::FetchedRecord;
-use serde_json::{Map, Value, json};
+use views::records::RecordView;
 
 use crate::cli::{Failure, humanize};
 
@@ -86,7 +86,10 @@ impl Format {
 
     pub(crate) fn write(&self, out: &mut impl Write, fetched: &FetchedRecord) -> io::Result<()> {
         match self {
-            Self::Json => writeln!(out, "{}", as_json(fetched)),
+            Self::Json => {
+                serde_json::to_writer(&mut *out, &RecordView::from(fetched))?;
+                out.write_all(b"\n")
+            }
             Self::Parts(parts) => parts.iter().try_for_each(|part| part.write(out, fetched)),
         }
     }
@@ -131,43 +134,6 @@ fn unknown_sequence_error(prefix: char, letter: Option<char>) -> Failure {
     Failure::usage(format!(
         "unknown sequence {prefix}{suffix} in the format string"
     ))
-}
-
-fn as_json(fetched: &FetchedRecord) -> Value {
-    let record = &fetched.record;
-    let mut object = Map::new();
-    object.insert("topic".to_owned(), (*fetched.topic).into());
-    object.insert("partition".to_owned(), fetched.partition.into());
-    object.insert("offset".to_owned(), record.offset.0.into());
-    object.insert("timestamp".to_owned(), record.timestamp.0.into());
-    insert_bytes(&mut object, "key", record.key.as_deref());
-    insert_bytes(&mut object, "value", record.value.as_deref());
-    if !record.headers.is_empty() {
-        let headers = record.headers.iter().map(|header| {
-            let mut object = Map::new();
-            insert_bytes(&mut object, "key", Some(&header.key));
-            insert_bytes(&mut object, "value", header.value.as_deref());
-            Value::Object(object)
-        });
-        object.insert("headers".to_owned(), json!(headers.collect::<Vec<_>>()));
-    }
-    Value::Object(object)
-}
-
-/// Inserts `bytes` as a string, or as hexadecimal under `{name}_hex` if they are not valid UTF-8.
-fn insert_bytes(object: &mut Map<String, Value>, name: &str, bytes: Option<&[u8]>) {
-    match bytes.map(std::str::from_utf8) {
-        None => object.insert(name.to_owned(), Value::Null),
-        Some(Ok(text)) => object.insert(name.to_owned(), text.into()),
-        Some(Err(_)) => {
-            let digits: String = bytes
-                .unwrap_or_default()
-                .iter()
-                .map(|byte| format!("{byte:02x}"))
-                .collect();
-            object.insert(format!("{name}_hex"), digits.into())
-        }
-    };
 }
 
 #[cfg(test)]
@@ -219,9 +185,11 @@ mod tests {
     #[test]
     fn invalid_utf8_is_hex_encoded_in_json() {
         let line = format_record(&Format::Json, &[0xff, 0x00]);
-        let value: Value = serde_json::from_str(&line).expect("JSON");
-        assert_eq!(value["value_hex"], "ff00");
-        assert_eq!(value["key"], Value::Null);
-        assert_eq!(value["headers"][0]["key"], "h");
+        let expected = concat!(
+            r#"{"headers":[{"key":"h","value":null}],"key":null,"offset":7,"partition":3,"#,
+            r#""timestamp":9,"topic":"t","value_hex":"ff00"}"#,
+            "\n"
+        );
+        assert_eq!(line, expected);
     }
 }

@@ -3,6 +3,7 @@
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 use serde_json::{Map, Value};
+use views::records::decode_hex;
 
 /// A record from one line of input.
 #[derive(PartialEq, Eq, Debug)]
@@ -112,15 +113,6 @@ fn take_bytes(object: &mut Map<String, Value>, name: &str) -> Result<Option<Vec<
             None => Err(format!("{hex_name:?} must be pairs of hexadecimal digits")),
         },
     }
-}
-
-fn decode_hex(digits: &str) -> Option<Vec<u8>> {
-    let (pairs, []) = digits.as_bytes().as_chunks() else {
-        return None;
-    };
-    let digit = |byte| char::from(byte).to_digit(16);
-    let decode_pair = |&[high, low]: &[u8; 2]| u8::try_from(digit(high)? * 16 + digit(low)?).ok();
-    pairs.iter().map(decode_pair).collect()
 }
 
 #[cfg(test)]
