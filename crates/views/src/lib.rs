@@ -22,10 +22,9 @@ pub mod partition_names;
 pub mod position;
 pub mod quota;
 pub mod reassignment;
-pub mod sizes;
-pub mod topics;
 pub mod records;
 pub mod sizes;
+pub mod topics;
 pub mod user;
 
 pub use failure::Failure;

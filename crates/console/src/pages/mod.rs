@@ -3,6 +3,7 @@
 mod cluster;
 mod groups;
 mod maintenance;
+mod records;
 mod security;
 mod topics;
 
@@ -13,6 +14,7 @@ pub(crate) const STYLESHEETS: &[&str] = &[
     include_str!("../../assets/layout.css"),
     include_str!("../../assets/components.css"),
     include_str!("../../assets/cluster.css"),
+    include_str!("../../assets/records.css"),
 ];
 
 pub(crate) fn register(routes: &mut Routes) {
@@ -21,4 +23,5 @@ pub(crate) fn register(routes: &mut Routes) {
     topics::register(routes);
     groups::register(routes);
     security::register(routes);
+    records::register(routes);
 }

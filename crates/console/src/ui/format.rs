@@ -19,6 +19,18 @@ pub(crate) fn visible(name: &str) -> String {
     escape(name, NAME_CHARACTERS_MAX)
 }
 
+/// Like [`visible`], but keeps line feeds and tabs, and never shortens the text.
+pub(crate) fn visible_lines(text: &str) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match is_invisible(character) && !matches!(character, '\n' | '\t') {
+            true => escaped.extend(character.escape_default()),
+            false => escaped.push(character),
+        }
+    }
+    escaped
+}
+
 fn escape(text: &str, characters_max: usize) -> String {
     let mut escaped = String::new();
     for (index, character) in text.chars().enumerate() {
@@ -100,7 +112,8 @@ pub(crate) fn command(
     }
 }
 
-fn quote(word: &str) -> String {
+/// Quotes one word for a shell.
+pub(crate) fn quote(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-:,/@=".contains(c);
     if word.contains(is_invisible) || word.contains('\\') {
         let escape = |byte: u8| match is_plain(byte.into()) {

@@ -16,7 +16,9 @@ pub(crate) use components::{
     Tone, action, badge, card, card_with, empty, live, meter, notice, or_problem, problem, stat,
     stream, table, tabs,
 };
-pub(crate) use format::{command, number, or_unknown, sentence, text, time, visible};
+pub(crate) use format::{
+    command, number, or_unknown, quote, sentence, text, time, visible, visible_lines,
+};
 pub(crate) use inputs::Input;
 pub(crate) use page::{Page, Section};
 pub(crate) use paging::Paging;

@@ -8,6 +8,7 @@ mod broker_listener;
 mod cluster;
 mod commands;
 mod groups;
+mod records;
 mod security;
 mod topics;
 mod validation;
