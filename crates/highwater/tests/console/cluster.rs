@@ -20,7 +20,7 @@ fn start_with_topic() -> (TestCluster, Browser) {
     wait_for_text(
         &browser,
         "./",
-        "Healthy 3 of 3 brokers live Writes 1 failure",
+        "Healthy 3 of 3 brokers live Writes can survive 1 failure",
     );
     (cluster, browser)
 }
@@ -97,7 +97,7 @@ fn api_matches_commands_and_rejects_invalid_input() {
         "maintenance?nodes=1&nodes=2",
         "Nodes 1 and 2 cannot stop",
     );
-    wait_for_text(&browser, "maintenance", "mode advise");
+    wait_for_text(&browser, "maintenance", "mode full");
     wait_until("the chart shows a positive rate", || {
         cluster.run_with_input(&["produce", "orders"], &b"record\n".repeat(100));
         let text = browser.get("./").text();
@@ -114,7 +114,7 @@ fn pages_follow_killed_restarted_and_hung_brokers() {
     wait_for_text(
         &browser,
         "./",
-        "Unhealthy 2 of 3 brokers live Writes 0 failures",
+        "Unhealthy 2 of 3 brokers live Writes can survive 0 failures",
     );
     wait_for_text(&browser, PARTITION, "Replica 1 is not in sync");
     wait_for_text(&browser, "maintenance?nodes=2", "Node 2 cannot stop");
@@ -131,7 +131,15 @@ fn pages_follow_killed_restarted_and_hung_brokers() {
 
     cluster.signal_broker(2, Signal::STOP);
     wait_for_failover(&browser, "2");
-    cluster.signal_broker(2, Signal::CONT);
+
+    // Without a majority, the metadata still lists broker 3 as a live leader.
+    cluster.signal_broker(2, Signal::KILL);
+    cluster.signal_broker(3, Signal::KILL);
+    wait_for_text(
+        &browser,
+        "./",
+        "live brokers unknown Writes – tolerance unknown",
+    );
 }
 
 #[test]

@@ -20,10 +20,11 @@ pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement)
         None if overview.is_ok() => (Tone::Warning, "Checking…"),
         None => (Tone::Neutral, "Unknown"),
     };
+    let reliable = current.filter(|it| !it.has_no_controller());
+    let survives = reliable.and_then(|it| it.health.survives);
     let brokers = placement.columns();
     let live = brokers.iter().filter(|it| it.live).count();
-    let tolerance = |label, detail, count: fn(ToleratedFailures) -> Option<usize>| match health
-        .and_then(|it| it.survives)
+    let tolerance = |label, detail, count: fn(ToleratedFailures) -> Option<usize>| match survives
         .map(count)
     {
         Some(Some(count)) => tolerance_stat(label, count, detail),
@@ -36,11 +37,14 @@ pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement)
             .stat.(tone.class()) {
                 dt { "Health" }
                 dd.value aria-live="polite" { (verdict) }
-                dd.muted { (live) " of " (humanize::count(brokers.len(), "broker")) " live" }
+                dd.muted {
+                    @if current.is_some_and(Overview::has_no_controller) { "live brokers unknown" }
+                    @else { (live) " of " (humanize::count(brokers.len(), "broker")) " live" }
+                }
             }
-            (tolerance("Writes", "tolerated with acks=all", |it| it.writes))
-            (tolerance("Reads", "tolerated by all partitions", |it| it.reads))
-            (tolerance("Data", "tolerated without loss", |it| Some(it.acknowledged)))
+            (tolerance("Writes", "with acks=all", |it| it.writes))
+            (tolerance("Reads", "on all partitions", |it| it.reads))
+            (tolerance("Data", "without loss", |it| Some(it.acknowledged)))
             (controller_stat(current))
         }
         @if let Err(error) = overview { (ui::problem(error)) }
@@ -62,7 +66,12 @@ fn tolerance_stat(label: &str, count: usize, detail: &str) -> Markup {
     } else {
         Tone::Neutral
     };
-    ui::stat(tone, label, humanize::count(count, "failure"), detail)
+    ui::stat(
+        tone,
+        &format!("{label} can survive"),
+        humanize::count(count, "failure"),
+        detail,
+    )
 }
 
 fn unknown_stat(label: &str) -> Markup {
@@ -74,7 +83,7 @@ fn controller_stat(overview: Option<&Overview>) -> Markup {
     let description = overview.map(|it| &it.description);
     match description.map(|it| (it.controller, it.controller_failures_tolerated)) {
         Some((Some(..0), _)) => ui::stat(Tone::Bad, label, "None active", "no leader elections"),
-        Some((_, Some(count))) => tolerance_stat(label, count, "tolerated by the quorum"),
+        Some((_, Some(count))) => tolerance_stat(label, count, "with a majority left"),
         _ => unknown_stat(label),
     }
 }

@@ -17,9 +17,9 @@ use crate::fields::{Fields, url};
 use crate::ui::{self, Tone};
 
 const REFRESH: Duration = Duration::from_millis(200);
-/// The width of the map on a laptop and the width of a partition's name, in cells.
+/// The width of the map on a laptop in cells.
 const MAP_WIDTH: usize = 36;
-const NAME_WIDTH: usize = 5;
+const CHARACTERS_PER_CELL: usize = 4;
 const BLOCK_ROWS_MIN: usize = 4;
 const BLOCK_ROWS_MAX: usize = 24;
 
@@ -82,7 +82,7 @@ fn render(placement: &Placement, query: &MapQuery) -> Markup {
     if map.conditions.is_empty() {
         return empty(query);
     }
-    let blocks_per_line = (MAP_WIDTH / (NAME_WIDTH + map.brokers.len())).max(1);
+    let blocks_per_line = blocks_per_line(&map);
     let block_rows = map.partitions.len().div_ceil(blocks_per_line);
     let blocks = map
         .partitions
@@ -99,8 +99,8 @@ fn render(placement: &Placement, query: &MapQuery) -> Markup {
             }
         }
         @if !map.partitions.is_empty() {
-            .map-blocks {
-                @for partitions in blocks { (partition_table(&map.brokers, partitions)) }
+            .map-blocks data-columns=(blocks_per_line) {
+                @for partitions in blocks { div { (partition_table(&map.brokers, partitions)) } }
             }
         }
         @if !map.topics.is_empty() {
@@ -121,6 +121,14 @@ fn render(placement: &Placement, query: &MapQuery) -> Markup {
             (empty(query))
         }
     }
+}
+
+/// Returns how many tables of partitions fit side by side on a laptop, from 1 to 4.
+fn blocks_per_line(map: &PartitionMap) -> usize {
+    let longest_name = map.partitions.iter().map(|it| it.topic.len()).max();
+    // Two more cells hold the partition's index and the gap between the tables.
+    let name_width = longest_name.unwrap_or(0).div_ceil(CHARACTERS_PER_CELL) + 2;
+    (MAP_WIDTH / (name_width.clamp(5, 12) + map.brokers.len())).clamp(1, 4)
 }
 
 fn empty(query: &MapQuery) -> Markup {
@@ -157,7 +165,8 @@ fn partition_table(brokers: &[MapBroker], partitions: &[MapPartition]) -> Markup
             }
         }
     };
-    html! { table.map { (head("Partition", "visually-hidden", brokers)) tbody { (rows) } } }
+    let head = head("Partition / broker", "visually-hidden", brokers);
+    html! { table.map { (head) tbody { (rows) } } }
 }
 
 fn topic_table(heading: &str, map: &PartitionMap) -> Markup {

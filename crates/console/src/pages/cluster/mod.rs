@@ -53,6 +53,12 @@ fn page(context: &Context, query: MapQuery) -> Result<Page, Error> {
     let description = overview.as_ref().ok().map(|it| &it.description);
     let body = html! {
         (health::render(overview.as_deref(), &placement))
+        @if overview.as_ref().is_ok_and(|it| it.has_no_controller()) {
+            .notice.warning {
+                "Without an active controller, the map and the broker list show the last known "
+                "state. Brokers that appear live may be down."
+            }
+        }
         (map::card(&placement, &query))
         .columns { (charts::throughput(context)) (charts::disk_use(context, &placement)) }
         @if let Some(description) = description {

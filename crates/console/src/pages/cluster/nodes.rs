@@ -12,7 +12,7 @@ use crate::context::Context;
 use crate::fields::url;
 use crate::ui::{self, Tone};
 
-const DISKS_AGE: Duration = Duration::from_secs(10);
+const DISKS_AGE: Duration = Duration::from_secs(5);
 const DISK_WARNING_PERCENT: u64 = 85;
 
 pub(super) fn brokers(description: &ClusterDescription) -> Markup {

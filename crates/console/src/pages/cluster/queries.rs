@@ -40,6 +40,11 @@ impl Overview {
         })
     }
 
+    /// Returns whether no controller is active. The metadata then does not reflect new failures.
+    pub(super) fn has_no_controller(&self) -> bool {
+        matches!(self.description.controller, Some(..0))
+    }
+
     /// Returns whether a failure has occurred that this overview may not include.
     pub(super) fn predates_failure(&self, placement: &Placement) -> bool {
         self.health.healthy && placement.is_degraded() && !placement.matches(&self.status)
