@@ -1,6 +1,7 @@
 //! Requests whose response must fit a memory limit.
 
 use std::io::{self, Read as _};
+use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -11,6 +12,34 @@ use crate::ClientError;
 
 /// Number of bytes that are read of a response above the limit.
 const PREFIX_BYTES: usize = 256 << 10;
+
+/// Unused buffers, at most one for each response that was held at the same time. The allocator
+/// would instead retain one for each thread that has received a large response.
+static FREE_BUFFERS: Mutex<Vec<Vec<u8>>> = Mutex::new(Vec::new());
+
+/// A buffer that returns to [`FREE_BUFFERS`] when it is dropped.
+struct PooledBuffer(Vec<u8>);
+
+impl PooledBuffer {
+    fn with_capacity(capacity: usize) -> Self {
+        let mut free = FREE_BUFFERS.lock().unwrap_or_else(PoisonError::into_inner);
+        Self(free.pop().unwrap_or_else(|| Vec::with_capacity(capacity)))
+    }
+}
+
+impl AsRef<[u8]> for PooledBuffer {
+    fn as_ref(&self) -> &[u8] {
+        &self.0
+    }
+}
+
+impl Drop for PooledBuffer {
+    fn drop(&mut self) {
+        self.0.clear();
+        let mut free = FREE_BUFFERS.lock().unwrap_or_else(PoisonError::into_inner);
+        free.push(std::mem::take(&mut self.0));
+    }
+}
 
 pub(crate) enum BoundedResponse<T> {
     Complete(T),
@@ -58,18 +87,22 @@ impl Connection {
         self.stream.read_exact(&mut length)?;
         let length = u32::from_be_bytes(length) as usize;
         let fits = length <= bytes_max;
-        let mut frame = vec![
-            0;
-            if fits {
-                length
-            } else {
-                PREFIX_BYTES.min(bytes_max)
-            }
-        ];
-        self.stream.read_exact(&mut frame)?;
+        let expected = if fits {
+            length
+        } else {
+            PREFIX_BYTES.min(bytes_max)
+        };
+        let mut frame = PooledBuffer::with_capacity(bytes_max);
+        if (&mut self.stream)
+            .take(expected as u64)
+            .read_to_end(&mut frame.0)?
+            < expected
+        {
+            return Err(io::ErrorKind::UnexpectedEof.into());
+        }
         Ok(match fits {
-            true => BoundedResponse::Complete(frame.into()),
-            false => BoundedResponse::Prefix(frame.into()),
+            true => BoundedResponse::Complete(Bytes::from_owner(frame)),
+            false => BoundedResponse::Prefix(Bytes::from_owner(frame)),
         })
     }
 }

@@ -83,6 +83,12 @@ fn check_paging(cluster: &TestCluster, browser: &Browser) {
     ));
     let export = browser.page(&link(&second, "Export as JSON lines"));
     assert_eq!(parse_lines(&export.body), expected[100..200]);
+
+    // An export contains the records that the page shows, even if newer ones have arrived.
+    let first = browser.page("records?topic=numbers");
+    run(cluster, "produce numbers", "late");
+    let export = browser.page(&link(&first, "Export as JSON lines"));
+    assert_eq!(parse_lines(&export.body), expected[..100]);
 }
 
 fn check_formats(cluster: &TestCluster, browser: &Browser) {
@@ -332,4 +338,52 @@ fn describe_permission_does_not_reveal_records() {
     run(&cluster, "produce orders", "secret");
     tail.read_until("TOPIC_AUTHORIZATION_FAILED");
     assert!(!tail.body.contains("secret"));
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn sixteen_tails_and_two_searches_of_large_batches_fit_in_64_mib() {
+    let cluster = TestCluster::start(1, &["message.max.bytes=20000000"]);
+    let browser = cluster.browser();
+    run(&cluster, "topic create large --partitions 1", "");
+    let peak_mib = || {
+        let path = format!("/proc/{}/status", cluster.details["process"]);
+        let status = std::fs::read_to_string(path).unwrap();
+        let mut words = status
+            .split_whitespace()
+            .skip_while(|word| *word != "VmHWM:");
+        words.nth(1).unwrap().parse::<usize>().unwrap() >> 10
+    };
+    browser.page("records?topic=large");
+    let before = peak_mib();
+    let mut tails = [(); 16].map(|()| browser.get("api/v1/records/tail?topic=large"));
+    tails
+        .iter_mut()
+        .for_each(|tail| tail.read_until("event: update"));
+    browser
+        .get("api/v1/records/tail?topic=large")
+        .assert_status(429);
+    let batches = [
+        ("zstd", 15_000_000),
+        ("none", 15_000_000),
+        ("none", 4_000_000),
+        ("zstd", 4_000_000),
+    ];
+    for (offset, (codec, size)) in batches.into_iter().enumerate() {
+        run(
+            &cluster,
+            &format!("produce large -z {codec}"),
+            &"x".repeat(size),
+        );
+        std::thread::scope(|scope| {
+            for browser in [cluster.browser(), cluster.browser()] {
+                scope.spawn(move || drop(browser.page("records?topic=large")));
+            }
+        });
+        tails
+            .iter_mut()
+            .for_each(|tail| tail.read_until(&format!("offset\":{offset},")));
+    }
+    let growth = peak_mib() - before;
+    assert!(growth < 64, "{growth} MiB");
 }

@@ -3,7 +3,8 @@
 //! [`Batch::records`] only iterates forward and allocates 64 bytes per header, which is 32 times
 //! the size of an empty header. The records here borrow from the batch and allocate nothing.
 
-use std::sync::{Mutex, PoisonError};
+use std::sync::{LazyLock, mpsc};
+use std::{panic, thread};
 
 use bytes::{Buf as _, Bytes};
 use client::READER_BATCH_BYTES_MAX;
@@ -14,8 +15,24 @@ use super::record::{HeaderView, Payload, RecordView};
 /// Maximum decompressed size of a batch, in bytes.
 pub(super) const DECODED_BYTES_MAX: usize = READER_BATCH_BYTES_MAX;
 
-/// Serializes decompression, because the producer chooses the size of the codec's buffers.
-static DECOMPRESSION: Mutex<()> = Mutex::new(());
+/// Size up to which an uncompressed batch is decoded on the caller's thread, in bytes.
+const DIRECT_BYTES_MAX: usize = 64 << 10;
+
+type DecodeResult = thread::Result<Result<DecodedBatch, BatchError>>;
+
+/// The queue of the thread that decodes compressed and large batches, one at a time. A lock would
+/// not bound memory, because the allocator retains freed buffers separately for each thread.
+static DECODER: LazyLock<mpsc::Sender<(Batch, mpsc::SyncSender<DecodeResult>)>> =
+    LazyLock::new(|| {
+        let (sender, requests) = mpsc::channel::<(Batch, mpsc::SyncSender<_>)>();
+        thread::spawn(move || {
+            for (batch, reply) in requests {
+                // The caller waits for the result, so sending cannot fail.
+                let _ = reply.send(panic::catch_unwind(move || DecodedBatch::decode(&batch)));
+            }
+        });
+        sender
+    });
 
 const MALFORMED: BatchError = BatchError::RecordCountMismatch {
     reason: "a record is malformed or out of order",
@@ -30,6 +47,18 @@ pub(super) struct DecodedBatch {
 
 impl DecodedBatch {
     pub(super) fn new(batch: &Batch) -> Result<Self, BatchError> {
+        if !batch.header().is_compressed() && batch.bytes().len() <= DIRECT_BYTES_MAX {
+            return Self::decode(batch);
+        }
+        let (reply, result) = mpsc::sync_channel(1);
+        DECODER
+            .send((batch.clone(), reply))
+            .expect("the decoder never exits");
+        let result = result.recv().expect("the decoder always responds");
+        result.unwrap_or_else(|payload| panic::resume_unwind(payload))
+    }
+
+    fn decode(batch: &Batch) -> Result<Self, BatchError> {
         batch.verify_crc()?;
         let (header, body) = decompress(batch)?;
         let mut positions = Vec::new();
@@ -67,7 +96,6 @@ impl DecodedBatch {
 fn decompress(batch: &Batch) -> Result<(BatchHeader, Bytes), BatchError> {
     let header = *batch.header();
     let bytes_max = DECODED_BYTES_MAX as u64;
-    let _guard = DECOMPRESSION.lock().unwrap_or_else(PoisonError::into_inner);
     if batch.is_old_format() {
         let mut builder = BatchBuilder::new(header.base_offset);
         for record in batch.records(bytes_max)? {

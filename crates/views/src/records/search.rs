@@ -49,6 +49,9 @@ pub struct RecordPage {
     pub stop: ScanStop,
     /// The cursor for the next page, or null after the last page.
     pub cursor: Option<String>,
+    /// The cursor that repeats this page, even after more records have been appended.
+    #[serde(skip)]
+    pub start_cursor: Option<String>,
     /// The number of partitions of the topic.
     pub partition_count: i32,
     /// The first partition that the search has not reached, if any. At most 200 non-empty
@@ -151,8 +154,10 @@ pub(super) fn search_source(
     let scope = format!("{} {} {:?}", query.topic, source.topic_id(), query.order);
     let mut search = Search::new(query, &scope, source.partition_count())?;
     let mut scan = Scan::new(&query.topic, query.order, &mut filter, limits);
+    let mut start_cursor = None;
     let stop = loop {
         let ranges = search.open_partitions(source, limits.deadline)?;
+        start_cursor.get_or_insert_with(|| search.cursor.encode(&scope));
         let is_finished = search.record_progress(scan.run(source, ranges)?);
         if is_finished {
             // Any remaining positions belong to partitions that this page reports as unavailable.
@@ -175,6 +180,7 @@ pub(super) fn search_source(
         unavailable: search.unavailable,
         stop,
         cursor: (stop != ScanStop::End).then(|| search.cursor.encode(&scope)),
+        start_cursor,
         partition_count: source.partition_count(),
         next_partition: search.cursor.upcoming.min(),
     })
@@ -240,9 +246,15 @@ impl Search {
         }
         let mut ranges = BTreeMap::new();
         for (partition, result) in results {
-            self.cursor.positions.entry(partition).or_default();
+            let position = self.cursor.positions.entry(partition).or_default();
             match result {
-                Ok(range) => drop(ranges.insert(partition, range)),
+                Ok(range) => {
+                    *position = Some(match self.order {
+                        RecordOrder::Oldest => range.start,
+                        RecordOrder::Newest => range.end,
+                    });
+                    ranges.insert(partition, range);
+                }
                 Err(error) if error.is_denied() => return Err(error.into()),
                 Err(error) => UnavailablePartitions::add(&mut self.unavailable, partition, &error),
             }

@@ -105,7 +105,9 @@ fn search(context: &Context, query: &RecordQuery, fields: &Fields) -> Result<Mar
     let navigation = navigation(&page, query, fields);
     let actions = html! {
         @if count > 0 && page.is_complete() {
-            @let target = fields.clone().with("limit", count).url("api/v1/records/export");
+            @let start = page.start_cursor.as_deref().unwrap_or_default();
+            @let export = fields.clone().with("cursor", start).with("limit", count);
+            @let target = export.url("api/v1/records/export");
             a.button.small href=(target) { "Export as JSON lines" }
         }
         (navigation)
