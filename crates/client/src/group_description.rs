@@ -77,8 +77,9 @@ impl Cluster {
                 Err(error) => error,
             };
             match error.code() {
-                // The coordinator reports a classic group as not found.
-                Some(ErrorCode::GroupIdNotFound) => {
+                // The coordinator reports a classic group as not found. Only a classic group can
+                // have the empty ID, which ConsumerGroupDescribe rejects.
+                Some(ErrorCode::GroupIdNotFound | ErrorCode::InvalidGroupId) => {
                     cluster.describe_classic_group(coordinator, group)
                 }
                 Some(ErrorCode::UnsupportedVersion) => {

@@ -100,8 +100,14 @@ fn tabs_and_api_match_the_commands_and_require_permission() {
         let denied = wait_for_text(&bob, &url, "highwater acl add User:bob describe");
         assert!(!denied.text().contains(text) && links(&denied, "add-acls").is_empty());
     }
-    assert!(bob.api("certificates")[0]["days_left"].as_u64() > Some(0));
-    wait_for_text(&bob, "security?tab=certificates", "Broker 1 20");
+    let certificate = &bob.api("certificates")[0];
+    assert!(certificate["days_left"].as_u64() > Some(0));
+    let expiry = views::humanize::timestamp(certificate["expiry_ms"].as_i64().unwrap());
+    wait_for_text(
+        &bob,
+        "security?tab=certificates",
+        &format!("Broker 1 {expiry:.10}"),
+    );
     let body = json!({"principal": "app-3", "resource": "topic:t", "operations": ["read", "all"]});
     for route in ["acls/add", "acls/add?dry_run=true", "acls/remove"] {
         bob.post_api(route, &body).assert_status(403);

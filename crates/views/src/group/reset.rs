@@ -183,7 +183,7 @@ fn count_members(
     match cluster.describe_group(group) {
         Ok(state) => Ok(Some(state.members.len())),
         Err(error) if may_create && error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
-        // A group with an empty ID can have offsets, but cannot have members or be described.
+        // A group with an empty ID has no members, even if the broker cannot describe it.
         Err(error) if group.is_empty() && error.code() == Some(ErrorCode::InvalidGroupId) => {
             Ok(Some(0))
         }
