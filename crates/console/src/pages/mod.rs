@@ -3,6 +3,7 @@
 mod cluster;
 mod groups;
 mod maintenance;
+mod permissions;
 mod records;
 mod security;
 mod topics;

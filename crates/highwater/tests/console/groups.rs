@@ -326,10 +326,15 @@ fn restricted_user_sees_only_permitted_groups_and_no_actions() {
         .get("api/v1/groups/describe?group=payroll")
         .assert_status(403);
     let reset = json!({"group": "billing", "all_topics": true, "to": "latest"});
-    alice.post_api(RESET_API, &reset).assert_status(403);
-    alice
-        .post_api("groups/delete", &json!({"group": "billing"}))
-        .assert_status(403);
+    for (route, body) in [
+        (RESET_API, reset),
+        ("groups/delete", json!({"group": "billing"})),
+    ] {
+        alice
+            .post_api(&format!("{route}?dry_run=true"), &body)
+            .assert_status(403);
+        alice.post_api(route, &body).assert_status(403);
+    }
     assert_eq!(committed_offset(&cluster, "billing"), 4);
 }
 

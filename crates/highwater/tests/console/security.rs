@@ -109,10 +109,18 @@ fn tabs_and_api_match_the_commands_and_require_permission() {
         &format!("Broker 1 {expiry:.10}"),
     );
     let body = json!({"principal": "app-3", "resource": "topic:t", "operations": ["read", "all"]});
-    for route in ["acls/add", "acls/add?dry_run=true", "acls/remove"] {
+    cluster.run(&words("acl add bob describe cluster"));
+    let page = wait_for_text(&bob, "security", "53 ACLs");
+    assert!(links(&page, "add-acls").is_empty() && links(&page, "remove-acls").is_empty());
+    for route in [
+        "acls/add",
+        "acls/add?dry_run=true",
+        "acls/remove",
+        "acls/remove?dry_run=true",
+    ] {
         bob.post_api(route, &body).assert_status(403);
     }
-    wait_for_acls(&cluster, 52);
+    wait_for_acls(&cluster, 53);
 }
 
 #[test]

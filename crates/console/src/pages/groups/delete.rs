@@ -1,6 +1,6 @@
 //! Deletes a group and its committed offsets.
 
-use client::{ChangeMode, Cluster};
+use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -13,6 +13,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::names;
+use crate::pages::permissions;
 use crate::ui::{self, Section, Tone};
 
 #[derive(Deserialize, JsonSchema)]
@@ -47,7 +48,10 @@ impl Change for DeleteGroup {
     fn run(&self, cluster: &mut Cluster, mode: ChangeMode) -> Result<DeletedGroups, Error> {
         let id = self.group.resolve(cluster)?;
         match mode {
-            ChangeMode::ValidateOnly => drop(preview_deletion(cluster, &id)?),
+            ChangeMode::ValidateOnly => {
+                preview_deletion(cluster, &id)?;
+                permissions::require_on_group(cluster, &id, AclOperation::Delete)?;
+            }
             ChangeMode::Apply => cluster.delete_group(&id)?,
         }
         Ok(DeletedGroups {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use client::AclOperation;
+use client::{AclOperation, Cluster};
 use maud::{Markup, html};
 use views::group::{self, GroupDescription, GroupMemberView, GroupPartition, LagFigures};
 
@@ -15,6 +15,7 @@ use crate::account::Sample;
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::url;
+use crate::pages::permissions;
 use crate::ui::{self, Page, Paging, Section, Tone, Unit};
 
 const REFRESH: Duration = Duration::from_secs(2);
@@ -73,9 +74,9 @@ pub(super) fn page(context: &Context, query: GroupQuery) -> Result<Page, Error> 
 
 fn render_actions(context: &Context, id: &str) -> Markup {
     let (key, name) = (format!("group {id}"), id.to_owned());
-    let operations = context.cached(&key, PERMISSIONS_AGE_MAX, move |cluster| {
-        Ok(cluster.group_operations(&name)?)
-    });
+    let query = move |cluster: &mut Cluster| Ok(cluster.group_operations(&name)?);
+    let operations =
+        permissions::ignore_age(context, || context.cached(&key, PERMISSIONS_AGE_MAX, query));
     let allows = |operation| operations.as_ref().is_ok_and(|it| it.allows(operation));
     html! {
         @if allows(AclOperation::Read) {
@@ -127,6 +128,7 @@ fn render_members(context: &Context, group: &GroupDescription) -> Markup {
     }
     let mut lags: BTreeMap<&str, Option<u64>> = BTreeMap::new();
     for partition in group.offsets.iter().chain(&group.uncommitted) {
+        // A partition that never had records has no lag, even without a committed offset.
         if let (Some(member), false) = (&partition.member, partition.end == Some(0)) {
             let total = lags.entry(member).or_insert(Some(0));
             *total = total

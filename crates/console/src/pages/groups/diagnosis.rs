@@ -102,5 +102,5 @@ fn render_finding(tone: Tone, finding: &LagFinding) -> Markup {
         ul { @for line in &finding.evidence { li { (ui::text(line)) } } }
         p { (ui::sentence(&finding.remedy)) }
     };
-    ui::notice(tone, content)
+    html! { .notice.stack.(tone.class()) { (content) } }
 }

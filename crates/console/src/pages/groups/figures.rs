@@ -49,6 +49,7 @@ pub(super) fn stats(figures: &LagFigures) -> Markup {
     let rates = format!("consumed {consumed}, produced {produced}");
     let limit = match summary.retention.map(|deadline| deadline.limit) {
         _ if figures.has_lost_records() => "deleted before they were read",
+        Some(_) if figures.is_partial => "for the partitions with known lag",
         Some(RetentionLimit::Time) => "at the earliest, by retention.ms",
         Some(RetentionLimit::Size) => "estimated from retention.bytes",
         None => "by topic retention",
@@ -81,6 +82,10 @@ fn mark_lower_bound(figures: &LagFigures, value: &str) -> Figure {
 
 fn catch_up(figures: &LagFigures) -> Figure {
     match figures.summary?.catch_up {
+        // Recent records are not a backlog, because consumers commit only periodically.
+        CatchUp::CaughtUp if figures.summary?.records > 0 => {
+            Some((Tone::Neutral, "No backlog".to_owned()))
+        }
         CatchUp::CaughtUp => Some((Tone::Good, "Caught up".to_owned())),
         CatchUp::In(time) => Some((Tone::Neutral, format_duration(time))),
         CatchUp::Never => Some((Tone::Warning, "Not catching up".to_owned())),

@@ -209,6 +209,7 @@ fn render_table(context: &Context, groups: &[&ListedGroup], topic: Option<String
         }
     };
     let columns = [&["Group", "State", "Type"][..], &figures::COLUMNS].concat();
+    let noun = if groups.len() == 1 { "group" } else { "groups" };
     let lacks_age = |it: &GroupSummary| it.figures.summary.is_some_and(|lag| lag.age.is_none());
     let content = html! {
         (ui::table("Groups", &columns, rows))
@@ -222,6 +223,6 @@ fn render_table(context: &Context, groups: &[&ListedGroup], topic: Option<String
         @for warning in list.iter().flat_map(|list| &list.warnings) {
             (ui::notice(Tone::Warning, ui::sentence(warning)))
         }
-        (ui::card(&humanize::count(groups.len(), "group"), content))
+        (ui::card(&format!("{} {noun}", ui::number(groups.len())), content))
     }
 }

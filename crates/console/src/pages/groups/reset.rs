@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use client::{ChangeMode, Cluster, TopicOffsets};
+use client::{AclOperation, ChangeMode, Cluster, TopicOffsets};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::Deserialize;
@@ -19,6 +19,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::names;
+use crate::pages::permissions;
 use crate::ui::{self, Input, Section, Tone};
 
 const PREVIEW_ROWS_MAX: usize = 500;
@@ -118,6 +119,7 @@ impl Change for ResetOffsets {
         // A dry run also fails for an active group, because its response cannot carry a warning.
         let plan = plan_reset(cluster, request, ChangeMode::Apply)?;
         if mode == ChangeMode::ValidateOnly {
+            permissions::require_on_group(cluster, request.group, AclOperation::Read)?;
             return Ok(plan.preview());
         }
         let (changes, failures) = plan.apply(cluster);

@@ -84,7 +84,7 @@ fn render_form(fields: &Fields) -> Markup {
             input type="hidden" name="tab" value="access";
             (input("principal", "Principal").placeholder("User:alice").required().search())
             (input("operation", "Operation").select(&operations))
-            (input("resource", "Resource").placeholder("topic:orders").required().search())
+            (input("resource", "Resource").placeholder("topic:orders").required().text())
             (input("host", "Client IP address").placeholder("Optional").text())
             button.button.primary { "Check" }
         }

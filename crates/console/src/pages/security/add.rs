@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use client::{ChangeMode, Cluster};
+use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
 use views::acl::{self, Acl, AddedAcls};
 use views::humanize;
@@ -13,6 +13,7 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
+use crate::pages::permissions;
 use crate::ui::{self, Input, Section, Tone};
 
 pub(super) type AddAcls = AclSet;
@@ -70,8 +71,12 @@ impl Change for AddAcls {
         let expected = acl::preview_addition(&acls)?;
         Ok(match mode {
             ChangeMode::Apply => acl::add(cluster, &acls)?,
-            // Listing fails without an authorizer, or without any permission on the cluster.
-            ChangeMode::ValidateOnly => cluster.acls().map(|_| expected)?,
+            ChangeMode::ValidateOnly => {
+                permissions::require_on_cluster(cluster, AclOperation::Alter)?;
+                // Listing fails if the cluster has no authorizer.
+                cluster.acls()?;
+                expected
+            }
         })
     }
 

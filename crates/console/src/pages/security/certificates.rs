@@ -9,6 +9,7 @@ use views::certificate::{self, BrokerCertificate, WARNING_DAYS};
 use super::Tab;
 use crate::context::Context;
 use crate::error::Error;
+use crate::pages::permissions;
 use crate::ui::{self, Page, Tone};
 
 const RESULT_AGE_MAX: Duration = Duration::from_secs(30);
@@ -26,7 +27,7 @@ pub(super) fn page(context: &Context) -> Page {
 
 /// Renders a warning if a certificate is known to expire soon.
 pub(super) fn render_warning(context: &Context) -> Markup {
-    let certificates = load(context).unwrap_or_default();
+    let certificates = permissions::ignore_age(context, || load(context)).unwrap_or_default();
     let expiring = certificates.iter().filter(|it| it.expires_soon());
     let brokers: Vec<i32> = expiring.map(|it| it.broker).collect();
     let message = format!(

@@ -4,7 +4,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use client::{ChangeMode, Cluster};
+use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
 use schemars::{JsonSchema, Schema, SchemaGenerator};
 use serde::Deserialize;
@@ -18,6 +18,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::names;
+use crate::pages::permissions;
 use crate::ui::{self, Section, Tone};
 
 const CANDIDATES_MAX: usize = 200;
@@ -118,7 +119,10 @@ impl Change for RemoveAcls {
     fn run(&self, cluster: &mut Cluster, mode: ChangeMode) -> Result<RemovedAcls, Error> {
         let acls = self.resolve(cluster)?;
         Ok(match mode {
-            ChangeMode::ValidateOnly => acl::preview_removal(cluster, &acls)?,
+            ChangeMode::ValidateOnly => {
+                permissions::require_on_cluster(cluster, AclOperation::Alter)?;
+                acl::preview_removal(cluster, &acls)?
+            }
             ChangeMode::Apply => acl::remove(cluster, &acls)?,
         })
     }
