@@ -10,7 +10,7 @@ use protocol::messages::describe_log_dirs::{DescribableLogDirTopic, DescribeLogD
 
 use crate::admin::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, check_error_code, offsets_request};
 use crate::connection::Connection;
-use crate::{ClientError, Cluster, TopicPartitions, TopicState};
+use crate::{ClientError, Cluster, PartitionState, TopicPartitions, TopicState};
 
 /// The sizes of one broker's replicas in bytes, by topic and partition.
 type BrokerSizes = BTreeMap<String, BTreeMap<i32, u64>>;
@@ -25,11 +25,12 @@ impl LogSizes {
         sizes.get(topic)?.get(&partition).copied()
     }
 
-    /// Returns the size of the largest replica that was reported.
-    pub fn partition_bytes(&self, topic: &str, partition: i32) -> Option<u64> {
-        let brokers = self.0.keys();
-        brokers
-            .filter_map(|&broker| self.replica_bytes(topic, partition, broker))
+    /// Returns the size of the largest replica in the ISR. Other replicas may be incomplete.
+    pub fn partition_bytes(&self, topic: &str, partition: &PartitionState) -> Option<u64> {
+        partition
+            .in_sync
+            .iter()
+            .filter_map(|&broker| self.replica_bytes(topic, partition.index, broker))
             .max()
     }
 
@@ -37,7 +38,7 @@ impl LogSizes {
     pub fn topic_bytes(&self, topic: &TopicState) -> Option<u64> {
         let partitions = topic.partitions.iter();
         partitions
-            .map(|it| self.partition_bytes(&topic.name, it.index))
+            .map(|it| self.partition_bytes(&topic.name, it))
             .sum()
     }
 

@@ -255,6 +255,14 @@ fn reassign_over_brokers_fails_if_reassignments_cannot_be_listed() {
 }
 
 #[test]
+fn reassign_during_move_can_keep_old_and_new_replica() {
+    let [(_first, port), _second] = start_slow_move();
+    assert_run(port, "topic describe orders", 0, "2,1");
+    let reassign = "topic reassign orders --replicas 2,1";
+    assert_run(port, reassign, 0, "moving 1 partition");
+}
+
+#[test]
 fn partition_is_healthy_while_new_replica_is_copied() {
     let [(_first, port), (second, _)] = start_slow_move();
     assert_run(port, "cluster health --wait 20", 0, "is healthy");

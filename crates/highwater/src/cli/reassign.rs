@@ -41,10 +41,7 @@ pub(crate) fn run(
             RequestedDirectories::default(),
         ),
     };
-    let moves: Plan = plan
-        .into_iter()
-        .filter(|(name, replicas)| current.get(name) != Some(replicas))
-        .collect();
+    let moves = reassignment::select_moves(cluster, plan, &current);
     let placed = humanize::count(directories.count(), "replica");
     if command.dry_run {
         reassignment::check_brokers_registered(cluster, &moves)?;

@@ -324,6 +324,8 @@ fn reassignment_applies_previewed_plan_and_can_be_cancelled() {
     browser.apply(&preview, "").assert_text("Cancelled 1 move");
     wait_for_replica(2);
 
+    // The incomplete copy on broker 1 must not be shown as the partition's size.
+    cluster.run(&words("topic reassign orders --replicas 1"));
     cluster.signal_broker(2, Signal::KILL);
     wait_for_page(
         &browser,
@@ -331,7 +333,7 @@ fn reassignment_applies_previewed_plan_and_can_be_cancelled() {
         &[
             "Unavailable",
             "Records – ",
-            "Partition 0 offline none 2 offline – – –",
+            "Partition 0 offline none 1 copying 2 offline – – –",
         ],
     );
     wait_for_page(

@@ -104,6 +104,17 @@ fn remove_adding_replicas<'a>(
     }
 }
 
+/// Omits the partitions that already have their target replicas, unless an ongoing reassignment is
+/// about to remove one of them.
+pub fn select_moves(cluster: &mut Cluster, mut plan: Plan, current: &Plan) -> Plan {
+    // ALTER implies DESCRIBE, so a user who may apply the plan may also list reassignments.
+    let ongoing = cluster.reassignments_if_available().unwrap_or_default();
+    let shrinking = ongoing.iter().filter(|it| !it.removing.is_empty());
+    let shrinking: BTreeSet<&PartitionName> = shrinking.map(|it| &it.partition).collect();
+    plan.retain(|name, replicas| current.get(name) != Some(replicas) || shrinking.contains(name));
+    plan
+}
+
 /// Looks up the racks of the given brokers. Fails if one of them is not running.
 fn target_brokers(brokers: &[i32], cluster: &mut Cluster) -> Result<Vec<TargetBroker>, Failure> {
     let live: BTreeMap<i32, Option<String>> = cluster

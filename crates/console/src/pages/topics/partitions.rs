@@ -38,7 +38,7 @@ pub(super) fn table(
         @for health in paging.items {
             @let partition = health.partition;
             @let offsets = logs.and_then(|it| it.offsets.get(&partition.index));
-            @let bytes = logs.and_then(|it| it.sizes.partition_bytes(&topic.name, partition.index));
+            @let bytes = logs.and_then(|it| it.sizes.partition_bytes(&topic.name, partition));
             tr {
                 (partition_cell(&topic.name, partition.index))
                 td { (ui::badge(tone(*health), health.label())) }

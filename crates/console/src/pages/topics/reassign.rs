@@ -116,11 +116,11 @@ impl Change for ReassignPartitions {
         check_authorized(cluster, mode)?;
         let topic = topics::find(cluster, &self.topic.0)?;
         let current = current_assignment(std::slice::from_ref(&topic));
-        let mut moves = match &self.plan {
+        let plan = match &self.plan {
             Some(plan) => validate_plan(plan, &topic)?,
             None => self.spread(cluster, &topic)?,
         };
-        moves.retain(|name, replicas| current.get(name) != Some(replicas));
+        let moves = reassignment::select_moves(cluster, plan, &current);
         reassignment::check_brokers_registered(cluster, &moves)?;
         if mode == ChangeMode::ValidateOnly || moves.is_empty() {
             return Ok(ReassignmentOutcome::Planned((&moves).into()));
@@ -215,7 +215,7 @@ pub(super) fn command(
     ui::command("topic reassign", &operands, options)
 }
 
-/// Fails a dry run that ACLs would deny, because AlterPartitionReassignments has no validation mode.
+/// Fails a dry run that ACLs would deny. AlterPartitionReassignments has no validation mode.
 pub(super) fn check_authorized(cluster: &mut Cluster, mode: ChangeMode) -> Result<(), Error> {
     if mode == ChangeMode::Apply || cluster.cluster_operations()?.allows(AclOperation::Alter) {
         return Ok(());
@@ -333,7 +333,7 @@ fn compare<'a>(
         let current = state
             .map(|it| difference(&it.replicas, &it.adding))
             .unwrap_or_default();
-        let bytes = sizes.partition_bytes(&topic.name, target.partition);
+        let bytes = state.and_then(|it| sizes.partition_bytes(&topic.name, it));
         let bytes_to_copy = difference(&target.replicas, &current)
             .iter()
             .map(|_| bytes)

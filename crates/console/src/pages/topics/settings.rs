@@ -186,15 +186,27 @@ fn table(
                 }
                 td { (ui::badge(tone, setting.source)) }
                 td.number {
-                    @if let (Some(form), "live") = (form, setting.change) {
-                        a href=(resource_fields(resource).with("key", key).url(form))
+                    @if setting.change == "restart" {
+                        span.muted { "needs restart" }
+                    } @else if let Some(form) = form {
+                        a href=(edit_url(form, resource, setting))
                             aria-label={ "Edit " (ui::visible(key)) } { "Edit" }
-                    } @else { span.muted { (setting.change) } }
+                    } @else { span.muted { "dynamic" } }
                 }
             }
         }
     };
     ui::table(label, &["Setting", "Value", "Source", "#Change"], rows)
+}
+
+/// A cluster-wide value is edited for all brokers, because some cannot be set for just one.
+fn edit_url(form: &str, resource: &Resource, setting: &SettingValue) -> String {
+    let is_cluster_wide = setting.source == Resource::AllBrokers.override_source();
+    let scope = match resource {
+        Resource::Broker(_) if is_cluster_wide => &Resource::AllBrokers,
+        _ => resource,
+    };
+    resource_fields(scope).with("key", &setting.key).url(form)
 }
 
 /// Renders a value, followed by its duration or size in a larger unit.

@@ -94,6 +94,12 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
         @if on_cluster.allows(AclOperation::Describe) {
             (partitions::reassignments(context, &topic, on_cluster))
         }
+        @if topic.leaderless > 0 {
+            (ui::notice(Tone::Bad, html! {
+                "Totals and charts are unavailable while a partition has no leader. "
+                "Open the partition to see the cause."
+            }))
+        }
         (charts(context, &topic.state, on_cluster))
         (ui::card_with("Partitions", partition_actions, table))
         (settings::card(context, &resource, setting_list, operations))
