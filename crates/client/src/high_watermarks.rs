@@ -11,8 +11,8 @@ use crate::{Cluster, TopicOffsets, TopicState};
 const LATEST_TIMESTAMP: i64 = -1;
 
 impl Cluster {
-    /// Returns the high watermarks of `topics`, without retries. A partition is omitted if it has no
-    /// leader, or if its leader fails to report the offset.
+    /// Returns the high watermarks of `topics`, without retries. A partition is omitted if it has
+    /// no leader, or if its leader fails to report the offset.
     pub fn high_watermarks(&mut self, topics: &[TopicState]) -> TopicOffsets {
         let mut by_leader: BTreeMap<i32, BTreeMap<&str, Vec<_>>> = BTreeMap::new();
         for topic in topics {

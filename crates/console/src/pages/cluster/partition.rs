@@ -83,7 +83,10 @@ fn render(view: &PartitionExplanation) -> Markup {
     html! {
         (stats(view))
         @if !view.reasons.is_empty() || !view.advice.is_empty() {
-            .columns { (list_card("Causes", &view.reasons)) (list_card("What to do", &view.advice)) }
+            .columns {
+                (list_card("Causes", &view.reasons))
+                (list_card("What to do", &view.advice))
+            }
         }
         (ui::card("Replicas", ui::table("Replicas", &columns, replicas)))
         (ui::card("Possible leaders", candidates))
