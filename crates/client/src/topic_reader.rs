@@ -136,12 +136,17 @@ impl<C: BorrowMut<Cluster>> TopicReader<C> {
             isolation,
             leaders: BTreeMap::new(),
         };
-        reader.refresh()?;
+        reader.load_metadata()?;
         Ok(reader)
     }
 
     /// Reloads the topic's ID, partitions and leaders.
     pub fn refresh(&mut self) -> Result<(), ClientError> {
+        self.cluster.borrow_mut().revalidate()?;
+        self.load_metadata()
+    }
+
+    fn load_metadata(&mut self) -> Result<(), ClientError> {
         if let Some(topic) = self
             .cluster
             .borrow_mut()

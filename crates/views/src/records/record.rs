@@ -73,7 +73,7 @@ impl Payload<'_> {
 
 impl RecordView<'_> {
     /// Returns the memory that an owned record occupies, in bytes.
-    pub(super) fn memory_size(&self) -> usize {
+    pub fn memory_size(&self) -> usize {
         let headers = self.headers.iter();
         let headers = headers.map(|it| size_of_val(it) + it.key.heap_size() + it.value.heap_size());
         let payloads = self.key.heap_size() + self.value.heap_size();

@@ -11,6 +11,8 @@ use crate::ui::{self, Tone};
 
 const KEY_PREVIEW_CHARACTERS: usize = 40;
 const VALUE_PREVIEW_CHARACTERS: usize = 120;
+/// Factor by which HTML escaping can enlarge a text.
+const ESCAPING_FACTOR: usize = 6;
 const LISTED_PARTITIONS_MAX: usize = 20;
 
 /// Renders the column headings above `rows`. A live tail inserts its rows into the same element.
@@ -29,15 +31,16 @@ pub(super) fn list(rows: &Markup) -> Markup {
     }
 }
 
-/// Renders one row per record. Escaping multiplies the size of a record, so once the details exceed
-/// `details_bytes_max`, the remaining rows only link to theirs.
+/// Renders one row per record. A row only links to its details if they could bring the total above
+/// `details_bytes_max`.
 pub(super) fn records<'a>(
     records: impl Iterator<Item = &'a RecordView<'a>>,
     details_bytes_max: usize,
 ) -> Markup {
     let mut details_bytes = 0;
     let rows = records.map(|record| {
-        let content = match details_bytes < details_bytes_max {
+        let estimate = record.memory_size() * ESCAPING_FACTOR;
+        let content = match details_bytes + estimate <= details_bytes_max {
             true => details(record),
             false => html! { a href=(permalink(record)) { "Show this record" } },
         };
@@ -191,5 +194,27 @@ pub(super) fn unavailable_partitions(groups: &[UnavailablePartitions]) -> Markup
                 strong { "Cannot read " (names) ". " } (ui::sentence(&group.reason))
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn record_that_exceeds_markup_budget_links_to_its_details() {
+        let record = |size| RecordView {
+            header_count: None,
+            headers: Vec::new(),
+            key: Payload::Null,
+            offset: 0,
+            partition: 0,
+            timestamp: 0,
+            topic: "t".into(),
+            value: Payload::Bytes(vec![b'"'; size].into()),
+        };
+        let markup = records([record(60_000), record(10)].iter(), 100_000).0;
+        assert!(markup.len() < 100_000, "{}", markup.len());
+        assert!(markup.contains("Show this record") && markup.contains("text, 10 bytes"));
     }
 }
