@@ -284,3 +284,37 @@ fn proxied_console_uses_public_url() {
     wait_until("the ACL applies", || browser.get(OPENAPI).status == 403);
     assert_eq!(broker.status("bob", 1), 200);
 }
+
+#[test]
+fn console_never_presents_node_certificate() {
+    let settings = "ssl.client.auth=requested\nssl.truststore.type=PEM\n\
+                    ssl.truststore.certificates=CA_PEM\n\
+                    ssl.principal.mapping.rules=RULE:^.*$/root/\nsuper.users=User:root";
+    let broker = Broker::start("SSL", settings);
+    let response = broker
+        .browser(1)
+        .post_api("topics/create", &json!({"topic": "orders"}));
+    response.assert_status(403);
+    assert_eq!(
+        broker.audit_line("denied", "127.0.0.1")["principal"],
+        "User:ANONYMOUS"
+    );
+}
+
+#[test]
+fn read_only_console_rejects_changes() {
+    for (is_read_only, status) in [(false, 200), (true, 403)] {
+        let broker = Broker::start(
+            "PLAINTEXT",
+            &format!("highwater.console.read.only={is_read_only}"),
+        );
+        let browser = broker.browser(1);
+        browser
+            .post_api("topics/create", &json!({"topic": "orders"}))
+            .assert_status(status);
+        assert_eq!(
+            browser.page("topics").body.contains("create-topic"),
+            !is_read_only
+        );
+    }
+}

@@ -12,6 +12,18 @@ use tls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 use super::http::Stream;
 use super::{Form, Request, Response, TIMEOUT, encode_pairs};
 
+/// Returns a configuration that trusts the PEM-encoded `certificates`.
+pub(crate) fn client_tls(certificates: &str) -> Arc<ClientConfig> {
+    let config = tls::client_config(tls::ClientTls {
+        trusted: tls::trusted(certificates.as_bytes(), None).expect("certificates"),
+        revocation_lists: None,
+        identity: None,
+        verifies_host: true,
+        offered: tls::EnabledProtocols::default(),
+    });
+    config.expect("a TLS configuration")
+}
+
 pub(crate) struct Browser {
     pub(crate) address: SocketAddr,
     /// The scheme and the host, such as `http://127.0.0.1:9080`.
@@ -43,14 +55,7 @@ impl Browser {
 
     /// Uses HTTPS, and trusts the PEM-encoded `certificates`.
     pub(crate) fn with_trust(mut self, certificates: &str) -> Self {
-        let config = tls::client_config(tls::ClientTls {
-            trusted: tls::trusted(certificates.as_bytes(), None).expect("certificates"),
-            revocation_lists: None,
-            identity: None,
-            verifies_host: true,
-            offered: tls::EnabledProtocols::default(),
-        });
-        self.tls = Some(config.expect("a TLS configuration"));
+        self.tls = Some(client_tls(certificates));
         self
     }
 

@@ -1,11 +1,5 @@
 //! Test clusters, and an HTTP client that submits forms like a browser without scripts.
 
-#![allow(
-    dead_code,
-    unused_imports,
-    reason = "each test uses a part of the harness"
-)]
-
 mod browser;
 mod cluster;
 mod html;
@@ -13,7 +7,7 @@ mod http;
 
 use std::time::{Duration, Instant};
 
-pub(crate) use browser::Browser;
+pub(crate) use browser::{Browser, client_tls};
 pub(crate) use cluster::{AUTHORIZER, Process, TestCluster, password};
 pub(crate) use html::{Form, Tag};
 pub(crate) use http::{Request, Response, encode, encode_pairs};
