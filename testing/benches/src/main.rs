@@ -12,6 +12,7 @@ mod cluster;
 mod commits;
 mod compaction;
 mod comparison;
+mod console;
 mod floor;
 mod groups;
 mod kafka;
@@ -44,6 +45,8 @@ enum Benchmark {
     },
     /// Measure a large consumer group, a coordinator failover and the cost of lag metrics
     Groups(groups::Options),
+    /// Measure the web console: page loads, its effect on producers, and how soon it shows failures
+    Console(console::Options),
     /// Run all single-broker benchmarks and write a report
     OneBroker {
         /// The date of the report, which xtask supplies
@@ -100,6 +103,7 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
         Benchmark::Kafka(options) => kafka::run(&options)?,
         Benchmark::Scale { scenario } => scale::run(scenario)?,
         Benchmark::Groups(options) => groups::run(&options)?,
+        Benchmark::Console(options) => console::run(&options)?,
         Benchmark::OneBroker { date } => report::run_one_broker(&date)?,
         Benchmark::Cluster { date } => cluster::run(&date)?,
         Benchmark::Compaction(options) => compaction::run(&options)?,

@@ -1,5 +1,6 @@
 //! Builds and sends the requests that the benchmarks use.
 
+use std::ops::Range;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use bytes::Bytes;
@@ -12,6 +13,9 @@ use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::delete_topics::DeleteTopicsRequest;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
+use protocol::messages::offset_commit::{
+    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{ErrorCode, Request};
 use records::BatchBuilder;
@@ -28,6 +32,7 @@ pub(crate) const BATCH_RECORDS: i64 = 64;
 pub(crate) const PRODUCE_VERSION: i16 = 9;
 pub(crate) const FETCH_VERSION: i16 = 12;
 pub(crate) const METADATA_VERSION: i16 = 9;
+const OFFSET_COMMIT_VERSION: i16 = 8;
 
 pub(crate) fn now() -> Timestamp {
     let since = SystemTime::now()
@@ -214,6 +219,40 @@ pub(crate) fn produce_with_retries(
     Err(format!(
         "{topic}-{partition} did not accept a batch in time"
     ))
+}
+
+/// Commits the same offset for several partitions, for a group without members.
+pub(crate) fn commit_offsets(
+    coordinator: &mut Connection,
+    group: &str,
+    topic: &str,
+    partitions: Range<i32>,
+    committed_offset: i64,
+) -> Result<(), Failure> {
+    let partitions = partitions.map(|partition_index| OffsetCommitRequestPartition {
+        partition_index,
+        committed_offset,
+        committed_metadata: Some(Text::EMPTY),
+        ..OffsetCommitRequestPartition::default()
+    });
+    let request = OffsetCommitRequest {
+        group_id: Text::from(group),
+        topics: vec![OffsetCommitRequestTopic {
+            name: Text::from(topic),
+            partitions: partitions.collect(),
+            ..OffsetCommitRequestTopic::default()
+        }],
+        ..OffsetCommitRequest::default()
+    };
+    let response = coordinator.call(OFFSET_COMMIT_VERSION, &request)?;
+    let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
+    match partitions.find(|partition| partition.error_code != 0) {
+        Some(failed) => Err(format!(
+            "OffsetCommit failed with error {}",
+            failed.error_code
+        )),
+        None => Ok(()),
+    }
 }
 
 pub(crate) fn delete_topic(bootstrap: &str, topic: &str) -> Result<(), Failure> {

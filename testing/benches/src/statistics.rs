@@ -9,6 +9,14 @@ pub(crate) fn median(values: &[f64]) -> Option<f64> {
     Some(f64::midpoint(lower, upper))
 }
 
+/// Returns the nearest-rank percentile, or `None` if `values` is empty.
+pub(crate) fn percentile(values: &[f64], percent: usize) -> Option<f64> {
+    let mut sorted = values.to_vec();
+    sorted.sort_by(f64::total_cmp);
+    let rank = (sorted.len() * percent).div_ceil(100);
+    sorted.get(rank.saturating_sub(1)).copied()
+}
+
 pub(crate) fn min_and_max(values: &[f64]) -> Option<(f64, f64)> {
     let mut sorted = values.to_vec();
     sorted.sort_by(f64::total_cmp);
@@ -38,6 +46,14 @@ pub(crate) fn ratios(dividends: &[f64], divisors: &[f64]) -> Vec<f64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn percentile_uses_nearest_rank() {
+        let values: Vec<f64> = (1..=200).rev().map(f64::from).collect();
+        assert_eq!(percentile(&values, 99), Some(198.0));
+        assert_eq!(percentile(&[1.0, 2.0], 99), Some(2.0));
+        assert_eq!(percentile(&[], 99), None);
+    }
 
     #[test]
     fn median_summary_and_ratios_match_known_values() {

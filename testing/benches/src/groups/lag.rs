@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use codec::Text;
 use conformance::Failure;
 use conformance::clients::http;
 use conformance::clients::wire::Connection;
@@ -16,16 +15,13 @@ use conformance::harness::brokers::Broker;
 use conformance::harness::cluster::{Admin, until};
 use conformance::harness::goal::{Goal, Verdict};
 use conformance::harness::ports::free_address;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use records::BatchBuilder;
 use types::Offset;
 
 use super::{Options, STEP_TIMEOUT};
 use crate::brokers::highwater;
 use crate::procfs::cpu_seconds;
-use crate::requests::{create_topic, now, produce_with_retries};
+use crate::requests::{commit_offsets, create_topic, now, produce_with_retries};
 
 const SCRAPE_INTERVAL: Duration = Duration::from_secs(15);
 const MAX_CORE_PERCENT: f64 = 2.0;
@@ -34,7 +30,6 @@ const LAG_SECONDS_METRIC: &str = "highwater_group_lag_seconds";
 const GROUPS_PER_TOPIC: usize = 400;
 const PARTITIONS_PER_TOPIC: i32 = 4;
 const RECORDS_PER_BATCH: usize = 10;
-const OFFSET_COMMIT_VERSION: i16 = 8;
 
 pub(super) fn run(options: &Options) -> Result<(), Failure> {
     let (groups, rounds) = (options.groups, options.rounds);
@@ -140,15 +135,14 @@ impl Workload {
     fn commit_next_offsets(&mut self) -> Result<(), Failure> {
         for group in 0..self.groups {
             let offset = self.commits * GROUPS_PER_TOPIC + group % GROUPS_PER_TOPIC;
-            let request = commit_request(group, offset as i64);
-            let response = self.connection.call(OFFSET_COMMIT_VERSION, &request)?;
-            let mut partitions = response.topics.iter().flat_map(|topic| &topic.partitions);
-            if let Some(failed) = partitions.find(|partition| partition.error_code != 0) {
-                return Err(format!(
-                    "OffsetCommit failed with error {}",
-                    failed.error_code
-                ));
-            }
+            let (id, topic) = (format!("group-{group}"), topic_of_group(group));
+            commit_offsets(
+                &mut self.connection,
+                &id,
+                &topic,
+                0..PARTITIONS_PER_TOPIC,
+                offset as i64,
+            )?;
         }
         self.commits += 1;
         Ok(())
@@ -165,23 +159,4 @@ fn build_batch() -> Bytes {
         builder.append(now(), None, Some(&[0; 100]), &[]);
     }
     builder.build()
-}
-
-fn commit_request(group: usize, committed_offset: i64) -> OffsetCommitRequest {
-    let partitions =
-        (0..PARTITIONS_PER_TOPIC).map(|partition_index| OffsetCommitRequestPartition {
-            partition_index,
-            committed_offset,
-            committed_metadata: Some(Text::EMPTY),
-            ..OffsetCommitRequestPartition::default()
-        });
-    OffsetCommitRequest {
-        group_id: Text::from(format!("group-{group}")),
-        topics: vec![OffsetCommitRequestTopic {
-            name: Text::from(topic_of_group(group)),
-            partitions: partitions.collect(),
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    }
 }

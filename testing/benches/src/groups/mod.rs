@@ -56,7 +56,7 @@ pub(crate) struct Options {
     without_kafka: bool,
 }
 
-fn parse_positive_count() -> RangedU64ValueParser<usize> {
+pub(crate) fn parse_positive_count() -> RangedU64ValueParser<usize> {
     RangedU64ValueParser::new().range(1..=1_000_000)
 }
 
@@ -90,7 +90,7 @@ impl Options {
 }
 
 /// Returns the names and partition counts of topics that have `partitions` partitions in total.
-fn plan_topics(partitions: usize) -> Vec<(String, i32)> {
+pub(crate) fn plan_topics(partitions: usize) -> Vec<(String, i32)> {
     (0..partitions)
         .step_by(PARTITIONS_PER_TOPIC)
         .map(|first| {
