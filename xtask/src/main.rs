@@ -3,6 +3,7 @@
 
 mod cargo_tests;
 mod codegen;
+mod console;
 mod fuzz;
 mod layers;
 mod mutants;
@@ -37,6 +38,8 @@ enum Task {
     Codegen(codegen::Options),
     /// Run real clients and tools against Highwater and Kafka
     Conformance(Forwarded),
+    /// Lint the web console's assets and test it in Chromium
+    Console(console::Options),
     /// Inject faults into real clusters, and measure failover times
     Faults(Forwarded),
     /// Build a Debian package and an archive in target/package
@@ -68,6 +71,7 @@ fn main() -> ExitCode {
         Task::Fix => verify::fix(),
         Task::Codegen(options) => codegen::run(options),
         Task::Conformance(Forwarded { args }) => conformance(&[], &args),
+        Task::Console(options) => console::run(&options),
         Task::Faults(Forwarded { args }) => conformance(&["faults"], &args),
         Task::Package => conformance(&["package", "--build"], &[]),
         Task::Sim(Forwarded { args }) => build::debug("sim").and_then(|sim| execute(&sim, &args)),

@@ -9,7 +9,7 @@ use devtools::report::Tally;
 use devtools::steps::{Steps, cargo, cargo_with, git};
 use devtools::{build, root};
 
-use crate::{CONFORMANCE, cargo_tests, codegen, layers, mutants, structure, tidy};
+use crate::{CONFORMANCE, cargo_tests, codegen, console, layers, mutants, structure, tidy};
 
 type Step = fn() -> Result<(), String>;
 
@@ -148,6 +148,9 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
             steps.step(suite, || run_suite(suite, &mut counted));
             steps.add_tally(counted);
         }
+    }
+    if is_selected("console") {
+        steps.step("console", || console::run(&console::Options::default()));
     }
     if is_selected("soak") {
         steps.step("soak", run_soak_test);
