@@ -87,10 +87,10 @@ impl AclRequest {
         let operations: &[Operation] = match (self.producer, self.consumer) {
             (false, false) if self.operations.is_empty() => {
                 return Err(Failure::usage(
-                "specify operations such as read,write before the resource, or use --producer or \
-                 --consumer"
-                    .to_owned(),
-            ));
+                    "specify operations such as read,write before the resource, or use \
+                     --producer or --consumer"
+                        .to_owned(),
+                ));
             }
             (false, false) => &self.operations,
             _ if !self.operations.is_empty() => {
@@ -100,8 +100,8 @@ impl AclRequest {
             }
             _ if *resource_type != ResourceType::Topic => {
                 return Err(Failure::usage(format!(
-                    "--producer and --consumer need a topic, such as topic:orders, but the resource \
-                 is a {}",
+                    "--producer and --consumer need a topic, such as topic:orders, but the \
+                     resource is a {}",
                     to_kebab_case(resource_type.name())
                 )));
             }
