@@ -11,7 +11,7 @@ fn run(cluster: &TestCluster, command: &str, input: &str) -> String {
 
 fn parse_lines(text: &str) -> Vec<Value> {
     text.lines()
-        .map(|line| serde_json::from_str(line).unwrap())
+        .map(|line| serde_json::from_str(line).expect("JSON"))
         .collect()
 }
 
@@ -20,7 +20,7 @@ fn read_all(browser: &Browser, query: &str) -> Vec<Value> {
     let (mut records, mut cursor) = (Vec::new(), Some(String::new()));
     while let Some(current) = cursor {
         let page = browser.api(&format!("records?{query}&cursor={current}"));
-        records.extend_from_slice(page["records"].as_array().unwrap());
+        records.extend_from_slice(page["records"].as_array().expect("an array"));
         cursor = page["cursor"].as_str().map(str::to_owned);
     }
     records
@@ -31,7 +31,10 @@ fn link(page: &Response, label: &str) -> String {
         .tags()
         .into_iter()
         .find(|it| it.name == "a" && it.text == label);
-    tag.expect(label).attribute("href").unwrap().to_owned()
+    tag.expect(label)
+        .attribute("href")
+        .expect("a link")
+        .to_owned()
 }
 
 #[test]
@@ -129,7 +132,7 @@ fn check_formats(cluster: &TestCluster, browser: &Browser) {
     assert_eq!(key.bytes, [0xff, 0]);
     assert!(
         key.header("content-disposition")
-            .unwrap()
+            .expect("a header")
             .starts_with("attachment")
     );
     download("offset=0").assert_status(404).assert_text("null");
@@ -155,8 +158,8 @@ fn check_large_records(cluster: &TestCluster, browser: &Browser) {
     }
     for order in ["newest", "oldest"] {
         let page = browser.api(&format!("records?topic=large&order={order}"));
-        let counts =
-            ["records", "skipped", "unavailable"].map(|it| page[it].as_array().unwrap().len());
+        let counts = ["records", "skipped", "unavailable"]
+            .map(|it| page[it].as_array().expect("an array").len());
         assert_eq!(counts, [4, 2, 0], "{page}");
     }
     let page = browser
@@ -210,7 +213,10 @@ fn check_produce(cluster: &TestCluster, browser: &Browser) {
     );
     assert_eq!(stored, "1,3,h=1=2;1,-1,;-1,0,;-1,1,;");
     let printed = run(cluster, "produce orders -o json", "x");
-    assert_eq!(summary, serde_json::from_str::<Value>(&printed).unwrap());
+    assert_eq!(
+        summary,
+        serde_json::from_str::<Value>(&printed).expect("JSON")
+    );
 }
 
 fn check_invalid_requests(cluster: &TestCluster, browser: &Browser) {

@@ -1,6 +1,6 @@
 //! Indents and searches JSON token by token.
 //!
-//! No tree is built, so numbers keep their digits, keys keep their order, and nesting uses no stack.
+//! Without a tree, numbers keep their digits, keys keep their order, and nesting uses no stack.
 
 use std::borrow::Cow;
 
