@@ -111,7 +111,7 @@ async fn try_handle(
     };
     let caller = limit.run(authenticate.clone()).await?;
     if is_read_only && (is_change || route.kind == Kind::Form) {
-        let remedy = "Use the command line, or a console without highwater.console.read.only.";
+        let remedy = "Use the command line, or a console that allows changes.";
         return Err(Error::forbidden("this console is read-only", remedy));
     }
     let (permit, body) = match is_change {

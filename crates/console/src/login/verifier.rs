@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex};
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use authentication::{Credentials, Mechanism, Secret};
 use axum::http::StatusCode;
@@ -56,6 +56,17 @@ impl Proof {
         })
     }
 
+    /// Returns whether a verification of the given age still counts.
+    fn is_trusted(&self, age: Duration, now: SystemTime) -> bool {
+        let expiry = authentication::token_expiry(&self.secret.0).filter(|_| self.user.is_empty());
+        let now = now
+            .duration_since(UNIX_EPOCH)
+            .unwrap_or_default()
+            .as_millis();
+        age < VERIFICATION_INTERVAL
+            && expiry.is_none_or(|it| u128::try_from(it.0).is_ok_and(|it| now < it))
+    }
+
     fn key(&self) -> Vec<u8> {
         [fingerprint(&self.user), fingerprint(&self.secret.0)].concat()
     }
@@ -89,7 +100,7 @@ impl Verifier {
         browser: SocketAddr,
     ) -> Result<Arc<Account>, Error> {
         let known = lock(&self.accounts).get(&proof.key()).cloned();
-        match known.filter(|it| it.time.elapsed() < VERIFICATION_INTERVAL) {
+        match known.filter(|it| proof.is_trusted(it.time.elapsed(), SystemTime::now())) {
             Some(known) => Ok(known.account),
             None => self.verify(proof, browser),
         }
@@ -188,5 +199,20 @@ impl Verifier {
         let mut accounts = lock(&self.accounts);
         accounts.retain(|_, it| now < it.time + 2 * VERIFICATION_INTERVAL);
         accounts.values().for_each(|it| it.account.expire(now));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn verification_ends_after_the_interval_or_when_the_token_expires() {
+        let claims = base64ct::Base64UrlUnpadded::encode_string(br#"{"exp":100}"#);
+        let token = Proof::new("", &format!("header.{claims}.signature"));
+        let at = |seconds| UNIX_EPOCH + Duration::from_secs(seconds);
+        assert!(token.is_trusted(Duration::ZERO, at(99)));
+        assert!(!token.is_trusted(Duration::ZERO, at(100)));
+        assert!(!token.is_trusted(VERIFICATION_INTERVAL, at(99)));
     }
 }

@@ -52,7 +52,8 @@ pub(crate) fn text(name: &str) -> Markup {
 
 /// Renders a message of the command line: capitalized, and with text in backticks as code.
 pub(crate) fn sentence(message: &str) -> Markup {
-    let mut message = escape(message, SENTENCE_CHARACTERS_MAX);
+    // `Failure::combine` puts each message on its own indented line.
+    let mut message = escape(&message.replace("\n       ", "; "), SENTENCE_CHARACTERS_MAX);
     // The first word may be the name of a setting or a partition.
     let first_word = message.split([' ', ':']).next().unwrap_or_default();
     if first_word.chars().all(|c| c.is_ascii_lowercase())
