@@ -59,6 +59,7 @@ pageTest("map shows a failover and timeline its cause, without a reload", async 
   await entry.locator("summary").click();
   cluster.restartKilledBrokers();
   await waitForText(timeline, "expanded");
-  assert.match(await entry.locator("details[open]").innerText(), new RegExp(`leader ${broker} →`));
+  const changes = await entry.locator("details[open]").innerText();
+  assert.match(changes, new RegExp(`leader ${broker} →`));
   await waitForText(map, /^Healthy$/);
 });

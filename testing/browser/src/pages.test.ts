@@ -19,7 +19,7 @@ import { startSuite } from "./harness/suite.js";
 
 const { cluster, pageTest } = await startSuite(SECURE, Demo.create);
 
-/** Returns the links to pages that are missing from the lists, and would therefore not be audited. */
+/** Returns the links to pages that are not listed, and would therefore not be audited. */
 async function findUnlistedPages(page: Page): Promise<string[]> {
   const urls = Object.values({ ...VIEWS, ...FORMS, ...OTHER_PAGES, ...ERROR_PAGES });
   const listed = urls.map((url) => new URL(url, page.url()).pathname);
@@ -73,6 +73,8 @@ pageTest("login returns to the requested page, and logout also ends other tabs",
 pageTest("pages of a healthy cluster pass the audit", async (page) => {
   await signInAsAdmin(page, cluster);
   await waitForHealth(page, "Healthy");
+  await page.goto(VIEWS["lagging-group"]);
+  await waitForText(page, "Checked", "[data-live]");
   await auditAll(page, VIEWS);
 });
 

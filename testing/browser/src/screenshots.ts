@@ -25,9 +25,9 @@ const directory = process.argv[2] ?? assert.fail("the output directory is missin
 const [cluster, browser] = await Promise.all([Cluster.start(...SECURE), launchBrowser()]);
 const { page } = await openPage(browser, cluster.description.console);
 
-function save(name: string): Promise<void> {
+function save(name: string, { fullPage = true } = {}): Promise<void> {
   return forEachAppearance(page, (device, theme) =>
-    page.screenshot({ path: join(directory, `${name}-${device}-${theme}.png`), fullPage: true }),
+    page.screenshot({ path: join(directory, `${name}-${device}-${theme}.png`), fullPage }),
   );
 }
 
@@ -35,6 +35,7 @@ async function saveAll(state: string, pages: Record<string, string>): Promise<vo
   for (const [name, url] of Object.entries(pages)) {
     await visit(page, url);
     await save(`${state}-${name}`);
+    if (name === "cluster") await save(`${state}-readme`, { fullPage: false });
     if (name in FORMS) {
       await preview(page);
       await save(`${state}-${name}-preview`);

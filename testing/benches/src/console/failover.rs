@@ -16,7 +16,7 @@ const TIMELINE_MS_MAX: f64 = 2000.0;
 /// How long the pages are open before the kill.
 const VIEWING_TIME: Duration = Duration::from_secs(2);
 /// Added in each round, so that the kills fall at different points between two polls.
-const VIEWING_TIME_STEP: Duration = Duration::from_millis(170);
+const VIEWING_TIME_STEP: Duration = Duration::from_millis(135);
 
 pub(super) fn run(cluster: &mut Cluster, options: &Options) -> Result<(), Failure> {
     let mut console = Console::start(cluster)?;

@@ -114,7 +114,7 @@ fn measure(cluster: &Cluster, console: &Console) -> Result<Measurement, Failure>
     let schedule = (0..).map(|number| start + PRODUCE_INTERVAL * number);
     let schedule = schedule.take_while(|_| start.elapsed() < MEASUREMENT_TIME);
     for (mut due, partition) in schedule.zip(partitions.iter().cycle()) {
-        // Waiting for an earlier request counts as latency, but this thread's wake-up delay does not.
+        // Waiting for an earlier request counts as latency, but a late wake-up does not.
         if let Some(pause) = due.checked_duration_since(Instant::now()) {
             thread::sleep(pause);
             due = Instant::now();

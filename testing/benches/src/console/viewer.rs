@@ -1,4 +1,4 @@
-//! Loads and polls pages as the console's script does, at the intervals that their markup specifies.
+//! Loads and polls pages as the console's script does, at the intervals in their markup.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -7,6 +7,11 @@ use conformance::Failure;
 
 use super::STEP_TIMEOUT;
 use super::server::{Session, between};
+
+/// The attribute of a section that is still loading or has failed.
+const PROBLEM: &str = "data-problem=";
+/// The placeholder for a group's diagnosis.
+const MEASURING: &str = "Measuring the group";
 
 /// A page, or a part of one, that updates itself.
 #[derive(PartialEq, Debug)]
@@ -42,31 +47,25 @@ pub(super) struct Page {
     pub(super) regions: Vec<Region>,
 }
 
-/// Loads a page, and reloads it until no section is loading or shows an error.
+/// Loads a page and its live regions, until no section is loading or shows an error.
 pub(super) fn load(session: &mut Session, path: &str) -> Result<Page, Failure> {
     let deadline = Instant::now() + STEP_TIMEOUT;
     loop {
         let markup = session.get(path)?;
         let regions = find_regions(path, &markup);
-        let Some((before, problem)) = markup.split_once("data-problem=") else {
+        let Some((_, problem)) = markup.split_once(PROBLEM) else {
+            for region in regions.iter().filter(|it| it.path != path) {
+                region.poll_until(session, |it| {
+                    !it.contains(PROBLEM) && !it.contains(MEASURING)
+                })?;
+            }
             return Ok(Page { markup, regions });
         };
-        match find_regions(path, before).pop() {
-            _ if Instant::now() > deadline => return Err(format!("/{path}: {problem:.300}")),
-            None => return Err(format!("/{path}: {problem:.300}")),
-            // A live region is requested as soon as the page has loaded.
-            Some(region) if region.path != path && is_last_region_open(before) => {
-                region.poll_until(session, |it| !it.contains("data-problem="))?;
-            }
-            Some(_) => thread::sleep(regions[0].interval),
+        match regions.first() {
+            Some(page) if Instant::now() < deadline => thread::sleep(page.interval),
+            _ => return Err(format!("/{path} is incomplete: {problem:.300}")),
         }
     }
-}
-
-/// Returns whether `markup` ends inside its last live region.
-fn is_last_region_open(markup: &str) -> bool {
-    let region = markup.rsplit_once("data-live=");
-    region.is_some_and(|(_, rest)| !rest.contains("</div>"))
 }
 
 fn find_regions(page: &str, markup: &str) -> Vec<Region> {

@@ -1,4 +1,4 @@
-// Launches Chromium, and opens pages that record script errors, CSP violations and foreign requests.
+// Launches Chromium and opens pages that record script errors, CSP violations and foreign requests.
 
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
@@ -8,6 +8,14 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from "p
 
 /** The timeout of every wait. It is long so that a slow machine does not fail a test. */
 const TIMEOUT_MS = 60_000;
+
+const DISABLED_FEATURES = [
+  // The address bar's popups take a second of CPU time per window, even in headless mode.
+  "WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI",
+  // This list replaces Playwright's, so it repeats the entries for input and background requests.
+  "AvoidUnnecessaryBeforeUnloadCheckSync,DestroyProfileOnBrowserClose,PaintHolding",
+  "AimEnabled,MediaRouter,NetworkTimeServiceQuerying,OptimizationHints,PreconnectToSearch",
+].join();
 
 export const VIEWPORTS = {
   laptop: { width: 1360, height: 850 },
@@ -21,7 +29,12 @@ export function launchBrowser(): Promise<Browser> {
   assert(executablePath, "chromium is not on the PATH: install it, or set CHROMIUM to its path");
   return chromium.launch({
     executablePath,
-    args: ["--disable-gpu", "--disable-quic"],
+    args: [
+      "--disable-gpu",
+      "--disable-quic",
+      `--disable-features=${DISABLED_FEATURES}`,
+      "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    ],
     // Chromium creates a socket in TMPDIR, and does not start if its path exceeds 107 bytes.
     env: { ...process.env, TMPDIR: ".", XDG_CONFIG_HOME: tmpdir(), XDG_CACHE_HOME: tmpdir() },
   });
