@@ -41,7 +41,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         let script = package.join("build/screenshots.js");
         return execute(node()?.arg(script).arg(directory));
     }
-    execute(tool("biome").args(["ci", "--error-on-warnings"]))?;
+    execute(tool("biome").args(["check", "--error-on-warnings"]))?;
     execute(tool("tsc").args(["--checkJs", "--strict", "--noEmit", SCRIPT]))?;
     execute(
         node()?
