@@ -28,13 +28,14 @@ impl StopSignal {
     pub(crate) fn listen() -> Self {
         let stop = Self::default();
         let requested = Arc::clone(&stop.requested);
+        let (installing, installed) = channel::<()>();
         thread::spawn(move || {
             let runtime = tokio::runtime::Builder::new_current_thread()
                 .enable_all()
                 .build();
             // Without a runtime, signals keep their default action and terminate the process.
             let Ok(runtime) = runtime else { return };
-            runtime.block_on(async {
+            let handle_signals = async {
                 loop {
                     // If the handlers cannot be installed, the default action applies.
                     if ExitReason::wait_for_signal().await.is_err() {
@@ -45,8 +46,14 @@ impl StopSignal {
                     }
                     tokio::time::sleep(DUPLICATE_SIGNAL_WINDOW).await;
                 }
+            };
+            // The first poll installs the handlers.
+            runtime.block_on(async {
+                tokio::join!(biased; handle_signals, async { drop(installing) })
             });
         });
+        // Until the sender is dropped, a signal would terminate the process.
+        let _ = installed.recv();
         stop
     }
 
