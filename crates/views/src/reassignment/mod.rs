@@ -76,11 +76,18 @@ pub fn spread(
 ) -> Result<Plan, Failure> {
     let targets = target_brokers(brokers, cluster)?;
     // A reassignment can start or end between two requests, so list them before and after.
-    let before = cluster.reassignments(Some(selected))?;
-    let mut assignment = current_assignment(&cluster.topics(Some(&topic_names(selected)))?);
-    let after = cluster.reassignments(Some(selected))?;
+    let before = cluster.reassignments(Some(selected));
+    let topics = cluster.topics(Some(&topic_names(selected)))?;
+    let after = cluster.reassignments(Some(selected));
+    let mut assignment = current_assignment(&topics);
     assignment.retain(|name, _| selected.contains(name));
-    remove_adding_replicas(&mut assignment, after.iter().chain(&before));
+    let mut partitions = topics.iter().flat_map(|topic| &topic.partitions);
+    let may_be_copying = partitions.any(|it| it.is_under_replicated());
+    match before {
+        // A dry run for healthy topics needs no permission on the cluster.
+        Err(error) if error.is_denied() && !may_be_copying => {}
+        before => remove_adding_replicas(&mut assignment, after?.iter().chain(&before?)),
+    }
     plan::assign_replicas(&assignment, &targets, replication_factor).map_err(|reason| {
         Failure::new(
             REJECTED,
