@@ -248,11 +248,12 @@ fn reassign_during_move_keeps_replication_factor() {
 #[test]
 fn plan_needs_permission_to_list_reassignments_only_during_move() {
     let [(_first, port), _second] = start_slow_move();
+    assert_run(port, "topic create idle -p 2 -r 1", 0, "");
+    assert_run_eventually(port, "cluster health", 0, "is healthy");
     assert_run(port, "acl add alice describe cluster", 0, "");
     // The plan would otherwise keep both the old and the new replica.
     let reassign = "topic reassign orders --brokers 1,2 --dry-run";
     assert_run_eventually(port, reassign, 3, "CLUSTER_AUTHORIZATION_FAILED");
-    assert_run(port, "topic create idle -p 2 -r 1", 0, "");
     assert_run_eventually(port, "topic reassign idle --brokers 1 --dry-run", 0, "idle");
 }
 
