@@ -25,9 +25,10 @@ const BANNED_SUFFIXES: [&str; 7] = [
 ];
 
 /// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 17] = [
+const PURE_CRATES: [&str; 18] = [
     "types",
     "lag-core",
+    "timeline-core",
     "codec",
     "records",
     "protocol",

@@ -43,6 +43,7 @@ mod quorum;
 mod quotas;
 mod stop_check;
 mod stream;
+mod timeline;
 mod tokens;
 mod topic_reader;
 mod transactions;

@@ -84,6 +84,7 @@ pub fn assemble(
     let Directories {
         log_dirs,
         separate_metadata_dir: separate_dir,
+        timeline,
         ..
     } = directories;
     let mut held_directories = Vec::from_iter(separate_dir);
@@ -94,6 +95,7 @@ pub fn assemble(
             cluster_id,
             log_dirs,
             voters,
+            timeline,
         )?)
     } else {
         held_directories.extend(log_dirs.open);

@@ -8,6 +8,7 @@ use partition_log::{
     ClusterIdentity, DirectoryKind, FileCache, LogDirectory, LogError, OpenedDirectories,
 };
 use settings::BrokerConfig;
+use timeline::Timeline;
 use types::ControllerEpoch;
 
 use crate::NodeEnvironment;
@@ -35,6 +36,8 @@ pub(crate) struct Directories {
     pub(crate) cluster_id: Option<String>,
     /// A disk wrapper that closes cached log files when an operation runs out of file descriptors.
     pub(crate) disk: Arc<dyn Disk>,
+    /// The cluster events stored in the directories.
+    pub(crate) timeline: Arc<Timeline>,
 }
 
 impl Directories {
@@ -65,7 +68,11 @@ impl Directories {
                 &identity,
             )?),
         };
+        let open = separate_dir.iter().chain(&log_dirs.open);
+        let paths = open.map(|it| it.path().to_owned()).collect();
+        let timeline = Timeline::new(config.node_id, random_id(entropy));
         Ok(Self {
+            timeline: Arc::new(timeline.with_file(Arc::clone(&disk), paths)),
             log_dirs,
             separate_metadata_dir: separate_dir,
             metadata_path: metadata_dir,

@@ -5,13 +5,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use broker::{Broker, BrokerParts, StartError, Voter};
+use broker::{Broker, BrokerParts, StartError, Voter, directory_failure};
 use controller::{Controller, ControllerSettings};
 use environment::{Endpoint, Output};
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use metadata_store::{BrokerAddress, ZookeeperSettings};
 use partition_log::{LogConfig, OpenedDirectories};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
+use timeline::Timeline;
 use types::{BrokerId, PartitionIndex, TopicName, TopicPartition};
 
 use crate::NodeEnvironment;
@@ -94,6 +95,7 @@ pub(crate) fn make_controller(
         cluster_id,
         partition_directory: directories.any_partition(),
         scrub_interval: config.log.scrub_interval,
+        timeline: Arc::clone(&directories.timeline),
         ..controller_settings(
             config,
             ControllerSettings::new(
@@ -182,6 +184,7 @@ pub(crate) fn make_controller_on_zookeeper(
     let settings = ControllerSettings {
         cluster_id,
         listener_name: config.inter_broker_listener_name.as_str().into(),
+        timeline: Arc::clone(&directories.timeline),
         ..controller_settings(config, defaults)
     };
     let entropy = Arc::clone(&environment.entropy);
@@ -262,9 +265,15 @@ pub(crate) fn make_broker(
     cluster_id: Option<String>,
     directories: OpenedDirectories,
     voters: BTreeMap<BrokerId, Endpoint>,
+    timeline: Arc<Timeline>,
 ) -> Result<Arc<Broker>, StartError> {
+    for offline in &directories.offline {
+        let (now, id) = (environment.now, config.node_id);
+        timeline.record(directory_failure(now, id, &offline.path, &offline.reason));
+    }
     let voters = voters.into_iter();
     let broker = Broker::new(BrokerParts {
+        timeline,
         diagnostics: environment.diagnostics.clone(),
         entropy: Arc::clone(&environment.entropy),
         clock: Arc::clone(&environment.clock),

@@ -24,6 +24,7 @@ pub mod quota;
 pub mod reassignment;
 pub mod records;
 pub mod sizes;
+pub mod timeline;
 pub mod topics;
 pub mod user;
 

@@ -28,6 +28,7 @@ use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
 use replicas::{Loss, ReplicaView, Replicas};
 use settings::BrokerConfig;
+use timeline::Timeline;
 use types::{BrokerEpoch, ControllerEpoch, IncarnationId, Now, Offset};
 
 use crate::admin::diagnostics::OptionalDiagnostics;
@@ -48,6 +49,7 @@ use crate::records::{delete_records, produce};
 use crate::security::listeners::stored::ListenerSettingsUpdater;
 use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
 use crate::startup_gate::StartupGate;
+use crate::timeline_sync::TimelineSync;
 use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
 use crate::transactions::markers::MarkerSender;
@@ -76,6 +78,7 @@ pub struct BrokerParts {
     /// Advertised listeners that the broker registers with the controller.
     pub endpoints: Vec<Endpoint>,
     pub voters: Vec<Voter>,
+    pub timeline: Arc<Timeline>,
 }
 
 /// An error that prevents the broker from starting.
@@ -112,6 +115,7 @@ pub struct Broker {
     pub(crate) hanging_transactions: HangingTransactions,
     pub(crate) leader_lag: Arc<LeaderLag>,
     pub(crate) lag_exporter: Arc<LagExporter>,
+    pub(crate) timeline_sync: TimelineSync,
 }
 
 impl fmt::Debug for Broker {
@@ -141,6 +145,7 @@ fn new_shared(parts: &BrokerParts) -> Shared {
         image: Swap::from_pointee(Image::empty()),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),
         deadlines: Deadlines::default(),
+        timeline: Arc::clone(&parts.timeline),
         counters: Counters::new(versions::supported_versions().map(|served| served.api)),
     }
 }
@@ -205,6 +210,7 @@ impl Broker {
             markers: MarkerSender::new(&shared, &transactions, &calls),
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
+            timeline_sync: TimelineSync::new(&shared, &calls),
             lag_exporter: LagExporter::new(&shared, &replicas, &groups, &calls),
             group_jobs: GroupJobs::new(&shared, &groups),
             group_coordinator: groups,
@@ -250,6 +256,7 @@ impl Broker {
                         self.coordinators.resign(cx, &partition);
                     }
                     self.lifecycle.report_failed_directory(self, cx);
+                    self.timeline_sync.tick(cx);
                 }
             }
             if effects.coordinators_have_work {
@@ -324,8 +331,10 @@ impl Broker {
                 self.replicas.check_peer_contact(cx);
                 self.replicas.check_isrs(cx);
                 if self.replicas.check_for_hangs() {
+                    self.replicas.record_hang(cx.now);
                     self.lifecycle.heartbeat_now(self, cx);
                 }
+                self.timeline_sync.tick(cx);
                 self.background.defer(cx, |broker, cx| {
                     broker.replicas.check_slow_disks(cx);
                     broker.replicas.check_disk_space(cx);
@@ -337,6 +346,7 @@ impl Broker {
                     broker.lag_exporter.tick(cx);
                 });
             }
+            TimerEvent::Task(Task::Timeline) => self.timeline_sync.tick(cx),
             TimerEvent::Task(Task::FreeSpace) => self.replicas.sample_free_space(cx),
             TimerEvent::Task(Task::Scrub) => self.replicas.on_scrub_timer(cx),
             TimerEvent::Task(Task::Compact) => self.replicas.on_compaction_timer(cx),
@@ -414,6 +424,11 @@ impl Broker {
         self.replicas.losses()
     }
 
+    /// Returns the cluster events that this node knows.
+    pub fn timeline(&self) -> &Timeline {
+        &self.shared.timeline
+    }
+
     /// Returns the number of records lost since the process started.
     pub fn lost_records(&self) -> u64 {
         self.replicas.lost_records()
@@ -463,6 +478,7 @@ fn complete_call(
     deliver!(hanging_transactions);
     deliver!(listener_settings);
     deliver!(lag_exporter);
+    deliver!(timeline_sync);
 }
 
 /// Runs a response handler directly, or on the background thread if it opens or repairs logs.
@@ -515,6 +531,7 @@ impl LifecycleListener for Broker {
         // Queue behind any running metadata update, which may still open logs and start fetches.
         self.background.run(self, cx, |broker, cx| {
             broker.replicas.fetcher.stop();
+            broker.shared.timeline.save(cx.now.instant);
             broker.replicas.close_logs(cx);
             cx.out.push(Output::Stopped);
         });

@@ -15,6 +15,7 @@
 //! | `records`, `discovery`, `lag` | Produce and Fetch; Metadata and FindCoordinator; group lag |
 //! | `transactions`, `admin` | Transactions and producer IDs; configurations and forwarding |
 //! | `groups`, `security`, `cluster` | Consumer groups; TLS, SASL and ACLs; cluster membership |
+//! | `timeline_sync` | Exchanges cluster events with the controller, and serves them |
 //! | `coordinator` | The runtime of the group and transaction coordinators |
 //! | `api`, `background`, `startup_gate` | Request context and authorization; task ordering |
 //!
@@ -44,10 +45,12 @@ mod records;
 mod schedules;
 mod security;
 mod startup_gate;
+mod timeline_sync;
 mod transactions;
 
 pub use admin::diagnostics::{Diagnostics, LogLevelChanges};
 pub use broker::{Broker, BrokerParts, StartError};
+pub use replicas::monitoring::events::directory_failure;
 pub use replicas::{Loss, ReplicaView, Voter};
 pub use security::listeners::{
     ListenerSecurity, NoSecurityPlatform, SecurityPlatform, StoreReload, stored_listener_settings,

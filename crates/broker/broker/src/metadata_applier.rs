@@ -30,6 +30,9 @@ impl MetadataListener for Broker {
     fn on_fetch_completed(&self, cx: &mut Context<'_>) {
         self.lifecycle.check_own_registration(self, cx);
         self.lifecycle.send_due_requests(self, cx);
+        if self.metadata_log.is_caught_up() && !self.lifecycle.has_stopped() {
+            self.timeline_sync.tick(cx);
+        }
     }
 }
 
@@ -43,6 +46,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     // and the change must be in effect by then.
     if broker.metadata_log.is_caught_up() {
         broker.listener_settings.update(&image, delta);
+        broker.timeline_sync.on_metadata(cx, &image, delta);
     }
     let image = Arc::new(image);
     broker.shared.image.store(image.clone());

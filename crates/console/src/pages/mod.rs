@@ -6,6 +6,7 @@ mod maintenance;
 mod permissions;
 mod records;
 mod security;
+mod timeline;
 mod topics;
 
 use crate::routes::Routes;
@@ -16,6 +17,7 @@ pub(crate) const STYLESHEETS: &[&str] = &[
     include_str!("../../assets/components.css"),
     include_str!("../../assets/cluster.css"),
     include_str!("../../assets/records.css"),
+    include_str!("../../assets/timeline.css"),
 ];
 
 pub(crate) fn register(routes: &mut Routes) {
@@ -25,4 +27,5 @@ pub(crate) fn register(routes: &mut Routes) {
     groups::register(routes);
     security::register(routes);
     records::register(routes);
+    timeline::register(routes);
 }

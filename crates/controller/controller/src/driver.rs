@@ -15,6 +15,7 @@ use types::{ControllerEpoch, Instant, Now, Offset};
 
 use crate::changes::PendingChanges;
 use crate::job::{DecisionContext, DecisionInputs, FollowUp, Job, JobResult, QuotaCharge};
+use crate::triggers::PendingEvent;
 
 /// A batch is closed once it has this many records. A single decision may exceed the limit.
 const RECORDS_PER_BATCH: usize = 5_000;
@@ -31,6 +32,7 @@ struct BatchEntry {
     records: usize,
     result: JobResult,
     changes: Option<PendingChanges>,
+    event: Option<PendingEvent>,
 }
 
 impl BatchEntry {
@@ -66,6 +68,8 @@ pub(crate) struct StoreDriver {
     /// The image that will result from the in-flight batch.
     expected_image: Option<ExpectedImage>,
     next_ticket: u64,
+    /// Committed decisions that have not been passed to the timeline yet.
+    pub(crate) committed_events: Vec<PendingEvent>,
 }
 
 impl StoreDriver {
@@ -87,6 +91,12 @@ impl StoreDriver {
     /// Returns whether a job is queued and no commit is in flight.
     pub(crate) fn is_ready(&self) -> bool {
         !self.queue.is_empty() && self.in_flight.is_none()
+    }
+
+    /// Returns whether the commit in flight may add events to the timeline.
+    pub(crate) fn has_events_in_flight(&self) -> bool {
+        let mut entries = self.in_flight.iter().flat_map(|(_, entries)| entries);
+        entries.any(|entry| entry.event.is_some())
     }
 
     /// Decides the queued jobs and commits their records, unless a commit is in flight. Returns the
@@ -123,13 +133,14 @@ impl StoreDriver {
                 follow_ups.push((decided.follow_up, image.position().offset));
                 continue;
             }
-            let mut changes = None;
+            let (mut changes, mut event) = (None, None);
             if !job_records.is_empty() {
                 match replay(&image, next_offset, epoch, &job_records) {
                     Ok((after, _)) => {
                         let origin = queued.job.origin();
                         changes =
                             origin.map(|it| PendingChanges::new(it, &job_records, &image, &after));
+                        event = PendingEvent::new(&*queued.job, &job_records, &image, &after);
                         image = after;
                     }
                     Err(error) => {
@@ -147,6 +158,7 @@ impl StoreDriver {
                 records: job_records.len(),
                 result: decided,
                 changes,
+                event,
             });
             records.extend(job_records);
         }
@@ -199,6 +211,7 @@ impl StoreDriver {
         let mut follow_ups = Vec::new();
         for mut entry in entries {
             entry.record_changes(entry.records);
+            self.committed_events.extend(entry.event);
             send_reply(&entry.queued, entry.result.reply, effects);
             follow_ups.push((entry.result.follow_up, last_offset));
         }
@@ -222,6 +235,10 @@ impl StoreDriver {
         for mut entry in entries {
             if requeued.is_empty() {
                 entry.record_changes(committed_count);
+                if let Some(mut event) = entry.event.take().filter(|_| committed_count > 0) {
+                    event.after.take_if(|_| committed_count < entry.records);
+                    self.committed_events.push(event);
+                }
             }
             if requeued.is_empty() && entry.records <= committed_count {
                 committed_count -= entry.records;

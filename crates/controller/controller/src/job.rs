@@ -11,6 +11,8 @@ use metadata_store::Store;
 use protocol::{ErrorCode, Request, Text};
 use quota_core::{ClientName, Enforcement, MutationQuota};
 use settings::BrokerConfig;
+use timeline::Trigger;
+use timeline_core::Cause;
 use types::{BrokerId, Instant, Now, Offset, Principal};
 
 use crate::balancer::Balancer;
@@ -225,6 +227,12 @@ pub(crate) trait Job: Send + Debug {
         None
     }
 
+    /// Returns why the job changes brokers or partitions. `image` is the metadata before the
+    /// change.
+    fn trigger(&self, _image: &Image) -> Trigger {
+        Trigger::new(Cause::Unknown, &[])
+    }
+
     /// Returns where to send the response. `None` for internal jobs.
     fn reply_to(&self) -> Option<ReplyTo>;
 
@@ -266,6 +274,11 @@ pub(crate) trait Decide: Request + Send + Debug {
     const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<Self::Response>;
+
+    /// See [`Job::trigger`].
+    fn trigger(&self, _image: &Image) -> Trigger {
+        crate::triggers::of_api(Self::KEY)
+    }
 
     /// First version that supports `THROTTLING_QUOTA_EXCEEDED`. `None` if the mutation quota does
     /// not apply to the API.
@@ -376,6 +389,10 @@ impl<R: Decide> Job for RequestJob<R> {
     fn origin(&self) -> Option<&Origin> {
         (R::REQUIRED_PERMISSION != RequiredPermission::Cluster(Operation::ClusterAction))
             .then_some(&self.origin)
+    }
+
+    fn trigger(&self, image: &Image) -> Trigger {
+        self.request.trigger(image)
     }
 
     fn reply_to(&self) -> Option<ReplyTo> {

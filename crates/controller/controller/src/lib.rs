@@ -32,6 +32,7 @@ mod state;
 
 #[cfg(test)]
 mod tests;
+mod triggers;
 
 pub use node::Controller;
 pub use routing::{creates_topics, is_for_controller};

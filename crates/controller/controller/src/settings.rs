@@ -9,6 +9,7 @@ use ::settings::BrokerConfig;
 use environment::Endpoint;
 use metadata::SecurityProtocol;
 use metadata_store::{Embedded, EmbeddedError, Memory, Store, Zookeeper};
+use timeline::Timeline;
 use types::{BrokerId, IncarnationId};
 
 #[derive(Clone, Debug)]
@@ -69,6 +70,8 @@ pub struct ControllerSettings {
     /// This node's configuration, which supplies the defaults of topic settings and the limits of
     /// group settings. If `None`, CreateTopics responses list no settings.
     pub node: Option<Arc<BrokerConfig>>,
+    /// The journal of cluster events, shared with the broker of a combined node.
+    pub timeline: Arc<Timeline>,
     /// Seed for the random election timeouts.
     pub seed: u64,
 }
@@ -112,6 +115,7 @@ impl ControllerSettings {
             unclean_leader_election_enabled: false,
             delete_topics: true,
             node: None,
+            timeline: Arc::new(Timeline::new(node_id, incarnation_id)),
             seed: u64::from_be_bytes(first_eight_bytes(incarnation_id)),
         }
     }

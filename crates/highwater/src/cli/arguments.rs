@@ -6,6 +6,7 @@
 mod access;
 mod balancer;
 mod cluster;
+mod events;
 mod features;
 mod lag;
 mod maintenance;
@@ -28,6 +29,7 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 pub(crate) use access::{AclArguments, AclCommand, AclWord};
 pub(crate) use balancer::{BalanceCommand, DrainCommand};
 pub(crate) use cluster::{ClusterCommand, ElectCommand, ElectionKind, ImportCommand};
+pub(crate) use events::EventsCommand;
 pub(crate) use features::{FeatureUpdateCommand, FeaturesCommand};
 pub(crate) use lag::{ExplainGroupArguments, WatchArguments};
 pub(crate) use maintenance::{CanStopCommand, HealthCommand};

@@ -4,6 +4,7 @@ mod balancer;
 pub(super) mod can_stop;
 mod describe;
 mod elect;
+mod events;
 mod features;
 pub(super) mod health;
 mod log_level;
@@ -30,6 +31,7 @@ pub(crate) fn run(
         ClusterCommand::Health(_) | ClusterCommand::CanStop(_) => {
             unreachable!("`dispatch` runs the commands that wait for a connection")
         }
+        ClusterCommand::Events(command) => events::run(command, cluster, output),
         ClusterCommand::Features(command) => features::run(command, cluster, output),
         ClusterCommand::MoveReplicas(command) => move_replicas::run(command, cluster, output),
         ClusterCommand::ElectLeaders(command) => elect::run(command, cluster, output),

@@ -12,5 +12,6 @@ mod groups;
 mod matrix;
 mod records;
 mod security;
+mod timeline;
 mod topics;
 mod validation;

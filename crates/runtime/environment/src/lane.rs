@@ -31,6 +31,8 @@ pub enum Lane {
     ConsumerLag,
     /// The balancer's DescribeLogDirs requests, which may wait for the broker's disks.
     LogDirs,
+    /// Exchanges of timeline events with a controller.
+    Timeline,
     /// A controller's registration with the active controller.
     ControllerRegistration,
     /// Probes that check whether a broker process is running.
@@ -58,6 +60,7 @@ impl Lane {
             | Self::Transactions
             | Self::ConsumerLag
             | Self::LogDirs
+            | Self::Timeline
             | Self::Client(_) => false,
         }
     }

@@ -73,6 +73,9 @@ fn route_describe_configs(
         Ok(body) if balancer_status::is_status_query(&body) => {
             balancer_status::describe_status(&broker.forwarding, cx, request, &body)
         }
+        Ok(body) if timeline::wire::is_timeline_request(&body) => {
+            broker.timeline_sync.describe(request, &body)
+        }
         Ok(body) if lag::is_lag_query(&body) => {
             let (leader, groups) = (&broker.leader_lag, &broker.group_coordinator);
             lag::describe_lag(replicas, leader, groups, &broker.quotas, cx, request, &body)

@@ -122,6 +122,7 @@ fn new_broker(disk: Arc<SimDisk>) -> Broker {
     };
     let parts = BrokerParts {
         diagnostics: None,
+        timeline: Arc::default(),
         clock: entropy.clone(),
         entropy,
         security: Arc::new(crate::NoSecurityPlatform),

@@ -82,6 +82,11 @@ impl FollowerProgress {
         self.broker_epoch
     }
 
+    #[must_use]
+    pub fn last_fetch_at(&self) -> Option<Instant> {
+        self.last_fetch.map(|(at, _)| at)
+    }
+
     /// Returns the last time at which the follower had all of the leader's records.
     #[must_use]
     pub fn caught_up_at(&self) -> Option<Instant> {

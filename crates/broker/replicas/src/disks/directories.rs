@@ -19,6 +19,7 @@ use types::{
 
 use crate::Replicas;
 use crate::locked;
+use crate::monitoring::events::directory_failure;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::sync::{Mutex, MutexGuard};
@@ -297,6 +298,9 @@ impl Replicas {
             });
         }
         failed.abandon();
+        self.shared.timeline.abandon_directory(&path);
+        let event = directory_failure(cx.now, self.shared.id, &path, why);
+        self.shared.timeline.record(event);
         // The replicas must be closed even if the process exits: one that kept fetching would
         // rejoin the ISR and block the shutdown.
         let closed = self.retire_directory(cx, directory_index);

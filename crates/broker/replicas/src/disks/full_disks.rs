@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metrics::{Exposition, metric};
+use timeline_core::Cause;
 
 use crate::Replicas;
 use crate::partitions::PartitionState;
@@ -25,6 +26,7 @@ impl Replicas {
         let full = self.find_full_directories(&directories, &mut cx.effects);
         let transitions = self.full_disks.update(cx.now.instant, &full, RECOVERY_TIME);
         self.log_space_transitions(&transitions);
+        self.record_disk_health(cx.now, Cause::DiskFull, &transitions);
         let rejecting: BTreeSet<_> = rejecting.iter().map(|hosted| hosted.serial).collect();
         for hosted in self.full_disks.affected_replicas(self, &transitions) {
             let effect = |state: &PartitionState| {

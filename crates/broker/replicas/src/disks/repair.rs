@@ -23,6 +23,7 @@ use protocol::messages::fetch::{
 };
 use records::Batch;
 use replica_core::Role;
+use timeline_core::Cause;
 use types::{BrokerId, Offset, PartitionIndex, TopicId};
 
 use crate::Replicas;
@@ -108,6 +109,11 @@ impl Replicas {
             }
             repairs.insert(key, repair_state);
         }
+        let cause = match hosted.lock().log.corrupt_ranges().is_empty() {
+            true => Cause::IncompleteLog,
+            false => Cause::CorruptLog,
+        };
+        self.record_log_health(cx.now, cause, &hosted.name);
         self.shared.deadlines.schedule(
             cx.now.instant + BACKOFF_MIN,
             TimerEvent::Task(Task::Repair),
@@ -365,6 +371,7 @@ impl Replicas {
         match finished {
             Ok(true) => {
                 let offsets = repair.offsets();
+                self.record_log_health(cx.now, Cause::LogRepaired, &hosted.name);
                 tracing::info!(
                     name: "damage is repaired", partition = %hosted.name, from = %offsets.start,
                     up_to = %offsets.end,

@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use replica_core::Durability;
+use timeline_core::Cause;
 
 use crate::Replicas;
 use crate::partitions::PartitionState;
@@ -32,6 +33,7 @@ impl Replicas {
         let slow =
             &(&jobs.directories_with_slow_flushes(now, flush_limit) | &stuck) | &slow_appends;
         let transitions = self.slow_disks.update(now, &slow, lag_time);
+        self.record_disk_health(cx.now, Cause::DiskSlow, &transitions);
         for index in &transitions.impaired {
             let limit = match stuck.contains(index) {
                 true => progress_limit,

@@ -209,6 +209,7 @@ impl Replicas {
                  unclean leader election explains it"
             );
         }
+        self.record_loss(&loss);
         let line = loss.to_string();
         let directory = self.online_directory(loss.directory);
         let written = directory.map(|directory| directory.append_loss_report(&line));

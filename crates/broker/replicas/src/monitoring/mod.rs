@@ -2,6 +2,7 @@
 
 pub mod counters;
 pub mod elr_ages;
+pub mod events;
 pub mod losses;
 pub mod problems;
 pub mod replica_views;

@@ -15,6 +15,7 @@ use crate::Replicas;
 use crate::disks::directories::HostingError;
 use crate::fetcher::move_throttle::is_isr_lagging;
 use crate::locked;
+use crate::monitoring::events::Explanations;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
@@ -215,15 +216,20 @@ impl Replicas {
     pub fn check_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         let mut is_any_isr_lagging = false;
+        let mut explanations = Explanations::default();
         for hosted in self.partitions.all() {
             if !hosted.has_lagging_followers() {
                 continue;
             }
+            let name = &hosted.name;
             hosted.change_unless_stalled(cx.now, &mut cx.effects, |hosted| {
                 is_any_isr_lagging |= is_isr_lagging(&hosted.replica, cx.now.instant);
                 let shrunk = hosted.replica.decide_shrink(cx.now.instant);
                 match shrunk.proposal {
-                    Some(_) => ((), shrunk),
+                    Some(_) => {
+                        explanations.add_shrink(name, &hosted.replica, cx.now.instant);
+                        ((), shrunk)
+                    }
                     None => {
                         let view = ImageView(&image);
                         ((), hosted.replica.decide_join(cx.now.instant, &view))
@@ -231,6 +237,7 @@ impl Replicas {
                 }
             });
         }
+        self.record_explanations(cx.now, explanations);
         self.throttles.moves.adapt_rate(is_any_isr_lagging);
         self.shared.deadlines.schedule(
             cx.now.instant + ISR_CHECK_INTERVAL,

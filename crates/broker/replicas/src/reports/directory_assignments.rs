@@ -18,10 +18,11 @@ use protocol::messages::assign_replicas_to_dirs::request::{
 use protocol::messages::assign_replicas_to_dirs::{
     AssignReplicasToDirsRequest, AssignReplicasToDirsResponse,
 };
-use types::{BrokerId, DirectoryId, PartitionIndex, TopicId};
+use types::{BrokerId, DirectoryId, Now, PartitionIndex, TopicId};
 
 use crate::Replicas;
 use crate::locked;
+use crate::monitoring::events::Explanations;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
@@ -63,6 +64,8 @@ struct State {
     /// The destinations of moves that the controller has not confirmed. They are reported even if
     /// they are offline, because the controller would otherwise consider the replica available.
     moved: BTreeMap<PartitionKey, DirectoryId>,
+    /// Blocked replicas whose latest report has no explanation in the timeline yet.
+    unexplained: BTreeSet<PartitionKey>,
 }
 
 impl State {
@@ -80,6 +83,7 @@ impl State {
     fn report_blocked(&mut self, key: PartitionKey) {
         if let Some(directory) = self.blocked_directory(key) {
             self.queued.insert(key, directory);
+            self.unexplained.insert(key);
         }
     }
 
@@ -219,6 +223,7 @@ impl Replicas {
             }
             group_by_directory(&state.in_flight)
         };
+        self.explain_withdrawals(cx.now);
         let request = AssignReplicasToDirsRequest {
             broker_id: self.shared.id.0,
             broker_epoch: epoch.0,
@@ -230,6 +235,19 @@ impl Replicas {
             .send(cx, to, request, move |replicas, cx, response| {
                 replicas.on_directories_assigned(cx, controller, response);
             });
+    }
+
+    fn explain_withdrawals(&self, now: Now) {
+        let mut explanations = Explanations::default();
+        let mut state = locked(&self.directory_assignments.state);
+        for key in std::mem::take(&mut state.unexplained) {
+            let reason = state.blocked.get(&key).and_then(BTreeSet::first);
+            if let (Some(reason), Some(hosted)) = (reason, self.partitions.get(key.0, key.1)) {
+                explanations.add_withdrawal(&hosted.name, self.shared.id, *reason);
+            }
+        }
+        drop(state);
+        self.record_explanations(now, explanations);
     }
 
     fn on_directories_assigned(

@@ -62,6 +62,7 @@ impl TimerEvent {
                 | Task::Proposals
                 | Task::Lag
                 | Task::FreeSpace
+                | Task::Timeline
                 | Task::Forward
                 | Task::Creation
                 | Task::LeaderQueries,
@@ -115,6 +116,8 @@ pub enum Task {
     /// Checks ISRs for lagging followers, monitors the disks and samples consumer lag.
     Lag,
     FreeSpace,
+    /// Exchanges timeline events with the active controller.
+    Timeline,
     /// Retries forwarded requests that did not reach the active controller.
     Forward,
     /// Retries automatic topic creations that did not reach the active controller.

@@ -8,6 +8,7 @@ use environment::{Endpoint, Entropy, Lane, Role};
 use metadata::Image;
 use replica_core::BrokerView;
 use settings::BrokerConfig;
+use timeline::Timeline;
 use types::{BrokerEpoch, BrokerId, Uuid};
 
 use crate::monitoring::counters::Counters;
@@ -29,6 +30,7 @@ pub struct Shared {
     pub controllers: Controllers,
     pub deadlines: Deadlines,
     pub counters: Counters,
+    pub timeline: Arc<Timeline>,
 }
 
 impl fmt::Debug for Shared {

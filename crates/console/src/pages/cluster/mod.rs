@@ -64,6 +64,7 @@ fn page(context: &Context, query: MapQuery) -> Result<Page, Error> {
         @if let Some(description) = description {
             .columns.nodes { (nodes::brokers(description)) (nodes::controllers(description)) }
         }
+        (super::timeline::recent_events(context))
         (nodes::disks(context, &placement))
     };
     let subtitle = html! {

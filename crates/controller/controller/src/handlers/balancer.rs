@@ -14,11 +14,11 @@ use protocol::messages::describe_configs::{
     DescribeConfigsResult,
 };
 use settings::BalancerConfig;
-use types::BrokerId;
+use types::{BrokerId, Now};
 
 use super::{IncomingRequest, request_job};
 use crate::balancer::Balancer;
-use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
+use crate::job::{Decide, DecisionContext, Outcome, RequestJob, RequiredPermission};
 use crate::state::State;
 
 /// `DEFAULT_CONFIG` in Kafka's `DescribeConfigsResponse.ConfigSource`.
@@ -39,13 +39,14 @@ fn is_status_query(request: &DescribeConfigsRequest) -> bool {
     matches!(resource.configuration_keys.as_deref(), Some([key]) if key.as_str() == STATUS_KEY)
 }
 
-pub(super) fn describe_status(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
-    let now = incoming.now;
-    let job = match request_job::<DescribeConfigsRequest>(state, incoming) {
-        Ok(job) if is_status_query(&job.request) => job,
-        Ok(_) => return Reply::Close("controllers describe only the balancer status".to_owned()),
-        Err(reply) => return reply,
-    };
+pub(super) fn describe_status(
+    state: &mut State,
+    now: Now,
+    job: Box<RequestJob<DescribeConfigsRequest>>,
+) -> Reply {
+    if !is_status_query(&job.request) {
+        return Reply::Close("controllers describe only the balancer status".to_owned());
+    }
     let access = state.access(&job.requester);
     if !state.is_active() || !access.may(Operation::DescribeConfigs, Resource::CLUSTER) {
         return state.submit(now, job);

@@ -12,7 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use environment::Reply;
-use metadata::{Endpoint, FeatureRange, SecurityProtocol};
+use metadata::{Endpoint, FeatureRange, Image, SecurityProtocol};
 use metadata_store::{SessionEpoch, Store};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -35,6 +35,8 @@ use protocol::messages::unregister_broker::{UnregisterBrokerRequest, UnregisterB
 use protocol::messages::unregister_controller::{
     UnregisterControllerRequest, UnregisterControllerResponse,
 };
+use timeline::Trigger;
+use timeline_core::Cause;
 use types::{BrokerEpoch, BrokerId, Offset, PartitionIndex};
 
 use super::{IncomingRequest, decode_body};
@@ -43,6 +45,7 @@ use crate::job::{
     Decide, DecisionContext, FollowUp, Job, Outcome, QuotaClient, RequestJob, RequiredPermission,
 };
 use crate::state::State;
+use crate::triggers;
 
 impl Decide for BrokerRegistrationRequest {
     const REQUIRED_PERMISSION: RequiredPermission =
@@ -111,6 +114,10 @@ impl Decide for BrokerRegistrationRequest {
                 follow_up: FollowUp::RegistrationRejected(broker, error),
             },
         }
+    }
+
+    fn trigger(&self, image: &Image) -> Trigger {
+        triggers::of_registration(self, image)
     }
 
     fn error_response(&self, error: ErrorCode) -> BrokerRegistrationResponse {
@@ -275,6 +282,10 @@ impl Decide for BrokerHeartbeatRequest {
                 Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch))
             }
         }
+    }
+
+    fn trigger(&self, image: &Image) -> Trigger {
+        triggers::of_heartbeat(self, image)
     }
 
     fn error_response(&self, error: ErrorCode) -> BrokerHeartbeatResponse {
@@ -454,6 +465,10 @@ impl Decide for AssignReplicasToDirsRequest {
             }
             Err(_) => Outcome::without_records(self.error_response(ErrorCode::StaleBrokerEpoch)),
         }
+    }
+
+    fn trigger(&self, _: &Image) -> Trigger {
+        Trigger::new(Cause::DirectoryReport, &[BrokerId(self.broker_id)])
     }
 
     fn error_response(&self, error: ErrorCode) -> AssignReplicasToDirsResponse {

@@ -11,9 +11,11 @@ use controller_core::{
     decide_unreachable_leaders, initial_mode_record, supported_features,
 };
 use environment::Reply;
-use metadata::Endpoint;
+use metadata::{Endpoint, Image};
 use metadata_store::SessionEpoch;
 use protocol::ErrorCode;
+use timeline::Trigger;
+use timeline_core::Cause;
 use types::BrokerId;
 
 use crate::job::{DecisionContext, FollowUp, Job, JobResult, Sweep};
@@ -86,9 +88,13 @@ impl Job for SelfRegistration {
 
 /// Fences brokers whose sessions have ended.
 #[derive(Debug)]
-pub(crate) struct Fencing(pub(crate) Vec<BrokerId>);
+pub(crate) struct Fencing(pub(crate) Vec<BrokerId>, pub(crate) Cause);
 
 impl Job for Fencing {
+    fn trigger(&self, _: &Image) -> Trigger {
+        Trigger::new(self.1, &self.0)
+    }
+
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_fence(context.cluster(), &self.0);
         JobResult::without_reply(decision.records, FollowUp::Fenced(self.0.clone()))
@@ -102,6 +108,10 @@ impl Job for Fencing {
 pub(crate) struct SessionEnded(pub(crate) BrokerId);
 
 impl Job for SessionEnded {
+    fn trigger(&self, _: &Image) -> Trigger {
+        Trigger::new(Cause::ZookeeperSessionEnded, &[self.0])
+    }
+
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let registered = context.image.broker(self.0).map(|broker| broker.epoch);
         let session = match context.store.session_epoch(self.0) {
@@ -111,7 +121,7 @@ impl Job for SessionEnded {
         if registered.is_none() || registered == session {
             return JobResult::without_reply(Vec::new(), FollowUp::Nothing);
         }
-        Fencing(vec![self.0]).decide(context)
+        Fencing(vec![self.0], Cause::ZookeeperSessionEnded).decide(context)
     }
 
     silent!();
@@ -122,6 +132,10 @@ impl Job for SessionEnded {
 pub(crate) struct UnreachableLeaders(pub(crate) BrokerId);
 
 impl Job for UnreachableLeaders {
+    fn trigger(&self, _: &Image) -> Trigger {
+        Trigger::new(Cause::LeaderUnreachable, &[self.0])
+    }
+
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let (follower, connectivity) = (self.0, context.connectivity());
         let decision = decide_unreachable_leaders(context.cluster(), &connectivity, follower);
@@ -169,6 +183,10 @@ impl std::fmt::Debug for BalancerSteps {
 }
 
 impl Job for BalancerSteps {
+    fn trigger(&self, _: &Image) -> Trigger {
+        Trigger::new(Cause::Balancer, &[])
+    }
+
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let decision = decide_balancer_steps(context.cluster(), &context.connectivity(), &self.0);
         JobResult::without_reply(decision.records, FollowUp::BalancerStepsDecided)
@@ -182,6 +200,15 @@ impl Job for BalancerSteps {
 pub(crate) struct SweepPartitions(pub(crate) Sweep);
 
 impl Job for SweepPartitions {
+    fn trigger(&self, _: &Image) -> Trigger {
+        let cause = match self.0 {
+            Sweep::Leaderless => Cause::LeaderlessCheck,
+            Sweep::Preferred => Cause::PreferredLeader,
+            Sweep::Recoveries => Cause::UncleanRecovery,
+        };
+        Trigger::new(cause, &[])
+    }
+
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
         let cluster = context.cluster();
         let decision = match self.0 {

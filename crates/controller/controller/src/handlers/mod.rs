@@ -37,6 +37,7 @@ use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
 use protocol::messages::update_features::UpdateFeaturesRequest;
 use protocol::{ApiKey, HeaderError, RequestHeader, decode_request, decode_request_header};
+use timeline::wire;
 use types::Now;
 
 use crate::job::{Decide, QuotaClient, RequestJob};
@@ -165,7 +166,7 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
             balancer::submit_change::<IncrementalAlterConfigsRequest>(state, incoming)
         }
         ApiKey::AlterConfigs => balancer::submit_change::<AlterConfigsRequest>(state, incoming),
-        ApiKey::DescribeConfigs if is_forwarded => balancer::describe_status(state, incoming),
+        ApiKey::DescribeConfigs if is_forwarded => describe_configs(state, incoming),
         ApiKey::ElectLeaders => submit::<m::elect_leaders::ElectLeadersRequest>(state, incoming),
         ApiKey::AlterPartitionReassignments => {
             type Request = m::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
@@ -195,6 +196,20 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
         ApiKey::SaslHandshake => sasl::handshake(incoming),
         ApiKey::SaslAuthenticate => sasl::authenticate(incoming),
         other => not_supported(other),
+    }
+}
+
+/// Handles a forwarded DescribeConfigs: a timeline exchange or a query for the balancer's status.
+fn describe_configs(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
+    // Only a node's own requests are privileged, and their envelope required `ClusterAction`.
+    let (now, is_from_node) = (incoming.now, incoming.from.privileged);
+    match request_job(state, incoming) {
+        Ok(job) if is_from_node && wire::is_timeline_request(&job.request) => {
+            let response = wire::parse_request(&job.request).map(|it| state.exchange_events(it));
+            job.to.reply(&wire::response(response))
+        }
+        Ok(job) => balancer::describe_status(state, now, job),
+        Err(reply) => reply,
     }
 }
 

@@ -14,7 +14,7 @@ use protocol::messages::describe_quorum::{DescribeQuorumRequest, DescribeQuorumR
 use protocol::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
 use protocol::messages::vote::{VoteRequest, VoteResponse};
 use quorum_core::ReplicaProgress;
-use types::{Instant, Now, Offset};
+use types::{BrokerId, Instant, Now, Offset};
 
 use super::{IncomingRequest, decode_body};
 use crate::state::State;
@@ -75,7 +75,13 @@ pub(super) fn end_epoch(
         (Err(reply), _) => reply,
         (Ok(request), Some(store)) => {
             let reply = to.reply(&store.on_end_quorum_epoch(now, &request, effects));
-            store.respond_when_stored(to.request, reply)
+            let reply = store.respond_when_stored(to.request, reply);
+            for partition in request.topics.iter().flat_map(|topic| &topic.partitions) {
+                state
+                    .succession
+                    .note_resignation(BrokerId(partition.leader_id));
+            }
+            reply
         }
         (Ok(_), None) => to.reply(&EndQuorumEpochResponse {
             error_code: ErrorCode::InconsistentVoterSet.code(),

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use controller_core::needs_silent_brokers;
 use metadata_store::Effects;
+use timeline_core::Cause;
 use types::{Instant, Now};
 
 use super::State;
@@ -72,7 +73,8 @@ impl State {
             None if was_postponed => self.sessions.postpone_fencing(now.instant + timeout),
             Some(_) | None => {
                 let expired = self.sessions.take_expired(&self.image, now.instant);
-                self.driver.push(Box::new(Fencing(expired)), now.instant);
+                let fencing = Fencing(expired, Cause::SessionExpired);
+                self.driver.push(Box::new(fencing), now.instant);
             }
         }
     }
@@ -151,6 +153,7 @@ impl State {
         if let Some(store) = self.store.zookeeper() {
             store.defer_elections(self.isolation.resign_not_before);
         }
+        self.record_resignation(now, epoch, Cause::ControllerIsolated);
         self.store.as_store_mut().resign(now, epoch, effects);
     }
 }

@@ -10,6 +10,7 @@ use metadata::BrokerRegistration;
 use metadata_store::Effects;
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use timeline_core::Cause;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
 
 use super::{State, authorizer};
@@ -25,6 +26,7 @@ pub(super) const ELECTION_WAIT_MAX: Duration = Duration::from_secs(2);
 impl State {
     pub(super) fn become_active(&mut self, now: Now, epoch: ControllerEpoch) {
         tracing::info!("became the active controller (controller epoch {epoch})");
+        self.record_election(now, epoch);
         self.active_epoch = Some(epoch);
         self.leader = (epoch, Some(self.settings.node_id));
         self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
@@ -252,8 +254,8 @@ impl State {
                 "broker {broker} is not running: its connection ended and its listener refuses \
                  connections. Fencing it"
             );
-            self.driver
-                .push(Box::new(Fencing(vec![broker])), now.instant);
+            let fencing = Fencing(vec![broker], Cause::ConnectionRefused);
+            self.driver.push(Box::new(fencing), now.instant);
         }
     }
 

@@ -3,6 +3,7 @@
 //! Every request, event and tick ends in `run_until_idle`, which applies store events, runs due
 //! timers and decides queued jobs until no work is left.
 
+mod events;
 mod isolation;
 mod leading;
 mod recovery;
@@ -33,6 +34,7 @@ use crate::publisher::Publisher;
 use crate::refusal_probes::RefusalProbes;
 use crate::sessions::BrokerSessions;
 use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
+use crate::state::events::Succession;
 use crate::state::isolation::IsolationState;
 use crate::state::leading::ELECTION_WAIT_MAX;
 use crate::state::refusals::RejectionLog;
@@ -75,6 +77,7 @@ pub(crate) struct State {
     /// When to start standing for election. `NEVER` while this node already takes part.
     campaign_at: Instant,
     isolation: IsolationState,
+    pub(crate) succession: Succession,
     /// The wake-up time that was last requested.
     requested_wakeup: Instant,
     /// The time of the latest call into the controller. Used by metrics, which cannot read a clock.
@@ -159,6 +162,7 @@ impl State {
             next_snapshot: Instant::NEVER,
             campaign_at: Instant(0),
             isolation: IsolationState::default(),
+            succession: Succession::default(),
             requested_wakeup: Instant::NEVER,
             last_call: None,
             stop_deadline: None,
@@ -255,6 +259,7 @@ impl State {
         self.begin_call(now, &mut effects);
         match event {
             Event::CallCompleted(call, result) => {
+                self.succession.on_call_completed(call, &result);
                 let store = self.store.as_store_mut();
                 if !store.on_call_completed(now, call, &result, &mut effects) {
                     self.on_probe_result(now, call, &result, &mut effects);
@@ -262,6 +267,7 @@ impl State {
                     self.balancer.on_call_completed(call, &result);
                 }
             }
+            Event::JobCompleted(timeline::JOB_ID, _) => {}
             Event::JobCompleted(job, _) if crate::Controller::owns_job(job) => {
                 self.balancer
                     .on_job_completed(job, &mut self.driver, now.instant);
@@ -351,7 +357,9 @@ impl State {
             }
         }
         self.register_with_active(now, &mut effects);
+        self.succession.note_calls(&effects.outputs);
         out.append(&mut effects.outputs);
+        self.settings.timeline.start_jobs(now.instant, out);
         self.finish_stop(now, out);
         let deadline = self.next_deadline();
         self.requested_wakeup = deadline;
@@ -413,8 +421,13 @@ impl State {
                 self.registration.schedule(now.instant);
                 if leader.is_some_and(|leader| leader != self.settings.node_id) {
                     self.driver.reject_all(ErrorCode::NotController, effects);
+                    self.note_other_leader(now, effects);
                 }
             }
+        }
+        for event in self.driver.committed_events.drain(..) {
+            let decision = event.into_committed(now, &self.image);
+            self.settings.timeline.record_decision(decision);
         }
     }
 

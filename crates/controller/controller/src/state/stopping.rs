@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use environment::Output;
 use metadata_store::Effects;
+use timeline_core::Cause;
 use types::{Instant, Now};
 
 use super::State;
@@ -19,6 +20,9 @@ impl State {
         self.campaign_at = Instant::NEVER;
         if let Some(epoch) = self.active_epoch {
             self.store.as_store_mut().resign(now, epoch, effects);
+            self.settings.timeline.convert_decisions();
+            self.record_resignation(now, epoch, Cause::ControlledShutdown);
+            self.hand_over_events(now, None, effects);
         }
     }
 
@@ -31,7 +35,7 @@ impl State {
             ControllerStore::Zookeeper(store) => store.is_handing_over(),
             ControllerStore::Memory(_) => false,
         };
-        if is_transferring && until > now.instant {
+        if (is_transferring || self.succession.is_handing_over()) && until > now.instant {
             return out.push(Output::WakeAt(until));
         }
         self.stop_deadline = None;
@@ -57,6 +61,7 @@ impl State {
             }
             ControllerStore::Memory(_) => {}
         }
+        self.settings.timeline.save(now.instant);
         out.push(Output::Stopped);
     }
 }

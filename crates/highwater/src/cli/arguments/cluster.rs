@@ -23,6 +23,8 @@ pub(crate) enum ClusterCommand {
     Health(HealthCommand),
     /// Check whether nodes can stop without making a partition unwritable or losing the quorum.
     CanStop(CanStopCommand),
+    /// Show elections, ISR changes, failures and other events, each with its cause.
+    Events(super::EventsCommand),
     /// Show or change the feature levels, such as group.version and metadata.version.
     Features(FeaturesCommand),
     /// Show the usage and capacity of all log directories, or the partitions of one broker.
