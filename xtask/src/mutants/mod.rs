@@ -12,6 +12,7 @@ mod disks;
 mod groups;
 mod permissions;
 mod table;
+mod timeline;
 mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -30,6 +31,7 @@ use disks::DISKS;
 use groups::GROUPS;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
+use timeline::TIMELINE;
 use transactions::TRANSACTIONS;
 
 const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
@@ -73,6 +75,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         DISKS,
         GROUPS,
         BALANCER,
+        TIMELINE,
     ];
     (1..).zip(tables.into_iter().flatten())
 }

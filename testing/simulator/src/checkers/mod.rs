@@ -28,6 +28,7 @@ mod recreated_topic_is_empty;
 mod replicas_agree;
 mod replicas_serve_same_data;
 mod serving_threads_never_flush;
+mod timeline;
 mod view;
 mod writes_resume;
 
@@ -44,6 +45,7 @@ pub use reads_never_change::reads_never_change;
 pub use recovery::{health_problems, replica_differences};
 pub use replicas_agree::{Logs, replicas_agree};
 pub use serving_threads_never_flush::serving_threads_never_flush;
+pub(crate) use timeline::{TimelineChecker, TimelineObservation};
 pub(crate) use view::is_being_copied;
 pub use view::{BatchSummary, ClusterView, NodeView, SegmentCache};
 pub(crate) use writes_resume::{Impairment, Impairments, Topology, WritesResume};

@@ -20,6 +20,7 @@ mod restarts;
 mod stale_expansion;
 mod stop_checks;
 mod table;
+mod timeline;
 mod zookeeper;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +37,7 @@ use super::permissions::PermissionTracker;
 use super::plan::Plan;
 use crate::checkers::{
     self, AuditChecker, BalancerChecker, ClusterChecker, ClusterView, DirectoryChecker, NodeView,
-    ReplicasServeSameData, SegmentCache,
+    ReplicasServeSameData, SegmentCache, TimelineChecker,
 };
 use crate::clients::{Clients, GroupHandle, GroupWorkload, Recorder};
 use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
@@ -114,6 +115,7 @@ pub struct Run {
     recorder: Recorder,
     checker: ClusterChecker,
     scan_checker: ReplicasServeSameData,
+    timeline_checker: TimelineChecker,
     pub(super) audit_checker: Option<AuditChecker>,
     balancer_checker: Option<BalancerChecker>,
     directory_checker: Option<DirectoryChecker>,
@@ -201,6 +203,7 @@ impl Run {
             group_topics_position: None,
             recorder,
             checker: ClusterChecker::default(),
+            timeline_checker: TimelineChecker::default(),
             scan_checker: ReplicasServeSameData::new(
                 plan.allows_unclean_election,
                 has_wrong_clocks,
@@ -369,6 +372,7 @@ impl Run {
             .take_scans(|scans, history| scan_checker.check(&view, scans, history));
         (self.checker, self.scan_checker, self.audit_checker) = (checker, scan_checker, audit);
         self.outcome.violations.extend(checked.err());
+        self.observe_timeline();
         self.check_moves();
         self.check_directories();
         self.recreate_during_cleaning();

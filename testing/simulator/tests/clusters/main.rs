@@ -38,6 +38,7 @@ mod scram;
 mod stepping_down;
 mod storage_faults;
 mod test_client;
+mod timeline;
 mod topic_deletion;
 mod topic_recreation;
 mod unclean_election;

@@ -17,6 +17,7 @@ mod reader;
 mod replicas;
 mod security;
 mod setup;
+mod timeline;
 mod topics;
 mod writers;
 
@@ -187,6 +188,7 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
             .filter(|event| !counters.contains_key(*event));
         failures.extend(absent.map(|event| format!("the run is inconclusive: it had no {event}")));
         failures.extend(audit::violations(cluster)?);
+        failures.extend(timeline::violations(&context)?);
     }
     Ok(failures)
 }

@@ -60,6 +60,7 @@ impl Run {
         self.advance(Duration::from_secs(2));
         self.await_group_convergence();
         self.read_and_verify();
+        self.check_timeline();
     }
 
     /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
