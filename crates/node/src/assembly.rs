@@ -89,14 +89,8 @@ pub fn assemble(
     } = directories;
     let mut held_directories = Vec::from_iter(separate_dir);
     let broker = if config.roles.broker {
-        Some(make_broker(
-            config,
-            environment,
-            cluster_id,
-            log_dirs,
-            voters,
-            timeline,
-        )?)
+        let broker = make_broker(config, environment, cluster_id, log_dirs, voters, timeline);
+        Some(broker?)
     } else {
         held_directories.extend(log_dirs.open);
         None

@@ -94,11 +94,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         let broker = image.broker(id);
         broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)
     };
-    if delta
-        .brokers
-        .keys()
-        .any(|id| is_in_controlled_shutdown(*id))
-    {
+    if delta.brokers.keys().copied().any(is_in_controlled_shutdown) {
         // A broker in controlled shutdown waits until all other brokers know the new leaders, so
         // report this broker's metadata offset right away.
         broker.lifecycle.heartbeat_now(broker, cx);

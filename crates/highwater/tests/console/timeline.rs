@@ -63,7 +63,7 @@ fn killed_controller_appears_with_its_cause_and_survives_restart() {
     let address = cluster.details["brokers"][index]["address"]
         .as_str()
         .expect("an address");
-    wait_until("the restarted broker has the whole history", || {
+    wait_until("the history is intact after the restart", || {
         let text = cluster.run(&["cluster", "events", "-b", address]);
         text.contains(&why) && text.contains("joined the cluster")
     });
