@@ -251,7 +251,14 @@ fn unreachable_broker_is_reported_and_session_survives() {
     response
         .assert_status(503)
         .assert_text("Check that the brokers are running");
-    for page in ["./", "topics", "groups", "maintenance", "security"] {
+    for page in [
+        "./",
+        "topics",
+        "groups",
+        "timeline",
+        "maintenance",
+        "security",
+    ] {
         wait_until(page, || {
             browser.get(page).body.contains("data-problem=\"503\"")
         });

@@ -35,6 +35,7 @@ pub(super) const READS: &[(&str, u16)] = &[
     ("group?group=hidden-group", 403),
     ("group-diagnosis?group=public", 200),
     ("group-diagnosis?group=hidden-group", 403),
+    ("timeline", 403),
     ("security", 200),
     (
         "security?tab=access&principal=a&operation=read&resource=topic:public",
@@ -50,6 +51,8 @@ pub(super) const READS: &[(&str, u16)] = &[
     ("api/v1/cluster/map", 200),
     ("api/v1/cluster/can-stop?nodes=1", 403),
     ("api/v1/cluster/balancer", 403),
+    ("api/v1/cluster/events", 403),
+    ("api/v1/cluster/events/stream", 403),
     ("api/v1/partition?topic=public&partition=0", 200),
     ("api/v1/partition?topic=hidden-topic&partition=0", 403),
     ("api/v1/topics", 200),
