@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use protocol::messages::describe_cluster::DescribeClusterRequest;
+use protocol::messages::metadata::MetadataRequest;
 
 use crate::connection::Connection;
 use crate::{Broker, ClientError, Cluster, LogDirectoryState, Quorum, ReplicaProblem};
@@ -44,6 +45,23 @@ impl Cluster {
         self.query_addresses(brokers, |id, connection| {
             inspect_broker(id, connection, topics, limit)
         })
+    }
+
+    /// Returns the brokers that are unfenced according to the metadata, but do not respond.
+    /// Requires no permission.
+    pub fn unresponsive_brokers(&mut self) -> Result<Vec<i32>, ClientError> {
+        let members = self.registered_brokers()?;
+        let unfenced = members.iter().filter(|it| !it.fenced).map(|it| &it.broker);
+        let request = MetadataRequest {
+            topics: Some(Vec::new()),
+            ..Default::default()
+        };
+        let results = self.query_addresses(unfenced, |_, it| it.call(&request, i16::MAX).map(drop));
+        Ok(results
+            .iter()
+            .filter(|(_, it)| it.is_err())
+            .map(|(id, _)| *id)
+            .collect())
     }
 
     /// Returns the problems of a broker's replicas of `topic`, or `None` if the broker does not

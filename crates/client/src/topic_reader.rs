@@ -245,7 +245,13 @@ impl<C: BorrowMut<Cluster>> TopicReader<C> {
             it.call_bounded(&request, FETCH_VERSION, bytes_max, REQUEST_TIMEOUT)
         };
         match state.run(self.cluster.borrow(), leader, query)? {
-            BoundedResponse::Complete(response) => convert_response(&self.topic, response),
+            BoundedResponse::Complete(response) => {
+                if response.throttle_time_ms > 0 {
+                    // The broker mutes this connection, so the next request would time out.
+                    state.connection = None;
+                }
+                convert_response(&self.topic, response)
+            }
             BoundedResponse::Prefix(prefix) => {
                 state.connection = None;
                 let (partition, batch) = find_oversized_batch(&prefix).ok_or_else(|| {
@@ -271,7 +277,12 @@ fn convert_response(
     let check = |code| check_error_code(format!("reading topic {topic}"), code, None);
     check(response.error_code)?;
     if response.responses.is_empty() && response.throttle_time_ms > 0 {
-        check(ErrorCode::ThrottlingQuotaExceeded.code())?;
+        let code = ErrorCode::ThrottlingQuotaExceeded.code();
+        return Err(ClientError::rejected(
+            format!("reading topic {topic}"),
+            code,
+            Some("your quota is exceeded"),
+        ));
     }
     let convert = |result: PartitionData| {
         check(result.error_code)?;

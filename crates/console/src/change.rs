@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use axum::http::StatusCode;
 use axum::response::Response;
 use client::{ChangeMode, Cluster};
 use maud::{Markup, html};
@@ -13,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
-use crate::http::response;
+use crate::http::{BODY_BYTES_MAX, response};
 use crate::login::{TOKEN_FIELD, random_secret};
 use crate::ui::{self, Page, Section, layout};
 use crate::{lock, openapi};
@@ -121,6 +122,7 @@ pub(crate) fn submit_form<C: Change>(context: &Context, body: &[u8]) -> Result<R
         _ => submitted.clone().without(TOKEN_FIELD),
     };
     let fields = fields.or(context.query.clone());
+    check_form_size(fields.nested_size())?;
     let error = match submitted.get(STEP_FIELD) {
         "edit" => None,
         _ => match preview_or_apply::<C>(context, &fields, &submitted) {
@@ -144,6 +146,7 @@ fn preview_or_apply<C: Change>(
     let expected = change.run(&mut cluster, ChangeMode::ValidateOnly)?;
     let preview = change.preview(&mut cluster, &expected)?;
     if submitted.get(STEP_FIELD) != "apply" {
+        check_form_size(fields.nested_size() + preview.pinned.nested_size())?;
         return Ok(form.confirm(fields, &preview, None));
     }
     if let Err(error) = preview.check_confirmation(submitted.get(CONFIRMATION_FIELD)) {
@@ -152,6 +155,21 @@ fn preview_or_apply<C: Change>(
     let outcome = change.run(&mut cluster, ChangeMode::Apply);
     context.account().cache.clear();
     Ok(form.complete(change.completion(&outcome?)))
+}
+
+/// Rejects a form whose confirmation would exceed the request size limit. This also bounds the
+/// responses that repeat the fields.
+fn check_form_size(bytes: usize) -> Result<(), Error> {
+    // Leave room for the token, the step and the typed name.
+    const LIMIT: usize = BODY_BYTES_MAX - 1024;
+    match bytes {
+        ..=LIMIT => Ok(()),
+        _ => Err(Error::new(
+            StatusCode::PAYLOAD_TOO_LARGE,
+            format!("the encoded form has {bytes} bytes, and the limit is {LIMIT}"),
+            "Use the API or the command line.",
+        )),
+    }
 }
 
 impl Preview {

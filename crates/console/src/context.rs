@@ -2,8 +2,10 @@
 
 use std::cell::Cell;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
+use axum::http::StatusCode;
 use client::Cluster;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use views::Failure;
@@ -53,12 +55,28 @@ impl Context {
         &self,
         query: impl FnOnce(&mut Cluster) -> Result<T, Failure>,
     ) -> Result<T, Error> {
-        Ok(self.account().clients.run(query)?)
+        self.account()
+            .clients
+            .run(query)
+            .map_err(|it| self.record_failure(it))
+    }
+
+    /// Converts a failure. After an authentication failure, the next request verifies the
+    /// credentials again.
+    fn record_failure(&self, failure: Failure) -> Error {
+        let error = Error::from(failure);
+        if error.status == StatusCode::UNAUTHORIZED {
+            self.account().is_rejected.store(true, Ordering::Relaxed);
+        }
+        error
     }
 
     /// Opens a client that is not pooled, for streams and for work that leaves requests in flight.
     pub(crate) fn connect(&self) -> Result<Cluster, Error> {
-        Ok(self.account().clients.connect(QUERY_TIMEOUT)?)
+        self.account()
+            .clients
+            .connect(QUERY_TIMEOUT)
+            .map_err(|it| self.record_failure(it.into()))
     }
 
     /// Returns the result of `query`, which is repeated once the result is older than `max_age`.
@@ -78,6 +96,22 @@ impl Context {
         let clients = Arc::clone(&self.account().clients);
         let query = move || Ok(clients.run(query)?);
         let result = self.account().cache.get(key, max_age, self.started, query);
+        self.record_age(result.as_ref().map(|(age, _)| *age), max_age);
+        result.ok_or_else(Error::pending)?.1
+    }
+
+    /// Like [`Context::cached`], but never waits and never returns a result older than `max_age`.
+    pub(crate) fn recent<T: Send + Sync + 'static>(
+        &self,
+        key: &str,
+        max_age: Duration,
+        query: impl FnOnce(&mut Cluster) -> Result<T, Failure> + Send + 'static,
+    ) -> Result<Arc<T>, Error> {
+        let clients = Arc::clone(&self.account().clients);
+        let result = self
+            .account()
+            .cache
+            .get_recent(key, max_age, move || Ok(clients.run(query)?));
         self.record_age(result.as_ref().map(|(age, _)| *age), max_age);
         result.ok_or_else(Error::pending)?.1
     }

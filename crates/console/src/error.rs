@@ -56,6 +56,15 @@ impl Error {
         )
     }
 
+    /// Returns the error for a confirmation whose preview no longer describes the change.
+    pub(crate) fn outdated_preview(subject: &str) -> Self {
+        Self::new(
+            StatusCode::CONFLICT,
+            format!("{subject} changed since the preview"),
+            "Nothing was applied. Preview the change again.",
+        )
+    }
+
     /// Returns the placeholder for a query that is still running in the background.
     pub(crate) fn pending() -> Self {
         Self::new(

@@ -12,6 +12,20 @@ const FIELDS_MAX: usize = 1000;
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Fields(Vec<(String, String)>);
 
+/// Parses the numbers in a form field, which are separated by commas or spaces.
+pub(crate) fn parse_ids(field: &str, text: &str) -> Result<Vec<i32>, Error> {
+    let parse = |word: &str| {
+        word.parse().map_err(|_| {
+            let message = format!("invalid value \"{word:.100}\" for {field}");
+            Error::invalid(message, "Enter numbers separated by commas.")
+        })
+    };
+    text.split([',', ' '])
+        .filter(|word| !word.is_empty())
+        .map(parse)
+        .collect()
+}
+
 impl Fields {
     pub(crate) fn decode(encoded: &[u8]) -> Result<Self, Error> {
         let pairs = form_urlencoded::parse(encoded);
@@ -28,6 +42,20 @@ impl Fields {
         form_urlencoded::Serializer::new(String::new())
             .extend_pairs(&self.0)
             .finish()
+    }
+
+    /// Returns the size of [`Self::encode`] when it is submitted as the value of another field.
+    pub(crate) fn nested_size(&self) -> usize {
+        let size = |text: &str| -> usize {
+            let parts = form_urlencoded::byte_serialize(text.as_bytes());
+            parts
+                .map(|it| it.len() + 2 * usize::from(it.starts_with(['%', '+'])))
+                .sum()
+        };
+        self.0
+            .iter()
+            .map(|(name, value)| size(name) + size(value) + "%3D%26".len())
+            .sum()
     }
 
     /// Returns the first value of a field, or the empty string.

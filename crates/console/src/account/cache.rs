@@ -68,6 +68,20 @@ impl Cache {
         ))
     }
 
+    /// Returns a result that is newer than `max_age`, without waiting. `query` starts well before
+    /// the result expires, so that an open page always has one.
+    pub(crate) fn get_recent<T: Send + Sync + 'static>(
+        &self,
+        key: &str,
+        max_age: Duration,
+        query: impl FnOnce() -> Result<T, Error> + Send + 'static,
+    ) -> Option<(Duration, Result<Arc<T>, Error>)> {
+        let now = Instant::now();
+        let started = now.checked_sub(FIRST_WAIT).unwrap_or(now);
+        self.get(key, max_age / 4, started, query)
+            .filter(|(age, _)| *age < max_age)
+    }
+
     /// Returns the latest result if it is a success, without starting or waiting for a query.
     pub(crate) fn peek<T: Send + Sync + 'static>(&self, key: &str) -> Option<Arc<T>> {
         let key = (TypeId::of::<T>(), key.to_owned());
@@ -194,5 +208,13 @@ mod tests {
         cache.clear();
         sender.send(1).unwrap();
         assert_eq!(wait_for(&cache, 2), 2);
+    }
+
+    #[test]
+    fn recent_result_is_never_stale() {
+        let cache = Cache::default();
+        wait_for(&cache, 1);
+        assert!(cache.get_recent("a", HOUR, || Ok(2_u8)).is_some());
+        assert!(cache.get_recent("a", Duration::ZERO, || Ok(2_u8)).is_none());
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -18,10 +18,16 @@ const INITIAL_SAMPLES: usize = 5;
 const WINDOW: Duration = Duration::from_secs(15 * 60);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(5 * 60);
 const SAMPLERS_MAX: usize = 12;
+/// Below the thread limit, because an evicted sampler first finishes its query.
+const TOTAL_SAMPLERS_MAX: usize = 48;
 
 /// Limits the sampling threads of all accounts.
 static SAMPLER_THREADS: Semaphore = Semaphore::const_new(64);
 
+/// The samplers of all accounts, so that a new chart can replace another account's oldest.
+static ACCOUNTS: Mutex<Vec<Weak<Samplers>>> = Mutex::new(Vec::new());
+
+type Samplers = Mutex<HashMap<String, Sampler>>;
 /// Named values that were measured together. An unknown value is left out.
 pub(crate) type Sample = Vec<(String, f64)>;
 type Measure = Box<dyn FnMut() -> Sample + Send>;
@@ -78,8 +84,32 @@ impl Series {
 }
 
 /// The samplers of one account.
-#[derive(Default)]
-pub(crate) struct Histories(Mutex<HashMap<String, Sampler>>);
+pub(crate) struct Histories(Arc<Samplers>);
+
+impl Default for Histories {
+    fn default() -> Self {
+        let samplers = Arc::default();
+        let mut accounts = lock(&ACCOUNTS);
+        accounts.retain(|it| it.strong_count() > 0);
+        accounts.push(Arc::downgrade(&samplers));
+        Self(samplers)
+    }
+}
+
+/// Stops the least recently viewed sampler of all accounts if there are too many.
+fn enforce_total_limit() {
+    let accounts = lock(&ACCOUNTS);
+    let mut times = Vec::new();
+    for samplers in accounts.iter().filter_map(Weak::upgrade) {
+        times.extend(lock(&samplers).values().map(|it| it.last_viewed));
+    }
+    if times.len() > TOTAL_SAMPLERS_MAX {
+        let oldest = times.into_iter().min();
+        for samplers in accounts.iter().filter_map(Weak::upgrade) {
+            lock(&samplers).retain(|_, it| Some(it.last_viewed) != oldest);
+        }
+    }
+}
 
 struct Sampler {
     history: Arc<Mutex<History>>,
@@ -101,6 +131,8 @@ impl Histories {
             samplers.retain(|_, it| Some(it.last_viewed) != oldest);
         }
         samplers.extend(Sampler::start(measure).map(|it| (key.to_owned(), it)));
+        drop(samplers);
+        enforce_total_limit();
         History::default()
     }
 
@@ -168,5 +200,15 @@ mod tests {
             .map(|it| it.1)
             .collect();
         assert_eq!(rates, [Some(10.0), None, None, None]);
+    }
+
+    #[test]
+    fn new_chart_replaces_oldest_chart_of_another_account() {
+        let accounts = [(); TOTAL_SAMPLERS_MAX + 1].map(|()| Histories::default());
+        for account in &accounts {
+            account.get("a", Box::new(Sample::new));
+        }
+        assert!(lock(&accounts[0].0).is_empty());
+        assert_eq!(lock(&accounts[TOTAL_SAMPLERS_MAX].0).len(), 1);
     }
 }

@@ -5,6 +5,7 @@ mod cache;
 mod clients;
 mod history;
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
@@ -20,6 +21,8 @@ pub(crate) struct Account {
     pub(crate) histories: Histories,
     /// The ID and the message of the latest change, for the page that follows it.
     pub(crate) notice: Mutex<Option<(String, String)>>,
+    /// Set if a broker has rejected the credentials since they were verified.
+    pub(crate) is_rejected: AtomicBool,
 }
 
 impl Account {
@@ -29,6 +32,7 @@ impl Account {
             cache: Cache::default(),
             histories: Histories::default(),
             notice: Mutex::default(),
+            is_rejected: AtomicBool::new(false),
         }
     }
 

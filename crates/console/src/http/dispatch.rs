@@ -14,7 +14,7 @@ use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 
 use super::listener::Peer;
-use super::{Server, guard, response, stream};
+use super::{Server, budget, guard, response, stream};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::{Fields, url};
@@ -23,7 +23,7 @@ use crate::openapi;
 use crate::routes::{Kind, Reply, Route};
 use crate::ui::{self, layout};
 
-const BODY_BYTES_MAX: usize = 2 << 20;
+pub(crate) const BODY_BYTES_MAX: usize = 2 << 20;
 const LOGIN_BODY_BYTES_MAX: usize = 32 << 10;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
 const QUEUE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -121,6 +121,11 @@ async fn try_handle(
         ),
         false => (None, Bytes::new()),
     };
+    let applies_change = is_change
+        && matches!(route.kind, Kind::Api)
+        && query
+            .all("dry_run")
+            .all(|it| it != "true" && !it.is_empty());
     let work = move || {
         let _permit = permit;
         let context = Context {
@@ -135,7 +140,9 @@ async fn try_handle(
         run_handler(&route, &context, &body)
     };
     match WORKERS.run(work).await? {
-        Reply::Complete(response) => Ok(response),
+        // A change that has been applied must not be reported as rejected.
+        Reply::Complete(response) if applies_change => Ok(response),
+        Reply::Complete(response) => budget::charge(response).await,
         // A stream ends when its user signs out or the credentials are revoked.
         Reply::Stream(mut source) => stream::respond(Box::new(move || {
             let events = source()?;

@@ -1,6 +1,7 @@
 //! The HTTP server: connections, defences against other sites, and dispatch to the handlers.
 
 mod assets;
+mod budget;
 mod dispatch;
 mod guard;
 mod listener;
@@ -22,6 +23,7 @@ use crate::login::{self, Logins};
 use crate::routes::Routes;
 
 pub(crate) use assets::asset_url;
+pub(crate) use dispatch::BODY_BYTES_MAX;
 pub(crate) use guard::header;
 pub(crate) use response::Download;
 pub(crate) use stream::{Event, EventSource};

@@ -125,10 +125,10 @@ impl Logins {
         browser: SocketAddr,
         verify: impl FnOnce(&Verifier, &Proof, SocketAddr) -> Result<Arc<Account>, Error>,
     ) -> Result<Arc<Account>, Error> {
-        lock(&self.throttle).check(browser.ip(), &proof.user, Instant::now())?;
+        lock(&self.throttle).check(browser.ip(), proof, Instant::now())?;
         let account = verify(&self.verifier, proof, browser);
         if is_rejected(&account) {
-            lock(&self.throttle).record_failure(browser.ip(), &proof.user, Instant::now());
+            lock(&self.throttle).record_failure(browser.ip(), proof, Instant::now());
         }
         account
     }

@@ -13,7 +13,7 @@ use super::verifier::{Proof, Verifier};
 use super::{Logins, TOKEN_FIELD, check_token};
 use crate::error::Error;
 use crate::fields::Fields;
-use crate::http::response;
+use crate::http::{header, response};
 use crate::ui::{self, layout};
 use crate::{Login, lock};
 
@@ -35,7 +35,7 @@ pub(crate) const ROUTES: [(Method, &str, LoginHandler); 3] = [
 fn show(logins: &Logins, request: &LoginRequest) -> Result<Response, Error> {
     match logins.config.login {
         Login::None => Ok(response::redirect("./")),
-        Login::Sasl(_) => Ok(respond_with_form(logins, &request.fields, None)),
+        Login::Sasl(_) => Ok(respond_with_form(logins, request, None)),
         Login::Link => {
             let given = request.fields.get("secret");
             if lock(&logins.link_secret)
@@ -66,7 +66,7 @@ fn sign_in(logins: &Logins, request: &LoginRequest) -> Result<Response, Error> {
         .and_then(|account| logins.check_address(&account, *browser));
     Ok(match result {
         Ok(()) => open_session(logins, request, Some(proof)),
-        Err(error) => respond_with_form(logins, fields, Some(&error)),
+        Err(error) => respond_with_form(logins, request, Some(&error)),
     })
 }
 
@@ -101,10 +101,16 @@ fn sign_out(logins: &Logins, request: &LoginRequest) -> Result<Response, Error> 
     Ok(([(SET_COOKIE, cookie)], response::redirect("login")).into_response())
 }
 
-fn respond_with_form(logins: &Logins, fields: &Fields, error: Option<&Error>) -> Response {
+fn respond_with_form(logins: &Logins, request: &LoginRequest, error: Option<&Error>) -> Response {
+    let fields = &request.fields;
+    // Browsers omit the session cookie when they follow a link from another site.
+    let is_cross_site = header(&request.headers, "sec-fetch-site") == Some("cross-site");
     let form = html! {
         p.muted { "Use your Kafka credentials. Your ACLs apply to everything that you do here." }
         @if let Some(error) = error { (ui::problem(error)) }
+        @if is_cross_site {
+            p { "Already signed in? " a href=(local_url(fields.get("next"))) { "Continue" } }
+        }
         form.stack method="post" action="login" {
             input type="hidden" name=(TOKEN_FIELD) value=(logins.shared_token.0);
             input type="hidden" name="next" value=(fields.get("next"));

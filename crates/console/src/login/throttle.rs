@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use axum::http::StatusCode;
 
 use super::fingerprint;
+use super::verifier::Proof;
 use crate::error::Error;
 
 /// Failures of one user from one address before delays begin.
@@ -20,6 +21,7 @@ const ENTRIES_MAX: usize = 4096;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
 enum Key {
+    Proof(IpAddr, Vec<u8>),
     Pair(IpAddr, Vec<u8>),
     Address(IpAddr),
     User(Vec<u8>),
@@ -34,8 +36,8 @@ struct Failures {
 pub(super) struct Throttle(HashMap<Key, Failures>);
 
 impl Throttle {
-    pub(super) fn check(&self, address: IpAddr, user: &str, now: Instant) -> Result<(), Error> {
-        let entries = keys(address, user)
+    pub(super) fn check(&self, address: IpAddr, proof: &Proof, now: Instant) -> Result<(), Error> {
+        let entries = keys(address, proof)
             .into_iter()
             .filter_map(|key| self.0.get(&key));
         match entries.map(|it| it.blocked_until).max() {
@@ -48,15 +50,18 @@ impl Throttle {
         }
     }
 
-    pub(super) fn record_failure(&mut self, address: IpAddr, user: &str, now: Instant) {
+    pub(super) fn record_failure(&mut self, address: IpAddr, proof: &Proof, now: Instant) {
         self.0.retain(|_, it| now < it.blocked_until + RESET_AFTER);
         if self.0.len() >= ENTRIES_MAX {
             let lowest = self.0.values().map(|it| it.count).min();
             self.0.retain(|_, it| Some(it.count) != lowest);
         }
-        for key in keys(address, user) {
+        let is_repeated = self.0.contains_key(&Key::Proof(address, proof.key()));
+        for key in keys(address, proof) {
             let free = match key {
-                Key::Pair(..) => FREE_FAILURES,
+                Key::Proof(..) | Key::Pair(..) => FREE_FAILURES,
+                // Repeating rejected credentials is not guessing, and must not delay other people.
+                _ if is_repeated => continue,
                 Key::Address(_) | Key::User(_) => FREE_SHARED_FAILURES,
             };
             let count = self.0.get(&key).map_or(0, |it| it.count).saturating_add(1);
@@ -75,21 +80,23 @@ impl Throttle {
     }
 }
 
-fn keys(address: IpAddr, user: &str) -> Vec<Key> {
-    match user {
-        // Tokens have no user name.
-        "" => vec![Key::Address(address)],
-        _ => vec![
-            Key::Address(address),
-            Key::User(fingerprint(user)),
-            Key::Pair(address, fingerprint(user)),
-        ],
+fn keys(address: IpAddr, proof: &Proof) -> Vec<Key> {
+    let mut keys = vec![Key::Proof(address, proof.key()), Key::Address(address)];
+    // Tokens have no user name.
+    if !proof.user.is_empty() {
+        let user = fingerprint(&proof.user);
+        keys.extend([Key::User(user.clone()), Key::Pair(address, user)]);
     }
+    keys
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn proof(user: &str) -> Proof {
+        Proof::new(user, "wrong")
+    }
 
     fn address(number: u32) -> IpAddr {
         IpAddr::from(number.to_be_bytes())
@@ -99,23 +106,27 @@ mod tests {
     fn few_failures_delay_only_the_same_user_at_the_same_address() {
         let (mut throttle, now) = (Throttle::default(), Instant::now());
         for _ in 0..FREE_FAILURES {
-            throttle.check(address(1), "a", now).unwrap();
-            throttle.record_failure(address(1), "a", now);
+            throttle.check(address(1), &proof("a"), now).unwrap();
+            throttle.record_failure(address(1), &proof("a"), now);
         }
-        assert!(throttle.check(address(1), "a", now).is_err());
-        assert!(throttle.check(address(1), "a", now + DELAY_MAX).is_ok());
-        assert!(throttle.check(address(1), "b", now).is_ok());
-        assert!(throttle.check(address(2), "a", now).is_ok());
+        assert!(throttle.check(address(1), &proof("a"), now).is_err());
+        assert!(
+            throttle
+                .check(address(1), &proof("a"), now + DELAY_MAX)
+                .is_ok()
+        );
+        assert!(throttle.check(address(1), &proof("b"), now).is_ok());
+        assert!(throttle.check(address(2), &proof("a"), now).is_ok());
     }
 
     #[test]
     fn changing_the_user_or_the_address_does_not_avoid_the_delay() {
         let (mut throttle, now) = (Throttle::default(), Instant::now());
         for number in 1..=FREE_SHARED_FAILURES {
-            throttle.record_failure(address(0), &number.to_string(), now);
-            throttle.record_failure(address(number), "a", now);
+            throttle.record_failure(address(0), &proof(&number.to_string()), now);
+            throttle.record_failure(address(number), &proof("a"), now);
         }
-        assert!(throttle.check(address(0), "b", now).is_err());
-        assert!(throttle.check(address(99), "a", now).is_err());
+        assert!(throttle.check(address(0), &proof("b"), now).is_err());
+        assert!(throttle.check(address(99), &proof("a"), now).is_err());
     }
 }

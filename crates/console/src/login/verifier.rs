@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
@@ -67,7 +68,7 @@ impl Proof {
             && expiry.is_none_or(|it| u128::try_from(it.0).is_ok_and(|it| now < it))
     }
 
-    fn key(&self) -> Vec<u8> {
+    pub(super) fn key(&self) -> Vec<u8> {
         [fingerprint(&self.user), fingerprint(&self.secret.0)].concat()
     }
 }
@@ -100,6 +101,7 @@ impl Verifier {
         browser: SocketAddr,
     ) -> Result<Arc<Account>, Error> {
         let known = lock(&self.accounts).get(&proof.key()).cloned();
+        let known = known.filter(|it| !it.account.is_rejected.load(Ordering::Relaxed));
         match known.filter(|it| proof.is_trusted(it.time.elapsed(), SystemTime::now())) {
             Some(known) => Ok(known.account),
             None => self.verify(proof, browser),
@@ -123,6 +125,7 @@ impl Verifier {
             .unwrap_or_else(|| {
                 Arc::new(Account::new(Arc::clone(&self.connector), Some(credentials)))
             });
+        account.is_rejected.store(false, Ordering::Relaxed);
         if accounts.len() >= ACCOUNTS_MAX {
             let oldest = accounts.values().map(|it| it.time).min();
             accounts.retain(|_, it| Some(it.time) != oldest);

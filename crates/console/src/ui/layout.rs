@@ -21,16 +21,15 @@ const ERROR_REFRESH: Duration = Duration::from_secs(2);
 
 pub(crate) fn respond(context: &Context, page: &Page) -> Response {
     let freshness = context.freshness.get();
-    let refresh = freshness
-        .is_pending
-        .then_some(PENDING_REFRESH)
-        .or(page.refresh);
+    let is_loading = freshness.is_pending || freshness.is_stale;
+    let refresh = is_loading.then_some(PENDING_REFRESH).or(page.refresh);
     let completed = lock(&context.account().notice).clone();
     let completed = completed.filter(|(id, _)| id == context.query.get(NOTICE_FIELD));
     let body = html! {
         a.skip href="#main" { "Skip to content" }
         (sidebar(context, page.section))
-        main #main tabindex="-1" data-interval=[refresh.map(|it| it.as_millis())] {
+        main #main tabindex="-1" data-interval=[refresh.map(|it| it.as_millis())]
+            data-loading[is_loading] {
             .notice.bad #offline role="alert" hidden data-keep {
                 "The console is unreachable, so this page is out of date. Reconnecting…"
             }
@@ -138,7 +137,8 @@ fn sidebar(context: &Context, current: Option<Section>) -> Markup {
             .account {
                 @if let Some(credentials) = credentials { strong { (text(&credentials.user)) } }
                 @if context.is_read_only { span.badge { "Read-only" } }
-                button.button.small.scripted type="button" data-theme-toggle { "Switch theme" }
+                button.button.small.scripted type="button" data-theme-toggle
+                    aria-label="Switch theme" { "Theme" }
                 @if context.caller.has_session {
                     form method="post" action="logout" {
                         input type="hidden" name=(TOKEN_FIELD) value=(context.caller.token.0);

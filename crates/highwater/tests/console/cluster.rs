@@ -3,13 +3,9 @@
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::harness::{Browser, TestCluster, wait_for, wait_until};
+use crate::harness::{Browser, TestCluster, wait_for, wait_for_text, wait_until, words};
 
 const PARTITION: &str = "partition?topic=orders&partition=0";
-
-fn words(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
-}
 
 fn start_with_topic() -> (TestCluster, Browser) {
     let cluster = TestCluster::start(3, &["broker.rack=<east>", "min.insync.replicas=2"]);
@@ -23,11 +19,6 @@ fn start_with_topic() -> (TestCluster, Browser) {
         "Healthy 3 of 3 brokers live Writes can survive 1 failure",
     );
     (cluster, browser)
-}
-
-#[track_caller]
-fn wait_for_text(browser: &Browser, target: &str, text: &str) {
-    wait_until(text, || browser.get(target).text().contains(text));
 }
 
 /// Waits until the map shows a leader other than `broker` for every partition.
@@ -140,6 +131,9 @@ fn pages_follow_killed_restarted_and_hung_brokers() {
         "./",
         "live brokers unknown Writes – tolerance unknown",
     );
+    wait_for_text(&browser, "topics", "No response from broker");
+    let page = wait_for_text(&browser, "topic?topic=orders", "No response from broker");
+    assert!(!page.text().contains("for writes;"), "{page}");
 }
 
 #[test]

@@ -131,6 +131,24 @@ fn idle_connections_are_closed_and_do_not_displace_users() {
 }
 
 #[test]
+fn paused_downloads_do_not_block_searches() {
+    let cluster = TestCluster::start(1, &[]);
+    // Escaping doubles the size, so that the export exceeds the socket buffers.
+    let input = format!("{}\n", "\"".repeat(500_000)).repeat(8);
+    cluster.run_with_input(&["produce", "orders"], input.as_bytes());
+    let browser = cluster.browser();
+    let _paused = [(); 2].map(|()| {
+        let (mut stream, mut status) = (browser.connect_tcp(), [0; 12]);
+        let line = "GET /api/v1/records/export?topic=orders HTTP/1.1";
+        write!(stream, "{line}\r\nhost: {}\r\n\r\n", browser.address).unwrap();
+        stream.read_exact(&mut status).unwrap();
+        assert_eq!(&status, b"HTTP/1.1 200");
+        stream
+    });
+    browser.api("records?topic=orders&limit=1");
+}
+
+#[test]
 fn stream_limit_applies_until_a_client_disconnects() {
     let cluster = TestCluster::start(1, &[]);
     cluster.run(&["topic", "create", "orders"]);

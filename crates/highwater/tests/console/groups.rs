@@ -6,18 +6,10 @@ use client::{Cluster, Membership, Options};
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::harness::{Browser, Response, TestCluster, wait_for, wait_until};
+use crate::harness::{Response, TestCluster, wait_for_text, wait_until};
 
 const RESET_FORM: &str = "reset-offsets?group=billing";
 const RESET_API: &str = "groups/reset-offsets";
-
-/// Reloads a page until it contains `text`.
-#[track_caller]
-pub(crate) fn wait_for_text(browser: &Browser, target: &str, text: &str) -> Response {
-    wait_for(&format!("{target:.100} shows {text}"), || {
-        Some(browser.get(target)).filter(|page| page.text().contains(text))
-    })
-}
 
 /// Returns the targets of the links that start with `prefix`.
 pub(crate) fn links(page: &Response, prefix: &str) -> Vec<String> {

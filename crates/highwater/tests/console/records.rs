@@ -3,7 +3,7 @@
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::harness::{Browser, Response, TestCluster, wait_for, wait_until};
+use crate::harness::{Browser, Response, TestCluster, encode, wait_for, wait_until};
 
 fn run(cluster: &TestCluster, command: &str, input: &str) -> String {
     cluster.run_with_input(&command.split(' ').collect::<Vec<_>>(), input.as_bytes())
@@ -53,6 +53,9 @@ fn check_paging(cluster: &TestCluster, browser: &Browser) {
     browser
         .page("records?topic=numbers")
         .assert_text("No records");
+    browser
+        .page("records?topic=numbers&isolation=read_committed")
+        .assert_text("after an open transaction");
     let start_ms = views::position::now_ms() - 1000;
     let record = |n: i64| json!({"key": n.to_string(), "value": "v", "timestamp": start_ms + n});
     let input: String = (0..250).map(|n| format!("{}\n", record(n))).collect();
@@ -157,7 +160,10 @@ fn check_large_records(cluster: &TestCluster, browser: &Browser) {
         );
     }
     for order in ["newest", "oldest"] {
-        let page = browser.api(&format!("records?topic=large&order={order}"));
+        let page = wait_for("the search reaches the end", || {
+            let page = browser.api(&format!("records?topic=large&order={order}"));
+            Some(page).filter(|it| it["stop"] == "end")
+        });
         let counts = ["records", "skipped", "unavailable"]
             .map(|it| page[it].as_array().expect("an array").len());
         assert_eq!(counts, [4, 2, 0], "{page}");
@@ -324,12 +330,14 @@ fn describe_permission_does_not_reveal_records() {
     run(&cluster, "acl add alice describe topic:orders", "");
     let browser = cluster.sign_in("alice");
     wait_until("the ACL applies", || {
-        browser.get("records?topic=orders&live=true").status == 200
+        browser.get("topic?topic=orders").status == 200
     });
     for path in [
         "records?",
         "api/v1/records?",
         "api/v1/records/export?",
+        "api/v1/records/tail?",
+        "records?live=true&",
         "api/v1/records/download?offset=0&",
     ] {
         browser
@@ -339,8 +347,18 @@ fn describe_permission_does_not_reveal_records() {
     browser
         .post_api("records/produce", &json!({"topic": "orders", "value": "v"}))
         .assert_status(403);
-    let mut tail = browser.get("api/v1/records/tail?topic=orders");
+
+    // Revoking the permission ends an open tail.
+    run(&cluster, "acl add alice read topic:orders", "");
+    let open = || browser.get("api/v1/records/tail?topic=orders");
+    let mut tail = wait_for("the ACL applies", || {
+        Some(open()).filter(|it| it.status == 200)
+    });
     tail.read_until("event: update");
+    run(&cluster, "acl add alice read topic:orders --deny", "");
+    wait_until("the denial applies", || {
+        browser.get("api/v1/records?topic=orders").status == 403
+    });
     run(&cluster, "produce orders", "secret");
     tail.read_until("TOPIC_AUTHORIZATION_FAILED");
     assert!(!tail.body.contains("secret"));
@@ -392,4 +410,35 @@ fn sixteen_tails_and_two_searches_of_large_batches_fit_in_64_mib() {
     }
     let growth = peak_mib() - before;
     assert!(growth < 64, "{growth} MiB");
+}
+
+#[test]
+fn regex_with_non_ascii_text_matches_characters() {
+    let cluster = TestCluster::start(1, &[]);
+    run(&cluster, "produce names", "MÜLLER");
+    for pattern in ["(?i)müller", "M[ÜU]LLER", "(?u)M.LLER", r"\bMÜLLER\b"] {
+        let query = format!("topic=names&mode=regex&search={}", encode(pattern));
+        assert_eq!(read_all(&cluster.browser(), &query).len(), 1, "{pattern}");
+    }
+}
+
+#[test]
+fn late_timestamp_does_not_hide_newest_partition() {
+    let cluster = TestCluster::start(1, &[]);
+    run(&cluster, "topic create events -p 2", "");
+    let now = views::position::now_ms();
+    let record = |age: i64| format!("{}\n", json!({"value": "v", "timestamp": now - age}));
+    for (partition, input) in [
+        (1, record(1000).repeat(20)),
+        (0, record(0).repeat(20) + &record(2000)),
+        (0, record(3000)),
+    ] {
+        run(
+            &cluster,
+            &format!("produce events --input json -p {partition}"),
+            &input,
+        );
+    }
+    let page = cluster.browser().api("records?topic=events&limit=10");
+    assert_eq!(page["records"][9]["partition"], 0, "{page}");
 }

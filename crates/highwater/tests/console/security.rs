@@ -2,12 +2,8 @@
 
 use serde_json::{Value, json};
 
-use crate::groups::{links, wait_for_text};
-use crate::harness::{TestCluster, wait_for};
-
-fn words(line: &str) -> Vec<&str> {
-    line.split(' ').collect()
-}
+use crate::groups::links;
+use crate::harness::{TestCluster, wait_for, wait_for_text, words};
 
 /// Waits until the broker lists `count` ACLs, and returns them.
 #[track_caller]

@@ -3,22 +3,10 @@
 use rustix::process::Signal;
 use serde_json::{Value, json};
 
-use crate::harness::{Browser, Response, TestCluster, wait_for, wait_until};
+use crate::harness::{Browser, TestCluster, wait_for_page, wait_until, words};
 
 const TOPIC_PAGE: &str = "topic?topic=orders";
 const DATA_LOSS: &str = "can delete data";
-
-fn words(command: &str) -> Vec<&str> {
-    command.split(' ').collect()
-}
-
-/// Reloads a page until it contains all of `texts`.
-#[track_caller]
-fn wait_for_page(browser: &Browser, target: &str, texts: &[&str]) -> Response {
-    wait_for(&format!("{target} shows {texts:?}"), || {
-        Some(browser.get(target)).filter(|page| texts.iter().all(|it| page.text().contains(it)))
-    })
-}
 
 #[track_caller]
 fn post(browser: &Browser, target: &str, body: &Value) -> Value {

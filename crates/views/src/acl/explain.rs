@@ -87,6 +87,32 @@ pub fn explain(
     })
 }
 
+/// Returns the resource patterns of `acls` that are open to all users if only `others` exist.
+/// Assumes that `allow.everyone.if.no.acl.found` is true if it cannot be read.
+pub fn find_open_resources<'a>(
+    cluster: &mut Cluster,
+    acls: &'a [Acl],
+    others: &[Acl],
+) -> BTreeSet<&'a str> {
+    if authorizer_settings(cluster).is_ok_and(|it| !it.allow_everyone) {
+        return BTreeSet::new();
+    }
+    let open = acls
+        .iter()
+        .filter(|acl| !others.iter().any(|other| covers(other, acl)));
+    open.map(|acl| acl.resource.as_str()).collect()
+}
+
+/// Returns whether `outer` applies to every resource that `inner` applies to.
+fn covers(outer: &Acl, inner: &Acl) -> bool {
+    let name = outer.entry.resource_name.as_str();
+    outer.entry.resource_type == inner.entry.resource_type
+        && match outer.is_prefixed() {
+            true => inner.entry.resource_name.as_str().starts_with(name),
+            false => name == "*" || outer.resource == inner.resource,
+        }
+}
+
 struct AuthorizerSettings {
     super_users: BTreeSet<Principal>,
     /// Whether resources without ACLs are open to all principals.

@@ -10,6 +10,6 @@ pub use change::{
     AclRequest, AddedAcls, RemovedAcls, add, find_existing, preview_addition, preview_removal,
     remove,
 };
-pub use explain::{AclDecision, explain};
+pub use explain::{AclDecision, explain, find_open_resources};
 pub use list::{Acl, list};
 pub use syntax::{ResourceName, parse_operation, parse_resource, to_kebab_case};

@@ -12,6 +12,8 @@ pub struct SettingPreview {
     pub new: Option<String>,
     /// The records that the change may delete. An unknown value is assumed to be the worst case.
     pub data_loss: Option<&'static str>,
+    /// Whether the change may raise `min.insync.replicas`.
+    pub raises_min_isr: bool,
 }
 
 /// Previews setting `key` to `value`, or removing its override if `value` is `None`.
@@ -35,6 +37,9 @@ pub fn preview(
     let new = value.map(str::to_owned).or_else(|| resolve(inherited));
     Ok(SettingPreview {
         key: key.to_owned(),
+        raises_min_isr: key == "min.insync.replicas"
+            && parse_limit(new.as_deref()).unwrap_or(u64::MAX)
+                > parse_limit(old.as_deref()).unwrap_or(1),
         data_loss: find_data_loss(key, old.as_deref(), new.as_deref()),
         old,
         new,
@@ -83,6 +88,10 @@ fn find_data_loss(key: &str, old: Option<&str>, new: Option<&str>) -> Option<&'s
         "unclean.leader.election.enable" if adds("true") => {
             "A replica outside the ISR can become the leader, which loses acknowledged records."
         }
+        "remote.log.delete.on.disable" if adds("true") => {
+            "Disabling remote storage will delete all tiered records."
+        }
+        "remote.storage.enable" if adds("false") => "All tiered records are deleted.",
         _ => return None,
     })
 }
@@ -126,6 +135,8 @@ mod tests {
                 Some("TRUE"),
                 true,
             ),
+            ("remote.storage.enable", Some("true"), Some("false"), true),
+            ("remote.log.delete.on.disable", None, Some("true"), true),
             ("max.message.bytes", Some("1000"), Some("5"), false),
         ] {
             let loss = find_data_loss(key, old, new);

@@ -11,6 +11,9 @@ use super::directories::RequestedDirectories;
 use super::leaders::spread_leaders;
 use crate::humanize;
 
+/// The end of the error for too few brokers, which applies only to the command line.
+pub const TOO_FEW_BROKERS_HINT: &str = ": add brokers to --brokers, or lower --replication-factor";
+
 /// The target replicas of each partition, with the preferred leader first.
 pub type Plan = BTreeMap<PartitionName, Vec<i32>>;
 
@@ -161,7 +164,7 @@ pub(crate) fn assign_replicas(
     let most = current.values().map(replication_factor).max().unwrap_or(0);
     if most > brokers.len() {
         return Err(format!(
-            "cannot place {} each on {}: add brokers to --brokers, or lower --replication-factor",
+            "cannot place {} each on {}{TOO_FEW_BROKERS_HINT}",
             humanize::count(most, "replica"),
             humanize::count(brokers.len(), "broker")
         ));

@@ -63,6 +63,7 @@ fn find_omission(page: &RecordPage, requested: usize) -> Option<String> {
         ScanStop::PageFull => "5 MiB of records",
         ScanStop::ByteLimit => "256 MiB scanned",
         ScanStop::TimeLimit => "5 seconds",
+        ScanStop::Throttled => "your quota",
     };
     let count = page.records.len();
     (count < requested)

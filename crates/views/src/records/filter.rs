@@ -143,7 +143,8 @@ fn parse_pointer(pointer: &str) -> Result<Vec<String>, Failure> {
     Ok(path.split('/').map(unescape).collect())
 }
 
-/// A regular expression over bytes. Classes are ASCII unless the pattern enables `(?u)`.
+/// A regular expression over bytes. Classes are ASCII unless the pattern has non-ASCII text or
+/// enables `(?u)`.
 pub(super) struct Pattern {
     dfa: DFA,
     cache: Cache,
@@ -151,12 +152,20 @@ pub(super) struct Pattern {
 
 impl Pattern {
     fn compile(pattern: &str) -> Result<Box<Self>, Failure> {
+        match Self::build(pattern, !pattern.is_ascii()) {
+            // The DFA supports word boundaries and large classes only for ASCII.
+            Err(_) if !pattern.is_ascii() => Self::build(pattern, false),
+            result => result,
+        }
+    }
+
+    fn build(pattern: &str, is_unicode: bool) -> Result<Box<Self>, Failure> {
         let config = DFA::config()
             .cache_capacity(DFA_CACHE_BYTES)
             .minimum_cache_clear_count(Some(CACHE_CLEARS_MAX));
         let dfa = DFA::builder()
             .configure(config)
-            .syntax(syntax::Config::new().unicode(false).utf8(false))
+            .syntax(syntax::Config::new().unicode(is_unicode).utf8(false))
             .thompson(
                 thompson::Config::new()
                     .utf8(false)

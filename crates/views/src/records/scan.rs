@@ -16,6 +16,7 @@ use std::ops::Range;
 use std::time::Instant;
 
 use client::{ClientError, PartitionFetch, READER_FETCH_BYTES_MAX};
+use protocol::ErrorCode;
 use records::BatchError;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -62,6 +63,8 @@ pub enum ScanStop {
     ByteLimit,
     /// The search took 5 seconds.
     TimeLimit,
+    /// The user's quota is exceeded. The cursor continues the search once it has recovered.
+    Throttled,
 }
 
 /// A batch that was not searched because it is too large or corrupt.
@@ -150,6 +153,8 @@ pub(super) struct Scan<'a> {
     page_bytes: usize,
     /// Set once the page is full. No record at or after this key can enter it.
     cutoff: Option<SortKey>,
+    /// Set once a broker has throttled a fetch.
+    pub(super) throttle_error: Option<ClientError>,
     pub(super) scanned_bytes: usize,
 }
 
@@ -170,6 +175,7 @@ impl<'a> Scan<'a> {
             entries: BTreeMap::new(),
             page_bytes: 0,
             cutoff: None,
+            throttle_error: None,
             scanned_bytes: 0,
         }
     }
@@ -221,6 +227,9 @@ impl<'a> Scan<'a> {
     }
 
     fn exhausted_budget(&self) -> Option<ScanStop> {
+        if self.throttle_error.is_some() {
+            return Some(ScanStop::Throttled);
+        }
         if self.scanned_bytes >= self.limits.scanned_bytes {
             return Some(ScanStop::ByteLimit);
         }
@@ -295,6 +304,10 @@ impl<'a> Scan<'a> {
         };
         let mut results = match source.fetch(leader, fetches) {
             Ok(results) => results,
+            Err(error) if error.code() == Some(ErrorCode::ThrottlingQuotaExceeded) => {
+                self.throttle_error = Some(error);
+                return Ok(BTreeMap::new());
+            }
             Err(error) => return Ok(fail_all(error)),
         };
         let (mut errors, mut has_batches) = (BTreeMap::new(), false);
@@ -328,7 +341,7 @@ impl<'a> Scan<'a> {
         source: &mut dyn Source,
         mut errors: BTreeMap<i32, ClientError>,
     ) -> Result<(), Failure> {
-        if let Some(error) = errors.values().find(|it| it.is_denied()) {
+        if let Some(error) = errors.values().find(|it| is_fatal(it)) {
             return Err(error.clone().into());
         }
         if errors.is_empty() {
@@ -366,12 +379,25 @@ impl<'a> Scan<'a> {
             let percent = (state.fetch_bytes * 75 / bytes.max(1)).min(GROWTH_FACTOR * 100);
             let covered = state.unread.end - spans[0].offsets.start;
             state.window = (covered.saturating_mul(percent as i64) / 100).max(1);
+        }
+        // Reading backward, a late timestamp would sort all earlier offsets of its partition after
+        // the other partitions. A span therefore sorts no earlier than the batches before it.
+        let mut time_floors = vec![i64::MIN; spans.len()];
+        if self.order == RecordOrder::Newest {
+            let mut maximum = i64::MIN;
+            for (span, floor) in spans.iter().zip(time_floors.iter_mut().rev()) {
+                *floor = maximum;
+                if !matches!(span.content, Content::Invisible) {
+                    maximum = maximum.max(span.timestamp);
+                }
+            }
             spans.reverse();
         }
-        for span in spans {
+        for (span, time_floor) in spans.into_iter().zip(time_floors) {
+            // The first batch is scanned even after the deadline, to guarantee progress.
             if self.next_key(partition).is_none()
-                || self.exhausted_budget().is_some()
-                || !self.scan_span(partition, &span)?
+                || (self.scanned_bytes > 0 && self.exhausted_budget().is_some())
+                || !self.scan_span(partition, &span, time_floor)?
             {
                 break;
             }
@@ -381,7 +407,7 @@ impl<'a> Scan<'a> {
     }
 
     /// Returns whether the whole span was scanned.
-    fn scan_span(&mut self, partition: i32, span: &Span) -> Result<bool, Failure> {
+    fn scan_span(&mut self, partition: i32, span: &Span, time_floor: i64) -> Result<bool, Failure> {
         let limit = DECODED_BYTES_MAX >> 20;
         let reason = match &span.content {
             Content::Invisible => {
@@ -393,7 +419,9 @@ impl<'a> Scan<'a> {
                 span.bytes
             ),
             Content::Batch(batch) => match DecodedBatch::new(batch) {
-                Ok(decoded) => return self.scan_records(partition, &decoded),
+                Ok(decoded) => {
+                    return self.scan_records(partition, &decoded, span.timestamp, time_floor);
+                }
                 Err(BatchError::InflatedTooLarge { .. }) => {
                     format!("the batch decompresses to more than the limit of {limit} MiB")
                 }
@@ -405,7 +433,7 @@ impl<'a> Scan<'a> {
         if offsets.is_empty() {
             return Ok(true);
         }
-        let Some(key) = self.visit(partition, &offsets, span.timestamp) else {
+        let Some(key) = self.visit(partition, &offsets, span.timestamp.max(time_floor)) else {
             return Ok(false);
         };
         let batch = SkippedBatch {
@@ -417,17 +445,30 @@ impl<'a> Scan<'a> {
         Ok(self.insert(key, Entry::Skipped(batch)))
     }
 
-    /// Returns whether all records were scanned.
-    fn scan_records(&mut self, partition: i32, batch: &DecodedBatch) -> Result<bool, Failure> {
+    /// Returns whether all records were scanned. `time_max` is the batch's maximum timestamp.
+    fn scan_records(
+        &mut self,
+        partition: i32,
+        batch: &DecodedBatch,
+        time_max: i64,
+        time_floor: i64,
+    ) -> Result<bool, Failure> {
         self.scanned_bytes += batch.size();
         let unread = self.state(partition).unread.clone();
         let records: &mut dyn Iterator<Item = _> = match self.order {
             RecordOrder::Oldest => &mut batch.records(),
             RecordOrder::Newest => &mut batch.records().rev(),
         };
-        for record in records.filter(|it| unread.contains(&it.offset)) {
+        // Records that follow the batch's newest record are late, and sort with it.
+        let mut is_late = self.order == RecordOrder::Newest;
+        for record in records {
+            is_late &= record.timestamp < time_max;
+            if !unread.contains(&record.offset) {
+                continue;
+            }
+            let time = if is_late { time_max } else { record.timestamp };
             let offsets = record.offset..record.offset + 1;
-            let Some(key) = self.visit(partition, &offsets, record.timestamp) else {
+            let Some(key) = self.visit(partition, &offsets, time.max(time_floor)) else {
                 return Ok(false);
             };
             if self.filter.matches(&record)? {
@@ -496,6 +537,11 @@ impl<'a> Scan<'a> {
 pub(super) fn intersect(range: &Range<i64>, other: &Range<i64>) -> Range<i64> {
     let clamp = |offset: i64| offset.max(range.start).min(range.end);
     clamp(other.start)..clamp(other.end)
+}
+
+/// Returns whether an error concerns the user rather than one partition.
+pub(super) fn is_fatal(error: &ClientError) -> bool {
+    error.is_denied() || matches!(error, ClientError::AuthenticationFailed { .. })
 }
 
 fn read_error(reason: impl ToString) -> ClientError {

@@ -19,7 +19,7 @@ use super::query::{RecordOrder, RecordQuery};
 use super::record::RecordView;
 use super::scan::{
     INLINE_BYTES_MAX, Limits, PartitionScan, Scan, ScanStop, SkippedBatch, UnavailablePartitions,
-    intersect,
+    intersect, is_fatal,
 };
 use super::source::Source;
 use crate::failure::{REJECTED, USAGE};
@@ -113,7 +113,10 @@ pub fn read_record(
         && !state.unread.is_empty()
     {
         let timeout = || Failure::failed("reading the record timed out");
-        return Err(state.error.map_or_else(timeout, Failure::from));
+        return Err(state
+            .error
+            .or(scan.throttle_error)
+            .map_or_else(timeout, Failure::from));
     }
     let (mut records, mut skipped) = scan.into_results();
     match skipped.pop() {
@@ -255,7 +258,7 @@ impl Search {
                     });
                     ranges.insert(partition, range);
                 }
-                Err(error) if error.is_denied() => return Err(error.into()),
+                Err(error) if is_fatal(&error) => return Err(error.into()),
                 Err(error) => UnavailablePartitions::add(&mut self.unavailable, partition, &error),
             }
         }

@@ -28,6 +28,8 @@ const SCAN_TIME_LIMIT: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 /// Additional time between polls for each partition, which limits the load of ListOffsets.
 const POLL_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(200);
+/// Time between polls while the user's quota is exceeded.
+const THROTTLED_INTERVAL: Duration = Duration::from_secs(2);
 /// Interval at which a tail looks for new partitions.
 const METADATA_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -62,7 +64,12 @@ impl Tail {
 
     /// Returns the time that the caller should wait between polls.
     pub fn interval(&self) -> Duration {
-        POLL_INTERVAL + POLL_INTERVAL_PER_PARTITION * self.state.positions.len() as u32
+        let base = if self.state.is_throttled {
+            THROTTLED_INTERVAL
+        } else {
+            POLL_INTERVAL
+        };
+        base + POLL_INTERVAL_PER_PARTITION * self.state.positions.len() as u32
     }
 
     /// Fails only if the tail cannot continue, for example because the topic was deleted.
@@ -80,6 +87,7 @@ pub(super) struct TailState {
     /// The time and record count of each update in the last second.
     recent_updates: VecDeque<(Instant, usize)>,
     next_refresh: Instant,
+    is_throttled: bool,
 }
 
 impl TailState {
@@ -96,6 +104,7 @@ impl TailState {
             positions: partitions.map(|partition| (partition, None)).collect(),
             recent_updates: VecDeque::new(),
             next_refresh: now + METADATA_INTERVAL,
+            is_throttled: false,
         })
     }
 
@@ -108,6 +117,7 @@ impl TailState {
             self.refresh(source)?;
             self.next_refresh = now + METADATA_INTERVAL;
         }
+        self.is_throttled = false;
         let mut update = TailUpdate::default();
         let ranges = self.new_ranges(source, &mut update);
         self.recent_updates
@@ -187,10 +197,15 @@ impl TailState {
             limits,
         );
         let partitions = scan.run(source, ranges)?;
+        self.is_throttled = scan.throttle_error.is_some();
         let has_stalled = scan.stop_reason() == Some(ScanStop::TimeLimit)
             && partitions.values().any(|it| it.error.is_some());
         for (partition, state) in partitions {
-            if let Some(error) = &state.error {
+            let throttle_error = scan
+                .throttle_error
+                .as_ref()
+                .filter(|_| !state.unread.is_empty());
+            if let Some(error) = state.error.as_ref().or(throttle_error) {
                 UnavailablePartitions::add(&mut update.unavailable, partition, error);
             }
             // If a broker failure prevented all progress, the next poll reads these offsets.

@@ -5,15 +5,23 @@ use views::cluster::map::Placement;
 use views::cluster::{ClusterHealth, ToleratedFailures, Verdict};
 use views::humanize;
 
-use super::queries::Overview;
+use super::queries::{Overview, may_have_hidden_topics};
+use crate::context::Context;
 use crate::error::Error;
 use crate::ui::{self, Tone};
 
 /// Number of findings that are visible without expanding the list.
 const FINDINGS_VISIBLE_MAX: usize = 4;
 
-pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement) -> Markup {
-    let current = overview.ok().filter(|it| !it.predates_failure(placement));
+pub(super) fn render(
+    context: &Context,
+    overview: Result<&Overview, &Error>,
+    placement: &Placement,
+) -> Markup {
+    let is_stale = context.freshness.get().is_stale;
+    let current = overview
+        .ok()
+        .filter(|it| !is_stale && !it.predates_failure(placement));
     let health = current.map(|it| &it.health);
     let (tone, verdict) = match health {
         Some(health) => describe_verdict(health),
@@ -22,6 +30,7 @@ pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement)
     };
     let reliable = current.filter(|it| !it.has_no_controller());
     let survives = reliable.and_then(|it| it.health.survives);
+    let is_liveness_unknown = is_stale || current.is_some_and(Overview::has_no_controller);
     let brokers = placement.columns();
     let live = brokers.iter().filter(|it| it.live).count();
     let tolerance = |label, detail, count: fn(ToleratedFailures) -> Option<usize>| match survives
@@ -38,7 +47,7 @@ pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement)
                 dt { "Health" }
                 dd.value aria-live="polite" { (verdict) }
                 dd.muted {
-                    @if current.is_some_and(Overview::has_no_controller) { "live brokers unknown" }
+                    @if is_liveness_unknown { "live brokers unknown" }
                     @else { (live) " of " (humanize::count(brokers.len(), "broker")) " live" }
                 }
             }
@@ -46,6 +55,9 @@ pub(super) fn render(overview: Result<&Overview, &Error>, placement: &Placement)
             (tolerance("Reads", "on all partitions", |it| it.reads))
             (tolerance("Data", "without loss", |it| Some(it.acknowledged)))
             (controller_stat(current))
+        }
+        @if survives.is_some() && may_have_hidden_topics(context) {
+            p.muted { "These figures cover only the topics that you may describe." }
         }
         @if let Err(error) = overview { (ui::problem(error)) }
         @if let Some(health) = health { (findings(health, tone)) }

@@ -52,7 +52,7 @@ fn page(context: &Context, query: MapQuery) -> Result<Page, Error> {
     let overview = overview(context, &placement);
     let description = overview.as_ref().ok().map(|it| &it.description);
     let body = html! {
-        (health::render(overview.as_deref(), &placement))
+        (health::render(context, overview.as_deref(), &placement))
         @if overview.as_ref().is_ok_and(|it| it.has_no_controller()) {
             .notice.warning {
                 "Without an active controller, the map and the broker list show the last known "

@@ -1,4 +1,4 @@
-//! The two cached queries behind the start page.
+//! The cached queries behind the start page.
 //!
 //! The placement is cheap and is refreshed several times a second. The overview queries every
 //! broker and can take seconds if one hangs, so the placement never waits for it.
@@ -13,6 +13,7 @@ use views::cluster::{ClusterDescription, ClusterHealth, ClusterStatus};
 
 use crate::context::Context;
 use crate::error::Error;
+use crate::pages::permissions::ignore_age;
 
 const KEY: &str = "cluster";
 const PLACEMENT_AGE: Duration = Duration::from_millis(150);
@@ -22,6 +23,7 @@ const LARGE_CLUSTER_PARTITIONS: usize = 2000;
 const OVERVIEW_AGE: Duration = Duration::from_secs(5);
 /// Maximum age of an overview once the placement has changed.
 const OUTDATED_OVERVIEW_AGE: Duration = Duration::from_millis(800);
+const HIDDEN_TOPICS_AGE: Duration = Duration::from_secs(60);
 
 pub(crate) struct Overview {
     status: ClusterStatus,
@@ -68,4 +70,22 @@ pub(crate) fn overview(context: &Context, placement: &Placement) -> Result<Arc<O
         _ => OUTDATED_OVERVIEW_AGE,
     };
     context.cached(KEY, max_age, Overview::query)
+}
+
+/// Returns `false` only if the user is known to see all topics.
+pub(super) fn may_have_hidden_topics(context: &Context) -> bool {
+    let query = |cluster: &mut Cluster| {
+        let (topics, members) = (cluster.topics(None)?, cluster.registered_brokers()?);
+        let unfenced: Vec<i32> = members
+            .iter()
+            .filter(|it| !it.fenced)
+            .map(|it| it.broker.id)
+            .collect();
+        let usage = cluster.disk_usage(&unfenced);
+        Ok(usage.values().all(Result::is_ok) && cluster.count_hidden_topics(&usage, &topics)? == 0)
+    };
+    let sees_all = ignore_age(context, || {
+        context.cached("sees-all-topics", HIDDEN_TOPICS_AGE, query)
+    });
+    !sees_all.is_ok_and(|it| *it)
 }

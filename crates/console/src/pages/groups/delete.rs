@@ -13,7 +13,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::names;
-use crate::pages::permissions;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Section, Tone};
 
 #[derive(Deserialize, JsonSchema)]
@@ -50,7 +50,7 @@ impl Change for DeleteGroup {
         match mode {
             ChangeMode::ValidateOnly => {
                 preview_deletion(cluster, &id)?;
-                permissions::require_on_group(cluster, &id, AclOperation::Delete)?;
+                AclResource::Group(id.clone()).require(cluster, AclOperation::Delete)?;
             }
             ChangeMode::Apply => cluster.delete_group(&id)?,
         }
@@ -79,6 +79,7 @@ impl Change for DeleteGroup {
                 p { "The group has no committed offsets for topics that you may describe." }
             } @else {
                 (ui::table("Offsets to delete", &["Topic", "#Partitions with an offset"], rows))
+                p.muted { "Offsets for topics that you may not describe are also deleted." }
             }
         };
         Ok(Preview {

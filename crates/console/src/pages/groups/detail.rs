@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use client::{AclOperation, Cluster};
+use client::AclOperation;
 use maud::{Markup, html};
 use views::group::{self, GroupDescription, GroupMemberView, GroupPartition, LagFigures};
+use views::humanize;
 
 use super::reference::{GroupQuery, display_id, group_url};
 use super::{diagnosis, figures};
@@ -15,11 +16,10 @@ use crate::account::Sample;
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::url;
-use crate::pages::permissions;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Page, Paging, Section, Tone, Unit};
 
 const REFRESH: Duration = Duration::from_secs(2);
-const PERMISSIONS_AGE_MAX: Duration = Duration::from_secs(30);
 const RECORDS_SERIES: &str = "Lag in records";
 const SECONDS_SERIES: &str = "Lag in time";
 
@@ -56,6 +56,7 @@ pub(super) fn page(context: &Context, query: GroupQuery) -> Result<Page, Error> 
     };
     let body = html! {
         (figures::stats(&group.figures))
+        (warn_about_offsets_beyond_end(&group.offsets))
         @for note in &group.notes { (ui::notice(Tone::Neutral, ui::sentence(note))) }
         (diagnosis::card(context, &id))
         (render_charts(context, id.clone()))
@@ -72,17 +73,28 @@ pub(super) fn page(context: &Context, query: GroupQuery) -> Result<Page, Error> 
         .actions(render_actions(context, &id)))
 }
 
-fn render_actions(context: &Context, id: &str) -> Markup {
-    let (key, name) = (format!("group {id}"), id.to_owned());
-    let query = move |cluster: &mut Cluster| Ok(cluster.group_operations(&name)?);
-    let operations =
-        permissions::ignore_age(context, || context.cached(&key, PERMISSIONS_AGE_MAX, query));
-    let allows = |operation| operations.as_ref().is_ok_and(|it| it.allows(operation));
+fn warn_about_offsets_beyond_end(partitions: &[GroupPartition]) -> Markup {
+    let beyond = partitions
+        .iter()
+        .filter(|it| it.end.is_some() && it.committed > it.end);
+    let count = beyond.count();
     html! {
-        @if allows(AclOperation::Read) {
+        @if count > 0 {
+            .notice.warning {
+                "The committed offset is beyond the end of " (humanize::count(count, "partition"))
+                ". The lag is shown as 0, but consumers may reset their position or skip records."
+            }
+        }
+    }
+}
+
+fn render_actions(context: &Context, id: &str) -> Markup {
+    let operations = AclResource::Group(id.to_owned()).operations(context);
+    html! {
+        @if operations.allows(AclOperation::Read) {
             (ui::action(context, "", &group_url("reset-offsets", id), "Reset offsets"))
         }
-        @if allows(AclOperation::Delete) {
+        @if operations.allows(AclOperation::Delete) {
             (ui::action(context, "danger", &group_url("delete-group", id), "Delete group"))
         }
     }

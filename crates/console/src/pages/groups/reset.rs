@@ -17,9 +17,9 @@ use super::reference::{GroupQuery, GroupReference, display_id, group_url};
 use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
-use crate::fields::Fields;
+use crate::fields::{Fields, parse_ids};
 use crate::names;
-use crate::pages::permissions;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Section, Tone};
 
 const PREVIEW_ROWS_MAX: usize = 500;
@@ -44,6 +44,9 @@ pub(super) struct ResetOffsets {
     shift_by: Option<i64>,
     #[serde(skip)]
     previewed: Option<TopicOffsets>,
+    /// The digest of the committed offsets at the time of the preview.
+    #[serde(skip)]
+    baseline: Option<String>,
 }
 
 #[derive(Deserialize)]
@@ -53,6 +56,7 @@ struct ResetForm {
     shift_by: Option<i64>,
     /// The previewed offsets, as JSON.
     previewed: Option<String>,
+    baseline: Option<String>,
 }
 
 impl Change for ResetOffsets {
@@ -100,10 +104,13 @@ impl Change for ResetOffsets {
             group: fields.parse::<GroupQuery>()?.into_reference(),
             all_topics: form.topic.is_none(),
             topics: form.topic.into_iter().collect(),
-            partitions: parse_partitions(fields.get("partitions"))?,
+            partitions: parse_ids("partitions", fields.get("partitions"))?
+                .into_iter()
+                .collect(),
             to: form.to,
             shift_by: form.shift_by,
             previewed: previewed.map_err(corrupt)?,
+            baseline: form.baseline,
         })
     }
 
@@ -119,8 +126,9 @@ impl Change for ResetOffsets {
         // A dry run also fails for an active group, because its response cannot carry a warning.
         let plan = plan_reset(cluster, request, ChangeMode::Apply)?;
         if mode == ChangeMode::ValidateOnly {
-            permissions::require_on_group(cluster, request.group, AclOperation::Read)?;
-            return Ok(plan.preview());
+            let changes = plan.preview();
+            self.validate(cluster, request.group, &changes)?;
+            return Ok(changes);
         }
         let (changes, failures) = plan.apply(cluster);
         let topics: BTreeSet<&str> = changes.iter().map(|it| it.topic.as_str()).collect();
@@ -145,10 +153,17 @@ impl Change for ResetOffsets {
                 .insert(change.partition, change.after());
         }
         Ok(Preview {
-            body: html! { (render_heading(&id)) (render_totals(changes)) (render_rows(changes)) },
+            body: html! {
+                (render_heading(&id)) (render_totals(changes)) (render_rows(changes))
+                @if self.all_topics {
+                    p.muted { "Offsets for topics that you may not describe are not reset." }
+                }
+            },
             command: self.command(&id),
             confirmation: Some(names::confirmation(&id)),
-            pinned: Fields::default().with("previewed", views::to_json(&offsets)),
+            pinned: Fields::default()
+                .with("previewed", views::to_json(&offsets))
+                .with("baseline", digest_committed(changes)),
         })
     }
 
@@ -161,7 +176,36 @@ impl Change for ResetOffsets {
     }
 }
 
+fn digest_committed(changes: &[OffsetChange]) -> String {
+    let lines: BTreeSet<String> = changes
+        .iter()
+        .map(|it| format!("{} {} {:?}\n", it.topic, it.partition, it.before))
+        .collect();
+    names::digest(&String::from_iter(lines))
+}
+
 impl ResetOffsets {
+    /// Checks the permissions, and that the group has not committed since the preview.
+    fn validate(
+        &self,
+        cluster: &mut Cluster,
+        group: &str,
+        changes: &[OffsetChange],
+    ) -> Result<(), Error> {
+        AclResource::Group(group.to_owned()).require(cluster, AclOperation::Read)?;
+        for topic in changes.chunk_by(|a, b| a.topic == b.topic) {
+            AclResource::Topic(topic[0].topic.clone()).require(cluster, AclOperation::Read)?;
+        }
+        // A repeated submission has no effect, and is accepted.
+        let has_effect = changes.iter().any(|it| distance(it) != Some(0));
+        match &self.baseline {
+            Some(baseline) if has_effect && *baseline != digest_committed(changes) => {
+                Err(Error::outdated_preview("the committed offsets"))
+            }
+            _ => Ok(()),
+        }
+    }
+
     fn target(&self) -> Result<ResetTarget<'_>, Error> {
         match (&self.previewed, &self.to, self.shift_by) {
             (Some(offsets), ..) => Ok(ResetTarget::Previewed(offsets)),
@@ -195,6 +239,7 @@ fn select_scope<'a>(
     topics: &'a [String],
     partitions: &'a [i32],
 ) -> Result<ResetScope<'a>, Error> {
+    names::check_count("topics", topics.len())?;
     for topic in topics {
         names::check_length("topic name", topic)?;
     }
@@ -210,19 +255,6 @@ fn select_scope<'a>(
             "Specify either `topics` or `all_topics`.",
         )),
     }
-}
-
-fn parse_partitions(text: &str) -> Result<BTreeSet<i32>, Error> {
-    let parse = |word: &str| {
-        word.parse().map_err(|_| {
-            let message = format!("\"{word:.100}\" is not a partition number");
-            Error::invalid(message, "Separate the numbers with commas, as in 0, 3.")
-        })
-    };
-    text.split([',', ' '])
-        .filter(|word| !word.is_empty())
-        .map(parse)
-        .collect()
 }
 
 fn render_heading(id: &str) -> Markup {

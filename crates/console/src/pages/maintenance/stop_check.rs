@@ -1,7 +1,9 @@
 //! Checks whether the selected nodes, or the brokers of a rack, can stop together.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
 
+use axum::http::StatusCode;
 use client::RegisteredBroker;
 use maud::{Markup, html};
 use schemars::JsonSchema;
@@ -10,11 +12,13 @@ use views::cluster::can_stop::{self, Downtime, PartitionShortfall, StopVerdict};
 use views::cluster::map::Placement;
 use views::humanize;
 
-use super::REFRESH;
 use crate::context::Context;
 use crate::error::Error;
 use crate::pages::cluster::{self, partition_link};
 use crate::ui::{self, Input, Paging, Tone};
+
+/// An older verdict is not shown, because a node may have failed since.
+const VERDICT_AGE_MAX: Duration = Duration::from_secs(5);
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct StopQuery {
@@ -86,7 +90,7 @@ pub(super) fn card(context: &Context) -> Result<(Markup, Option<String>), Error>
     let verdict = command.as_ref().map(|command| {
         // A verdict is never shown for a different set of brokers, leaders or ISRs.
         let key = format!("{command} {}", placement.fingerprint());
-        context.cached(&key, REFRESH, move |cluster| {
+        context.recent(&key, VERDICT_AGE_MAX, move |cluster| {
             can_stop::check(cluster, &nodes, query.downtime())
         })
     });
@@ -96,7 +100,13 @@ pub(super) fn card(context: &Context) -> Result<(Markup, Option<String>), Error>
             "that a controller would remain active. Nothing is stopped."
         }
         (form(context, &placement))
-        @if let Some(verdict) = verdict { (ui::or_problem(verdict.map(|it| render(context, &it)))) }
+        @match verdict {
+            Some(Err(error)) if error.status == StatusCode::ACCEPTED => {
+                .notice role="status" data-problem="202" { "Checking…" }
+            }
+            Some(verdict) => (ui::or_problem(verdict.map(|it| render(context, &it)))),
+            None => {}
+        }
     };
     Ok((ui::card("Safe to stop", content), command))
 }

@@ -1,9 +1,7 @@
 //! Downloads of one key or value, and of search results as JSON lines.
 
-use bytes::Bytes;
 use schemars::JsonSchema;
 use serde::Deserialize;
-use tokio::sync::SemaphorePermit;
 use views::records::{self, Payload, RecordQuery};
 
 use crate::context::Context;
@@ -27,19 +25,6 @@ enum RecordPart {
     Value,
 }
 
-/// A response body that counts as a search until it is sent, so that slow downloads cannot
-/// accumulate in memory.
-struct ReservedBuffer {
-    bytes: Vec<u8>,
-    _permit: SemaphorePermit<'static>,
-}
-
-impl AsRef<[u8]> for ReservedBuffer {
-    fn as_ref(&self) -> &[u8] {
-        &self.bytes
-    }
-}
-
 pub(super) fn payload(context: &Context, query: PayloadQuery) -> Result<Download, Error> {
     let PayloadQuery {
         topic,
@@ -47,7 +32,7 @@ pub(super) fn payload(context: &Context, query: PayloadQuery) -> Result<Download
         offset,
         part,
     } = query;
-    let permit = context.search_permit()?;
+    let _permit = context.search_permit()?;
     let record = context.run(|cluster| records::read_record(cluster, &topic, partition, offset))?;
     let record = record.ok_or_else(|| {
         let message = format!("partition {topic}-{partition} has no record at offset {offset}");
@@ -62,21 +47,15 @@ pub(super) fn payload(context: &Context, query: PayloadQuery) -> Result<Download
     };
     Ok(Download {
         file_name: format!("{topic}-{partition}-{offset}-{name}.bin"),
-        content: Bytes::from_owner(ReservedBuffer {
-            bytes: bytes.into_owned(),
-            _permit: permit,
-        }),
+        content: bytes.into_owned().into(),
     })
 }
 
 pub(super) fn export(context: &Context, query: RecordQuery) -> Result<Download, Error> {
-    let permit = context.search_permit()?;
+    let _permit = context.search_permit()?;
     let bytes = context.run(|cluster| records::export(cluster, &query))?;
     Ok(Download {
         file_name: format!("{}.jsonl", query.topic),
-        content: Bytes::from_owner(ReservedBuffer {
-            bytes,
-            _permit: permit,
-        }),
+        content: bytes.into(),
     })
 }

@@ -6,7 +6,7 @@ use views::records::{
     self, MERGED_PARTITIONS_MAX, RecordIsolation, RecordOrder, RecordPage, RecordQuery, ScanStop,
 };
 
-use super::rows;
+use super::{rows, tail};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::{Fields, url};
@@ -87,10 +87,10 @@ fn search_form(fields: &Fields, is_live: bool) -> Markup {
 
 fn live_tail(context: &Context, query: &RecordQuery, fields: &Fields) -> Result<Markup, Error> {
     // A browser cannot show why a stream was rejected, so the page reports an invalid query.
-    context.run(|cluster| query.validate(cluster))?;
+    tail::validate(context, query)?;
     let content = html! {
         (rows::list(&Markup::default()))
-        (ui::empty("Waiting for records", "New records appear here, at most 200 per second."))
+        (ui::empty("Waiting for records", "New records appear here. A busy topic is sampled."))
     };
     Ok(ui::card(
         "New records",
@@ -122,6 +122,9 @@ fn search(context: &Context, query: &RecordQuery, fields: &Fields) -> Result<Mar
         @if count > 10 { .pager { span {} (navigation) } }
     };
     Ok(html! {
+        @if page.stop == ScanStop::Throttled {
+            (ui::notice(Tone::Warning, "Your quota is exceeded. Continue in a few seconds."))
+        }
         (rows::unavailable_partitions(&page.unavailable))
         (rows::skipped_batches(&page.skipped))
         (remaining_partitions(&page, query, fields))
@@ -131,7 +134,7 @@ fn search(context: &Context, query: &RecordQuery, fields: &Fields) -> Result<Mar
 
 fn navigation(page: &RecordPage, query: &RecordQuery, fields: &Fields) -> Markup {
     let label = match (page.stop, query.order) {
-        (ScanStop::ByteLimit | ScanStop::TimeLimit, _) => "Continue search",
+        (ScanStop::ByteLimit | ScanStop::TimeLimit | ScanStop::Throttled, _) => "Continue search",
         (_, RecordOrder::Newest) => "Older records",
         (_, RecordOrder::Oldest) => "Newer records",
     };
@@ -163,6 +166,11 @@ fn no_records(page: &RecordPage, query: &RecordQuery) -> Markup {
         (
             "No matching records",
             "The search is case-sensitive. A regex with (?i) ignores case.",
+        )
+    } else if query.isolation == RecordIsolation::ReadCommitted {
+        (
+            "No committed records",
+            "All records after an open transaction are hidden until it ends.",
         )
     } else if query.from.is_some() {
         (
@@ -211,6 +219,7 @@ fn scanned_ranges(page: &RecordPage) -> Markup {
         ScanStop::PageFull => "",
         ScanStop::ByteLimit => " and stopped at the limit of 256 MiB",
         ScanStop::TimeLimit => " and stopped at the limit of 5 seconds",
+        ScanStop::Throttled => " and stopped at your quota",
     };
     let rows = html! {
         @for range in page.scanned.iter().take(MERGED_PARTITIONS_MAX) {
@@ -257,5 +266,9 @@ fn command(query: &RecordQuery, is_live: bool) -> String {
         options.push(("--read-committed", ""));
     }
     options.push(("-o", "json"));
-    ui::command("consume", &[&query.topic], &options)
+    let command = ui::command("consume", &[&query.topic], &options);
+    match query.search.is_some() || query.field.is_some() {
+        true => format!("{command} # without the search filter"),
+        false => command,
+    }
 }

@@ -1,6 +1,6 @@
 //! The change that produces one record.
 
-use client::{ChangeMode, Cluster};
+use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -13,6 +13,8 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::{Fields, url};
+use crate::names::TopicName;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Section, Tone};
 
 const HEADERS_MAX: usize = 100;
@@ -24,7 +26,7 @@ const COMMAND_INPUT_BYTES_MAX: usize = 2000;
 #[derive(Serialize, Deserialize, JsonSchema)]
 pub(super) struct ProduceRecord {
     #[serde(skip_serializing)]
-    topic: String,
+    topic: TopicName,
     /// By default, the partition is chosen from the key, as the Java producer does.
     #[serde(skip_serializing)]
     partition: Option<usize>,
@@ -61,7 +63,7 @@ impl ProduceRecord {
             return Err(Error::invalid(message, "Specify exactly one of them."));
         }
         Ok(RecordDraft {
-            topic: self.topic.clone(),
+            topic: self.topic.0.clone(),
             partition: self.partition,
             key: decode("key", self.key.as_deref(), self.key_hex.as_deref())?,
             value,
@@ -77,7 +79,7 @@ impl ProduceRecord {
         let partition = self.partition.map(|it| it.to_string());
         let mut options = vec![("--input", "json"), ("--no-create", "")];
         options.extend(partition.as_deref().map(|it| ("--partition", it)));
-        let command = ui::command("produce", &[&self.topic], &options);
+        let command = ui::command("produce", &[&self.topic.0], &options);
         match views::to_json(self).to_string() {
             line if line.len() > COMMAND_INPUT_BYTES_MAX => format!("{command} < record.jsonl"),
             line => format!("printf '%s\\n' {} | {command}", ui::quote(&line)),
@@ -162,12 +164,8 @@ impl Change for ProduceRecord {
         if mode == ChangeMode::Apply {
             return Ok(draft.send(cluster)?);
         }
-        draft.resolve_partition(cluster)?;
-        Ok(ProduceSummary {
-            bytes: 0,
-            records: 0,
-            topic: draft.topic,
-        })
+        AclResource::Topic(draft.topic.clone()).require(cluster, AclOperation::Write)?;
+        Ok(draft.validate(cluster)?)
     }
 
     fn preview(&self, cluster: &mut Cluster, _: &ProduceSummary) -> Result<Preview, Error> {
@@ -182,7 +180,7 @@ impl Change for ProduceRecord {
             p {
                 "This record will be appended to "
                 @if let Some(index) = partition { "partition " (index) } @else { "any partition" }
-                " of " strong { (ui::text(&self.topic)) } "."
+                " of " strong { (ui::text(&self.topic.0)) } "."
             }
             @if self.tombstone {
                 (ui::notice(Tone::Warning, "In a compacted topic, a tombstone deletes its key."))
@@ -194,15 +192,15 @@ impl Change for ProduceRecord {
         Ok(Preview {
             body,
             command: self.command(),
-            confirmation: self.tombstone.then(|| self.topic.clone()),
+            confirmation: self.tombstone.then(|| self.topic.0.clone()),
             ..Preview::default()
         })
     }
 
     fn completion(&self, _: &ProduceSummary) -> Completion {
         Completion {
-            message: format!("Produced a record to {}.", self.topic),
-            url: url("records", &[("topic", &self.topic)]),
+            message: format!("Produced a record to {}.", self.topic.0),
+            url: url("records", &[("topic", &self.topic.0)]),
         }
     }
 }

@@ -127,7 +127,10 @@ pub(super) fn payload(label: &str, payload: &Payload<'_>) -> Markup {
     let (description, text) = match payload {
         Payload::Bytes(bytes) if !bytes.is_empty() => {
             let formatted = display::format(bytes);
-            let size = humanize::bytes(bytes.len() as u64);
+            let size = match bytes.len() {
+                1 => "1 byte".to_owned(),
+                length => humanize::bytes(length as u64),
+            };
             (
                 format!("{}, {size}", formatted.format).render(),
                 Some(formatted.text),

@@ -2,6 +2,7 @@
 
 use std::thread;
 
+use client::AclOperation;
 use maud::html;
 use views::records::{RecordQuery, Tail, TailUpdate};
 
@@ -9,6 +10,7 @@ use super::rows;
 use crate::context::Context;
 use crate::error::Error;
 use crate::http::{Event, EventSource};
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Tone};
 
 /// Size of the markup in one event above which records link to their details, in bytes.
@@ -16,12 +18,12 @@ const DETAILS_BYTES_MAX: usize = 128 << 10;
 
 /// Sends an `update` event at the start and whenever there is something to report.
 pub(super) fn stream_json(context: &Context, query: RecordQuery) -> Result<EventSource, Error> {
-    let tail = Tail::open(context.connect()?, &query)?;
+    let tail = open(context, &query)?;
     Ok(follow(tail, |update| vec![Event::json("update", update)]))
 }
 
 pub(super) fn stream_rows(context: &Context, query: RecordQuery) -> Result<EventSource, Error> {
-    let tail = Tail::open(context.connect()?, &query)?;
+    let tail = open(context, &query)?;
     let (mut received, mut skipped) = (0, 0);
     Ok(follow(tail, move |update| {
         received += update.records.len();
@@ -37,6 +39,19 @@ pub(super) fn stream_rows(context: &Context, query: RecordQuery) -> Result<Event
         };
         vec![Event::html("rows", rows), Event::html("status", status)]
     }))
+}
+
+fn open(context: &Context, query: &RecordQuery) -> Result<Tail, Error> {
+    validate(context, query)?;
+    Ok(Tail::open(context.connect()?, query)?)
+}
+
+/// Checks the query and the permission. A broker would deny the tail only once a record arrives.
+pub(super) fn validate(context: &Context, query: &RecordQuery) -> Result<(), Error> {
+    context.run(|cluster| {
+        query.validate(cluster)?;
+        Ok(AclResource::Topic(query.topic.clone()).require(cluster, AclOperation::Read)?)
+    })
 }
 
 fn follow(

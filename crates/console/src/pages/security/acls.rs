@@ -15,6 +15,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::url;
 use crate::names;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Page, Paging, Tone};
 
 /// The headings for [`render_cells`].
@@ -69,11 +70,8 @@ pub(super) fn page(context: &Context, query: &AclsQuery) -> Page {
         Ok(acls) => acls,
         Err(error) => return new_page(render_unavailable(context, &error, "describe")),
     };
-    let operations = context.cached("cluster", REFRESH, |cluster| {
-        Ok(cluster.cluster_operations()?)
-    });
-    let may_alter =
-        !context.is_read_only && operations.is_ok_and(|it| it.allows(AclOperation::Alter));
+    let operations = AclResource::Cluster.operations(context);
+    let may_alter = !context.is_read_only && operations.allows(AclOperation::Alter);
     let fields = &context.query;
     let advice = "Only super users have access, unless `allow.everyone.if.no.acl.found` is true.";
     let content = html! {

@@ -13,7 +13,7 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
-use crate::pages::permissions;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Section, Tone};
 
 pub(super) type AddAcls = AclSet;
@@ -72,7 +72,7 @@ impl Change for AddAcls {
         Ok(match mode {
             ChangeMode::Apply => acl::add(cluster, &acls)?,
             ChangeMode::ValidateOnly => {
-                permissions::require_on_cluster(cluster, AclOperation::Alter)?;
+                AclResource::Cluster.require(cluster, AclOperation::Alter)?;
                 // Listing fails if the cluster has no authorizer.
                 cluster.acls()?;
                 expected
@@ -82,7 +82,8 @@ impl Change for AddAcls {
 
     fn preview(&self, cluster: &mut Cluster, _: &AddedAcls) -> Result<Preview, Error> {
         let acls = self.expand()?;
-        let existing = acl::find_existing(cluster, &acls)?;
+        let existing = acl::list(cluster)?;
+        let open = acl::find_open_resources(cluster, &acls, &existing);
         let rows = html! {
             @for acl in &acls {
                 tr {
@@ -93,6 +94,13 @@ impl Change for AddAcls {
         };
         let body = html! {
             (ui::table("ACLs to add", &[&acls::COLUMNS[..], &["Status"]].concat(), rows))
+            @for resource in open {
+                (ui::notice(Tone::Bad, html! {
+                    strong { "All other users lose access to " (ui::text(resource)) }
+                    " if they rely on " code { "allow.everyone.if.no.acl.found" }
+                    ", which applies only to resources without ACLs."
+                }))
+            }
             @for warning in acls.iter().take(1).flat_map(list_warnings) {
                 (ui::notice(Tone::Warning, warning))
             }

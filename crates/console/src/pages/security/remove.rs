@@ -18,7 +18,7 @@ use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::names;
-use crate::pages::permissions;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Section, Tone};
 
 const CANDIDATES_MAX: usize = 200;
@@ -120,7 +120,7 @@ impl Change for RemoveAcls {
         let acls = self.resolve(cluster)?;
         Ok(match mode {
             ChangeMode::ValidateOnly => {
-                permissions::require_on_cluster(cluster, AclOperation::Alter)?;
+                AclResource::Cluster.require(cluster, AclOperation::Alter)?;
                 acl::preview_removal(cluster, &acls)?
             }
             ChangeMode::Apply => acl::remove(cluster, &acls)?,
@@ -130,10 +130,18 @@ impl Change for RemoveAcls {
     fn preview(&self, cluster: &mut Cluster, _: &RemovedAcls) -> Result<Preview, Error> {
         let acls = self.resolve(cluster)?;
         let rows = html! { @for acl in &acls { tr { (acls::render_cells(acl)) } } };
+        let mut remaining = acl::list(cluster)?;
+        remaining.retain(|it| !acls.contains(it));
+        let open = acl::find_open_resources(cluster, &acls, &remaining);
         let warning = html! {
             strong { (humanize::count(acls.len(), "ACL")) " will be removed." }
+            @for resource in &open {
+                " All users gain full access to " (ui::text(resource)) " if "
+                code { "allow.everyone.if.no.acl.found" } " is true, because no ACL will cover it."
+            }
             @if !acls.iter().all(Acl::is_deny) {
-                " Clients that depend on an allow rule lose access immediately."
+                @if open.is_empty() { " Clients" } @else { " Otherwise, clients" }
+                " that depend on an allow rule lose access immediately."
             }
             @if acls.iter().any(Acl::is_deny) { " Removing a deny rule can grant access." }
         };

@@ -14,11 +14,8 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
+use crate::names;
 use crate::ui::{self, Input, Section, Tone};
-
-/// The length limit of a string in Kafka's protocol.
-const STRING_BYTES_MAX: usize = 32_767;
-const SETTINGS_MAX: usize = 1000;
 
 /// New values by key. `None` removes the override.
 type Edits = BTreeMap<String, Option<String>>;
@@ -160,33 +157,22 @@ fn parse_edit(fields: &Fields, resource: &Resource) -> Result<Edits, Error> {
     )]))
 }
 
-/// Checks that a setting can be sent to a broker.
-pub(super) fn check_length(key: &str, value: &str) -> Result<(), Error> {
-    match key.len().max(value.len()) {
-        ..=STRING_BYTES_MAX => Ok(()),
-        length => Err(Error::invalid(
-            format!("setting {key:.100} has {length} bytes, and the limit is {STRING_BYTES_MAX}"),
-            "Use a shorter name or value.",
-        )),
-    }
-}
-
 fn alter(
     cluster: &mut Cluster,
     resource: &Resource,
     edits: &Edits,
     mode: ChangeMode,
 ) -> Result<SettingChanges, Error> {
-    if !(1..=SETTINGS_MAX).contains(&edits.len()) {
-        let message = format!("the request has {} settings", edits.len());
+    if edits.is_empty() {
         return Err(Error::invalid(
-            message,
-            format!("Send 1 to {SETTINGS_MAX} settings."),
+            "the request has 0 settings",
+            "Send at least one.",
         ));
     }
+    names::check_count("settings", edits.len())?;
     let mut changes = Vec::new();
     for (key, value) in edits {
-        check_length(key, value.as_deref().unwrap_or_default())?;
+        names::check_setting(key, value.as_deref().unwrap_or_default())?;
         changes.push(match value {
             Some(value) => ConfigChange::Set(key.clone(), value.clone()),
             None => ConfigChange::Delete(key.clone()),
@@ -226,6 +212,12 @@ fn preview(
         body: html! {
             p { "This changes " strong { (ui::text(&resource.label())) } "." }
             (ui::table("Changes", &["Setting", "Current value", "New value"], rows))
+            @if effects.iter().any(|it| it.raises_min_isr) {
+                .notice.warning {
+                    "Writes with acks=all will tolerate fewer broker failures, and none if the "
+                    "value reaches the replication factor."
+                }
+            }
             @for loss in &losses {
                 (ui::notice(Tone::Bad, html! {
                     strong { "This change can delete data permanently. " } (loss)

@@ -9,12 +9,12 @@ use serde::Deserialize;
 use views::humanize;
 use views::topics::{self, PartitionIncrease, TopicCreation};
 
-use super::change_settings::check_length;
 use super::{TopicName, form_topic, settings, topic_url};
 use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::{Fields, url};
+use crate::names;
 use crate::ui::{self, Input, Section, Tone};
 
 #[derive(Deserialize, JsonSchema)]
@@ -86,8 +86,9 @@ impl Change for CreateTopic {
     }
 
     fn run(&self, cluster: &mut Cluster, mode: ChangeMode) -> Result<TopicCreation, Error> {
+        names::check_count("settings", self.settings.len())?;
         for (key, value) in &self.settings {
-            check_length(key, value)?;
+            names::check_setting(key, value)?;
         }
         let topic = NewTopic {
             name: self.topic.0.clone(),

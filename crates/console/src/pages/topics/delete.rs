@@ -1,9 +1,8 @@
 //! Deletes a topic after showing what it contains.
 
 use axum::http::StatusCode;
-use client::{AclOperation, ChangeMode, ClientError, Cluster};
+use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
-use protocol::ErrorCode;
 use schemars::JsonSchema;
 use serde::Deserialize;
 use views::humanize;
@@ -14,6 +13,7 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Section, Tone};
 
 #[derive(Deserialize, JsonSchema)]
@@ -53,10 +53,8 @@ impl Change for DeleteTopic {
         }
         if mode == ChangeMode::Apply {
             cluster.delete_topic(name)?;
-        } else if !cluster.topic_operations(name)?.allows(AclOperation::Delete) {
-            // DeleteTopics has no validation mode.
-            let code = ErrorCode::TopicAuthorizationFailed.code();
-            return Err(ClientError::rejected(format!("deleting topic {name}"), code, None).into());
+        } else {
+            AclResource::Topic(name.clone()).require(cluster, AclOperation::Delete)?;
         }
         Ok(TopicDeletion {
             deleted: vec![topic.name],

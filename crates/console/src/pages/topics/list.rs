@@ -8,7 +8,8 @@ use serde::Deserialize;
 use views::humanize;
 use views::topics::{self, TopicSummary};
 
-use super::{DETAILS_AGE_MAX, REFRESH_INTERVAL, health_badge, topic_url};
+use super::liveness::Liveness;
+use super::{DETAILS_AGE_MAX, REFRESH_INTERVAL, topic_url};
 use crate::context::Context;
 use crate::error::Error;
 use crate::ui::{self, Input, Page, Paging, Section, Tone};
@@ -27,9 +28,11 @@ pub(super) fn page(context: &Context, query: ListQuery) -> Result<Page, Error> {
         .iter()
         .filter(|it| query.internal || !it.state.internal)
         .collect();
-    let matching = select(&listed, &query);
+    let liveness = Liveness::query(context);
+    let matching = select(&listed, &query, &liveness);
     let input = |name, label| Input::new(&context.query, name, label);
     let body = html! {
+        (liveness.notice())
         @if !listed.is_empty() { (totals(&listed)) }
         section.card {
             form.filters action="topics" {
@@ -43,7 +46,7 @@ pub(super) fn page(context: &Context, query: ListQuery) -> Result<Page, Error> {
             } @else if matching.is_empty() {
                 (ui::empty("No topic matches", html! { a href="topics" { "Clear the filter" } }))
             } @else {
-                (table(context, &matching))
+                (table(context, &matching, &liveness))
             }
         }
     };
@@ -61,11 +64,19 @@ pub(super) fn page(context: &Context, query: ListQuery) -> Result<Page, Error> {
 }
 
 /// Returns the topics that match the query, with the unhealthy ones first.
-fn select<'a>(topics: &[&'a TopicSummary], query: &ListQuery) -> Vec<&'a TopicSummary> {
+fn select<'a>(
+    topics: &[&'a TopicSummary],
+    query: &ListQuery,
+    liveness: &Liveness,
+) -> Vec<&'a TopicSummary> {
     let filter = query.filter.trim().to_lowercase();
     let mut matching = topics.to_vec();
     matching.retain(|it| it.name.to_lowercase().contains(&filter));
-    matching.retain(|it| !query.unhealthy || it.leaderless + it.under_replicated > 0);
+    matching.retain(|it| {
+        !query.unhealthy
+            || it.leaderless + it.under_replicated > 0
+            || !liveness.confirms(&it.state.partitions)
+    });
     matching.sort_by_key(|it| Reverse((it.leaderless > 0, it.under_replicated > 0)));
     matching
 }
@@ -90,7 +101,7 @@ fn totals(topics: &[&TopicSummary]) -> Markup {
     }
 }
 
-fn table(context: &Context, topics: &[&TopicSummary]) -> Markup {
+fn table(context: &Context, topics: &[&TopicSummary], liveness: &Liveness) -> Markup {
     let paging = Paging::new(context, "page", topics);
     let states: Vec<TopicState> = paging.items.iter().map(|it| it.state.clone()).collect();
     let names: Vec<&str> = paging.items.iter().map(|it| it.name.as_str()).collect();
@@ -108,7 +119,7 @@ fn table(context: &Context, topics: &[&TopicSummary]) -> Markup {
                     a href=(topic_url("topic", &topic.name)) { (ui::text(&topic.name)) }
                     @if topic.state.internal { " " (ui::badge(Tone::Neutral, "internal")) }
                 }
-                td { (health_badge(topic)) }
+                td { (liveness.health_badge(topic)) }
                 td.number { (ui::number(topic.partitions)) }
                 td.number { (topic.replicas) }
                 td.number { (ui::or_unknown(bytes.map(humanize::bytes))) }

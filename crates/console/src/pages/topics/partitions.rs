@@ -9,6 +9,7 @@ use views::topics::TopicSummary;
 use views::{humanize, reassignment};
 
 use super::list::missing_sizes_note;
+use super::liveness::{Liveness, unknown_badge};
 use super::topic::Logs;
 use super::{REFRESH_INTERVAL, topic_url};
 use crate::context::Context;
@@ -21,6 +22,7 @@ pub(super) fn table(
     topic: &TopicState,
     min_in_sync: Option<usize>,
     logs: Option<&Logs>,
+    liveness: &Liveness,
 ) -> Markup {
     // Without the setting, a partition under min ISR is still shown as under-replicated.
     let min_in_sync = min_in_sync.unwrap_or(1);
@@ -41,7 +43,7 @@ pub(super) fn table(
             @let bytes = logs.and_then(|it| it.sizes.partition_bytes(&topic.name, partition));
             tr {
                 (partition_cell(&topic.name, partition.index))
-                td { (ui::badge(tone(*health), health.label())) }
+                td { (state_badge(*health, liveness)) }
                 td { @if health.is_offline() { "none" } @else { (partition.leader) } }
                 td.nowrap { @for id in &partition.replicas { (replica(partition, *id)) " " } }
                 td.number { (ui::or_unknown(offsets.map(|it| ui::number(it.start)))) }
@@ -69,6 +71,13 @@ pub(super) fn table(
 fn partition_cell(topic: &str, index: i32) -> Markup {
     let target = url("partition", &[("topic", &topic), ("partition", &index)]);
     html! { th.nowrap scope="row" { a href=(target) { "Partition " (index) } } }
+}
+
+fn state_badge(health: PartitionHealth<'_>, liveness: &Liveness) -> Markup {
+    match tone(health) {
+        Tone::Good if !liveness.confirms(std::slice::from_ref(health.partition)) => unknown_badge(),
+        tone => ui::badge(tone, health.label()),
+    }
 }
 
 fn tone(health: PartitionHealth<'_>) -> Tone {

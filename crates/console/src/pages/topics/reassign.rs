@@ -5,9 +5,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::num::NonZeroUsize;
 
-use client::{AclOperation, ChangeMode, ClientError, Cluster, LogSizes, PartitionName, TopicState};
+use client::{AclOperation, ChangeMode, Cluster, LogSizes, PartitionName, TopicState};
 use maud::{Markup, html};
-use protocol::ErrorCode;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 use views::partition_names::{all_partitions, unknown_partition_error};
@@ -20,11 +19,14 @@ use crate::change::{Change, Completion, Preview};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
+use crate::names;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Section, Tone};
 
 /// The previewed moves, separated by `_`. Each is a partition index followed by its replicas. JSON
 /// would exceed the request size limit for a large topic.
 const MOVES_FIELD: &str = "moves";
+const BASELINE_FIELD: &str = "baseline";
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct ReassignPartitions {
@@ -39,6 +41,9 @@ pub(super) struct ReassignPartitions {
     /// The exact moves, such as the response of a dry run. Overrides `brokers`, `partitions` and
     /// `replication_factor`.
     plan: Option<ReassignmentPlan>,
+    /// The digest of the topic at the time of the preview.
+    #[serde(skip)]
+    baseline: Option<String>,
 }
 
 #[derive(Serialize, JsonSchema)]
@@ -105,6 +110,7 @@ impl Change for ReassignPartitions {
         }
         change.partitions =
             Some(parse_ids("partitions", fields.get("partitions"))?).filter(|it| !it.is_empty());
+        change.baseline = fields.all(BASELINE_FIELD).next().map(str::to_owned);
         let pinned = fields.all(MOVES_FIELD).next();
         change.plan = pinned
             .map(|text| decode_moves(&change.topic.0, text))
@@ -115,6 +121,13 @@ impl Change for ReassignPartitions {
     fn run(&self, cluster: &mut Cluster, mode: ChangeMode) -> Result<ReassignmentOutcome, Error> {
         check_authorized(cluster, mode)?;
         let topic = topics::find(cluster, &self.topic.0)?;
+        if self
+            .baseline
+            .as_ref()
+            .is_some_and(|it| *it != digest_topic(&topic))
+        {
+            return Err(Error::outdated_preview("the topic's ID or replica count"));
+        }
         let current = current_assignment(std::slice::from_ref(&topic));
         let plan = match &self.plan {
             Some(plan) => validate_plan(plan, &topic)?,
@@ -153,8 +166,10 @@ impl Change for ReassignPartitions {
                 @if loses_redundancy { (ui::notice(Tone::Bad, warning)) }
             },
             command: self.command(),
-            confirmation: loses_redundancy.then_some(topic.name),
-            pinned: Fields::default().with(MOVES_FIELD, encode_moves(outcome.moves())),
+            confirmation: loses_redundancy.then(|| topic.name.clone()),
+            pinned: Fields::default()
+                .with(MOVES_FIELD, encode_moves(outcome.moves()))
+                .with(BASELINE_FIELD, digest_topic(&topic)),
         })
     }
 
@@ -169,6 +184,16 @@ impl Change for ReassignPartitions {
     }
 }
 
+/// Identifies the topic and its replica counts, which determine whether a plan loses redundancy.
+fn digest_topic(topic: &TopicState) -> String {
+    let counts: Vec<usize> = topic
+        .partitions
+        .iter()
+        .map(|it| it.replicas.len())
+        .collect();
+    names::digest(&format!("{} {counts:?}", topic.id))
+}
+
 impl ReassignPartitions {
     fn spread(&self, cluster: &mut Cluster, topic: &TopicState) -> Result<Plan, Error> {
         if self.brokers.is_empty() {
@@ -179,12 +204,17 @@ impl ReassignPartitions {
         }
         let selected = select_partitions(topic, self.partitions.as_deref())?;
         let factor = self.replication_factor.map(NonZeroUsize::get);
-        Ok(reassignment::spread(
-            cluster,
-            &selected,
-            &self.brokers,
-            factor,
-        )?)
+        reassignment::spread(cluster, &selected, &self.brokers, factor).map_err(|failure| {
+            let error = Error::from(failure);
+            match error.message.strip_suffix(plan::TOO_FEW_BROKERS_HINT) {
+                Some(message) => Error::new(
+                    error.status,
+                    message,
+                    "Select more brokers, or lower the replication factor.",
+                ),
+                None => error,
+            }
+        })
     }
 
     fn command(&self) -> String {
@@ -217,11 +247,10 @@ pub(super) fn command(
 
 /// Fails a dry run that ACLs would deny. AlterPartitionReassignments has no validation mode.
 pub(super) fn check_authorized(cluster: &mut Cluster, mode: ChangeMode) -> Result<(), Error> {
-    if mode == ChangeMode::Apply || cluster.cluster_operations()?.allows(AclOperation::Alter) {
-        return Ok(());
+    if mode == ChangeMode::ValidateOnly {
+        AclResource::Cluster.require(cluster, AclOperation::Alter)?;
     }
-    let code = ErrorCode::ClusterAuthorizationFailed.code();
-    Err(ClientError::rejected("reassigning", code, None).into())
+    Ok(())
 }
 
 /// Returns the first failure, with the number of partitions that were changed nevertheless.

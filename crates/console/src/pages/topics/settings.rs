@@ -10,10 +10,11 @@ use serde::Deserialize;
 use views::configs::{self, DescribeOptions, SettingList, SettingValue};
 use views::humanize;
 
-use super::{DETAILS_AGE_MAX, cluster_operations};
+use super::DETAILS_AGE_MAX;
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::Fields;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Input, Page, Section, Tone};
 
 /// The settings that are shown even if they have their default value.
@@ -98,7 +99,7 @@ pub(super) fn broker_page(
     BrokerQuery { broker }: BrokerQuery,
 ) -> Result<Page, Error> {
     let resource = broker_resource(broker);
-    let operations = cluster_operations(context);
+    let operations = AclResource::Cluster.operations(context);
     let body = html! {
         form.filters action="broker" {
             (broker_select(context, &context.query)?)

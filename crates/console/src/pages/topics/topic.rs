@@ -13,13 +13,15 @@ use maud::{Markup, html};
 use views::topics::{self, TopicSummary};
 use views::{Failure, humanize};
 
+use super::liveness::Liveness;
 use super::{
-    DETAILS_AGE_MAX, METADATA_AGE_MAX, REFRESH_INTERVAL, TopicQuery, cluster_operations,
-    health_badge, partitions, settings, topic_url,
+    DETAILS_AGE_MAX, METADATA_AGE_MAX, REFRESH_INTERVAL, TopicQuery, partitions, settings,
+    topic_url,
 };
 use crate::account::Sample;
 use crate::context::Context;
 use crate::error::Error;
+use crate::pages::permissions::AclResource;
 use crate::ui::{self, Page, Section, Tone, Unit};
 
 const RECORDS_SERIES: &str = "Records";
@@ -71,7 +73,9 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
             .find(|it| it.key == "min.insync.replicas")?;
         setting.value.as_ref()?.parse().ok()
     });
-    let (operations, on_cluster) = (topic_operations(context, name), cluster_operations(context));
+    let operations = AclResource::Topic(name.clone()).operations(context);
+    let on_cluster = AclResource::Cluster.operations(context);
+    let liveness = Liveness::query(context);
     let shared = Arc::clone(&topic);
     let logs = context
         .cached(
@@ -88,9 +92,16 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
             (ui::action(context, "small", &topic_url("reassign", name), "Reassign"))
         }
     };
-    let table = partitions::table(context, &topic.state, min_in_sync, logs.as_deref());
+    let table = partitions::table(
+        context,
+        &topic.state,
+        min_in_sync,
+        logs.as_deref(),
+        &liveness,
+    );
     let body = html! {
-        (summary(&topic, min_in_sync, logs.as_deref()))
+        (liveness.notice())
+        (summary(&topic, min_in_sync, logs.as_deref(), &liveness))
         @if on_cluster.allows(AclOperation::Describe) {
             (partitions::reassignments(context, &topic, on_cluster))
         }
@@ -105,7 +116,7 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
         (settings::card(context, &resource, setting_list, operations))
     };
     let subtitle = html! {
-        (health_badge(&topic))
+        (liveness.health_badge(&topic))
         @if topic.state.internal { " " (ui::badge(Tone::Neutral, "internal")) }
         " ID " code { (topic.state.id) }
     };
@@ -114,15 +125,6 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
         .actions(actions(context, name, operations))
         .command(ui::command("topic describe", &[name], &[]))
         .refresh(REFRESH_INTERVAL))
-}
-
-/// Returns the empty set while the operations are unknown.
-fn topic_operations(context: &Context, name: &str) -> AuthorizedOperations {
-    let (key, name) = (format!("topics/operations/{name}"), name.to_owned());
-    let operations = context.cached(&key, DETAILS_AGE_MAX, move |cluster| {
-        Ok(cluster.topic_operations(&name)?)
-    });
-    operations.map(|it| *it).unwrap_or_default()
 }
 
 fn actions(context: &Context, name: &str, operations: AuthorizedOperations) -> Markup {
@@ -138,7 +140,12 @@ fn actions(context: &Context, name: &str, operations: AuthorizedOperations) -> M
     }
 }
 
-fn summary(topic: &TopicSummary, min_in_sync: Option<usize>, logs: Option<&Logs>) -> Markup {
+fn summary(
+    topic: &TopicSummary,
+    min_in_sync: Option<usize>,
+    logs: Option<&Logs>,
+    liveness: &Liveness,
+) -> Markup {
     let records = logs.and_then(|it| it.sum(&topic.state, |range| range.end - range.start));
     let bytes = logs.and_then(|it| it.sizes.topic_bytes(&topic.state));
     let stat = |label, value: Option<String>, detail: &str| {
@@ -148,7 +155,7 @@ fn summary(topic: &TopicSummary, min_in_sync: Option<usize>, logs: Option<&Logs>
     replication.extend(min_in_sync.map(|count| format!(", min ISR {count}")));
     html! {
         dl.stats {
-            (tolerance(&topic.state, min_in_sync))
+            (tolerance(&topic.state, min_in_sync, liveness))
             (stat("Partitions", Some(ui::number(topic.partitions)), &replication))
             (stat("Records", records.map(ui::number), "estimated from offsets"))
             (stat("Size", bytes.map(humanize::bytes), "without replication"))
@@ -156,7 +163,7 @@ fn summary(topic: &TopicSummary, min_in_sync: Option<usize>, logs: Option<&Logs>
     }
 }
 
-fn tolerance(topic: &TopicState, min_in_sync: Option<usize>) -> Markup {
+fn tolerance(topic: &TopicState, min_in_sync: Option<usize>, liveness: &Liveness) -> Markup {
     const LABEL: &str = "Broker failures tolerated";
     let tolerance = min_in_sync.and_then(|min_in_sync| {
         let all = topic.partitions.iter().map(|partition| PartitionHealth {
@@ -180,6 +187,12 @@ fn tolerance(topic: &TopicState, min_in_sync: Option<usize>) -> Markup {
             LABEL,
             "Writes fail",
             "the ISR is too small for acks=all",
+        ),
+        _ if !liveness.confirms(&topic.partitions) => ui::stat(
+            Tone::Neutral,
+            LABEL,
+            "Unknown",
+            "not all brokers have responded",
         ),
         (Some(writes), Some(reads)) => {
             let tone = if writes > 0 {

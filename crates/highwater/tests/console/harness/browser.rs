@@ -10,7 +10,7 @@ use serde_json::Value;
 use tls::rustls::{ClientConfig, ClientConnection, StreamOwned};
 
 use super::http::Stream;
-use super::{Form, Request, Response, TIMEOUT, encode_pairs};
+use super::{Form, Request, Response, TIMEOUT, encode_pairs, wait_for};
 
 /// Returns a configuration that trusts the PEM-encoded `certificates`.
 pub(crate) fn client_tls(certificates: &str) -> Arc<ClientConfig> {
@@ -100,10 +100,13 @@ impl Browser {
         self.request("GET", target).send()
     }
 
-    /// Requests a page that must load.
+    /// Requests a page that must load, until it is complete.
     #[track_caller]
     pub(crate) fn page(&self, target: &str) -> Response {
-        self.get(target).assert_status(200)
+        wait_for(target, || {
+            Some(self.get(target)).filter(|it| !it.is_loading())
+        })
+        .assert_status(200)
     }
 
     /// Sends a GET request that must succeed. `target` is relative to `/api/v1/`.

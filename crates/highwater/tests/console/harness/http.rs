@@ -142,6 +142,11 @@ impl Response {
         found.map(|(_, value)| value.as_str())
     }
 
+    /// Returns whether a page is incomplete or stale because a query is still running.
+    pub(crate) fn is_loading(&self) -> bool {
+        self.body.contains(" data-loading") || self.body.contains("data-problem=\"202\"")
+    }
+
     pub(crate) fn has_type(&self, content_type: &str) -> bool {
         self.header("content-type")
             .is_some_and(|it| it.starts_with(content_type))

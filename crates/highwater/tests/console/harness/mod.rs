@@ -34,3 +34,21 @@ pub(crate) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
 pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     wait_for(description, || condition().then_some(()));
 }
+
+/// Splits a command line at its spaces.
+pub(crate) fn words(command: &str) -> Vec<&str> {
+    command.split(' ').collect()
+}
+
+/// Reloads a page until it contains all of `texts`.
+#[track_caller]
+pub(crate) fn wait_for_page(browser: &Browser, target: &str, texts: &[&str]) -> Response {
+    wait_for(&format!("{target:.100} shows {texts:?}"), || {
+        Some(browser.get(target)).filter(|page| texts.iter().all(|it| page.text().contains(it)))
+    })
+}
+
+#[track_caller]
+pub(crate) fn wait_for_text(browser: &Browser, target: &str, text: &str) -> Response {
+    wait_for_page(browser, target, &[text])
+}

@@ -23,7 +23,7 @@ pub(super) fn send(request: Request<'_>) -> Response {
 pub(super) fn load(browser: &Browser, target: &str) -> Response {
     wait_for(target, || {
         let response = send(browser.request("GET", target));
-        let is_waiting = response.status == 429 || response.body.contains("data-problem=\"202\"");
+        let is_waiting = response.status == 429 || response.is_loading();
         (!is_waiting).then_some(response)
     })
 }

@@ -52,15 +52,11 @@ fn reads_show_only_permitted_data_and_change_nothing() {
     check_public_routes(&fixture);
 }
 
-/// Without READ, a live tail opens and then ends with the broker's denial.
+/// A live tail requires READ, even if no record arrives.
 fn check_denied_streams(fixture: &Fixture) {
     for path in ["records-tail", "api/v1/records/tail"] {
-        let mut tail = load(&fixture.restricted, &format!("{path}?topic=listed"));
-        fixture
-            .cluster
-            .run_with_input(&["produce", "listed"], format!("{HIDDEN}record").as_bytes());
-        tail.read_until("TOPIC_AUTHORIZATION_FAILED");
-        assert_no_leak(&tail);
+        let tail = load(&fixture.restricted, &format!("{path}?topic=listed"));
+        assert_no_leak(&tail.assert_status(403));
     }
 }
 
