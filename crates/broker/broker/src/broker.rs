@@ -210,7 +210,7 @@ impl Broker {
             markers: MarkerSender::new(&shared, &transactions, &calls),
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
-            timeline_sync: TimelineSync::new(&shared, &calls),
+            timeline_sync: TimelineSync::new(&shared, &replicas, &calls),
             lag_exporter: LagExporter::new(&shared, &replicas, &groups, &calls),
             group_jobs: GroupJobs::new(&shared, &groups),
             group_coordinator: groups,
@@ -531,9 +531,8 @@ impl LifecycleListener for Broker {
         // Queue behind any running metadata update, which may still open logs and start fetches.
         self.background.run(self, cx, |broker, cx| {
             broker.replicas.fetcher.stop();
-            broker.shared.timeline.save(cx.now.instant);
             broker.replicas.close_logs(cx);
-            cx.out.push(Output::Stopped);
+            broker.timeline_sync.save_and_stop(cx);
         });
     }
 }

@@ -7,15 +7,15 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{Lane, Reply};
+use environment::{Lane, Output, Reply};
 use metadata::{Delta, Image};
 use protocol::messages::describe_configs::DescribeConfigsRequest;
-use replicas::locked;
 use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
+use replicas::{Replicas, locked};
 use timeline::wire;
 use timeline_core::{Cause, Cursor, Event, Kind, LogSpan, Message, SyncStatus};
 use types::{ControllerEpoch, Instant, Timestamp};
@@ -33,9 +33,12 @@ const UNSUPPORTED_BACKOFF: Duration = Duration::from_secs(3_600);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of metadata changes that wait for their events.
 const EXPECTATIONS_MAX: usize = 256;
+/// Maximum size of the events in a request after a larger one has failed. Any single line fits.
+const SMALL_REQUEST_BYTES: usize = 32 * 1024;
 
 pub(crate) struct TimelineSync {
     shared: Arc<Shared>,
+    replicas: Arc<Replicas>,
     pub(crate) calls: Calls<Self>,
     /// Only leaf locks are taken under this one.
     state: Mutex<State>,
@@ -43,8 +46,12 @@ pub(crate) struct TimelineSync {
 
 #[derive(Default)]
 struct State {
-    /// The controller epoch at the last request.
-    epoch: Option<ControllerEpoch>,
+    /// The controller epoch and the lane of the last request.
+    route: Option<(ControllerEpoch, Lane)>,
+    /// Whether a large request has failed, possibly because of `socket.request.max.bytes`.
+    needs_small_requests: bool,
+    /// Set while the shutdown waits for the timeline file.
+    save_started_at: Option<Instant>,
     request_count: u64,
     is_in_flight: bool,
     next_exchange: Instant,
@@ -62,9 +69,10 @@ struct Expectation {
 }
 
 impl TimelineSync {
-    pub(crate) fn new(shared: &Arc<Shared>, calls: &CallIds) -> Self {
+    pub(crate) fn new(shared: &Arc<Shared>, replicas: &Arc<Replicas>, calls: &CallIds) -> Self {
         Self {
             shared: Arc::clone(shared),
+            replicas: Arc::clone(replicas),
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
             state: Mutex::default(),
         }
@@ -104,34 +112,73 @@ impl TimelineSync {
         }
     }
 
+    /// Emits [`Output::Stopped`] once the remaining events are written, or after a short timeout.
+    pub(crate) fn save_and_stop(&self, cx: &mut Context<'_>) {
+        locked(&self.state).save_started_at = Some(cx.now.instant);
+        self.poll_save(cx);
+    }
+
+    fn poll_save(&self, cx: &mut Context<'_>) {
+        let mut state = locked(&self.state);
+        let Some(started_at) = state.save_started_at else {
+            return;
+        };
+        let shared = &self.shared;
+        if let Some(at) = shared
+            .timeline
+            .poll_save(started_at, cx.now.instant, cx.out)
+        {
+            shared
+                .deadlines
+                .schedule(at, TimerEvent::Task(Task::Timeline), cx.out);
+        } else {
+            state.save_started_at = None;
+            cx.out.push(Output::Stopped);
+        }
+    }
+
     /// Starts an exchange if one is due, the controller has changed, or it lacks local events.
     pub(crate) fn tick(&self, cx: &mut Context<'_>) {
         let shared = &self.shared;
         shared.timeline.start_jobs(cx.now.instant, cx.out);
+        self.poll_save(cx);
         // Registration proves that the controller belongs to the same cluster.
         if shared.controllers.broker_epoch().is_none() {
             return;
         }
-        let to = shared.controllers.target(Lane::Timeline, REQUEST_TIMEOUT);
-        let epoch = Some(shared.image.load().position().epoch);
+        // A hung disk can block all request threads, which also serve the timeline's lane.
+        let lane = match self.replicas.hung_disks.is_hung() {
+            true => Lane::Control,
+            false => Lane::Timeline,
+        };
+        let to = shared.controllers.target(lane, REQUEST_TIMEOUT);
+        let route = Some((shared.image.load().position().epoch, lane));
         let mut state = locked(&self.state);
-        let is_new_epoch = state.epoch != epoch;
-        if state.is_in_flight && !is_new_epoch {
+        let is_new_route = state.route != route;
+        if state.is_in_flight && !is_new_route {
             return;
         }
-        let message = shared
+        let mut message = shared
             .timeline
             .message_for(state.controller_cursor.as_ref());
-        if !is_new_epoch && message.lines.is_empty() && cx.now.instant < state.next_exchange {
+        if !is_new_route && message.lines.is_empty() && cx.now.instant < state.next_exchange {
             return;
         }
-        state.epoch = epoch;
+        let small_count = message.lines_within(SMALL_REQUEST_BYTES);
+        if state.needs_small_requests {
+            message.lines.truncate(small_count);
+        }
+        let is_large = message.lines.len() > small_count;
+        state.route = route;
         state.is_in_flight = true;
         state.request_count += 1;
         let number = state.request_count;
         drop(state);
         self.calls
             .send(cx, to, wire::envelope(&message), move |sync, cx, result| {
+                if is_large && result.is_err() {
+                    locked(&sync.state).needs_small_requests = true;
+                }
                 let result = result.map_err(|_| SyncStatus::Unreachable);
                 sync.on_response(cx, number, result.and_then(wire::parse_envelope));
             });

@@ -13,6 +13,21 @@ use crate::failover::first_success;
 const FAILOVER_DELAY: Duration = Duration::from_millis(250);
 
 impl Cluster {
+    /// Returns the live brokers that have not timed out, except the one currently in use.
+    pub(crate) fn alternative_brokers(&self) -> Vec<i32> {
+        let current = self.connected_broker();
+        let responsive = self.live_brokers.difference(&self.unresponsive_brokers);
+        responsive
+            .copied()
+            .filter(|id| Some(*id) != current)
+            .collect()
+    }
+
+    /// Uses `id` for the requests that any broker can handle, as long as it is connected.
+    pub(crate) fn prefer_broker(&mut self, id: i32) {
+        self.preferred_broker = Some(id);
+    }
+
     /// Prepares a client for reuse: refreshes the broker list, and selects a responsive broker for
     /// the requests that any broker can handle. Discards requests that are still in flight.
     ///

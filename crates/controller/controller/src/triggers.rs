@@ -68,11 +68,15 @@ pub(crate) fn of_api(api: ApiKey) -> Trigger {
 
 pub(crate) fn of_registration(request: &BrokerRegistrationRequest, image: &Image) -> Trigger {
     let id = BrokerId(request.broker_id);
+    // Older request versions list no directories.
+    let is_missing = |it| !request.log_dirs.is_empty() && !request.log_dirs.contains(it);
     let cause = match image.broker(id) {
         None => Cause::FirstRegistration,
         Some(old) if old.incarnation_id == request.incarnation_id => Cause::NewSession,
-        Some(old) if old.epoch.0 == request.previous_broker_epoch => Cause::Restart,
-        Some(_) => Cause::UncleanRestart,
+        Some(old) if old.log_dirs.iter().any(is_missing) => Cause::DirectoryMissing,
+        Some(old) if old.epoch.0 != request.previous_broker_epoch => Cause::UncleanRestart,
+        Some(old) if old.is_active() => Cause::UncontrolledRestart,
+        Some(_) => Cause::Restart,
     };
     Trigger::new(cause, &[id])
 }

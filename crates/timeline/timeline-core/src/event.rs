@@ -79,6 +79,10 @@ named_enum! {
         Restart = "restart",
         /// A restart after which the broker may lack records that it had acknowledged.
         UncleanRestart = "unclean_restart",
+        /// A restart of a broker that was neither fenced nor in controlled shutdown.
+        UncontrolledRestart = "uncontrolled_restart",
+        /// A restart without a log directory of the previous registration.
+        DirectoryMissing = "directory_missing",
         /// The same process registered with a new ZooKeeper session.
         NewSession = "new_session",
         BrokerReady = "broker_ready",

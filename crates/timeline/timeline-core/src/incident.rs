@@ -63,32 +63,73 @@ pub fn group_events(mut events: Vec<Event>) -> Vec<Incident> {
     events.extend(sequence_gaps(&events));
     events.sort_by_key(|event| (event.at_ms, event.id));
     let evidence = Evidence::collect(&events);
-    let mut incidents: Vec<Incident> = Vec::new();
-    let mut open: BTreeMap<Vec<i32>, BTreeMap<Cause, usize>> = BTreeMap::new();
+    let mut grouping = Grouping::default();
     for event in events.into_iter().flat_map(|it| evidence.explain(it)) {
-        let by_cause = open.entry(event.nodes.clone()).or_default();
-        if event.kind.changes_broker() {
-            by_cause.retain(|cause, _| *cause == event.cause);
-        }
-        let current = by_cause
-            .get(&event.cause)
-            .and_then(|it| incidents.get_mut(*it));
-        if let Some(incident) = current.filter(|it| it.accepts(&event)) {
-            incident.add(event);
-            continue;
-        }
-        by_cause.insert(event.cause, incidents.len());
-        let mut incident = Incident {
-            first_event: event.id,
-            start_ms: event.at_ms,
-            cause: event.cause,
-            nodes: event.nodes.clone(),
-            ..Incident::default()
-        };
-        incident.add(event);
-        incidents.push(incident);
+        grouping.add(event);
     }
-    incidents
+    grouping.incidents
+}
+
+/// The incidents so far. The other fields hold indexes into `incidents`.
+#[derive(Default)]
+struct Grouping {
+    incidents: Vec<Incident>,
+    /// The incidents that may accept more events, by nodes and cause.
+    open: BTreeMap<Vec<i32>, BTreeMap<Cause, usize>>,
+    /// The last incident that changed each partition.
+    last_changes: BTreeMap<String, BTreeMap<i32, usize>>,
+    /// The gap that lasts until a controller with a timeline is elected.
+    unsupported_gap: Option<usize>,
+}
+
+impl Grouping {
+    fn add(&mut self, event: Event) {
+        if event.kind == Kind::ControllerElected
+            && let Some(index) = self.unsupported_gap.take()
+            && let Some(gap) = self.incidents.get_mut(index)
+        {
+            gap.end_ms = event.at_ms;
+        }
+        let index = self.find_incident(&event).unwrap_or_else(|| {
+            self.incidents.push(Incident {
+                first_event: event.id,
+                start_ms: event.at_ms,
+                cause: event.cause,
+                nodes: event.nodes.clone(),
+                ..Incident::default()
+            });
+            self.incidents.len() - 1
+        });
+        let by_cause = self.open.entry(event.nodes.clone()).or_default();
+        if event.kind.changes_broker() {
+            by_cause.clear();
+        }
+        by_cause.insert(event.cause, index);
+        if event.cause == Cause::ControllerUnsupported {
+            self.unsupported_gap = Some(index);
+        }
+        for change in &event.changes {
+            let topic = self.last_changes.entry(change.topic.clone()).or_default();
+            topic.extend(change.partitions.iter().map(|it| (*it, index)));
+        }
+        if let Some(incident) = self.incidents.get_mut(index) {
+            incident.add(event);
+        }
+    }
+
+    /// Returns the incident that `event` can join without reordering any partition's changes.
+    fn find_incident(&self, event: &Event) -> Option<usize> {
+        if event.cause == Cause::ControllerUnsupported {
+            return self.unsupported_gap;
+        }
+        let index = *self.open.get(&event.nodes)?.get(&event.cause)?;
+        let is_in_order = event.changes.iter().all(|change| {
+            let topic = self.last_changes.get(&change.topic);
+            let mut last = change.partitions.iter().filter_map(|it| topic?.get(it));
+            last.all(|it| *it <= index)
+        });
+        (is_in_order && self.incidents.get(index)?.accepts(event)).then_some(index)
+    }
 }
 
 /// Returns a gap for each hole in a node's sequence numbers.
@@ -118,6 +159,8 @@ struct Evidence {
     explanations: BTreeMap<String, BTreeMap<i32, Vec<Explanation>>>,
     /// The times at which each broker detected a hung disk.
     hangs: BTreeMap<i32, Vec<i64>>,
+    /// The times at which each broker registered with a new ZooKeeper session.
+    new_sessions: BTreeMap<i32, Vec<i64>>,
     /// The cause of each resignation, by controller epoch.
     resignations: BTreeMap<i32, Cause>,
     described_spans: Vec<LogSpan>,
@@ -132,7 +175,16 @@ impl Evidence {
                 (Kind::Disk, &[broker]) if event.cause == Cause::DiskHung => {
                     evidence.hangs.entry(broker).or_default().push(event.at_ms);
                 }
-                (Kind::ControllerResigned, _) => {
+                (Kind::BrokerRegistered, &[broker]) if event.cause == Cause::NewSession => {
+                    evidence
+                        .new_sessions
+                        .entry(broker)
+                        .or_default()
+                        .push(event.at_ms);
+                    evidence.described_spans.extend(event.span);
+                }
+                // If the leadership was lost, the successor has the more specific cause.
+                (Kind::ControllerResigned, _) if event.cause != Cause::LeadershipLost => {
                     let resignation = event.ended_epoch.map(|epoch| (epoch, event.cause));
                     evidence.resignations.extend(resignation);
                 }
@@ -175,22 +227,28 @@ impl Evidence {
                 let resignation = event.ended_epoch.and_then(|it| self.resignations.get(&it));
                 event.cause = resignation.copied().unwrap_or(event.cause);
             }
-            (_, Cause::FenceRequested) => {
-                let mut hangs = event
-                    .nodes
-                    .iter()
-                    .filter_map(|it| self.hangs.get(it))
-                    .flatten();
-                if hangs.any(|at_ms| at_ms.abs_diff(event.at_ms) <= DURATION_MS_MAX) {
-                    event.cause = Cause::DiskHung;
-                }
-            }
+            (_, Cause::FenceRequested) => event.cause = self.cause_of_fence_request(&event),
             (_, Cause::LeaderRequest | Cause::DirectoryReport) => {
                 return self.split_by_cause(event);
             }
             _ => {}
         }
         vec![event]
+    }
+
+    /// A broker requests fencing while a disk hangs, and until it has applied its own registration.
+    fn cause_of_fence_request(&self, event: &Event) -> Cause {
+        let is_near = |times: &BTreeMap<i32, Vec<i64>>, distance_ms| {
+            let mut times = event.nodes.iter().filter_map(|it| times.get(it)).flatten();
+            times.any(|at_ms| at_ms.abs_diff(event.at_ms) <= distance_ms)
+        };
+        if is_near(&self.hangs, DURATION_MS_MAX) {
+            Cause::DiskHung
+        } else if is_near(&self.new_sessions, PAUSE_MS_MAX) {
+            Cause::NewSession
+        } else {
+            Cause::FenceRequested
+        }
     }
 
     /// Splits the result of a broker's request, whose partitions may have different causes.

@@ -32,6 +32,17 @@ pub struct Message {
 }
 
 impl Message {
+    /// Returns the number of leading lines that fit in `bytes_max`.
+    #[must_use]
+    pub fn lines_within(&self, bytes_max: usize) -> usize {
+        let mut bytes = 0;
+        let fitting = self.lines.iter().take_while(|line| {
+            bytes += line.text().len();
+            bytes <= bytes_max
+        });
+        fitting.count()
+    }
+
     /// Returns the keys of a request, or the values of a response.
     #[must_use]
     pub fn encode(&self) -> Vec<String> {

@@ -218,3 +218,55 @@ fn hidden_topics_leave_neither_names_nor_gaps() {
     assert_eq!(incidents.len(), 2);
     assert_eq!(incidents[0].changes, [shrink("t", 0)]);
 }
+
+#[test]
+fn fencing_directly_after_new_session_has_that_cause() {
+    let registered = event(1, Kind::BrokerRegistered, Cause::NewSession, Vec::new());
+    let fenced = |at_ms| event(at_ms, Kind::BrokerFenced, Cause::FenceRequested, Vec::new());
+    assert_eq!(
+        causes([registered, fenced(50), fenced(30_000)]),
+        [Cause::NewSession, Cause::FenceRequested]
+    );
+}
+
+#[test]
+fn grouping_keeps_changes_of_each_partition_in_order() {
+    let (lagged, caught_up) = (Cause::FollowerLagged, Cause::FollowerCaughtUp);
+    let change =
+        |at_ms, cause, index| event(at_ms, Kind::Partitions, cause, vec![shrink("t", index)]);
+    let ending_with = |index| {
+        causes([
+            change(1, lagged, 0),
+            change(2, caught_up, 0),
+            change(3, lagged, index),
+        ])
+    };
+    assert_eq!(ending_with(0), [lagged, caught_up, lagged]);
+    assert_eq!(ending_with(1), [lagged, caught_up]);
+}
+
+#[test]
+fn unsupported_controller_is_one_gap_until_next_election() {
+    let gap = |at_ms| Event::new(at_ms, Kind::Gap, Cause::ControllerUnsupported, Vec::new());
+    let elected = event(900_000, Kind::ControllerElected, Cause::Startup, Vec::new());
+    let incidents = incidents([gap(1), gap(500_000), elected, gap(901_000)]);
+    let times = Vec::from_iter(incidents.iter().map(|it| (it.start_ms, it.end_ms)));
+    assert_eq!(
+        times,
+        [(1, 900_000), (900_000, 900_000), (901_000, 901_000)]
+    );
+}
+
+#[test]
+fn lost_leadership_does_not_replace_cause_of_election() {
+    let ending = |at_ms, kind, cause| Event {
+        ended_epoch: Some(3),
+        ..event(at_ms, kind, cause, Vec::new())
+    };
+    let elected = ending(1, Kind::ControllerElected, Cause::ControllerUnreachable);
+    let resigned = ending(2, Kind::ControllerResigned, Cause::LeadershipLost);
+    assert_eq!(
+        causes([elected, resigned]),
+        [Cause::ControllerUnreachable, Cause::LeadershipLost]
+    );
+}

@@ -31,6 +31,9 @@ const UNWRITTEN_LINES_MAX: usize = 256;
 /// Delay of the flush after a write, so that it does not compete with the failover itself.
 const FLUSH_DELAY: Duration = Duration::from_secs(2);
 const WRITE_RETRY_BACKOFF: Duration = Duration::from_secs(30);
+/// Maximum time for which the shutdown of a broker or controller waits for the file.
+const SAVE_TIMEOUT: Duration = Duration::from_millis(200);
+const SAVE_POLL_INTERVAL: Duration = Duration::from_millis(2);
 
 #[derive(Default)]
 pub struct Timeline {
@@ -199,11 +202,22 @@ impl Timeline {
         }
     }
 
-    /// Writes and flushes all events on the calling thread, for a shutdown.
-    pub fn save(&self, now: Instant) {
-        self.convert_decisions();
-        lock(&self.state).flush_at = Some(now);
-        self.write(now);
+    /// Starts writing the remaining events for a shutdown, without blocking. Returns when to call
+    /// again, or `None` once they are written, the write has failed or the wait has timed out.
+    pub fn poll_save(
+        self: &Arc<Self>,
+        started_at: Instant,
+        now: Instant,
+        out: &mut Vec<Output>,
+    ) -> Option<Instant> {
+        self.start_jobs(now, out);
+        let state = lock(&self.state);
+        let is_pending = state.is_converting
+            || state.write_not_before == Instant::NEVER
+            || (state.write_not_before <= now && !state.unwritten.is_empty());
+        let should_wait =
+            is_pending && !state.directories.is_empty() && now < started_at + SAVE_TIMEOUT;
+        should_wait.then(|| now + SAVE_POLL_INTERVAL)
     }
 
     fn write(&self, now: Instant) {
@@ -257,5 +271,25 @@ impl Job for TimelineJob {
             Task::Write(now) => self.timeline.write(now),
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shutdown_stops_waiting_for_hung_write() {
+        let timeline = Arc::new(Timeline::default());
+        lock(&timeline.state).directories.push("/data".into());
+        let (start, mut out) = (Instant::default(), Vec::new());
+        assert_eq!(timeline.poll_save(start, start, &mut out), None);
+
+        timeline.record(Event::default());
+        let _hung_write = lock(&timeline.file);
+        assert!(timeline.poll_save(start, start, &mut out).is_some());
+        let deadline = start + SAVE_TIMEOUT;
+        assert_eq!(timeline.poll_save(start, deadline, &mut out), None);
+        assert!(matches!(out.as_slice(), [Output::Run(JOB_ID, _)]));
     }
 }

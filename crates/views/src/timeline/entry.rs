@@ -180,7 +180,7 @@ impl TimelineEntry {
             kinds: kinds(incident, &counts),
             severity: severity(incident, &counts),
             what,
-            why: sentences::why(incident),
+            why: sentences::why(incident, changes),
             effects,
             cause: incident.cause.name(),
             nodes: incident.nodes.clone(),
@@ -198,6 +198,7 @@ impl TimelineEntry {
 fn involved_nodes(incident: &Incident, changes: &[&Change]) -> BTreeSet<i32> {
     let mut nodes: BTreeSet<i32> = incident.nodes.iter().copied().collect();
     nodes.extend(incident.new_controller);
+    nodes.extend(sentences::involved_leaders(incident.cause, changes));
     for Change { before, after, .. } in changes.iter().copied() {
         for (one, other) in [(before, after), (after, before)] {
             nodes.extend(one.leader.filter(|_| one.leader != other.leader));

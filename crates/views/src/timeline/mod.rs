@@ -82,9 +82,21 @@ impl TimelineQuery {
             text.as_deref()
                 .map_or(Ok(default), |it| parse_time(name, it.trim()))
         };
+        let since_ms = parse("since", &self.since, i64::MIN)?;
+        let until_ms = parse("until", &self.until, i64::MAX)?;
+        if let (Some(since), Some(until)) = (&self.since, &self.until)
+            && since_ms > until_ms
+        {
+            let message = format!("since {since:?} is later than until {until:?}");
+            return Err(Failure::new(
+                USAGE,
+                message,
+                "Swap the two values. A duration counts back from now.",
+            ));
+        }
         Ok(TimelineFilter {
-            since_ms: parse("since", &self.since, i64::MIN)?,
-            until_ms: parse("until", &self.until, i64::MAX)?,
+            since_ms,
+            until_ms,
             query: self.clone(),
             limit,
         })
@@ -187,6 +199,15 @@ impl TimelineReader {
 
     fn select(&mut self, filter: &TimelineFilter, status: SyncStatus) -> Result<Timeline, Failure> {
         self.regroup();
+        if let Some(id) = &filter.query.id
+            && !self.incidents.iter().any(|(_, entry)| entry.id == *id)
+        {
+            return Err(Failure::new(
+                USAGE,
+                format!("the timeline has no entry with the ID {id:?}"),
+                "List the entries again. An ID changes when a more specific cause arrives.",
+            ));
+        }
         let mut candidates = self.incidents.iter();
         if let Some(id) = &filter.query.before
             && !candidates.any(|(_, entry)| entry.id == *id)

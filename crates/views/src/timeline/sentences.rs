@@ -1,5 +1,7 @@
 //! Describes incidents in plain sentences.
 
+use std::collections::BTreeSet;
+
 use timeline_core::{Cause, Change, Election, Incident, Kind, SyncStatus};
 
 use super::TimelineCounts;
@@ -67,6 +69,12 @@ fn headline(incident: &Incident) -> Option<String> {
     let kind = kinds.find(|it| **it != Kind::ControllerElected)?;
     let predicate = match (kind, incident.cause) {
         (Kind::Gap, _) => return Some("Events are missing".to_owned()),
+        (Kind::ControllerResigned, Cause::LeadershipLost) => {
+            return Some(format!(
+                "{} stepped down",
+                nodes("Controller", &incident.nodes)
+            ));
+        }
         (Kind::ControllerResigned, _) => {
             return Some(format!("{} resigned", nodes("Controller", &incident.nodes)));
         }
@@ -92,21 +100,42 @@ fn headline(incident: &Incident) -> Option<String> {
     Some(format!("{} {predicate}", nodes("Broker", &incident.nodes)))
 }
 
-pub(super) fn why(incident: &Incident) -> String {
+/// Returns the previous leaders if the fault may be theirs as well as the follower's.
+pub(super) fn involved_leaders(cause: Cause, changes: &[&Change]) -> BTreeSet<i32> {
+    match cause {
+        Cause::FollowerLagged | Cause::FollowerStoppedFetching | Cause::LeaderUnreachable => {
+            changes.iter().filter_map(|it| it.before.leader).collect()
+        }
+        _ => BTreeSet::new(),
+    }
+}
+
+pub(super) fn why(incident: &Incident, changes: &[&Change]) -> String {
     let is_controller = incident.kinds.iter().all(|it| it.changes_controller());
     let noun = if is_controller {
         "controller"
     } else {
         "broker"
     };
-    let mut sentence = template(incident.cause).replace("{}", &nodes(noun, &incident.nodes));
+    let leaders = Vec::from_iter(involved_leaders(incident.cause, changes));
+    let leader = match leaders.is_empty() {
+        true => "the leader".to_owned(),
+        false => nodes("leader", &leaders),
+    };
+    let mut sentence = template(incident.cause)
+        .replace("{}", &nodes(noun, &incident.nodes))
+        .replace("<leader>", &leader);
+    let lost_all_followers = |it: &&Change| it.left_isr().len() > 1 && it.after.isr == leaders;
+    if leaders.len() == 1 && changes.iter().all(lost_all_followers) {
+        sentence.push_str("; all followers left the ISR at once, so check the leader first");
+    }
     if let Some(first) = sentence.get_mut(..1) {
         first.make_ascii_uppercase();
     }
     sentence
 }
 
-/// Returns the explanation of a cause, with `{}` in place of its nodes.
+/// Returns the explanation of a cause, with placeholders for its nodes (`{}`) and leaders.
 fn template(cause: Cause) -> &'static str {
     use Cause as C;
     match cause {
@@ -114,18 +143,20 @@ fn template(cause: Cause) -> &'static str {
         C::SessionExpired => "the session of {} expired: no heartbeat reached the controller",
         C::ZookeeperSessionEnded => "the ZooKeeper session of {} ended",
         C::ControlledShutdown => "{} performed a controlled shutdown",
-        C::FenceRequested => "{} requested fencing, as a broker does when its disk hangs",
+        C::FenceRequested => "{} requested fencing; its reason is not available",
         C::StaleMetadata => "{} sent heartbeats, but had stopped receiving metadata",
         C::FirstRegistration => "{} registered for the first time",
-        C::Restart => "{} restarted with its logs intact",
+        C::Restart => "{} restarted",
+        C::UncontrolledRestart => "{} restarted without a controlled shutdown",
+        C::DirectoryMissing => "{} restarted with a log directory missing, offline or replaced",
         C::UncleanRestart => "{} restarted and may have lost unflushed records",
         C::NewSession => "{} opened a new ZooKeeper session",
         C::BrokerReady => "{} sent a heartbeat and had caught up with the metadata",
         C::LeaderRequest => "the leader removed {} from the ISR; its reason is not available",
-        C::FollowerLagged => "{} kept fetching, but lagged behind the leader for too long",
-        C::FollowerStoppedFetching => "{} stopped fetching from the leader",
+        C::FollowerLagged => "{} kept fetching, but lagged behind <leader> for too long",
+        C::FollowerStoppedFetching => "<leader> processed no recent fetch from {}",
         C::FollowerCaughtUp => "{} caught up with the leader",
-        C::LeaderUnreachable => "{} could not reach the leader, although both were running",
+        C::LeaderUnreachable => "{} could not reach <leader>, although both were running",
         C::DirectoryReport => "{} reported that replicas went offline or came back online",
         C::DiskFailed => "a log directory of {} failed",
         C::DiskFull => "a volume of {} was full",
@@ -151,8 +182,8 @@ fn template(cause: Cause) -> &'static str {
         C::ControllerUnreachable => "the voters lost contact with {}, or it stepped down",
         C::ControllerIsolated => "{} missed the heartbeats of brokers and might have been isolated",
         C::ControllerZnodeDeleted => "{} lost its ZooKeeper session or the /controller znode",
-        C::LeadershipLost => "{} lost its quorum or its ZooKeeper role, and was elected again",
-        C::EventsLost => "a node failed or became unreachable before it passed on its events",
+        C::LeadershipLost => "{} lost the leadership of the quorum or its role in ZooKeeper",
+        C::EventsLost => "a node failed, was unreachable or stepped down before it sent its events",
         C::ControllerUnsupported => "the active controller ran Apache Kafka or an earlier release",
         C::Unknown => "the cause is unknown",
     }

@@ -122,6 +122,8 @@ fn invalid_queries_are_usage_errors() {
         json!({"since": "15"}),
         json!({"limit": 1001}),
         json!({"before": "x"}),
+        json!({"id": "x"}),
+        json!({"since": "1s", "until": "1h"}),
     ] {
         assert_eq!(select(&mut reader(), query).unwrap_err().exit_code(), USAGE);
     }
@@ -142,4 +144,35 @@ fn follower_returns_backlog_once_and_then_late_entries() {
         Event::new(1, Kind::Disk, Cause::DiskSlow, vec![1]),
     );
     assert_eq!(causes(&poll(&mut reader)), ["disk_slow"]);
+}
+
+#[test]
+fn replication_problems_name_the_leader() {
+    let state = |isr: &[i32]| PartitionState {
+        leader: Some(2),
+        isr: isr.to_vec(),
+        replicas: vec![2, 1, 3],
+        is_reassigning: false,
+    };
+    let why = |cause, isr: &[i32]| {
+        let mut event = Event::new(1, Kind::Partitions, cause, vec![1]);
+        event.changes.push(Change {
+            before: state(&[1, 2, 3]),
+            after: state(isr),
+            ..Change::of("t", 0)
+        });
+        let mut reader = TimelineReader::default();
+        add(&mut reader, event);
+        let timeline = select(&mut reader, json!({"broker": 2})).unwrap();
+        timeline.entries[0].why.clone()
+    };
+    assert_eq!(
+        why(Cause::FollowerStoppedFetching, &[2, 3]),
+        "Leader 2 processed no recent fetch from broker 1"
+    );
+    assert!(why(Cause::FollowerStoppedFetching, &[2]).ends_with("check the leader first"));
+    assert_eq!(
+        why(Cause::LeaderUnreachable, &[2, 3]),
+        "Broker 1 could not reach leader 2, although both were running"
+    );
 }

@@ -78,7 +78,11 @@ impl TimelineChecker {
         let is_true = match event.cause {
             Cause::ControlledShutdown => self.stopped.contains(&process),
             Cause::ConnectionRefused if self.has_false_refusals => true,
-            Cause::ConnectionRefused | Cause::Restart | Cause::UncleanRestart => {
+            Cause::ConnectionRefused
+            | Cause::Restart
+            | Cause::UncleanRestart
+            | Cause::UncontrolledRestart
+            | Cause::DirectoryMissing => {
                 !after.running.contains(&process) || self.stopped.contains(&process)
             }
             _ => true,

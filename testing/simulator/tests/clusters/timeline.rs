@@ -1,5 +1,6 @@
 //! The timeline reports each injected fault as the cause, on every broker and in every layout.
 
+use std::collections::BTreeSet;
 use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
@@ -356,4 +357,52 @@ fn client_cannot_add_events() {
     let response = send_request(&mut fixture.cluster, 0, 4, &request);
     assert!(response.results[0].configs.len() > before.len());
     assert_eq!(incidents(&fixture.cluster), before);
+}
+
+#[test]
+fn shutdown_writes_last_events() {
+    for mut fixture in all_layouts() {
+        let member = fixture.cluster.len() - 1;
+        let event = Event::new(1, Kind::Disk, Cause::DiskSlow, vec![1]);
+        let broker = fixture.cluster.broker(member).expect("a broker");
+        broker.timeline().record(event);
+        let active = active_member(&fixture.cluster);
+        for it in BTreeSet::from([active, member]).into_iter().rev() {
+            assert!(fixture.cluster.stop(it, TIMEOUT));
+        }
+        for (it, kind) in [(member, Kind::Disk), (active, Kind::ControllerResigned)] {
+            let content = fixture.disk(it).read(Path::new(FILE)).expect("a file");
+            let mut events = Line::decode_file(&content).filter_map(|line| line.decode());
+            assert!(events.any(|event| event.kind == kind), "{kind:?}");
+        }
+    }
+}
+
+#[test]
+fn loss_of_quorum_is_recorded_during_outage() {
+    let [mut fixture, _] = both_stores("", &[1, 2, 3]);
+    let active = active_member(&fixture.cluster);
+    fixture.kill((active + 1) % 3);
+    fixture.kill((active + 2) % 3);
+    let incident = find(&fixture.cluster, Cause::LeadershipLost, Some(active));
+    assert_eq!(incident.kinds, [Kind::ControllerResigned].into());
+}
+
+#[test]
+fn crash_of_all_nodes_is_uncontrolled_restart() {
+    let [mut fixture, _] = both_stores("", &[1, 2, 3]);
+    for member in 0..3 {
+        fixture.cluster.crash(member, Crash::Process);
+        fixture.cluster.start(member).expect("the node starts");
+    }
+    fixture.run_for_secs(30);
+    let active = active_member(&fixture.cluster);
+    find(&fixture.cluster, Cause::UncontrolledRestart, Some(active));
+}
+
+#[test]
+fn replaced_directory_is_cause_of_registration() {
+    let [_, _, mut fixture] = all_layouts();
+    fixture.restart_with(4, "log.dirs=/other");
+    find(&fixture.cluster, Cause::DirectoryMissing, Some(4));
 }

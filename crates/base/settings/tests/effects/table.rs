@@ -435,21 +435,18 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &["highwater.metrics.listener"],
     ),
     static_settings(
+        &["crates/highwater/tests/console/broker_listener.rs::console_uses_selected_listener"],
         &[
-            "crates/highwater/tests/console/broker_listener.rs::console_uses_selected_listener",
+            "highwater.console.client.listener",
+            "highwater.console.listener",
         ],
-        &["highwater.console.client.listener", "highwater.console.listener"],
     ),
     static_settings(
-        &[
-            "crates/highwater/tests/console/broker_listener.rs::proxied_console_uses_public_url",
-        ],
+        &["crates/highwater/tests/console/broker_listener.rs::proxied_console_uses_public_url"],
         &["highwater.console.insecure", "highwater.console.url"],
     ),
     static_settings(
-        &[
-            "crates/highwater/tests/console/broker_listener.rs::read_only_console_rejects_changes",
-        ],
+        &["crates/highwater/tests/console/broker_listener.rs::read_only_console_rejects_changes"],
         &["highwater.console.read.only"],
     ),
     static_settings(

@@ -7,8 +7,12 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::thread;
 
 use protocol::messages::api_versions::{ApiVersion, ApiVersionsResponse};
+use protocol::messages::describe_configs::{
+    DescribeConfigsResourceResult, DescribeConfigsResponse, DescribeConfigsResult,
+};
 use protocol::messages::metadata::{MetadataResponse, MetadataResponseBroker};
 use protocol::{ApiKey, decode_request_header, encode_response};
+use timeline_core::{Journal, Message, SyncStatus, TIMELINE_KEY};
 
 use super::*;
 use crate::Options;
@@ -74,6 +78,9 @@ impl MockBrokers {
             let api = ApiKey::from_code(header.api_key).unwrap();
             let frame = match api {
                 ApiKey::ApiVersions => encode_response(api, version, correlation_id, &versions()),
+                ApiKey::DescribeConfigs => {
+                    encode_response(api, version, correlation_id, &timeline(id))
+                }
                 _ => encode_response(api, version, correlation_id, &self.metadata()),
             };
             let body = frame.unwrap().into_bytes()?;
@@ -95,14 +102,43 @@ impl MockBrokers {
     }
 }
 
+/// Returns an empty timeline. Broker 1 cannot reach the controller.
+fn timeline(broker: i32) -> DescribeConfigsResponse {
+    let status = match broker {
+        1 => SyncStatus::Unreachable,
+        _ => SyncStatus::Current,
+    };
+    let message = Message {
+        status,
+        ..Message::default()
+    };
+    let config = |value: String| DescribeConfigsResourceResult {
+        name: TIMELINE_KEY.into(),
+        value: Some(value.into()),
+        ..Default::default()
+    };
+    DescribeConfigsResponse {
+        results: vec![DescribeConfigsResult {
+            configs: message.encode().into_iter().map(config).collect(),
+            ..Default::default()
+        }],
+        ..Default::default()
+    }
+}
+
 fn versions() -> ApiVersionsResponse {
     let metadata = ApiVersion {
         api_key: ApiKey::Metadata.code(),
         min_version: 0,
         max_version: 12,
     };
+    let configs = ApiVersion {
+        api_key: ApiKey::DescribeConfigs.code(),
+        min_version: 1,
+        max_version: 4,
+    };
     ApiVersionsResponse {
-        api_keys: vec![metadata],
+        api_keys: vec![metadata, configs],
         ..Default::default()
     }
 }
@@ -171,4 +207,13 @@ fn parallel_queries_reuse_connections() {
     }
     // The bootstrap connection, and one for each broker.
     assert_eq!(brokers.state().accepted.len(), 3);
+}
+
+#[test]
+fn timeline_reader_leaves_broker_that_cannot_reach_controller() {
+    let (_brokers, mut cluster) = MockBrokers::start(LONG_TIMEOUT);
+    assert_eq!(cluster.any_broker().unwrap(), 1);
+    let status = cluster.update_timeline(&mut Journal::default()).unwrap();
+    assert_eq!(status, Some(SyncStatus::Current));
+    assert_eq!(cluster.any_broker().unwrap(), 2);
 }

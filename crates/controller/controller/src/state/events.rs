@@ -46,6 +46,8 @@ pub(crate) struct Succession {
     /// The handover requests in flight. Cleared when one of them gets a response.
     handovers: BTreeSet<CallId>,
     handover_count: u64,
+    /// The last epoch for which this node has recorded a resignation.
+    resigned_epoch: Option<ControllerEpoch>,
 }
 
 impl Succession {
@@ -146,7 +148,11 @@ impl State {
         });
     }
 
-    pub(super) fn record_resignation(&self, now: Now, epoch: ControllerEpoch, cause: Cause) {
+    /// Records the end of this node's leadership, unless it is already recorded.
+    pub(super) fn record_resignation(&mut self, now: Now, epoch: ControllerEpoch, cause: Cause) {
+        if self.succession.resigned_epoch.replace(epoch) == Some(epoch) {
+            return;
+        }
         let nodes = vec![self.settings.node_id.0];
         self.settings.timeline.record(Event {
             ended_epoch: Some(epoch.0),

@@ -23,6 +23,7 @@ use metadata::{Image, Position, replay};
 use metadata_store::{CommittedBatch, Effects, StoreEvent};
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
+use timeline_core::Cause;
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
 
 use crate::balancer::Balancer;
@@ -84,6 +85,8 @@ pub(crate) struct State {
     pub(crate) last_call: Option<Now>,
     /// During shutdown, the deadline for the leadership transfer.
     stop_deadline: Option<Instant>,
+    /// When the shutdown started to wait for the timeline file.
+    save_started_at: Option<Instant>,
 }
 
 impl std::fmt::Debug for State {
@@ -166,6 +169,7 @@ impl State {
             requested_wakeup: Instant::NEVER,
             last_call: None,
             stop_deadline: None,
+            save_started_at: None,
             settings,
         }
     }
@@ -393,6 +397,7 @@ impl State {
             StoreEvent::Elected { epoch } => self.become_active(now, epoch),
             StoreEvent::LeadershipLost { epoch } => {
                 if self.active_epoch == Some(epoch) {
+                    self.record_resignation(now, epoch, Cause::LeadershipLost);
                     self.become_standby(now, effects);
                 }
             }

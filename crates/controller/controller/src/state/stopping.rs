@@ -38,6 +38,14 @@ impl State {
         if (is_transferring || self.succession.is_handing_over()) && until > now.instant {
             return out.push(Output::WakeAt(until));
         }
+        let started_at = *self.save_started_at.get_or_insert(now.instant);
+        if let Some(at) = self
+            .settings
+            .timeline
+            .poll_save(started_at, now.instant, out)
+        {
+            return out.push(Output::WakeAt(at));
+        }
         self.stop_deadline = None;
         if self.active_epoch.is_some() {
             // A closed store would commit nothing, so jobs would be retried forever.
@@ -61,7 +69,6 @@ impl State {
             }
             ControllerStore::Memory(_) => {}
         }
-        self.settings.timeline.save(now.instant);
         out.push(Output::Stopped);
     }
 }
