@@ -48,6 +48,17 @@ fn start_with_group() -> TestCluster {
     cluster
 }
 
+fn connect(cluster: &TestCluster) -> Cluster {
+    let options = Options {
+        bootstrap: cluster.bootstrap().to_owned(),
+        client_id: "<marquee>\u{1b}app".to_owned(),
+        timeout: Duration::from_secs(60),
+        tls_config: None,
+        sasl_credentials: None,
+    };
+    Cluster::connect(options).expect("a client")
+}
+
 fn committed_offset(cluster: &TestCluster, group: &str) -> Value {
     cluster.json(&["group", "describe", "--", group])["offsets"][0]["committed"].clone()
 }
@@ -235,14 +246,7 @@ fn invalid_reset_and_changes_to_active_group_are_rejected() {
     assert_eq!(committed_offset(&cluster, "billing"), 4);
 
     let earlier_preview = browser.preview(RESET_FORM, &[("to", "earliest")]);
-    let options = Options {
-        bootstrap: cluster.bootstrap().to_owned(),
-        client_id: "<marquee>\u{1b}app".to_owned(),
-        timeout: Duration::from_secs(60),
-        tls_config: None,
-        sasl_credentials: None,
-    };
-    let mut consumer = Cluster::connect(options).unwrap();
+    let mut consumer = connect(&cluster);
     Membership::join(&mut consumer, "billing", &["orders".to_owned()]).unwrap();
     browser.page(RESET_FORM).assert_text("This group is active");
     for response in [
@@ -346,4 +350,17 @@ fn offline_coordinator_is_reported_instead_of_an_empty_list() {
         browser.get("api/v1/groups?partial=true").json() == json!([])
     });
     wait_for_text(&browser, "group?group=billing", "The group cannot consume");
+}
+
+#[test]
+fn offset_beyond_log_end_shows_warning() {
+    let cluster = start_with_group();
+    let mut consumer = connect(&cluster);
+    let mut member = Membership::join(&mut consumer, "billing", &["orders".to_owned()]).unwrap();
+    let offsets = [("orders".to_owned(), [(0, 11)].into())].into();
+    assert!(member.commit(&mut consumer, &offsets).unwrap());
+    cluster
+        .browser()
+        .page("group?group=billing")
+        .assert_text("beyond the end of 1 partition");
 }
