@@ -53,17 +53,7 @@ impl Logs {
 
 pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> {
     let name = &query.topic.0;
-    let owned_name = name.clone();
-    let topic = context.cached(
-        &format!("topics/state/{name}"),
-        METADATA_AGE_MAX,
-        move |cluster| {
-            Ok(TopicSummary::new(topics::find_detailed(
-                cluster,
-                &owned_name,
-            )?))
-        },
-    )?;
+    let topic = query_topic(context, name.clone())?;
     let resource = Resource::Topic(name.clone());
     let setting_list = settings::query(context, &resource);
     let min_in_sync = setting_list.as_ref().ok().and_then(|list| {
@@ -125,6 +115,13 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
         .actions(actions(context, name, operations))
         .command(ui::command("topic describe", &[name], &[]))
         .refresh(REFRESH_INTERVAL))
+}
+
+fn query_topic(context: &Context, name: String) -> Result<Arc<TopicSummary>, Error> {
+    let key = format!("topics/state/{name}");
+    context.cached(&key, METADATA_AGE_MAX, move |cluster| {
+        Ok(TopicSummary::new(topics::find_detailed(cluster, &name)?))
+    })
 }
 
 fn actions(context: &Context, name: &str, operations: AuthorizedOperations) -> Markup {
