@@ -124,16 +124,19 @@ impl Context {
         self.freshness.set(freshness);
     }
 
-    /// Returns the samples for a chart without waiting. `measure` runs every few seconds for as
+    /// Returns the samples for a chart without waiting. `measure` runs every `interval` for as
     /// long as the chart has viewers, and a failure leaves a gap.
     pub(crate) fn history(
         &self,
         key: &str,
+        interval: Duration,
         mut measure: impl FnMut(&mut Cluster) -> Result<Sample, Failure> + Send + 'static,
     ) -> History {
         let clients = Arc::clone(&self.account().clients);
         let measure = move || clients.run(&mut measure).unwrap_or_default();
-        self.account().histories.get(key, Box::new(measure))
+        self.account()
+            .histories
+            .get(key, interval, Box::new(measure))
     }
 
     /// Reserves one of the slots for reading records, until the permit is dropped.

@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 
 use crate::lock;
 
-const INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between the first samples, so that a new chart fills quickly.
 const INITIAL_INTERVAL: Duration = Duration::from_secs(1);
 const INITIAL_SAMPLES: usize = 5;
@@ -120,7 +120,7 @@ struct Sampler {
 
 impl Histories {
     /// Returns the samples for `key`, and starts sampling with `measure` if necessary.
-    pub(crate) fn get(&self, key: &str, measure: Measure) -> History {
+    pub(crate) fn get(&self, key: &str, interval: Duration, measure: Measure) -> History {
         let mut samplers = lock(&self.0);
         if let Some(sampler) = samplers.get_mut(key) {
             sampler.last_viewed = Instant::now();
@@ -130,7 +130,7 @@ impl Histories {
             let oldest = samplers.values().map(|it| it.last_viewed).min();
             samplers.retain(|_, it| Some(it.last_viewed) != oldest);
         }
-        samplers.extend(Sampler::start(measure).map(|it| (key.to_owned(), it)));
+        samplers.extend(Sampler::start(interval, measure).map(|it| (key.to_owned(), it)));
         drop(samplers);
         enforce_total_limit();
         History::default()
@@ -143,13 +143,13 @@ impl Histories {
 
 impl Sampler {
     /// Returns `None` if no thread is available.
-    fn start(measure: Measure) -> Option<Self> {
+    fn start(interval: Duration, measure: Measure) -> Option<Self> {
         let permit = SAMPLER_THREADS.try_acquire().ok()?;
         let (stop, stopped) = channel();
         let history = Arc::<Mutex<History>>::default();
         let shared = Arc::clone(&history);
         let run = move || {
-            sample_until(&stopped, measure, &shared);
+            sample_until(&stopped, interval, measure, &shared);
             drop(permit);
         };
         thread::Builder::new()
@@ -164,14 +164,19 @@ impl Sampler {
     }
 }
 
-fn sample_until(stopped: &Receiver<()>, mut measure: Measure, history: &Mutex<History>) {
+fn sample_until(
+    stopped: &Receiver<()>,
+    interval: Duration,
+    mut measure: Measure,
+    history: &Mutex<History>,
+) {
     for count in 1.. {
         let (time, sample) = (Instant::now(), measure());
         lock(history).push(time, sample);
         let interval = if count < INITIAL_SAMPLES {
             INITIAL_INTERVAL
         } else {
-            INTERVAL
+            interval
         };
         if stopped.recv_timeout(interval) != Err(RecvTimeoutError::Timeout) {
             return;
@@ -188,7 +193,7 @@ mod tests {
         let (mut history, start) = (History::default(), Instant::now());
         for (index, value) in (0..).zip([Some(0.0), Some(50.0), None, Some(60.0), Some(5.0)]) {
             history.push(
-                start + INTERVAL * index,
+                start + SAMPLE_INTERVAL * index,
                 Vec::from_iter(value.map(|it| ("a".to_owned(), it))),
             );
         }
@@ -206,7 +211,7 @@ mod tests {
     fn new_chart_replaces_oldest_chart_of_another_account() {
         let accounts = [(); TOTAL_SAMPLERS_MAX + 1].map(|()| Histories::default());
         for account in &accounts {
-            account.get("a", Box::new(Sample::new));
+            account.get("a", SAMPLE_INTERVAL, Box::new(Sample::new));
         }
         assert!(lock(&accounts[0].0).is_empty());
         assert_eq!(lock(&accounts[TOTAL_SAMPLERS_MAX].0).len(), 1);

@@ -13,7 +13,7 @@ use authentication::Credentials;
 
 pub(crate) use cache::Cache;
 pub(crate) use clients::{Clients, Connector, QUERY_TIMEOUT};
-pub(crate) use history::{Histories, History, Sample, Series};
+pub(crate) use history::{Histories, History, SAMPLE_INTERVAL, Sample, Series};
 
 pub(crate) struct Account {
     pub(crate) clients: Arc<Clients>,

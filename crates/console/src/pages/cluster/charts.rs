@@ -5,6 +5,7 @@ use views::cluster::RecordCounter;
 use views::cluster::map::Placement;
 use views::sizes::{self, DirectorySize};
 
+use super::queries::usage_interval;
 use crate::account::Sample;
 use crate::context::Context;
 use crate::ui::{self, Unit};
@@ -14,9 +15,10 @@ const ALL_BROKERS: &str = "All brokers";
 /// Number of brokers above which the chart shows only their total.
 const BROKER_SERIES_MAX: usize = 6;
 
-pub(super) fn throughput(context: &Context) -> Markup {
+pub(super) fn throughput(context: &Context, placement: &Placement) -> Markup {
     let mut counter = RecordCounter::default();
-    let history = context.history("cluster records", move |cluster| {
+    let interval = usage_interval(placement);
+    let history = context.history("cluster records", interval, move |cluster| {
         let total = counter.measure(cluster)?;
         Ok(Vec::from_iter(
             total.map(|it| (RECORDS.to_owned(), it as f64)),
@@ -30,7 +32,8 @@ pub(super) fn throughput(context: &Context) -> Markup {
 }
 
 pub(super) fn disk_use(context: &Context, placement: &Placement) -> Markup {
-    let history = context.history("cluster disks", |cluster| {
+    let interval = usage_interval(placement);
+    let history = context.history("cluster disks", interval, |cluster| {
         Ok(disk_sample(&sizes::directory_sizes(cluster)?.directories))
     });
     let brokers = placement.brokers.iter().map(|it| series_name(it.broker.id));

@@ -16,7 +16,7 @@ use views::{humanize, sizes};
 use self::map::MapQuery;
 pub(super) use self::partition::partition_link;
 use self::queries::Overview;
-pub(super) use self::queries::{overview, placement};
+pub(super) use self::queries::{overview, placement, unresponsive_brokers};
 use crate::context::Context;
 use crate::error::Error;
 use crate::routes::{NoQuery, Routes};
@@ -60,7 +60,10 @@ fn page(context: &Context, query: MapQuery) -> Result<Page, Error> {
             }
         }
         (map::card(&placement, &query))
-        .columns { (charts::throughput(context)) (charts::disk_use(context, &placement)) }
+        .columns {
+            (charts::throughput(context, &placement))
+            (charts::disk_use(context, &placement))
+        }
         @if let Some(description) = description {
             .columns.nodes { (nodes::brokers(description)) (nodes::controllers(description)) }
         }

@@ -1,18 +1,16 @@
 //! The tables of brokers, controllers and log directories.
 
-use std::time::Duration;
-
 use maud::{Markup, html};
 use views::cluster::map::Placement;
 use views::cluster::{ClusterDescription, QuorumDescription, VoterState};
 use views::humanize;
 use views::sizes::{self, DirectorySize};
 
+use super::queries::usage_interval;
 use crate::context::Context;
 use crate::fields::url;
 use crate::ui::{self, Tone};
 
-const DISKS_AGE: Duration = Duration::from_secs(5);
 const DISK_WARNING_PERCENT: u64 = 85;
 
 pub(super) fn brokers(description: &ClusterDescription) -> Markup {
@@ -107,7 +105,7 @@ pub(super) fn disks(context: &Context, placement: &Placement) -> Markup {
         "#Free",
         "Volume used",
     ];
-    let sizes = context.cached(&key, DISKS_AGE, sizes::directory_sizes);
+    let sizes = context.cached(&key, usage_interval(placement), sizes::directory_sizes);
     let content = sizes.map(|sizes| {
         let rows = html! { @for directory in &sizes.directories { (directory_row(directory)) } };
         html! {

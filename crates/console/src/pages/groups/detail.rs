@@ -12,7 +12,7 @@ use views::humanize;
 
 use super::reference::{GroupQuery, display_id, group_url};
 use super::{diagnosis, figures};
-use crate::account::Sample;
+use crate::account::{SAMPLE_INTERVAL, Sample};
 use crate::context::Context;
 use crate::error::Error;
 use crate::fields::url;
@@ -101,7 +101,7 @@ fn render_actions(context: &Context, id: &str) -> Markup {
 }
 
 fn render_charts(context: &Context, id: String) -> Markup {
-    let history = context.history(&format!("group {id}"), move |cluster| {
+    let history = context.history(&format!("group {id}"), SAMPLE_INTERVAL, move |cluster| {
         Ok(to_sample(&group::describe(cluster, &id)?))
     });
     html! {

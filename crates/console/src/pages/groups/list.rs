@@ -23,8 +23,9 @@ use crate::ui::{self, Input, Page, Paging, Section, Tone};
 
 const REFRESH: Duration = Duration::from_secs(3);
 const LISTING_AGE_MAX: Duration = Duration::from_secs(5);
-/// Longer, because the topic filter reads the offsets of all groups.
-const TOPIC_LISTING_AGE_MAX: Duration = Duration::from_secs(20);
+const LARGE_LISTING_GROUPS: usize = 2000;
+/// Applies to a large listing, and to a topic filter, which reads the offsets of every group.
+const EXPENSIVE_LISTING_AGE_MAX: Duration = Duration::from_secs(20);
 
 #[derive(Deserialize, JsonSchema)]
 pub(super) struct GroupsQuery {
@@ -99,10 +100,16 @@ pub(super) fn load_listing(
     context: &Context,
     topic: Option<String>,
 ) -> Result<Arc<GroupListing>, Error> {
-    let max_age = topic
-        .as_ref()
-        .map_or(LISTING_AGE_MAX, |_| TOPIC_LISTING_AGE_MAX);
-    context.cached(&format!("groups {topic:?}"), max_age, move |cluster| {
+    let key = format!("groups {topic:?}");
+    let previous = context.account().cache.peek::<GroupListing>(&key);
+    let is_expensive =
+        topic.is_some() || previous.is_some_and(|it| it.groups.len() > LARGE_LISTING_GROUPS);
+    let max_age = if is_expensive {
+        EXPENSIVE_LISTING_AGE_MAX
+    } else {
+        LISTING_AGE_MAX
+    };
+    context.cached(&key, max_age, move |cluster| {
         let mut listing = cluster.list_available_groups()?;
         if let Some(topic) = topic {
             cluster.retain_groups_of_topic(&mut listing, &topic);

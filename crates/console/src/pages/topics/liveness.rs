@@ -8,8 +8,8 @@ use maud::{Markup, html};
 use views::humanize;
 use views::topics::TopicSummary;
 
-use super::REFRESH_INTERVAL;
 use crate::context::Context;
+use crate::pages::cluster::unresponsive_brokers;
 use crate::ui::{self, Tone};
 
 pub(super) struct Liveness {
@@ -19,9 +19,7 @@ pub(super) struct Liveness {
 
 impl Liveness {
     pub(super) fn query(context: &Context) -> Self {
-        let brokers = context.cached("unresponsive-brokers", REFRESH_INTERVAL, |cluster| {
-            Ok(cluster.unresponsive_brokers()?)
-        });
+        let brokers = unresponsive_brokers(context);
         Self {
             unresponsive: brokers.ok().filter(|_| !context.freshness.get().is_stale),
         }

@@ -18,7 +18,7 @@ use super::{
     DETAILS_AGE_MAX, METADATA_AGE_MAX, REFRESH_INTERVAL, TopicQuery, partitions, settings,
     topic_url,
 };
-use crate::account::Sample;
+use crate::account::{SAMPLE_INTERVAL, Sample};
 use crate::context::Context;
 use crate::error::Error;
 use crate::pages::permissions::AclResource;
@@ -213,7 +213,9 @@ fn charts(context: &Context, topic: &TopicState, on_cluster: AuthorizedOperation
         format!("topics/{}/{}", topic.id, topic.name),
         topic.name.clone(),
     );
-    let history = context.history(&key, move |cluster| measure(cluster, &name));
+    let history = context.history(&key, SAMPLE_INTERVAL, move |cluster| {
+        measure(cluster, &name)
+    });
     let throughput = history.series(RECORDS_SERIES).rate();
     html! {
         .columns {
