@@ -224,7 +224,17 @@ impl TransactionalProducer {
             open.should_commit = false;
         }
         let may_end = context.now.instant >= open.since;
-        if may_end && !open.should_commit && !open.may_be_committed && context.random.below(3) == 0
+        // Like Kafka's client, retry a failed first add before an abort. In version 1, aborting a
+        // transaction that the coordinator has not seen fails with `INVALID_TXN_STATE`.
+        let is_first_add_pending = self.settings.uses_transaction_v1
+            && open.has_begun
+            && open.added_partitions.is_empty()
+            && !open.has_added_offsets;
+        if may_end
+            && !open.should_commit
+            && !open.may_be_committed
+            && context.random.below(3) == 0
+            && !is_first_add_pending
         {
             self.needs_new_epoch |= open.discard_writes();
         }
