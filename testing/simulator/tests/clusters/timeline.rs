@@ -8,6 +8,7 @@ use std::time::Duration;
 use environment::Disk as _;
 use environment_sim::{Crash, DiskFault, DiskOperation, SimZookeeperSettings, SimulationSettings};
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use simulator::clients::{ProducerSettings, Recorder};
 use simulator::{Cluster, ClusterSettings};
 use timeline_core::{
     Cause, Election, Event, EventId, Incident, Journal, Kind, Line, Message, group_events,
@@ -196,6 +197,34 @@ fn silent_follower_with_session_has_stopped_fetching() {
             Some(member),
         );
         assert_eq!(incident.changes[0].left_isr(), incident.nodes);
+    }
+}
+
+#[test]
+fn slow_follower_that_keeps_fetching_has_lagged() {
+    let properties = "replica.fetch.max.bytes=100\nreplica.lag.time.max.ms=2000";
+    for mut fixture in both_stores(properties, &[1, 2, 3]) {
+        let process = fixture.cluster.process(2);
+        fixture
+            .cluster
+            .simulation
+            .set_slowness(process, Duration::from_millis(50));
+        let (_, clients) = fixture.cluster.start_clients(Recorder::default());
+        clients.start_producer(ProducerSettings {
+            number: 1,
+            partition: ("users".into(), 0),
+            acks: 1,
+            idempotent: false,
+            batch_records_max: 4,
+            padding_max: 100,
+            keys: None,
+            tombstones: false,
+            pause_max: Duration::from_millis(5),
+            until: fixture.cluster.simulation.now() + Duration::from_secs(5),
+        });
+        fixture.run_for_secs(15);
+        let incident = find(&fixture.cluster, Cause::FollowerLagged, Some(2));
+        assert_eq!(incident.changes[0].left_isr(), [3]);
     }
 }
 
