@@ -27,16 +27,22 @@ impl OsClock {
     pub fn new() -> Self {
         Self::default()
     }
+
+    /// Reads only the monotonic clock.
+    pub(crate) fn instant(&self) -> Instant {
+        let nanos = u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        Instant(nanos.saturating_add(START_NANOS))
+    }
 }
 
 impl Clock for OsClock {
     fn now(&self) -> Now {
-        let nanos = u64::try_from(self.start.elapsed().as_nanos()).unwrap_or(u64::MAX);
+        let instant = self.instant();
         let wall = SystemTime::now()
             .duration_since(UNIX_EPOCH)
             .unwrap_or_default();
         Now {
-            instant: Instant(nanos.saturating_add(START_NANOS)),
+            instant,
             wall: Timestamp(i64::try_from(wall.as_millis()).unwrap_or(i64::MAX)),
         }
     }

@@ -1,6 +1,5 @@
 //! Implements [`Disk`] and [`File`] on the local file system.
 
-mod blocking;
 mod mount_id;
 
 use std::any::Any;
@@ -17,6 +16,7 @@ use environment::{Disk, DiskUsage, Entry, File, OpenMode};
 use rustix::fs::FallocateFlags;
 use rustix::io::{Errno, ReadWriteFlags};
 
+use crate::data_threads::run_blocking;
 use crate::locks::FileLock;
 
 /// Maximum number of slices per `pwritev`. The kernel's limit is 1024.
@@ -114,7 +114,7 @@ impl Disk for OsDisk {
             path
         };
         let directory = fs::File::open(path)?;
-        blocking::run_blocking(|| directory.sync_all())
+        run_blocking(|| directory.sync_all())
     }
 
     fn sync_volume(&self, path: &Path) -> io::Result<()> {
@@ -136,6 +136,18 @@ impl Disk for OsDisk {
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
         Ok(Box::new(FileLock::acquire(path)?))
     }
+
+    fn run_on_threads(&self, threads: usize, work: &(dyn Fn() + Sync)) {
+        std::thread::scope(|scope| {
+            for _ in 1..threads {
+                // If a thread cannot be created, the others do its share.
+                let _ = std::thread::Builder::new()
+                    .name("recovery".into())
+                    .spawn_scoped(scope, work);
+            }
+            work();
+        });
+    }
 }
 
 #[derive(Debug)]
@@ -151,10 +163,12 @@ pub struct OsFile {
 
 /// Data within this many bytes of the last written position is assumed to be in the page cache.
 const RECENT_BYTES: u64 = 16 << 20;
+/// The smallest unit of the page cache.
+const PAGE_BYTES: u64 = 4096;
 
 impl OsFile {
     /// Returns whether `position` is within the last [`RECENT_BYTES`] written through this handle.
-    pub(crate) fn is_recent(&self, position: u64) -> bool {
+    fn is_recent(&self, position: u64) -> bool {
         let written_end = self.written_end.load(Ordering::Relaxed);
         position < written_end && position + RECENT_BYTES >= written_end
     }
@@ -164,8 +178,10 @@ impl OsFile {
         if self.is_recent(position) {
             return true;
         }
-        [position, position + len.saturating_sub(1)]
-            .into_iter()
+        let last = position + len.saturating_sub(1);
+        let spans_pages = position / PAGE_BYTES != last / PAGE_BYTES;
+        std::iter::once(position)
+            .chain(spans_pages.then_some(last))
             .all(|position| {
                 let mut byte = [0];
                 let mut slices = [IoSliceMut::new(&mut byte)];
@@ -258,7 +274,7 @@ impl File for OsFile {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        blocking::run_blocking(|| self.file.sync_data())
+        run_blocking(|| self.file.sync_data())
     }
 
     fn read_failure(&self) -> Option<io::Error> {

@@ -10,6 +10,7 @@
 mod bind;
 mod buffers;
 mod clock;
+mod data_threads;
 mod descriptors;
 mod disk;
 mod driver;

@@ -3,7 +3,8 @@
 use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 
 use codec::External;
 
@@ -45,6 +46,26 @@ pub struct DiskUsage {
     pub available: u64,
 }
 
+/// The numbers of logs from which a broker handles them in bulk. A simulated disk lowers them, so
+/// that small clusters cover the same code.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BulkThresholds {
+    /// From this number on, startup does not wait for the logs that can be opened later.
+    pub deferred_opening: usize,
+    /// From this number on, shutdown uses [`Disk::sync_volume`] instead of flushing each file. That
+    /// also flushes other processes' writes.
+    pub volume_flush: usize,
+}
+
+impl Default for BulkThresholds {
+    fn default() -> Self {
+        Self {
+            deferred_opening: 5000,
+            volume_flush: 100,
+        }
+    }
+}
+
 /// A file system. Written data survives a process crash; only flushed data survives a machine
 /// crash.
 pub trait Disk: Send + Sync + fmt::Debug {
@@ -74,6 +95,10 @@ pub trait Disk: Send + Sync + fmt::Debug {
         Err(io::ErrorKind::Unsupported.into())
     }
 
+    fn bulk_thresholds(&self) -> BulkThresholds {
+        BulkThresholds::default()
+    }
+
     fn usage(&self, path: &Path) -> io::Result<DiskUsage>;
 
     /// Returns an ID for the current boot and the mount that holds `path`. If the ID is unchanged
@@ -86,6 +111,12 @@ pub trait Disk: Send + Sync + fmt::Debug {
     /// Locks the file at `path` until the returned guard is dropped. Fails with `WouldBlock` if it
     /// is already locked.
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>>;
+
+    /// Runs `work` once on each of up to `threads` threads, and waits for all of them. A simulated
+    /// disk runs it only on the calling thread. See [`map_in_parallel`].
+    fn run_on_threads(&self, _threads: usize, work: &(dyn Fn() + Sync)) {
+        work();
+    }
 
     fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let file = self.open(path, OpenMode::Read)?;
@@ -106,6 +137,29 @@ pub trait Disk: Send + Sync + fmt::Debug {
         self.rename(&temporary, path)?;
         path.parent().map_or(Ok(()), |parent| self.sync_dir(parent))
     }
+}
+
+/// Applies a function that does file I/O to all items, on up to `threads` threads. Returns the
+/// results in the order of the items.
+pub fn map_in_parallel<T: Sync, R: Send + Sync>(
+    disk: &dyn Disk,
+    threads: usize,
+    items: &[T],
+    map: impl Fn(&T) -> R + Sync,
+) -> Vec<R> {
+    let results: Vec<OnceLock<R>> = items.iter().map(|_| OnceLock::new()).collect();
+    let next = AtomicUsize::new(0);
+    disk.run_on_threads(threads.min(items.len()), &|| {
+        loop {
+            let index = next.fetch_add(1, Ordering::Relaxed);
+            let Some(item) = items.get(index) else { break };
+            results[index].get_or_init(|| map(item));
+        }
+    });
+    let results = results.into_iter().map(OnceLock::into_inner);
+    let results =
+        results.map(|result| result.unwrap_or_else(|| unreachable!("an item was skipped")));
+    results.collect()
 }
 
 /// Long-running file I/O, such as verifying part of a log. It runs on a thread dedicated to the

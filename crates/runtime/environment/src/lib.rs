@@ -13,7 +13,10 @@ mod node;
 mod zookeeper;
 
 pub use call::{Call, CallError, CallId, Endpoint, OutgoingRequest, Response, Role, Versions};
-pub use disk::{Disk, DiskUsage, Entry, File, Job, OpenMode, is_out_of_descriptors};
+pub use disk::{
+    BulkThresholds, Disk, DiskUsage, Entry, File, Job, OpenMode, is_out_of_descriptors,
+    map_in_parallel,
+};
 pub use lane::Lane;
 pub use node::{
     AuthenticationState, ConnectionId, ConnectionInfo, ConnectionRates, ConnectionSelector, Event,

@@ -12,7 +12,7 @@ use std::path::{Component, Path};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use environment::{Disk, DiskUsage, Entry, File, OpenMode};
+use environment::{BulkThresholds, Disk, DiskUsage, Entry, File, OpenMode};
 
 use crate::Random;
 use content::Content;
@@ -92,6 +92,9 @@ pub(crate) struct State {
     truncation_count: u64,
     /// The largest preallocation so far, in bytes.
     max_preallocation: u64,
+    /// The most threads that have been requested for parallel work.
+    max_threads: usize,
+    bulk_thresholds: BulkThresholds,
 }
 
 impl State {
@@ -184,6 +187,8 @@ impl SimDisk {
             mount_count: 1,
             truncation_count: 0,
             max_preallocation: 0,
+            max_threads: 0,
+            bulk_thresholds: BulkThresholds::default(),
         };
         Self {
             state: Arc::new(Mutex::new(state)),
@@ -264,6 +269,20 @@ impl SimDisk {
     #[must_use]
     pub fn max_preallocation(&self) -> u64 {
         self.state().max_preallocation
+    }
+
+    /// Returns the most threads that have been requested for parallel work.
+    #[must_use]
+    pub fn max_threads(&self) -> usize {
+        self.state().max_threads
+    }
+
+    /// Makes a broker open and close its logs as if it had very many.
+    pub fn lower_bulk_thresholds(&self) {
+        self.state().bulk_thresholds = BulkThresholds {
+            deferred_opening: 1,
+            volume_flush: 1,
+        };
     }
 
     /// Returns the number of open files plus the number of clones of this disk.
@@ -380,6 +399,36 @@ impl Disk for SimDisk {
         state.record_flush(&path_to_string(path));
         state.apply_faults(DiskOperation::Directory, &path_to_string(path))?;
         state.tree.sync(&path_components(path))
+    }
+
+    fn sync_volume(&self, path: &Path) -> io::Result<()> {
+        let (mut state, text) = (self.state(), path_to_string(path));
+        state.record_flush(&text);
+        state.apply_faults(DiskOperation::Flush, &text)?;
+        state.tree.sync(&path_components(path))?;
+        // Each log directory stands for a volume of its own.
+        for (child, file) in state.tree.walk() {
+            match file {
+                _ if !Path::new(&child).starts_with(path) => {}
+                Some(file) => {
+                    let snapshot = state.contents[file].begin_flush();
+                    state.contents[file].end_flush(snapshot);
+                }
+                None => state.tree.sync(&path_components(Path::new(&child)))?,
+            }
+        }
+        Ok(())
+    }
+
+    fn bulk_thresholds(&self) -> BulkThresholds {
+        self.state().bulk_thresholds
+    }
+
+    fn run_on_threads(&self, threads: usize, work: &(dyn Fn() + Sync)) {
+        let mut state = self.state();
+        state.max_threads = state.max_threads.max(threads);
+        drop(state);
+        work();
     }
 
     fn usage(&self, _path: &Path) -> io::Result<DiskUsage> {

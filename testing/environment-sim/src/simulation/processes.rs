@@ -16,10 +16,15 @@ impl Simulation {
     /// Adds a machine with an empty disk. Its process is not started yet.
     pub fn add_process(&mut self, name: &str) -> ProcessId {
         let random = self.random.fork(0x000d_15c5);
+        let disk = SimDisk::with_random(random);
+        // Cover both ways in which brokers open and close their logs.
+        if self.processes.len() % 2 == 1 {
+            disk.lower_bulk_thresholds();
+        }
         self.processes.push(Process {
             name: name.to_owned(),
             clock: SimClock::new(self.shared_now.clone()),
-            disk: SimDisk::with_random(random),
+            disk,
             nodes: Vec::new(),
             run: 0,
             machine_is_up: true,

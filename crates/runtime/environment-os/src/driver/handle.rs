@@ -15,11 +15,12 @@ impl DriverHandle {
         self.0.node(node).timer.wake_at(self.0.now().instant);
     }
 
-    /// Completes once the data and control runtimes have each run a task.
+    /// Completes once the data threads and the control thread have each run a task.
     pub async fn ping(&self) {
-        for runtime in self.0.runtimes() {
-            // The task fails only if the driver has stopped.
-            let _ = runtime.spawn(async {}).await;
+        for executor in self.0.executors() {
+            let (sender, dropped) = tokio::sync::oneshot::channel::<()>();
+            executor.spawn(async move { drop(sender) });
+            let _ = dropped.await;
         }
     }
 

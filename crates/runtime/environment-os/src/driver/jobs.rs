@@ -87,7 +87,7 @@ impl Shared {
     fn run_later(self: &Arc<Self>, node: usize, id: JobId, work: DiskWork) {
         warn_out_of_descriptors();
         let shared = self.clone();
-        self.runtime(node).spawn(async move {
+        self.executor(node).spawn(async move {
             tokio::time::sleep(RETRY_BACKOFF).await;
             shared.run_on_disk(node, id, work);
         });

@@ -151,13 +151,13 @@ pub(super) fn start(shared: &Arc<Shared>, listener: NodeListener) -> io::Result<
         return Ok(());
     };
     configure_socket(&listener, shared.settings())?;
-    let runtime = shared.runtime(node).clone();
+    let executor = shared.executor(node).clone();
     let listener = {
-        let _entered = runtime.enter();
+        let _entered = executor.reactor().enter();
         tokio::net::TcpListener::from_std(listener)?
     };
     let shared = shared.clone();
-    runtime.spawn(async move {
+    executor.spawn(async move {
         let mut closed = shared.accepting_stopped();
         tokio::select! {
             () = accept_loop(&shared, &listener, node, &info) => {}
@@ -175,6 +175,8 @@ async fn accept_loop(
 ) {
     let mut last_warning = None;
     loop {
+        // A flood of connections must not keep the thread from serving the existing ones.
+        tokio::task::yield_now().await;
         let accepted = match listener.accept().await {
             Ok((stream, address)) => {
                 wait_for_unreserved_descriptor(stream, info, &mut last_warning)

@@ -1,12 +1,13 @@
 //! Runs nodes on real threads and sockets.
 //!
-//! Connections are tasks on one of two tokio runtimes: a multi-threaded one for data, and a
-//! single-threaded one for controllers, control lanes and ZooKeeper. Each node also has a timer
-//! thread, and blocking disk I/O runs in per-disk thread pools.
+//! Connections are tasks. Those of controllers, control lanes and ZooKeeper run on the control
+//! thread, and all others on the data threads. Each node also has a timer thread, and blocking disk
+//! I/O runs in per-disk thread pools.
 
 mod authentication_log;
 mod dial;
 mod dialer;
+mod executor;
 mod handle;
 mod jobs;
 mod listen;
@@ -30,7 +31,7 @@ use std::time::Duration;
 use environment::{Clock, Event, Node, Output};
 use peers::NodeCredentials;
 use tls::rustls::ClientConfig;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Builder;
 use types::Now;
 
 pub use handle::DriverHandle;
@@ -38,11 +39,12 @@ pub use listen::{BoundListener, ListenerSpec};
 pub use shared::ExitReason;
 use shared::Shared;
 
+use crate::data_threads::DataThreads;
 use crate::{OsClock, ReloadableTls};
 
 #[derive(Clone, Debug)]
 pub struct DriverSettings {
-    /// Number of threads that serve clients. They may block on file writes.
+    /// Maximum number of threads that serve clients, not counting those that a disk has blocked.
     pub data_workers: usize,
     /// Limits for each accepted connection.
     pub connection_limits: server::Limits,
@@ -124,7 +126,7 @@ pub struct HostedNodeSpec {
 /// The running nodes of one process.
 pub struct Driver {
     shared: Arc<Shared>,
-    data_runtime: Runtime,
+    data_threads: Arc<DataThreads>,
     control_thread: ControlThread,
 }
 
@@ -155,11 +157,7 @@ impl Driver {
         clock: OsClock,
         settings: DriverSettings,
     ) -> io::Result<Self> {
-        let data = Builder::new_multi_thread()
-            .worker_threads(settings.data_workers.max(1))
-            .thread_name("data")
-            .enable_all()
-            .build()?;
+        let data_threads = DataThreads::start(settings.data_workers)?;
         let (control_handle, control) = control_runtime()?;
         let mut initial_outputs: Vec<_> = hosted
             .iter_mut()
@@ -169,7 +167,7 @@ impl Driver {
             hosted,
             clock,
             settings,
-            data.handle().clone(),
+            Arc::clone(&data_threads),
             control_handle,
         );
 
@@ -192,7 +190,7 @@ impl Driver {
         }
         Ok(Self {
             shared,
-            data_runtime: data,
+            data_threads,
             control_thread: control,
         })
     }
@@ -241,7 +239,7 @@ impl Driver {
         self.shared.stop_threads();
         let _ = self.control_thread.stop.send(());
         clean &= self.control_thread.thread.join().is_ok();
-        self.data_runtime.shutdown_timeout(Duration::from_secs(1));
+        self.data_threads.stop(Duration::from_secs(1));
         clean
     }
 }

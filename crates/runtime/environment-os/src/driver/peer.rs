@@ -18,6 +18,7 @@ use super::dialer::AddressChange;
 use super::shared::{Shared, lock};
 use super::stream::Stream;
 use crate::buffers;
+use crate::data_threads::TimeSlice;
 
 /// Maximum duration of one sleep. A later deadline is reached by sleeping repeatedly.
 const SLEEP_MAX: Duration = Duration::from_secs(3600);
@@ -62,12 +63,12 @@ pub(super) fn submit_call(shared: &Arc<Shared>, node: usize, call: Call) {
     });
     peers.insert(key.clone(), mailbox.clone());
     drop(peers);
-    let now = shared.now().instant;
+    let now = shared.instant();
     let (limits, versions) = (shared.peer_limits().clone(), shared.version_cache().clone());
     let machine = Peer::new(limits, key.endpoint.clone(), versions, now);
-    let runtime = shared.lane_runtime(node, key.lane).clone();
+    let executor = shared.lane_executor(node, key.lane).clone();
     let shared = shared.clone();
-    runtime.spawn(async move {
+    executor.spawn(async move {
         let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
         PeerTask {
             shared,
@@ -132,10 +133,9 @@ impl PeerTask {
             self.peer.on_disconnected();
             self.peer.on_dial_failed(&CallError::Disconnected);
         }
-        let now = self.shared.now().instant;
         let progressed = must_disconnect || !self.calls.is_empty();
         for call in self.calls.drain(..) {
-            self.peer.call(now, call);
+            self.peer.call(self.shared.instant(), call);
         }
         progressed
     }
@@ -143,7 +143,7 @@ impl PeerTask {
     fn poll_actions(&mut self, cx: &mut Context<'_>) -> bool {
         let mut progressed = false;
         loop {
-            match self.peer.next_action(self.shared.now().instant) {
+            match self.peer.next_action(self.shared.instant()) {
                 PeerAction::Wait => break,
                 PeerAction::Close => {
                     self.stream = None;
@@ -157,8 +157,7 @@ impl PeerTask {
                 PeerAction::Reauthenticate => {
                     if let Some(sasl_client) = self.shared.sasl_client_for(self.node, self.key.role)
                     {
-                        self.peer
-                            .authenticate(self.shared.now().instant, sasl_client);
+                        self.peer.authenticate(self.shared.instant(), sasl_client);
                     }
                 }
                 PeerAction::Dial => {
@@ -185,7 +184,7 @@ impl PeerTask {
                         _ => self.shared.sasl_client_for(self.node, self.key.role),
                     };
                     self.stream = Some((stream, address_change));
-                    let now = self.shared.now().instant;
+                    let now = self.shared.instant();
                     self.peer.on_connected(now, sasl_client);
                 }
                 Err(error) => self.peer.on_dial_failed(&error),
@@ -222,7 +221,7 @@ impl PeerTask {
         let mut progressed = false;
         while !self.peer.writer().is_empty() {
             match stream.poll_send(cx, self.peer.writer()) {
-                Poll::Ready(sent) => self.peer.on_written(self.shared.now().instant, sent?),
+                Poll::Ready(sent) => self.peer.on_written(self.shared.instant(), sent?),
                 Poll::Pending => break,
             }
             progressed = true;
@@ -239,7 +238,7 @@ impl PeerTask {
             Poll::Ready(Ok(0)) => Err(io::ErrorKind::UnexpectedEof.into()),
             Poll::Ready(Ok(bytes)) => {
                 self.failed_dials = 0;
-                self.peer.on_read(self.shared.now().instant, bytes);
+                self.peer.on_read(self.shared.instant(), bytes);
                 Ok(true)
             }
             Poll::Ready(Err(error)) => Err(error),
@@ -248,7 +247,7 @@ impl PeerTask {
     }
 
     fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
-        let now = self.shared.now().instant;
+        let now = self.shared.instant();
         let wait = self.peer.deadline().since(now).min(SLEEP_MAX);
         if wait.is_zero() && !self.peer.is_expired(now) {
             // Handle the deadline now. A zero-length timer would fire only on the next tick, and
@@ -265,7 +264,7 @@ impl PeerTask {
         if self.sleep.as_mut().poll(cx).is_pending() {
             return false;
         }
-        self.peer.on_deadline(self.shared.now().instant);
+        self.peer.on_deadline(self.shared.instant());
         true
     }
 
@@ -286,7 +285,13 @@ impl Future for PeerTask {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let this = self.get_mut();
+        // A response often causes the next call, which must not wake this task once more.
+        lock(&this.mailbox.state).waker = None;
+        let mut slice = TimeSlice::default();
         loop {
+            if slice.must_yield(cx.waker()) {
+                return Poll::Pending;
+            }
             let mut progress = this.poll_actions(cx);
             progress |= match this.poll_io(cx) {
                 Ok(progress) => progress,
@@ -305,7 +310,7 @@ impl Future for PeerTask {
             if progress || this.take_calls(cx.waker()) || this.poll_deadline(cx) {
                 continue;
             }
-            if this.peer.is_expired(this.shared.now().instant) && this.try_unregister() {
+            if this.peer.is_expired(this.shared.instant()) && this.try_unregister() {
                 return Poll::Ready(());
             }
             if let Some(buffer) = this.peer.take_buffer() {

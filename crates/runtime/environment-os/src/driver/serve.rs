@@ -21,6 +21,7 @@ use super::shared::Shared;
 use super::stream::Stream;
 use super::warm::CacheWarmer;
 use crate::buffers;
+use crate::data_threads::TimeSlice;
 use crate::reloadable_tls::FailedHandshake;
 
 /// Maximum duration of one sleep. A later deadline is reached by sleeping repeatedly.
@@ -36,7 +37,7 @@ pub(super) fn start(
     stream: Stream,
 ) {
     let shared = shared.clone();
-    shared.runtime(node).clone().spawn(async move {
+    shared.executor(node).clone().spawn(async move {
         let mut slot = None;
         if let (Stream::Tcp(_), Ok(address)) = (&stream, host.parse()) {
             let quotas = &shared.node(node).quotas;
@@ -71,7 +72,7 @@ pub(super) fn start(
             info,
             shared.connection_limits().clone(),
             shared.budget().clone(),
-            shared.now().instant,
+            shared.instant(),
         );
         let sleep = Box::pin(tokio::time::sleep(Duration::ZERO));
         let mut task = ConnectionTask {
@@ -107,7 +108,7 @@ fn identify_client(
     let principal = stream.principal(&client.listener.name_rules);
     match &principal {
         Err(reason) => {
-            let now = shared.now().instant;
+            let now = shared.instant();
             client.audit_rejection(now, reason);
             client.log_failure(now, &format_args!("connection closed: {reason}"));
         }
@@ -149,7 +150,7 @@ fn log_close(
         }
         (_, Some(reason)) if is_unauthenticated(info) => {
             client.log_failure(
-                shared.now().instant,
+                shared.instant(),
                 &format_args!("connection closed: {reason}"),
             );
         }
@@ -175,7 +176,7 @@ async fn accept_tls(
                 reason,
                 is_untrusted,
             }) => {
-                let now = shared.now().instant;
+                let now = shared.instant();
                 if is_untrusted {
                     client.audit_rejection(now, &reason);
                 }
@@ -236,7 +237,7 @@ impl ConnectionTask {
                 break;
             }
             match self.stream.poll_send(cx, self.connection.writer()) {
-                Poll::Ready(sent) => self.connection.on_written(self.shared.now().instant, sent?),
+                Poll::Ready(sent) => self.connection.on_written(self.shared.instant(), sent?),
                 Poll::Pending => break,
             }
             self.cache_warmer.reset();
@@ -265,7 +266,7 @@ impl ConnectionTask {
         match self.stream.poll_read(cx, &mut space) {
             Poll::Ready(Ok(0)) => Ok(None),
             Poll::Ready(Ok(bytes)) => {
-                self.connection.on_read(self.shared.now().instant, bytes);
+                self.connection.on_read(self.shared.instant(), bytes);
                 Ok(Some(true))
             }
             Poll::Ready(Err(error)) => Err(error),
@@ -280,7 +281,7 @@ impl ConnectionTask {
             // A new throttle period must be started immediately.
             let is_due = self.connection.deadline() == Instant::default();
             if !is_due && self.connection.deadline() < self.sleeps_until {
-                let now = self.shared.now().instant;
+                let now = self.shared.instant();
                 let wait = self.connection.deadline().since(now).min(SLEEP_MAX);
                 // Cap this at the deadline. Otherwise, once the deadline has passed, the check
                 // above would reset the timer on every wakeup.
@@ -293,7 +294,7 @@ impl ConnectionTask {
                 return false;
             }
             let was_throttled = self.connection.is_throttled();
-            self.connection.on_deadline(self.shared.now().instant);
+            self.connection.on_deadline(self.shared.instant());
             self.sleeps_until = Instant::NEVER;
             if was_throttled && !self.connection.is_throttled() {
                 return true;
@@ -308,7 +309,11 @@ impl Future for ConnectionTask {
 
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<Self::Output> {
         let this = self.get_mut();
+        let mut slice = TimeSlice::default();
         loop {
+            if slice.must_yield(cx.waker()) {
+                return Poll::Pending;
+            }
             let mut progress = this.handle_requests();
             progress |= this.send(cx)?;
             if this.connection.closing().is_some() {

@@ -18,9 +18,10 @@ use tls::rustls::ClientConfig;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tracing::error;
-use types::Now;
+use types::{Instant, Now};
 
 use super::dial::Connector;
+use super::executor::Executor;
 use super::jobs::DiskWork;
 use super::listen::{BoundListener, ListenerInfo, NodeListener};
 use super::mailbox::Mailbox;
@@ -31,6 +32,7 @@ use super::rates::ConnectionRateLimiter;
 use super::signals::TerminationSignals;
 use super::timer::Timer;
 use super::{CredentialsProvider, DriverSettings, HostedNodeSpec, NodeTls};
+use crate::data_threads::DataThreads;
 use crate::{OsClock, OsEntropy, ReloadableTls};
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -204,8 +206,8 @@ pub(super) struct Shared {
     background_pools: DiskPools,
     /// One pool per node, for jobs without a file.
     pub(super) offload_pools: DiskPools,
-    data_runtime: Handle,
-    control_runtime: Handle,
+    data: Executor,
+    control: Executor,
     accepting_stopped: watch::Sender<bool>,
     /// Whether a node has emitted [`Output::Ready`].
     ready: AtomicBool,
@@ -221,7 +223,7 @@ impl Shared {
         hosted: Vec<HostedNodeSpec>,
         clock: OsClock,
         settings: DriverSettings,
-        data: Handle,
+        data: Arc<DataThreads>,
         control: Handle,
     ) -> (Arc<Self>, Vec<NodeListener>) {
         let mut nodes = Vec::new();
@@ -267,8 +269,8 @@ impl Shared {
             nodes,
             connections: ConnectionTable::default(),
             local_listeners: local,
-            data_runtime: data,
-            control_runtime: control,
+            data: Executor::Data(data),
+            control: Executor::Control(control),
             accepting_stopped: watch::channel(false).0,
             ready: AtomicBool::new(false),
             exit_reason: Mutex::default(),
@@ -284,6 +286,10 @@ impl Shared {
 
     pub(super) fn now(&self) -> Now {
         self.clock.now()
+    }
+
+    pub(super) fn instant(&self) -> Instant {
+        self.clock.instant()
     }
 
     pub(super) fn settings(&self) -> &DriverSettings {
@@ -323,25 +329,25 @@ impl Shared {
         self.local_listeners.get(endpoint).cloned()
     }
 
-    pub(super) fn runtimes(&self) -> [&Handle; 2] {
-        [&self.data_runtime, &self.control_runtime]
+    pub(super) fn executors(&self) -> [&Executor; 2] {
+        [&self.data, &self.control]
     }
 
-    /// Returns the runtime for a node's accepted connections.
-    pub(super) fn runtime(&self, node: usize) -> &Handle {
+    /// Returns the executor for a node's accepted connections.
+    pub(super) fn executor(&self, node: usize) -> &Executor {
         if self.node(node).uses_control_thread {
-            &self.control_runtime
+            &self.control
         } else {
-            &self.data_runtime
+            &self.data
         }
     }
 
-    /// Returns the runtime for a node's calls on `lane`.
-    pub(super) fn lane_runtime(&self, node: usize, lane: Lane) -> &Handle {
-        if self.node(node).uses_control_thread || lane.uses_control_thread() {
-            &self.control_runtime
+    /// Returns the executor for a node's calls on `lane`.
+    pub(super) fn lane_executor(&self, node: usize, lane: Lane) -> &Executor {
+        if lane.uses_control_thread() {
+            &self.control
         } else {
-            &self.data_runtime
+            self.executor(node)
         }
     }
 
@@ -372,7 +378,7 @@ impl Shared {
 
     /// Returns the runtime for ZooKeeper sessions, which disk I/O must never delay.
     pub(super) fn zookeeper_runtime(&self) -> &Handle {
-        &self.control_runtime
+        self.control.reactor()
     }
 
     pub(super) fn session_opened(&self) {
@@ -454,7 +460,7 @@ impl Shared {
                     };
                     self.node(node)
                         .quotas
-                        .update_limits(&quota, &self.control_runtime);
+                        .update_limits(&quota, self.control.reactor());
                 }
                 Output::LimitConnectionRates(rates) => self.node(node).rates.update_limits(rates),
                 Output::WakeAt(at) => self.node(node).timer.wake_at(at),
@@ -547,10 +553,10 @@ impl Shared {
 
 /// Requests an exit when the process receives a termination signal.
 pub(super) fn exit_on_signals(shared: &Arc<Shared>) -> io::Result<()> {
-    let _entered = shared.control_runtime.enter();
+    let _entered = shared.control.reactor().enter();
     let mut signals = TerminationSignals::listen()?;
     let shared = shared.clone();
-    shared.control_runtime.clone().spawn(async move {
+    shared.control.clone().spawn(async move {
         signals.next().await;
         shared.request_exit(ExitReason::Signal);
     });

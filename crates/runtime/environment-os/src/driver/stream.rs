@@ -106,8 +106,8 @@ impl Stream {
     ) -> Poll<io::Result<u64>> {
         match self {
             Self::Tcp(plain) => plain.poll_send(cx, writer),
-            Self::Tls(stream) => poll_copy(stream, cx, writer, is_recent),
-            Self::Memory(stream) => poll_copy(stream, cx, writer, is_recent),
+            Self::Tls(stream) => poll_copy(stream, cx, writer, u64::MAX),
+            Self::Memory(stream) => poll_copy(stream, cx, writer, u64::MAX),
         }
     }
 }
@@ -138,9 +138,9 @@ impl PlaintextSocket {
 
     fn poll_send(&mut self, cx: &mut Context<'_>, writer: &FrameWriter) -> Poll<io::Result<u64>> {
         ready!(self.socket.poll_write_ready(cx))?;
-        let is_small = |range: &FileRange| range.len <= COPIED_RANGE_BYTES_MAX && is_recent(range);
-        if writer.next_file().is_some_and(is_small) {
-            return poll_copy(&mut self.socket, cx, writer, is_small);
+        let next_file = writer.next_file();
+        if next_file.is_some_and(|range| range.len <= COPIED_RANGE_BYTES_MAX) {
+            return poll_copy(&mut self.socket, cx, writer, COPIED_RANGE_BYTES_MAX);
         }
         let mut slices = [IoSlice::new(&[]); SLICES_MAX];
         match writer.front(&mut slices) {
@@ -159,15 +159,10 @@ impl PlaintextSocket {
             }
             Outgoing::File { range, written } => match as_os_file(range) {
                 Some(file) => poll_send_file(&self.socket, cx, file, range, written),
-                None => poll_copy(&mut self.socket, cx, writer, is_small),
+                None => poll_copy(&mut self.socket, cx, writer, COPIED_RANGE_BYTES_MAX),
             },
         }
     }
-}
-
-/// Returns whether a range was written recently enough to be in the page cache.
-fn is_recent(range: &FileRange) -> bool {
-    as_os_file(range).is_some_and(|file| file.is_recent(range.position))
 }
 
 fn require_progress(sent: io::Result<usize>) -> io::Result<u64> {
@@ -219,19 +214,22 @@ fn poll_send_file(
     }
 }
 
-/// Copies the front of `writer` into one write, stopping at the first file range that `is_copied`
-/// rejects.
+/// Copies the front of `writer` into one write, stopping at the first file range that is longer
+/// than `range_bytes_max` or not in the page cache.
 fn poll_copy(
     stream: &mut (impl AsyncWrite + Unpin),
     cx: &mut Context<'_>,
     writer: &FrameWriter,
-    is_copied: impl Fn(&FileRange) -> bool,
+    range_bytes_max: u64,
 ) -> Poll<io::Result<u64>> {
     // Flush first to make room in the stream. Any bytes that it does not accept would have to be
     // read from the file again.
     ready!(Pin::new(&mut *stream).poll_flush(cx))?;
     COPIED.with_borrow_mut(|buffer| {
-        let len = writer.copy_front(buffer, is_copied)?;
+        let len = writer.copy_front(buffer, |range| {
+            let file = as_os_file(range).filter(|_| range.len <= range_bytes_max);
+            file.is_some_and(|file| file.is_in_memory(range.position, range.len))
+        })?;
         Pin::new(stream)
             .poll_write(cx, &buffer[..len])
             .map(require_progress)
