@@ -15,7 +15,8 @@ use codec::Text;
 use environment::ConnectionId;
 use replica_core::Isolation;
 use types::{
-    BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionIndex, Principal, TopicId, TopicName,
+    BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, Principal, TopicId,
+    TopicName,
 };
 
 use crate::locked;
@@ -139,8 +140,11 @@ struct State {
     parked: Option<ParkedFetch>,
     /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
-    /// Whether a high watermark update is scheduled.
-    is_update_scheduled: bool,
+    /// When the latest fetch must get a response because of a new high watermark or log start
+    /// offset.
+    update_due: Option<Instant>,
+    /// The earliest timer that is set for an update. It may be that of an earlier fetch.
+    update_timer: Option<Instant>,
     /// Whether a retry of throttled partitions is scheduled.
     is_retry_scheduled: bool,
 }
@@ -298,14 +302,24 @@ impl FetchSession {
         self.latest_wait_number.load(Ordering::Relaxed) == wait
     }
 
-    /// Records that a high watermark update is scheduled. Returns false if one already was.
-    pub fn mark_update_scheduled(&self) -> bool {
-        !std::mem::replace(&mut locked(&self.state).is_update_scheduled, true)
+    /// Records that the latest fetch must get a response by `due`. Returns the time for which to
+    /// set a timer, or `None` if one fires early enough.
+    pub fn require_update_by(&self, due: Instant) -> Option<Instant> {
+        let mut state = locked(&self.state);
+        let due = state.update_due.map_or(due, |earlier| earlier.min(due));
+        state.update_due = Some(due);
+        if state.update_timer.is_some_and(|at| at <= due) {
+            return None;
+        }
+        state.update_timer = Some(due);
+        Some(due)
     }
 
-    /// Records that the scheduled high watermark update is due.
-    pub fn clear_update_scheduled(&self) {
-        locked(&self.state).is_update_scheduled = false;
+    /// Records that an update timer has fired. Returns when the latest fetch needs a response.
+    pub fn on_update_timer(&self, now: Instant) -> Option<Instant> {
+        let mut state = locked(&self.state);
+        state.update_timer.take_if(|at| *at <= now);
+        state.update_due
     }
 
     /// Records that a retry of throttled partitions is scheduled. Returns false if one already was.
@@ -356,6 +370,7 @@ impl FetchSession {
         }
         state.epoch = if epoch == i32::MAX { 1 } else { epoch + 1 };
         state.sequence += 1;
+        state.update_due = None;
         Ok((state.sequence, state.parked.is_some()))
     }
 

@@ -10,6 +10,7 @@ mod partition_read;
 mod read;
 mod sessions;
 mod throttle;
+mod watermark;
 mod wire;
 
 use std::collections::BTreeSet;
@@ -34,15 +35,13 @@ use types::{BrokerEpoch, BrokerId};
 use self::partition_read::PartitionRead;
 use self::read::SessionRead;
 use self::sessions::{FetchContext, FetchSessions, SessionRequest};
+use self::watermark::PendingUpdate;
 use self::wire::{follower_identity, session_error_response, topic_response, update_session};
 use crate::api::access::{authorizer, is_inter_broker_connection, topic_without_acl_check};
 use crate::api::endpoints::{ClientEndpoint, client_endpoint};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 
-/// Time for which a high watermark update is held back so that it can be sent together with new
-/// records. The delay affects only consumers that fetch from followers.
-const WATERMARK_UPDATE_DELAY: Duration = Duration::from_millis(5);
 /// First version that includes the consumer's rack (KIP-392).
 const RACK_VERSION: i16 = 11;
 /// First version whose response includes the current leader (KIP-951).
@@ -51,8 +50,7 @@ const CURRENT_LEADER_VERSION: i16 = 12;
 struct ParkResult {
     /// Identifies this wait, so that the deadline of an earlier one is ignored.
     wait_number: u64,
-    /// Whether the follower has not been sent the latest high watermark or log start offset.
-    has_update: bool,
+    update: Option<PendingUpdate>,
 }
 
 /// Returns the consumer's rack if rack-aware replica selection is enabled (KIP-392).
@@ -144,9 +142,7 @@ impl FetchHandler {
         match self.respond_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
             Err(parked) => {
-                if parked.has_update {
-                    schedule_watermark_update(&self.shared, cx, session);
-                }
+                self.schedule_update(cx, session, parked.update);
                 let event = TimerEvent::Fetch(Arc::downgrade(session), parked.wait_number);
                 self.shared.deadlines.schedule(now + wait, event, cx.out);
                 Reply::Later
@@ -226,10 +222,9 @@ impl FetchHandler {
             }
             match session.park(fetch) {
                 Ok(serial) => {
-                    let has_update = read.has_update;
                     return Err(ParkResult {
                         wait_number: serial,
-                        has_update,
+                        update: read.update,
                     });
                 }
                 Err(ParkError::Changed(returned)) => fetch = *returned,
@@ -248,38 +243,7 @@ impl FetchHandler {
         };
         match self.respond_or_park(cx, session, fetch) {
             Ok((fetch, response)) => fetch.to.send(&response, cx.out),
-            Err(ParkResult {
-                has_update: true, ..
-            }) => schedule_watermark_update(&self.shared, cx, session),
-            Err(_) => {}
-        }
-    }
-
-    /// Sends a delayed high watermark update to a follower whose fetch is still parked.
-    pub(crate) fn send_watermark_update(&self, cx: &mut Context<'_>, session: &Weak<FetchSession>) {
-        let Some(session) = session.upgrade() else {
-            return;
-        };
-        session.clear_update_scheduled();
-        let Some(mut fetch) = session.take_parked() else {
-            return;
-        };
-        loop {
-            let read = self.read_session(cx, &session, &fetch);
-            if read.must_respond_now || read.has_update || read.bytes > 0 {
-                let response = self.build_response(&session, &fetch, read);
-                return fetch.to.send(&response, cx.out);
-            }
-            for partition in read.partitions.iter().filter(|it| it.is_throttled) {
-                session.keep_dirty(&partition.key);
-            }
-            match session.park(fetch) {
-                Ok(_) => return,
-                Err(ParkError::Changed(returned)) => fetch = *returned,
-                Err(ParkError::Superseded(fetch)) => {
-                    return self.complete_parked_fetch(cx, &session, &fetch);
-                }
-            }
+            Err(parked) => self.schedule_update(cx, session, parked.update),
         }
     }
 
@@ -407,17 +371,6 @@ impl FetchHandler {
                 hosted.unwatch(session);
             }
         }
-    }
-}
-
-/// Schedules a high watermark update for a parked follower. If records arrive first, the update is
-/// sent with them and needs no extra round trip.
-fn schedule_watermark_update(shared: &Shared, cx: &mut Context<'_>, session: &Arc<FetchSession>) {
-    if session.mark_update_scheduled() {
-        let event = TimerEvent::WatermarkUpdate(Arc::downgrade(session));
-        shared
-            .deadlines
-            .schedule(cx.now.instant + WATERMARK_UPDATE_DELAY, event, cx.out);
     }
 }
 

@@ -16,6 +16,7 @@ use types::BrokerId;
 
 use super::partition_read::PartitionRead;
 use super::throttle::FollowerThrottle;
+use super::watermark::PendingUpdate;
 use super::wire::{ReadLimit, read_request};
 use super::{FetchHandler, open_files};
 use crate::api::access::{Access, Operation, Resource};
@@ -28,8 +29,8 @@ pub(super) struct SessionRead {
     pub(super) bytes: u64,
     /// Whether the response must be sent immediately, regardless of `min_bytes`.
     pub(super) must_respond_now: bool,
-    /// Whether a follower has not been sent the latest high watermark or log start offset.
-    pub(super) has_update: bool,
+    /// The most urgent offset that a follower has not been sent yet.
+    pub(super) update: Option<PendingUpdate>,
 }
 
 /// The inputs that are the same for all partitions of one read.
@@ -86,9 +87,10 @@ impl FetchHandler {
             session_read.must_respond_now |= partition_read.requires_action();
             // The size limit was reached, so waiting cannot add records from this partition.
             session_read.must_respond_now |= partition_read.has_more;
-            session_read.has_update |= fetch.replica.is_some()
-                && partition_read.has_update
-                && requested.sent_offsets.is_some();
+            if fetch.replica.is_some() {
+                let update = PendingUpdate::find(&requested, &partition_read);
+                session_read.update = session_read.update.max(update);
+            }
             session_read.partitions.push(partition_read);
         }
         session_read
