@@ -218,7 +218,7 @@ impl PartitionLog {
         error: LogError,
     ) -> Result<AppendInfo, LogError> {
         if !error.is_disk_failure() && self.log_end > previous_end {
-            self.truncate_to(previous_end, now)?;
+            self.truncate_failed_append(previous_end, now)?;
         }
         Err(error)
     }
@@ -378,6 +378,10 @@ impl PartitionLog {
         // A rolled-back append may have left a file with this name.
         if file.len().context(|| "reading a segment".into())? > 0 {
             file.set_len(0).context(|| "truncating a segment".into())?;
+        }
+        if self.segments.is_empty() {
+            // Most of a broker's logs may never have a second segment.
+            self.segments.reserve_exact(1);
         }
         self.segments.push(Segment::new(base, now.wall));
         self.writer = Some(AppendState::default());

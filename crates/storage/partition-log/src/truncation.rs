@@ -52,15 +52,41 @@ impl PartitionLog {
             // removed. To get those back, the whole log must be fetched again.
             return self.truncate_fully_and_start_at(self.log_start, now);
         }
+        let plan = self.begin_truncation(offset)?;
+        if plan.end <= self.log_start {
+            return self.truncate_fully_and_start_at(self.log_start, now);
+        }
+        self.apply_truncation(plan)
+    }
+
+    /// Removes the batches of a failed append, which start at `offset`. The segment is kept even if
+    /// the log becomes empty, because replacing it needs disk space.
+    pub(crate) fn truncate_failed_append(
+        &mut self,
+        offset: Offset,
+        now: Now,
+    ) -> Result<(), LogError> {
+        if offset == self.log_start && self.segment_index_for(offset).is_some() {
+            let plan = self.begin_truncation(offset)?;
+            if plan.end == offset {
+                return self.apply_truncation(plan);
+            }
+        }
+        self.truncate_to(offset, now)
+    }
+
+    fn begin_truncation(&mut self, offset: Offset) -> Result<TruncationPlan, LogError> {
         self.ensure_writer()?;
         self.flush_swap()?;
         self.truncation_count += 1;
         let plan = self.retry_skipping_corruption(|log| log.plan_truncation(offset))?;
-        if plan.end <= self.log_start {
-            return self.truncate_fully_and_start_at(self.log_start, now);
-        }
         let end = plan.end;
         assert!(end <= offset, "a truncation to {offset} ends at {end}");
+        Ok(plan)
+    }
+
+    fn apply_truncation(&mut self, plan: TruncationPlan) -> Result<(), LogError> {
+        let end = plan.end;
         // Do everything that needs disk space first, and truncate the epochs last. A follower whose
         // truncation failed must keep reporting the epoch of its last batch, or the leader would
         // miss the divergence.

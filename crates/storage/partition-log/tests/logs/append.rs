@@ -134,6 +134,28 @@ fn segment_rolls_on_age_or_full_index() {
 }
 
 #[test]
+fn append_at_log_start_on_full_disk_is_rolled_back() {
+    let value = "x".repeat(300);
+    let batches = vec![batch(0, &[&value], 1000); 8];
+    let batches: Vec<_> = batches.iter().map(LeaderBatch::trusted).collect();
+    for space in (0..2400).step_by(37) {
+        let mut fixture = Fixture::new(small_config());
+        fixture.append(0, &["deleted"]);
+        let now = fixture.now;
+        fixture.log().advance_log_start(Offset(1), now).unwrap();
+        fixture.disk.limit_space(Some(space));
+        let log = fixture.log();
+        let result = log.append_as_leader(&batches, LeaderEpoch(0), now);
+        assert!(matches!(result, Err(LogError::DiskFull { .. })), "{space}");
+        assert_eq!(log.log_end_offset(), Offset(1), "{space}");
+        fixture.disk.limit_space(None);
+        fixture.append(0, &["next"]);
+        fixture.restart_clean();
+        assert_eq!(fixture.values(), [(1, "next".to_owned())], "{space}");
+    }
+}
+
+#[test]
 fn append_on_full_disk_is_rolled_back() {
     let mut fixture = Fixture::new(small_config());
     fill(&mut fixture, 5);
