@@ -393,7 +393,7 @@ pub(super) const MUTANTS: &[Mutant] = &[
                 "if !MUTATED && environment.is_closed_for(&self.files.partition) {",
             ),
             edit(
-                "broker/replicas/src/partitions/hosting.rs",
+                "broker/replicas/src/partitions/closing.rs",
                 "let _ = hosted.resign(now);",
                 "if !MUTATED { let _ = hosted.resign(now); }",
             ),

@@ -153,6 +153,8 @@ pub struct LogConfig {
     pub flush_scheduler_interval: Option<Duration>,
     pub directory_failure_timeout: Duration,
     pub producer_id_expiration_ms: i64,
+    /// `num.recovery.threads.per.data.dir`.
+    pub recovery_threads: u32,
     /// `highwater.flush.parallelism`.
     pub flush_parallelism: u32,
     /// `highwater.open.files.max`.

@@ -95,6 +95,7 @@ pub(crate) fn read_log_config(read: &SettingsReader<'_, '_>) -> LogConfig {
             .then(|| read.duration("log.flush.scheduler.interval.ms")),
         directory_failure_timeout: read.duration("log.dir.failure.timeout.ms"),
         producer_id_expiration_ms: read.number("producer.id.expiration.ms"),
+        recovery_threads: read.number("num.recovery.threads.per.data.dir"),
         flush_parallelism: read.number("highwater.flush.parallelism"),
         open_files_max: read.number("highwater.open.files.max"),
         stray_retention_ms: read.number("highwater.stray.retention.ms"),

@@ -318,6 +318,7 @@ impl Broker {
             TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
             TimerEvent::Task(Task::Lifecycle) => self.lifecycle.send_due_requests(self, cx),
             TimerEvent::Task(Task::Forward) => self.forwarding.resend_pending(cx),
+            TimerEvent::Task(Task::OpenLogs) => self.replicas.open_deferred_logs(cx),
             TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
             TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),
             TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),

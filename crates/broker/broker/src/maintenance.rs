@@ -10,10 +10,10 @@ use crate::api::access::Topics;
 use crate::broker::Broker;
 
 impl Broker {
-    /// Returns whether the broker has recovered its logs and begun to serve clients.
+    /// Returns whether the broker has opened all of its logs and begun to serve clients.
     #[must_use]
     pub fn has_started(&self) -> bool {
-        self.startup_gate.is_open()
+        self.startup_gate.is_open() && self.replicas.deferred_logs.is_empty()
     }
 
     #[must_use]

@@ -76,6 +76,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
                     .delete_logs_of_removed_topic(cx, &image, topic)
             });
             full_delta = Delta::between(&Image::empty(), &image);
+            broker.replicas.defer_logs(cx, &full_delta);
             &full_delta
         }
     };

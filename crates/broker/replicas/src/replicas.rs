@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use environment::{BulkThresholds, map_in_parallel};
 use partition_log::{DirectoryHandle, FileCache, LogDirectory, OfflineDirectory};
 
 use crate::disks::compaction::LogCleaner;
@@ -19,7 +20,7 @@ use crate::fetcher::unreachable_leaders::UnreachableLeaders;
 use crate::monitoring::elr_ages::ElrAges;
 use crate::monitoring::losses::Losses;
 use crate::partitions::leader_isolation::LeaderIsolation;
-use crate::partitions::{PartitionTable, Proposals};
+use crate::partitions::{DeferredLogs, PartitionTable, Proposals};
 use crate::reports::directory_assignments::DirectoryAssignments;
 use crate::reports::leader_probes::LeaderProbes;
 use crate::reports::log_reports::LogReports;
@@ -36,6 +37,7 @@ use crate::runtime::watched_lock::WatchedLock;
 pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
     pub partitions: PartitionTable,
+    pub deferred_logs: DeferredLogs,
     /// The log directories in the order of `log.dirs`, with `None` for those that have failed or
     /// are closed. The lock is held during disk I/O, so requests and timers use
     /// [`Self::online_directories`] instead.
@@ -96,6 +98,7 @@ impl Replicas {
         Self {
             shared,
             partitions: PartitionTable::default(),
+            deferred_logs: DeferredLogs::default(),
             file_cache: directories.first().map(LogDirectory::file_cache),
             directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),
             directories: WatchedLock::new(directories.into_iter().map(Some).collect()),
@@ -126,6 +129,26 @@ impl Replicas {
             repairs: Repairs::default(),
             calls,
         }
+    }
+
+    pub(crate) fn bulk_thresholds(&self) -> BulkThresholds {
+        let cache = self.file_cache.as_deref();
+        cache.map_or_else(BulkThresholds::default, |it| it.disk().bulk_thresholds())
+    }
+
+    /// Opens or closes a log for each item, on `num.recovery.threads.per.data.dir` threads per log
+    /// directory. Returns the results in order.
+    pub(crate) fn map_logs_in_parallel<T: Sync, R: Send + Sync>(
+        &self,
+        items: &[T],
+        map: impl Fn(&T) -> R + Sync,
+    ) -> Vec<R> {
+        let Some(cache) = &self.file_cache else {
+            return items.iter().map(map).collect();
+        };
+        let config = self.shared.live_config(&self.shared.image.load());
+        let threads = config.log.recovery_threads as usize * self.online_directories().len();
+        map_in_parallel(&**cache.disk(), threads, items, map)
     }
 
     /// Returns the number of files that readers keep open beyond `highwater.open.files.max`.

@@ -374,10 +374,9 @@ impl LogDirectory {
     }
 
     /// Discards the log end offsets that were read from the checkpoints at startup to detect lost
-    /// records. Call this once all existing replicas are open, because the remaining entries belong
-    /// to deleted topics.
-    pub fn forget_expected_ends(&self) {
-        self.expected_ends.clear();
+    /// records, except those of the logs that `may_be_opened`. The others belong to deleted topics.
+    pub fn forget_expected_ends(&self, may_be_opened: impl Fn(&TopicPartition) -> bool) {
+        self.expected_ends.retain(may_be_opened);
     }
 
     /// Like [`LogDirectory::open_log`], but for the metadata log. The controller closes this log

@@ -1,5 +1,6 @@
 //! Access to the files of one log through the shared file cache.
 
+use std::fmt::Write as _;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -35,7 +36,15 @@ impl LogFiles {
     }
 
     pub(crate) fn directory(&self) -> PathBuf {
-        self.environment.path.join(self.partition.to_string())
+        // Leave room for a file name. Startup builds several paths for each log.
+        const NAME_BYTES: usize = 64;
+        let (parent, topic) = (&self.environment.path, self.partition.topic.as_str());
+        let mut path = PathBuf::with_capacity(parent.as_os_str().len() + topic.len() + NAME_BYTES);
+        path.push(parent);
+        path.push("");
+        // Writing to a string cannot fail.
+        let _ = write!(path.as_mut_os_string(), "{}", self.partition);
+        path
     }
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {

@@ -1,4 +1,4 @@
-//! Flushing and closing a log.
+//! Flushing a log.
 //!
 //! `begin_flush` collects the files to flush, the caller flushes them outside the partition lock,
 //! and `finish_flush` advances the recovery point.
@@ -14,8 +14,8 @@ use types::{Instant, Offset};
 
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
-use crate::log::{Flush, FlushScope, FlushState, PartitionLog};
-use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
+use crate::log::{Flush, FlushScope, PartitionLog};
+use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA};
 
 /// Adapts a directory to the `File` trait, so that it can be flushed along with files.
 #[derive(Debug)]
@@ -89,6 +89,15 @@ impl PartitionLog {
         (self.sealed_end() > self.recovery_point).then_some(FlushScope::Sealed)
     }
 
+    /// Returns whether a flush is due, or can become due without further appends.
+    #[must_use]
+    pub fn has_pending_flush(&self) -> bool {
+        self.log_end > self.recovery_point
+            && (self.config.flush_ms.is_some()
+                || self.config.flush_messages.is_some()
+                || self.sealed_end() > self.recovery_point)
+    }
+
     /// Returns the time at which `flush.ms` requires a flush.
     #[must_use]
     pub fn flush_deadline(&self) -> Option<Instant> {
@@ -123,7 +132,7 @@ impl PartitionLog {
         Ok(Some(Flush { files, up_to }))
     }
 
-    fn files_to_flush(&mut self, up_to: Offset) -> Result<Vec<Arc<dyn File>>, LogError> {
+    pub(crate) fn files_to_flush(&mut self, up_to: Offset) -> Result<Vec<Arc<dyn File>>, LogError> {
         let mut files = Vec::new();
         let first = self.segment_index_for(self.recovery_point).unwrap_or(0);
         let last = self.segments.len().saturating_sub(1);
@@ -205,124 +214,5 @@ impl PartitionLog {
             self.recovery_point = flushed;
             self.publish_state(LogState::Open);
         }
-    }
-
-    /// Writes all in-memory state, flushes the log (blocking) and closes its files. If the log is
-    /// used afterwards, it must be closed again.
-    ///
-    /// After an error, the log does not count as cleanly closed.
-    pub fn close_clean(&mut self) -> Result<(), LogError> {
-        if self.exists && self.has_unflushed_state() {
-            self.flush_blocking()?;
-        }
-        self.finish_close();
-        Ok(())
-    }
-
-    /// Writes all in-memory state without flushing. The caller must then flush the whole volume and
-    /// call [`PartitionLog::finish_close`], with no appends in between.
-    pub fn begin_close(&mut self) -> Result<(), LogError> {
-        if self.exists && self.has_unflushed_state() {
-            if self.epochs_unsaved && self.epochs.is_some() {
-                // Remove the old file first, because ext4 flushes a file that is renamed over
-                // another. After a crash in between, the epochs are rebuilt from the batches.
-                self.files.remove(LEADER_EPOCHS_FILE)?;
-            }
-            self.write_in_memory_state()?;
-            self.release_files();
-        }
-        Ok(())
-    }
-
-    /// Marks the log as flushed and closes its files.
-    pub fn finish_close(&mut self) {
-        if !self.exists {
-            return;
-        }
-        self.recovery_point = self.log_end;
-        self.flush_state = FlushState {
-            startup_end_offset: self.flush_state.startup_end_offset,
-            ..FlushState::default()
-        };
-        self.release_files();
-        self.unload_state();
-        self.publish_state(LogState::Closed);
-    }
-
-    /// Returns whether any data or state may not be durable yet.
-    fn has_unflushed_state(&self) -> bool {
-        let has_unflushed_metadata = self.epochs_unsaved
-            || self.flush_state.epochs_unflushed
-            || self.flush_state.topic_id_unflushed;
-        self.writer.is_some() || self.log_end > self.recovery_point || has_unflushed_metadata
-    }
-
-    /// Writes the state that exists only in memory. Returns the active segment's index files.
-    fn write_in_memory_state(&mut self) -> Result<Vec<Arc<dyn File>>, LogError> {
-        let mut files = Vec::new();
-        if self.writer.is_some() {
-            self.seal()?;
-            for segment in &mut self.segments {
-                segment.save_indexes(&self.files)?;
-            }
-            self.write_snapshot()?;
-            for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
-                let base = self.active_segment_base();
-                files.push(self.files.create(base, kind)?);
-            }
-            self.flush_state.directory_changed = true;
-        }
-        self.save_epochs()?;
-        Ok(files)
-    }
-
-    fn flush_blocking(&mut self) -> Result<(), LogError> {
-        let mut files = self.write_in_memory_state()?;
-        files.extend(self.files_to_flush(self.log_end)?);
-        for kind in [FileKind::Snapshot, FileKind::Window] {
-            let path = self.files.path(&file_name(self.log_end, kind));
-            files.extend(
-                self.files
-                    .disk()
-                    .open(&path, environment::OpenMode::ReadWrite)
-                    .ok(),
-            );
-        }
-        for file in files {
-            file.sync_data()
-                .context(|| format!("flushing {}", self.path().display()))?;
-        }
-        Ok(())
-    }
-
-    /// Frees the state of an idle log that can be reloaded from disk, writing it first if
-    /// necessary.
-    pub fn release_memory(&mut self) -> Result<(), LogError> {
-        if self.writer.is_some() {
-            for segment in &mut self.segments {
-                segment.save_indexes(&self.files)?;
-            }
-            if self
-                .producers
-                .as_ref()
-                .is_some_and(|producers| !producers.is_empty())
-            {
-                self.write_snapshot()?;
-            }
-            self.save_epochs()?;
-            self.release_reserved()?;
-        }
-        self.unload_state();
-        Ok(())
-    }
-
-    fn unload_state(&mut self) {
-        self.writer = None;
-        self.producers = None;
-        if !self.epochs_unsaved {
-            self.epochs = None;
-        }
-        self.position_cache.clear();
-        self.segments.shrink_to_fit();
     }
 }

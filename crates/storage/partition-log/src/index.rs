@@ -130,6 +130,10 @@ impl<E: Entry> Index<E> {
         self.tail.len()
     }
 
+    pub(crate) fn has_saved_entries(&self) -> bool {
+        self.entries_on_disk > 0
+    }
+
     pub(crate) fn push(&mut self, entry: E) {
         self.tail.push(entry);
         self.last = Some(entry);

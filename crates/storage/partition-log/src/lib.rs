@@ -18,6 +18,7 @@
 //!   from the log, and losing them never removes a record.
 
 mod append;
+mod close;
 mod compaction;
 mod config;
 mod corruption;

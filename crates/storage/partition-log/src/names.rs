@@ -21,6 +21,8 @@ pub(crate) enum FileKind {
 }
 
 impl FileKind {
+    pub(crate) const INDEXES: [Self; 3] =
+        [Self::OffsetIndex, Self::TimeIndex, Self::TransactionIndex];
     pub(crate) const ALL: [Self; 6] = [
         Self::Log,
         Self::OffsetIndex,

@@ -69,13 +69,18 @@ impl PartitionLog {
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
             || checkpointed.state == LogState::Closed;
         let recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
+        // A small log may have been closed without its derived files.
+        let lacks_derived_files = recovery_point > log.log_start
+            && log.segments.iter().all(|it| it.was_found_unindexed)
+            && log.is_small_and_unindexed();
+        let skips_scan = clean && !lacks_derived_files;
         // Recovery itself rebuilds the indexes of the segments that it scans.
-        let unscanned = match clean {
+        let unscanned = match skips_scan {
             true => log.segments.len(),
             false => log.segment_index_for(recovery_point).unwrap_or(0),
         };
         let has_lost_indexes = log.mark_lost_indexes(unscanned)?;
-        let mut recovery = if clean && log.open_clean(checkpointed.recovery_point)? {
+        let mut recovery = if skips_scan && log.open_clean(checkpointed.recovery_point)? {
             Recovery::default()
         } else {
             let warm = !clean && matches!(restart, Restart::Warm { .. });
@@ -236,6 +241,9 @@ impl PartitionLog {
                     .insert(kind, entry.len);
             }
         }
+        let has_log = |sizes: &&FileSizes| sizes.contains_key(&FileKind::Log);
+        let count = sizes_by_segment.values().filter(has_log).count();
+        self.segments.reserve_exact(count);
         for (base, lengths) in sizes_by_segment {
             let Some(size) = lengths.get(&FileKind::Log).copied() else {
                 orphans.extend(lengths.keys().map(|kind| (base, *kind)));
@@ -244,6 +252,7 @@ impl PartitionLog {
             let length = |kind| lengths.get(&kind).copied();
             let (index, times) = (length(FileKind::OffsetIndex), length(FileKind::TimeIndex));
             let mut segment = Segment::from_file_sizes(base, size, index, times, now);
+            segment.was_found_unindexed = FileKind::INDEXES.map(length) == [None; 3];
             segment.has_transaction_index =
                 length(FileKind::TransactionIndex).is_some_and(|len| len > 0);
             self.segments.push(segment);
@@ -266,9 +275,9 @@ impl PartitionLog {
     /// segment contradicts the checkpoint, as after restoring a backup: the log must be recovered.
     fn open_clean(&mut self, recovery_point: Option<Offset>) -> Result<bool, LogError> {
         let Some(base) = self.segments.last().map(|last| last.base) else {
-            self.log_end = recovery_point.unwrap_or(Offset::ZERO).max(self.log_start);
+            self.log_end = self.log_start;
             self.recovery_point = self.log_end;
-            return Ok(true);
+            return Ok(recovery_point.is_none_or(|end| end <= self.log_start));
         };
         let corrupt_end = self
             .corrupt_ranges

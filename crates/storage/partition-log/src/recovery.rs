@@ -136,8 +136,8 @@ impl PartitionLog {
 
     /// Loads the leader epochs and the producer state as of offset `base`.
     fn load_state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
-        let checkpointed = self.read_epoch_checkpoint()?.unwrap_or_default();
-        let epochs = self.read_epochs(base)?;
+        let checkpointed = self.read_epoch_checkpoint()?;
+        let epochs = self.derive_epochs(checkpointed.as_ref(), base)?;
         let producers = self.read_producers(base)?;
         let recovery = Recovery {
             scanned: true,
@@ -145,7 +145,7 @@ impl PartitionLog {
         };
         Ok(RecoveryState {
             epochs,
-            checkpointed_epochs: checkpointed,
+            checkpointed_epochs: checkpointed.unwrap_or_default(),
             producers,
             gap: None,
             recovery,

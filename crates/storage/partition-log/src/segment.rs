@@ -45,6 +45,8 @@ pub(crate) struct Segment {
     pub(crate) time_index: Index<TimeEntry>,
     /// Whether the indexes are missing or invalid, and must be rebuilt before use.
     pub(crate) needs_index_rebuild: bool,
+    /// Whether the segment had no index file of any kind when the log was opened.
+    pub(crate) was_found_unindexed: bool,
     pub(crate) has_transaction_index: bool,
     /// Whether the transaction index has unflushed entries.
     pub(crate) has_unflushed_aborts: bool,
@@ -67,6 +69,7 @@ impl Segment {
             offset_index: Index::default(),
             time_index: Index::default(),
             needs_index_rebuild: false,
+            was_found_unindexed: false,
             has_transaction_index: false,
             has_unflushed_aborts: false,
             bytes_since_entry: 0,
@@ -156,11 +159,9 @@ impl Segment {
 
     /// Removes the indexes before the segment is scanned again.
     pub(crate) fn reset_indexes(&mut self, files: &LogFiles) -> Result<(), LogError> {
-        for kind in [
-            FileKind::OffsetIndex,
-            FileKind::TimeIndex,
-            FileKind::TransactionIndex,
-        ] {
+        let has_no_files =
+            self.was_found_unindexed && self.needs_index_rebuild && !self.has_transaction_index;
+        for kind in FileKind::INDEXES.into_iter().filter(|_| !has_no_files) {
             files.release(self.base, kind);
             files.remove(&crate::names::file_name(self.base, kind))?;
         }

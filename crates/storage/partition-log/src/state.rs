@@ -86,8 +86,18 @@ impl PartitionLog {
     /// Loads the leader epochs below `end` from the checkpoint, or from the batches if the
     /// checkpoint is missing or corrupt.
     pub(crate) fn read_epochs(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
-        let mut epochs = match self.read_epoch_checkpoint()? {
-            Some(checkpointed) => self.prepend_missing_epochs(&checkpointed, end)?,
+        let checkpointed = self.read_epoch_checkpoint()?;
+        self.derive_epochs(checkpointed.as_ref(), end)
+    }
+
+    /// Like [`PartitionLog::read_epochs`], for a checkpoint that has already been read.
+    pub(crate) fn derive_epochs(
+        &mut self,
+        checkpointed: Option<&LeaderEpochs>,
+        end: Offset,
+    ) -> Result<LeaderEpochs, LogError> {
+        let mut epochs = match checkpointed {
+            Some(checkpointed) => self.prepend_missing_epochs(checkpointed, end)?,
             None => {
                 self.epochs_unsaved = self.exists;
                 self.read_epochs_from_batches(end)?

@@ -35,9 +35,15 @@ pub(crate) fn write_offsets<'a>(
 }
 
 pub(crate) fn read_offsets(content: &[u8]) -> Option<Vec<(TopicPartition, Offset)>> {
+    let mut previous: Option<TopicName> = None;
     let parse = |line: &str| {
         let mut words = line.split_whitespace();
-        let topic = TopicName::new(words.next()?).ok()?;
+        let name = words.next()?;
+        // Consecutive partitions of a topic share one allocation.
+        if previous.as_ref().is_none_or(|it| it.as_str() != name) {
+            previous = Some(TopicName::new(name).ok()?);
+        }
+        let topic = previous.clone()?;
         let partition = PartitionIndex(words.next()?.parse().ok()?);
         let offset = Offset(words.next()?.parse().ok()?);
         words

@@ -124,6 +124,24 @@ fn open_log_files_stay_below_configured_limit() {
 }
 
 #[test]
+fn recovery_thread_count_applies_from_every_config_source() {
+    let sources = ConfigSource::for_broker_setting("num.recovery.threads.per.data.dir", "4");
+    let sources = sources.into_iter().map(|source| (source, 4));
+    for (source, threads) in sources.chain([(ConfigSource::Unset, 2)]) {
+        let mut fixture = Fixture::single_node("", &source);
+        for number in 0..10 {
+            let name = format!("topic-{number}");
+            fixture.create_topic(&name, 1, &[]);
+            let response = fixture.produce(&name, single_record_batch(START_TIME_MS, b"value"));
+            assert_eq!(response.error_code, 0);
+        }
+        fixture.cluster.crash(0, Crash::Process);
+        fixture.start();
+        assert_eq!(fixture.disk().max_threads(), threads, "{source:?}");
+    }
+}
+
+#[test]
 fn deleted_topic_is_removed_after_delay_without_retention_check() {
     let mut fixture =
         Fixture::single_node("log.segment.delete.delay.ms=2000\n", &ConfigSource::Unset);

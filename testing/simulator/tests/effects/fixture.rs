@@ -163,6 +163,11 @@ impl Fixture {
         for member in 0..self.cluster.len() {
             self.cluster.start(member).expect("the node starts");
         }
+        self.wait_for_brokers();
+    }
+
+    /// Waits until all brokers are unfenced.
+    pub(crate) fn wait_for_brokers(&mut self) {
         let brokers = self.cluster.len() - self.first_broker;
         let all = MetadataRequest::default();
         for _ in 0..100 {

@@ -26,8 +26,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .high()
         .cluster_wide()
-        .ignored(reasons::RECOVERY)
-        .doc("Number of logs per directory that are recovered concurrently."),
+        .doc("Threads per log directory that open logs at startup and close them at shutdown."),
     Setting::broker("log.segment.bytes", Kind::Int, Some("1073741824"))
         .at_least(1048576)
         .legacy_minimum(14)

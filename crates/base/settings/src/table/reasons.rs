@@ -21,8 +21,6 @@ pub(super) const EXPIRATION: &str = "expired producers are removed together with
                                      segments, every log.retention.check.interval.ms";
 pub(super) const FETCHERS: &str =
     "one fetch session per leader serves in-sync replicas, and another those that catch up";
-pub(super) const RECOVERY: &str =
-    "a log is recovered when its partition is hosted, one after the other";
 pub(super) const IDLE: &str =
     "followers and brokers hear from the controller with every fetch; an idle one writes nothing";
 pub(super) const JVM: &str = "it configures a Java virtual machine";

@@ -500,6 +500,12 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
         &["controller.quorum.election.backoff.max.ms"],
     ),
+    dynamic_settings(
+        &[
+            "testing/simulator/tests/effects/disks.rs::recovery_thread_count_applies_from_every_config_source",
+        ],
+        &["num.recovery.threads.per.data.dir"],
+    ),
     static_settings(
         &["testing/simulator/tests/effects/disks.rs::open_log_files_stay_below_configured_limit"],
         &["highwater.open.files.max"],

@@ -127,8 +127,10 @@ impl RequestedDirectories {
 }
 
 impl Replicas {
-    /// Returns the error code for requests to a partition that has no replica on this broker.
+    /// Returns the error code for requests to a partition that has no open replica on this broker.
+    /// A deferred log is opened next, so that the client's retry succeeds.
     pub fn not_hosted_error(&self, topic: TopicId, partition: PartitionIndex) -> ErrorCode {
+        self.deferred_logs.request((topic, partition));
         if self.offline_directories.contains_replica(topic, partition) {
             ErrorCode::KafkaStorageError
         } else {
@@ -360,10 +362,12 @@ impl Replicas {
     }
 
     /// Discards the end offsets that the checkpoints had at startup, against which logs are checked
-    /// when they are opened. Call this once all replicas that existed at startup are hosted.
+    /// when they are opened. Call this once all replicas that existed at startup are hosted or
+    /// deferred, and again once none is deferred.
     pub fn forget_expected_ends(&self) {
+        let has_deferred = !self.deferred_logs.is_empty();
         for directory in self.directories.lock().iter().flatten() {
-            directory.forget_expected_ends();
+            directory.forget_expected_ends(|name| has_deferred && directory.had_log(name));
         }
     }
 

@@ -16,8 +16,8 @@ impl Replicas {
     /// Makes replicas ineligible for leadership while their appends fail for lack of file
     /// descriptors, and eligible again after recovery.
     pub fn check_file_descriptors(&self, cx: &mut Context<'_>) {
-        let mut rejecting = self.partitions.all();
-        rejecting.retain(|hosted| hosted.disk_flags.take_descriptor_shortage_flag());
+        let partitions = &self.partitions;
+        let rejecting = partitions.filter(|it| it.disk_flags.take_descriptor_shortage_flag());
         let exhausted = &self.descriptor_shortages;
         let directories = rejecting.iter().map(|hosted| hosted.directory()).collect();
         let transitions = exhausted.update(cx.now.instant, &directories, RECOVERY_TIME);

@@ -20,8 +20,8 @@ impl Replicas {
     /// Takes replicas that block writes for lack of space out of leadership and the ISR, and lets
     /// them return after recovery.
     pub fn check_disk_space(&self, cx: &mut Context<'_>) {
-        let mut rejecting = self.partitions.all();
-        rejecting.retain(|hosted| hosted.disk_flags.take_disk_full_flag());
+        let partitions = &self.partitions;
+        let rejecting = partitions.filter(|it| it.disk_flags.take_disk_full_flag());
         let directories = rejecting.iter().map(|hosted| hosted.directory()).collect();
         let full = self.find_full_directories(&directories, &mut cx.effects);
         let transitions = self.full_disks.update(cx.now.instant, &full, RECOVERY_TIME);

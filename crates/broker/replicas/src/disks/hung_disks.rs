@@ -30,12 +30,12 @@ impl Replicas {
     /// Checks for hung disk operations without waiting for any lock that is held during I/O.
     /// Returns true if [`HungDisks::is_hung`] has changed.
     pub fn check_for_hangs(&self) -> bool {
-        let (partitions, image) = (self.partitions.all(), self.shared.image.load());
-        let checks = partitions.iter().map(|hosted| hosted.check_lock_holder());
-        let checks = checks.fold(self.directories.check_holder(), u32::max);
+        let image = self.shared.image.load();
+        let checks = self.partitions.check_lock_holders();
+        let checks = checks.max(self.directories.check_holder());
         // Fencing helps only if another in-sync replica can take over a partition.
         let is_hung = checks >= HANG_THRESHOLD_CHECKS
-            && partitions.iter().any(|hosted| {
+            && self.partitions.all().iter().any(|hosted| {
                 let registration = image.partition(hosted.topic_id, hosted.name.partition);
                 registration.is_some_and(|it| self.can_transfer_leadership(&image, it))
             });

@@ -33,6 +33,11 @@ impl AppendCounter {
         self.completed.fetch_add(1, Ordering::Relaxed);
         result
     }
+
+    /// Returns whether there has been an append since the last sample.
+    pub(crate) fn is_active(&self) -> bool {
+        self.is_in_progress.load(Ordering::Relaxed) || self.completed.load(Ordering::Relaxed) > 0
+    }
 }
 
 /// The recent samples of all log directories. A leaf lock.

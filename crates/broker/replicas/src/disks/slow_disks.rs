@@ -25,7 +25,9 @@ impl Replicas {
         let jobs = &self.disk_jobs;
         let stuck = jobs.directories_without_progress(now, progress_limit);
         let hung = jobs.directories_with_flush_older_than(now, flush_limit);
-        let partitions = self.partitions.all();
+        let partitions = self
+            .partitions
+            .filter(|it| it.disk_flags.appends.is_active());
         let counters = partitions
             .iter()
             .map(|it| (it.directory(), &it.disk_flags.appends));

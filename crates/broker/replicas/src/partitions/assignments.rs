@@ -1,15 +1,14 @@
 //! Applies metadata changes to the replicas on this broker.
 
-use std::cell::LazyCell;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use metadata::{Delta, Image, PartitionChange, RemovalCause, TopicChange};
+use metadata::{Delta, Image, PartitionChange, RemovalCause};
 use replica_core::{Assignment, LeaderRecovery};
 use types::{Now, PartitionIndex, TopicId, TopicPartition};
 
+use super::opening::NewReplica;
 use crate::Replicas;
-use crate::partitions::PartitionSettings;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::shared::ImageView;
@@ -19,6 +18,7 @@ impl Replicas {
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
         for (id, removal) in &delta.removed_topics {
+            self.host_deferred_replicas(cx, image, &removal.last_state);
             for (&index, _) in removal.last_state.partitions.iter() {
                 self.stop_hosting(cx, *id, index, removal.cause);
             }
@@ -27,19 +27,10 @@ impl Replicas {
                 self.mark_strays_for_deletion(cx.now, *id, None);
             }
         }
+        self.host_new_replicas(cx, image, delta);
         for (id, change) in &delta.topics {
-            // The partitions of a topic share their settings.
-            let settings =
-                LazyCell::new(|| self.shared.partition_settings(image, change.name.as_str()));
             for (index, partition) in &change.partitions {
-                self.apply_partition(
-                    cx,
-                    image,
-                    (*id, change),
-                    || settings.clone(),
-                    *index,
-                    partition,
-                );
+                self.apply_partition(cx, image, *id, *index, partition);
             }
             for &index in change.absent_partitions.keys() {
                 self.stop_hosting(cx, *id, index, RemovalCause::AbsentFromSnapshot);
@@ -69,22 +60,23 @@ impl Replicas {
             let has_log = self.directories.lock().iter().flatten().any(
                 |directory| matches!(directory.topic_id_of(&name), Ok(Some(id)) if id == topic.id),
             );
-            if has_log
-                && self
-                    .host_partition(cx.now, settings.clone(), topic.id, name, registration)
-                    .is_ok()
-            {
+            let replica = NewReplica {
+                topic_id: topic.id,
+                name,
+                registration,
+                settings: settings.clone(),
+            };
+            if has_log && self.host_replica(cx.now, &replica).is_ok() {
                 self.stop_hosting(cx, topic.id, index, RemovalCause::ByRecord);
             }
         }
     }
 
-    fn apply_partition(
+    pub(super) fn apply_partition(
         &self,
         cx: &mut Context<'_>,
         image: &Image,
-        (topic_id, topic): (TopicId, &TopicChange),
-        settings: impl FnOnce() -> PartitionSettings,
+        topic_id: TopicId,
         index: PartitionIndex,
         change: &PartitionChange,
     ) {
@@ -99,16 +91,9 @@ impl Replicas {
             self.mark_strays_for_deletion(cx.now, topic_id, Some(index));
             return;
         }
-        let name = TopicPartition {
-            topic: topic.name.clone(),
-            partition: index,
-        };
-        let hosted = match self.partitions.get(topic_id, index) {
-            Some(hosted) => hosted,
-            None => match self.host_partition(cx.now, settings(), topic_id, name.clone(), after) {
-                Ok(hosted) => hosted,
-                Err(why) => return self.on_hosting_error(topic_id, &name, why, &mut cx.effects),
-            },
+        let Some(hosted) = self.partitions.get(topic_id, index) else {
+            // Its log is deferred, or could not be opened.
+            return;
         };
         let must_yield = self.must_decline_leadership(&hosted, image, after);
         let must_yield = must_yield.unwrap_or_else(|error| {

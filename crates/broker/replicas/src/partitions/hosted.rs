@@ -19,6 +19,7 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPartition};
 
 use super::Completeness;
+use super::due_checks::{Check, DueChecks};
 use crate::monitoring::counters::TopicCounters;
 use crate::reports::withdrawals::DiskFlags;
 use crate::runtime::context::Effects;
@@ -44,6 +45,7 @@ pub struct HostedPartition {
     /// Distinguishes this instance from earlier ones for the same partition. Never 0.
     pub serial: u64,
     pub(crate) disk_flags: DiskFlags,
+    pub(super) due_checks: DueChecks,
     /// The size of the log at the latest checkpoint.
     last_known_bytes: AtomicU64,
     counters: OnceLock<Arc<TopicCounters>>,
@@ -113,6 +115,7 @@ impl HostedPartition {
             directory: AtomicUsize::new(directory),
             serial,
             disk_flags: DiskFlags::default(),
+            due_checks: DueChecks::default(),
             last_known_bytes,
             counters: OnceLock::new(),
             state: WatchedLock::new(state),
@@ -148,19 +151,39 @@ impl HostedPartition {
     }
 
     pub fn lock(&self) -> MutexGuard<'_, PartitionState> {
-        self.state.lock()
+        self.mark_checks_due(self.state.lock())
     }
 
     /// Acquires the partition lock, or returns `None` if its holder is stalled, usually on a slow
     /// disk. Use this for work that covers many partitions and can be retried later.
     pub fn lock_unless_stalled(&self) -> Option<MutexGuard<'_, PartitionState>> {
-        self.state.lock_unless_stalled()
+        Some(self.mark_checks_due(self.state.lock_unless_stalled()?))
     }
 
     /// Like [`Self::lock_unless_stalled`], but waits longer. Use this for reports to operators,
     /// which should omit a partition only if its disk hangs.
     pub fn lock_unless_hung(&self) -> Option<MutexGuard<'_, PartitionState>> {
-        self.state.lock_unless_hung()
+        Some(self.mark_checks_due(self.state.lock_unless_hung()?))
+    }
+
+    fn mark_checks_due<'a>(
+        &self,
+        state: MutexGuard<'a, PartitionState>,
+    ) -> MutexGuard<'a, PartitionState> {
+        self.due_checks.set_all();
+        state
+    }
+
+    /// Returns whether a follower is behind or outside the ISR. Returns false if a slow disk
+    /// operation holds the partition lock.
+    pub(super) fn has_lagging_followers(&self) -> bool {
+        self.state.lock_unless_stalled().is_some_and(|state| {
+            let is_lagging = state.replica.has_lagging_followers();
+            if !is_lagging {
+                self.due_checks.clear(Check::Isr);
+            }
+            is_lagging
+        })
     }
 
     /// See [`WatchedLock::check_holder`].
@@ -275,8 +298,11 @@ impl HostedPartition {
 
     /// Starts a flush if one is due and none is in flight.
     pub(crate) fn flush_if_due(self: &Arc<Self>, now: Now, effects: &mut Effects) {
-        if let Some(mut hosted) = self.lock_unless_stalled() {
+        if let Some(mut hosted) = self.state.lock_unless_stalled() {
             hosted.begin_flush_if_due(now, self, effects);
+            if !hosted.log.has_pending_flush() {
+                self.due_checks.clear(Check::Flush);
+            }
         }
     }
 
@@ -375,20 +401,33 @@ impl PartitionState {
         if let Some(proposal) = replica_effects.proposal {
             effects.proposals.push((this.clone(), proposal));
         }
-        if self.visible_state() != before {
-            self.notify_watchers(effects);
+        let after = self.visible_state();
+        if after != before {
+            // Consumers cannot read uncommitted records, so an append alone concerns only followers.
+            let effective_end = before.effective_end;
+            let is_only_append = before
+                == VisibleState {
+                    effective_end,
+                    ..after
+                };
+            self.notify_watchers(effects, |it| !is_only_append || it.follower.is_some());
         }
         self.complete_waits(this, effects);
         // An append starts a flush if none is running. Otherwise it is part of the next flush.
         self.begin_flush_if_due(now, this, effects);
     }
 
-    pub(crate) fn notify_watchers(&mut self, effects: &mut Effects) {
+    /// Marks the partition as changed in the watching sessions for which `is_affected` is true.
+    pub(crate) fn notify_watchers(
+        &mut self,
+        effects: &mut Effects,
+        is_affected: impl Fn(&FetchSession) -> bool,
+    ) {
         self.watchers.retain(|(session, key)| {
             let Some(session) = session.upgrade() else {
                 return false;
             };
-            if session.mark_changed(key) {
+            if is_affected(&session) && session.mark_changed(key) {
                 effects.woken_sessions.push(session);
             }
             true

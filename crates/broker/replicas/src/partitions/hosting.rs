@@ -1,34 +1,27 @@
-//! Opens and closes partitions, and runs their periodic tasks: retention, flushes and ISR checks.
+//! Runs the periodic tasks of the hosted partitions: retention, flushes and ISR checks.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::PartitionRegistration;
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, SegmentRemoval};
-use replica_core::{Replica, ReplicaOffsets, Role};
-use types::{Now, Offset, PartitionIndex, TopicId, TopicPartition};
+use partition_log::{LogError, PartitionLog, SegmentRemoval};
+use replica_core::Role;
+use types::{Now, PartitionIndex, TopicId};
 
-use super::transactions::log_open_transactions;
-use super::{HostedPartition, PartitionSettings, PartitionState};
+use super::due_checks::Check;
+use super::{HostedPartition, PartitionState};
 use crate::Replicas;
-use crate::disks::directories::HostingError;
 use crate::fetcher::move_throttle::is_isr_lagging;
-use crate::locked;
 use crate::monitoring::events::Explanations;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::deadlines::{Task, TimerEvent};
 use crate::runtime::shared::ImageView;
-use crate::runtime::sync::MutexGuard;
 
 /// Interval for checking `flush.ms` if `log.flush.scheduler.interval.ms` is not set.
 const FLUSH_INTERVAL: Duration = Duration::from_millis(500);
 /// Lower bound for that interval, because each check visits every partition.
 const FLUSH_INTERVAL_MIN: Duration = Duration::from_millis(10);
 const ISR_CHECK_INTERVAL: Duration = Duration::from_secs(1);
-/// Minimum number of logs for which shutdown flushes whole volumes instead of individual files. A
-/// volume flush also includes other processes' writes.
-const VOLUME_FLUSH_THRESHOLD: usize = 100;
 /// Maximum delay before retention runs again after it has skipped a partition that was locked by a
 /// slow disk operation.
 const RETENTION_RETRY_DELAY: Duration = Duration::from_secs(10);
@@ -36,60 +29,6 @@ const RETENTION_RETRY_DELAY: Duration = Duration::from_secs(10);
 const OPEN_TRANSACTIONS_DELAY: Duration = Duration::from_secs(10);
 
 impl Replicas {
-    /// Opens a partition's log and adds the partition to the table.
-    pub(crate) fn host_partition(
-        &self,
-        now: Now,
-        settings: PartitionSettings,
-        topic_id: TopicId,
-        name: TopicPartition,
-        registration: &PartitionRegistration,
-    ) -> Result<Arc<HostedPartition>, HostingError> {
-        let assigned = registration.directory(self.shared.id);
-        let moved = self.resolve_interrupted_move(now.wall, topic_id, &name, assigned)?;
-        let index = match &moved {
-            Some(moved) => moved.directory,
-            None => self.select_directory(now.wall, topic_id, &name, registration)?,
-        };
-        let failed = |error| HostingError::Log(index, error);
-        let directories = self.directories.lock();
-        let Some(Some(directory)) = directories.get(index) else {
-            let reason = format!("the log directory of {name} is closed");
-            return Err(failed(LogError::Inconsistent(reason)));
-        };
-        let (mut log, recovery) = directory
-            .open_log(&name, Some(topic_id), settings.log.clone(), now)
-            .map_err(failed)?;
-        if moved.is_some_and(|moved| moved.may_lack_records) {
-            log.record_lost_files().map_err(failed)?;
-        }
-        log_recovery(&name, &recovery);
-        // A crash can bring back truncated records in the unflushed tail, so cap the high watermark
-        // at the flushed offset. The leader will supply the current value.
-        let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
-        let high_watermark = directory.checkpointed_high_watermark(&name);
-        drop(directories);
-        if log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty() {
-            self.keep_partial_copies(now.wall, topic_id, &name)?;
-        }
-        let offsets = ReplicaOffsets {
-            log_start: log.log_start_offset(),
-            high_watermark: high_watermark.unwrap_or(Offset::ZERO).min(trusted_end),
-            log_end: log.log_end_offset(),
-            flushed_end: log.flushed_end().max(log.log_start_offset()),
-        };
-        let replica = Replica::new(self.shared.id, offsets, settings.replica);
-        log.record_high_watermark(replica.offsets().high_watermark);
-        let serial = self.partitions.next_serial();
-        let producers = log.producers_mut().map_err(failed)?;
-        producers.on_log_start(offsets.log_start);
-        producers.on_high_watermark(offsets.high_watermark);
-        log_open_transactions(&name, producers);
-        let hosted = HostedPartition::new(topic_id, name, index, serial, replica, log, settings);
-        self.partitions.insert(hosted.clone());
-        Ok(hosted)
-    }
-
     /// Registers the partitions that have no log yet with their directories in one batch, so that
     /// creating the logs does not need a flush for each.
     pub fn register_new_logs(&self, partitions: impl Iterator<Item = (TopicId, PartitionIndex)>) {
@@ -135,6 +74,10 @@ impl Replicas {
                 cx.out,
             );
         }
+    }
+
+    fn partitions_due_for(&self, check: Check) -> Vec<Arc<HostedPartition>> {
+        self.partitions.filter(|it| it.due_checks.contains(check))
     }
 
     fn retention_interval(&self) -> Duration {
@@ -201,7 +144,7 @@ impl Replicas {
 
     /// Starts the flushes that are due according to `flush.ms`.
     pub fn on_flush_timer(&self, cx: &mut Context<'_>) {
-        for hosted in self.partitions.all() {
+        for hosted in self.partitions_due_for(Check::Flush) {
             hosted.flush_if_due(cx.now, &mut cx.effects);
         }
         self.shared.deadlines.schedule(
@@ -217,7 +160,7 @@ impl Replicas {
         let image = self.shared.image.load();
         let mut is_any_isr_lagging = false;
         let mut explanations = Explanations::default();
-        for hosted in self.partitions.all() {
+        for hosted in self.partitions_due_for(Check::Isr) {
             if !hosted.has_lagging_followers() {
                 continue;
             }
@@ -249,7 +192,7 @@ impl Replicas {
     /// Proposes adding caught-up followers to ISRs.
     pub(crate) fn expand_isrs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
-        for hosted in self.partitions.all() {
+        for hosted in self.partitions_due_for(Check::Isr) {
             if !hosted.has_lagging_followers() {
                 continue;
             }
@@ -280,116 +223,6 @@ impl Replicas {
             }
         }
     }
-
-    /// Closes all logs, and writes a clean shutdown marker to each directory whose logs all closed
-    /// successfully.
-    pub fn close_logs(&self, cx: &mut Context<'_>) {
-        let mut failed = Vec::new();
-        for hosted in self.close_logs_in_bulk(cx.now, &mut failed) {
-            if let Err(error) = hosted.close(cx.now) {
-                tracing::error!(partition = %hosted.name, %error,
-                    "cannot close the log of a partition: the next start recovers it");
-                failed.push(hosted.directory());
-            }
-        }
-        let epoch = self
-            .shared
-            .controllers
-            .broker_epoch()
-            .unwrap_or(types::BrokerEpoch::NONE);
-        for hosted in self.partitions.all() {
-            hosted.lock().record_high_watermark();
-        }
-        locked(&self.directory_handles).fill(None);
-        for (index, directory) in self.directories.lock().iter_mut().enumerate() {
-            let Some(open) = directory.take() else {
-                continue;
-            };
-            let closed = open.write_high_watermarks().and_then(|()| {
-                if failed.contains(&index) {
-                    open.write_checkpoints()
-                } else {
-                    open.close_clean(epoch).map(drop)
-                }
-            });
-            if let Err(error) = closed {
-                tracing::error!(%error, at = cx.now.wall.0,
-                    "cannot close a log directory: the next start recovers its logs");
-            }
-        }
-    }
-}
-
-impl Replicas {
-    /// If there are many logs, closes them with one flush per log directory. Returns the partitions
-    /// that must still be closed individually, and adds the indexes of failed directories to
-    /// `failed`.
-    fn close_logs_in_bulk(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
-        let partitions = self.partitions.all();
-        if partitions.len() < VOLUME_FLUSH_THRESHOLD {
-            return partitions;
-        }
-        // A write error recurs, and is reported, when the log is closed individually.
-        let (written, mut remaining): (Vec<_>, Vec<_>) = partitions
-            .into_iter()
-            .partition(|hosted| hosted.begin_close(now).is_ok());
-        let mut flushed = Vec::new();
-        for (index, directory) in self.directories.lock().iter().enumerate() {
-            match directory.as_ref().map(LogDirectory::flush_volume) {
-                Some(Ok(true)) => flushed.push(index),
-                Some(Err(error)) => {
-                    tracing::error!(%error,
-                        "cannot close a log directory: the next start recovers its logs");
-                    failed.push(index);
-                }
-                Some(Ok(false)) | None => {}
-            }
-        }
-        for hosted in written {
-            match flushed.contains(&hosted.directory()) {
-                true => hosted.lock().log.finish_close(),
-                false => remaining.push(hosted),
-            }
-        }
-        remaining.retain(|hosted| !failed.contains(&hosted.directory()));
-        remaining
-    }
-}
-
-fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
-    if recovery.scanned {
-        tracing::debug!(
-            name: "a log is recovered", partition = %name,
-            truncated_bytes = recovery.truncated_bytes,
-            "recovered the log of a partition"
-        );
-    }
-    if let Some(offset) = recovery
-        .truncated_at
-        .filter(|_| recovery.truncated_bytes > 0)
-    {
-        tracing::info!(
-            name: "recovery truncates a log", partition = %name, %offset,
-            "recovery truncated a log at this offset: the records from there on had not been \
-             flushed"
-        );
-    }
-    if let Some(missing) = &recovery.missing_offsets {
-        tracing::error!(
-            name: "segment files are missing", partition = %name, from = %missing.start,
-            up_to = %missing.end,
-            "the files of these offsets have disappeared: copying them from another replica, if \
-             one has them"
-        );
-    }
-    for corrupt in &recovery.corrupt_ranges {
-        tracing::error!(
-            name: "recovery finds damage", partition = %name, from = %corrupt.start,
-            up_to = %corrupt.end,
-            "records are corrupt on disk: this broker does not return them, and fetches them from \
-             another replica"
-        );
-    }
 }
 
 impl PartitionState {
@@ -407,13 +240,6 @@ impl PartitionState {
 }
 
 impl HostedPartition {
-    /// Returns whether a follower is behind or outside the ISR. Returns false if a slow disk
-    /// operation holds the partition lock.
-    fn has_lagging_followers(&self) -> bool {
-        self.lock_unless_stalled()
-            .is_some_and(|hosted| hosted.replica.has_lagging_followers())
-    }
-
     /// Applies retention, expires producers and removes deleted segment files. Returns when it must
     /// run again.
     fn run_maintenance(
@@ -440,22 +266,6 @@ impl HostedPartition {
         }
     }
 
-    /// Resigns and writes the log's remaining state, without flushing it.
-    fn begin_close(&self, now: Now) -> Result<(), LogError> {
-        self.lock_and_resign(now).log.begin_close()
-    }
-
-    fn close(&self, now: Now) -> Result<(), LogError> {
-        self.lock_and_resign(now).log.close_clean()
-    }
-
-    /// Locks the partition and gives up its role, so that nothing more is appended.
-    fn lock_and_resign(&self, now: Now) -> MutexGuard<'_, PartitionState> {
-        let mut hosted = self.lock();
-        let _ = hosted.resign(now);
-        hosted
-    }
-
     /// Stops hosting the partition: completes its waiting requests, then calls `end` to dispose of
     /// the log.
     pub(crate) fn retire(
@@ -469,7 +279,7 @@ impl HostedPartition {
             ((), hosted.resign(now))
         });
         let mut hosted = self.lock();
-        hosted.notify_watchers(effects);
+        hosted.notify_watchers(effects, |_| true);
         end(&mut hosted.log)
     }
 }

@@ -2,15 +2,20 @@
 //!
 //! A [`HostedPartition`] keeps the log, the replication state and the waiting requests under one
 //! lock. `append` and `read` serve requests, `follow` applies the leader's fetch responses, and
-//! `assignments` and `hosting` open and close partitions as the metadata changes.
+//! `assignments` applies metadata changes. `opening`, `deferred` and `closing` handle startup and
+//! shutdown, and `hosting` the periodic tasks in between.
 
 mod append;
 pub mod assignments;
+mod closing;
 mod completeness;
+mod deferred;
+mod due_checks;
 mod follow;
 mod hosted;
 mod hosting;
 pub mod leader_isolation;
+mod opening;
 mod proposals;
 mod read;
 mod table;
@@ -18,6 +23,7 @@ mod transactions;
 
 pub use append::{AppendFailure, AppendInfo, NewBatch};
 pub(crate) use completeness::{Completeness, CopyReason};
+pub use deferred::DeferredLogs;
 pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };

@@ -1,6 +1,7 @@
 //! The table of hosted partitions. Its locks are leaf locks, held only for lookups and updates.
 
 use std::collections::BTreeMap;
+use std::ops::Deref;
 use std::sync::{Arc, PoisonError};
 
 use types::{PartitionIndex, TopicId};
@@ -10,10 +11,12 @@ use super::HostedPartition;
 use crate::locked;
 use crate::runtime::sync::{AtomicU64, Mutex, Ordering, RwLock};
 
+type Partitions = BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>;
+
 /// The hosted partitions, by topic ID and partition index.
 #[derive(Debug, Default)]
 pub struct PartitionTable {
-    partitions: RwLock<BTreeMap<(TopicId, PartitionIndex), Arc<HostedPartition>>>,
+    partitions: RwLock<Partitions>,
     /// Number of partitions in each log directory, by directory index.
     directory_counts: Mutex<BTreeMap<usize, usize>>,
     serial_counter: AtomicU64,
@@ -21,11 +24,7 @@ pub struct PartitionTable {
 
 impl PartitionTable {
     pub fn get(&self, topic: TopicId, partition: PartitionIndex) -> Option<Arc<HostedPartition>> {
-        let partitions = self
-            .partitions
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
-        partitions.get(&(topic, partition)).cloned()
+        self.read().get(&(topic, partition)).cloned()
     }
 
     /// Returns a unique, non-zero serial number for a new [`HostedPartition`].
@@ -91,10 +90,30 @@ impl PartitionTable {
 
     /// Returns all partitions, ordered by topic ID and partition index.
     pub fn all(&self) -> Vec<Arc<HostedPartition>> {
-        let partitions = self
-            .partitions
-            .read()
-            .unwrap_or_else(PoisonError::into_inner);
-        partitions.values().cloned().collect()
+        self.filter(|_| true)
+    }
+
+    /// Returns the highest result of [`HostedPartition::check_lock_holder`]. Never waits for a
+    /// partition.
+    pub(crate) fn check_lock_holders(&self) -> u32 {
+        let partitions = self.read();
+        let checks = partitions.values().map(|it| it.check_lock_holder());
+        checks.max().unwrap_or(0)
+    }
+
+    fn read(&self) -> impl Deref<Target = Partitions> {
+        let partitions = self.partitions.read();
+        partitions.unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns the partitions that match `predicate`, which must not wait for a lock. If few match,
+    /// this is much cheaper than [`Self::all`].
+    pub(crate) fn filter(
+        &self,
+        predicate: impl Fn(&HostedPartition) -> bool,
+    ) -> Vec<Arc<HostedPartition>> {
+        let partitions = self.read();
+        let matching = partitions.values().filter(|it| predicate(it));
+        matching.cloned().collect()
     }
 }

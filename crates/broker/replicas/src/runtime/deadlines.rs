@@ -69,7 +69,8 @@ impl TimerEvent {
             ) => false,
             Self::DeletedLogs
             | Self::Task(
-                Task::Retention
+                Task::OpenLogs
+                | Task::Retention
                 | Task::Checkpoint
                 | Task::DirectoryAssignments
                 | Task::Scrub
@@ -103,6 +104,8 @@ impl TimerEvent {
 pub enum Task {
     /// Registers the broker, sends heartbeats and fetches metadata.
     Lifecycle,
+    /// Opens the next logs that startup has deferred.
+    OpenLogs,
     /// Applies retention, removes deleted files and expires producers.
     Retention,
     /// Starts the flushes that `flush.ms` requires.

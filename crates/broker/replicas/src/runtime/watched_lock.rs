@@ -64,6 +64,11 @@ impl<T> WatchedLock<T> {
         }
     }
 
+    /// Tells [`WatchedLock::check_holder`] that a long holder is still making progress.
+    pub(crate) fn note_progress(&self) {
+        self.failed_checks.store(0, Ordering::Relaxed);
+    }
+
     fn lock_with_retries(
         &self,
         retries: u32,

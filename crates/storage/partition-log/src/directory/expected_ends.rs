@@ -19,16 +19,11 @@ impl ExpectedEndOffsets {
     /// crash, because records below the high watermark may not have been flushed. In that case the
     /// broker reports the unclean shutdown when it registers.
     pub(super) fn new(restart: Restart, checkpoints: [&[(TopicPartition, Offset)]; 2]) -> Self {
-        let mut ends = BTreeMap::new();
-        if restart != Restart::Unclean {
-            for (partition, offset) in checkpoints.into_iter().flatten() {
-                if *offset > Offset::ZERO {
-                    let end: &mut Offset = ends.entry(partition.clone()).or_default();
-                    *end = (*end).max(*offset);
-                }
-            }
-        }
-        Self(Mutex::new(ends))
+        let mut ends = checkpoints.concat();
+        ends.retain(|(_, offset)| restart != Restart::Unclean && *offset > Offset::ZERO);
+        // The map keeps the last entry of each partition, which is then the highest.
+        ends.sort();
+        Self(Mutex::new(ends.into_iter().collect()))
     }
 
     /// Removes and returns a log's expected end offset. It applies only once, because a later log
@@ -44,14 +39,17 @@ impl ExpectedEndOffsets {
             matching.map(|it| &it.partition).collect()
         };
         let renamed = partitions_of_kind(&[DirectoryKind::Delete, DirectoryKind::Stray]);
+        if renamed.is_empty() {
+            return;
+        }
         for partition in renamed.difference(&partitions_of_kind(&[DirectoryKind::Log])) {
             self.take(partition);
             environment.forget_log(partition);
         }
     }
 
-    pub(super) fn clear(&self) {
-        self.lock().clear();
+    pub(super) fn retain(&self, is_kept: impl Fn(&TopicPartition) -> bool) {
+        self.lock().retain(|partition, _| is_kept(partition));
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Offset>> {

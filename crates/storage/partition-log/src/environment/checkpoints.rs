@@ -85,10 +85,14 @@ impl Checkpoints {
         log_starts: Vec<(TopicPartition, Offset)>,
         high_watermarks: Vec<(TopicPartition, Offset)>,
     ) -> Self {
-        let mut logs = BTreeMap::<_, LogOffsets>::new();
-        for (partition, offset) in &recovery_points {
-            logs.entry(partition.clone()).or_default().recovery_point = Some(*offset);
-        }
+        let unopened = |(partition, offset): &(TopicPartition, Offset)| {
+            let offsets = LogOffsets {
+                recovery_point: Some(*offset),
+                ..LogOffsets::default()
+            };
+            (partition.clone(), offsets)
+        };
+        let mut logs: BTreeMap<_, _> = recovery_points.iter().map(unopened).collect();
         for (partition, offset) in &log_starts {
             logs.entry(partition.clone()).or_default().log_start = Some(*offset);
         }
@@ -110,12 +114,17 @@ impl Checkpoints {
         }
     }
 
-    fn current_offsets(&self, kind: CheckpointKind) -> Offsets {
-        let known = lock(&self.logs);
-        let entries = known.iter();
-        entries
-            .filter_map(|(partition, known)| Some((partition.clone(), kind.offset(known)?)))
-            .collect()
+    /// Returns the next content of a file. Logs that are not open yet keep their `stored` entry.
+    fn current_offsets(&self, kind: CheckpointKind, stored: &Offsets) -> Offsets {
+        let entry = |(partition, known): (&TopicPartition, &LogOffsets)| {
+            let is_unopened = known.state == LogState::Unopened && known.recovery_point.is_some();
+            let offset = match kind {
+                CheckpointKind::HighWatermarks if is_unopened => stored.get(partition).copied(),
+                _ => kind.offset(known),
+            };
+            Some((partition.clone(), offset?))
+        };
+        lock(&self.logs).iter().filter_map(entry).collect()
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
@@ -337,9 +346,9 @@ impl DirectoryState {
         let checkpoints = &self.checkpoints;
         for kind in CheckpointKind::ALL {
             self.flush_prerequisites(kind)?;
-            checkpoints.file(kind).replace(self, |_| {
+            checkpoints.file(kind).replace(self, |stored| {
                 let is_cancelled = checkpoints.is_cancelled.load(Ordering::SeqCst);
-                (!is_cancelled).then(|| checkpoints.current_offsets(kind))
+                (!is_cancelled).then(|| checkpoints.current_offsets(kind, stored))
             })?;
         }
         Ok(())
@@ -367,7 +376,9 @@ impl DirectoryState {
     fn write_current(&self, kind: CheckpointKind) -> Result<(), LogError> {
         self.flush_prerequisites(kind)?;
         let file = self.checkpoints.file(kind);
-        file.replace(self, |_| Some(self.checkpoints.current_offsets(kind)))
+        file.replace(self, |stored| {
+            Some(self.checkpoints.current_offsets(kind, stored))
+        })
     }
 
     /// Writes a checkpoint file, unless the entry for `partition` already satisfies `condition`

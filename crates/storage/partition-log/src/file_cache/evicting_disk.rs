@@ -4,7 +4,7 @@ use std::io;
 use std::path::Path;
 use std::sync::Arc;
 
-use environment::{Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
+use environment::{BulkThresholds, Disk, DiskUsage, Entry, File, OpenMode, is_out_of_descriptors};
 
 use super::SharedEntries;
 
@@ -68,6 +68,10 @@ impl Disk for EvictingDisk {
         self.retry_with_eviction(|disk| disk.sync_volume(path))
     }
 
+    fn bulk_thresholds(&self) -> BulkThresholds {
+        self.disk.bulk_thresholds()
+    }
+
     fn usage(&self, path: &Path) -> io::Result<DiskUsage> {
         self.disk.usage(path)
     }
@@ -78,5 +82,9 @@ impl Disk for EvictingDisk {
 
     fn lock(&self, path: &Path) -> io::Result<Box<dyn Send + Sync>> {
         self.retry_with_eviction(|disk| disk.lock(path))
+    }
+
+    fn run_on_threads(&self, threads: usize, work: &(dyn Fn() + Sync)) {
+        self.disk.run_on_threads(threads, work);
     }
 }

@@ -137,3 +137,15 @@ fn log_start_marker_is_flushed_by_next_checkpoint() {
     fixture.restart_clean();
     assert!(fixture.log().was_start_advanced());
 }
+
+#[test]
+fn checkpoint_keeps_high_watermark_of_log_that_is_not_open_yet() {
+    let (mut fixture, checkpoint) = with_pending_checkpoint();
+    run_checkpoint(&checkpoint);
+    fixture.close_clean();
+    // A broker opens its logs only once it has reached the controller.
+    let directory = fixture.open_directory();
+    run_checkpoint(&directory.begin_checkpoint().unwrap());
+    let high_watermark = directory.checkpointed_high_watermark(&partition());
+    assert_eq!(high_watermark, Some(Offset(20)));
+}

@@ -420,3 +420,41 @@ fn log_directory_is_interchangeable_with_kafka() {
     assert_eq!(broker.consume(&kafka, "orders", expected.len()), expected);
     broker.stop("-TERM");
 }
+
+#[test]
+#[ignore = "needs Java and Kafka's jars"]
+fn kafka_rebuilds_state_of_small_log_that_was_closed_in_bulk() {
+    let home = tempfile::tempdir().unwrap();
+    let kafka = KafkaTools::new(home.path());
+    let root = home.path().join("logs");
+    let broker = KafkaBroker::start(&kafka, &root);
+    broker.create_topic(&kafka, "orders");
+    broker.stop("-TERM");
+
+    let directory = open_directory(&root, 1);
+    let id = directory.topic_id_of(&partition("orders")).unwrap();
+    let mut log = open_log(&directory, "orders", id);
+    append_batches(&mut log, 0, "ours", 10);
+    let expected = read_values(&mut log);
+    log.begin_close().unwrap();
+    log.finish_close();
+    assert!(directory.close_clean(BrokerEpoch(-1)).unwrap());
+    let files = files_of(&root.join("orders-0"));
+    assert!(with_suffix(&files, "index").is_empty(), "{files:?}");
+    assert!(with_suffix(&files, "snapshot").is_empty(), "{files:?}");
+
+    let broker = KafkaBroker::start(&kafka, &root);
+    assert_eq!(broker.consume(&kafka, "orders", expected.len()), expected);
+    broker.stop("-TERM");
+    // These are now read from the files that Kafka has derived.
+    let directory = open_directory(&root, 1);
+    let mut log = open_log(&directory, "orders", id);
+    let producer = log.producers().unwrap().get(ProducerId(77)).unwrap();
+    assert_eq!(producer.last_sequence, 19);
+    let first_epoch = log.epochs().unwrap().earliest().unwrap();
+    assert_eq!((first_epoch.epoch.0, first_epoch.start_offset.0), (0, 0));
+    let newest = log
+        .offset_for_timestamp(Timestamp(now().wall.0 + 9))
+        .unwrap();
+    assert_eq!(newest.unwrap().offset, Offset(18));
+}

@@ -120,7 +120,7 @@ fn replica_assigned_after_startup_is_not_reported_as_lost() {
     fixture.close_clean();
     fixture.disk.remove_dir_all(&log_path()).unwrap();
     let directory = fixture.open_directory();
-    directory.forget_expected_ends();
+    directory.forget_expected_ends(|_| false);
     let (config, id) = (fixture.config.clone(), types::TopicId::from_u128(1));
     let opened = directory.open_log(&partition(), Some(id), config, fixture.now);
     assert_eq!(opened.unwrap().1.missing_offsets, None);

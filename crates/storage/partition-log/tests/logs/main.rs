@@ -4,6 +4,7 @@
 #![allow(clippy::unwrap_used, reason = "tests")]
 
 mod append;
+mod bulk_close;
 mod checkpoints;
 mod compaction;
 mod corrupt_epochs;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::support::*;
+use environment::Disk as _;
 use partition_log::{FlushScope, LeaderBatch, LogConfig, LogError};
 use types::{LeaderEpoch, Offset};
 
@@ -281,7 +282,7 @@ impl ModelTest {
     fn run_random_operation(&mut self) {
         self.fixture.now.instant.0 += 1_000_000_000;
         self.fixture.now.wall.0 += 1000;
-        match self.rng.next_below(24) {
+        match self.rng.next_below(25) {
             0..=10 => self.append(),
             11 => self.truncate(),
             12 => self.advance_start(),
@@ -289,8 +290,21 @@ impl ModelTest {
             14..=16 => self.flush(),
             17 => self.fixture.log().release_memory().unwrap(),
             18 => {
-                self.fixture.restart_clean();
-                assert!(!self.fixture.recovery.scanned);
+                self.fixture.close_clean();
+                let files = match self.fixture.disk.exists(&log_path()) {
+                    true => self.fixture.disk.file_names(&log_path()),
+                    false => Vec::new(),
+                };
+                self.fixture.open();
+                let has_index = files.iter().any(|name| name.ends_with(".index"));
+                assert!(!self.fixture.recovery.scanned || !has_index);
+                self.flushed_offset = self.model.end();
+            }
+            23 => {
+                self.fixture.close_in_bulk();
+                self.fixture.open();
+                assert!(self.fixture.recovery.corrupt_ranges.is_empty());
+                assert_eq!(self.fixture.recovery.missing_offsets, None);
                 self.flushed_offset = self.model.end();
             }
             19 => {

@@ -134,9 +134,9 @@ fn expected_records(from: i64, end: i64) -> Vec<(i64, String)> {
 
 #[test]
 fn log_with_legacy_messages_and_v2_batches_is_readable() {
-    for_each_format(|mut fixture, _| {
+    let check = |mut fixture: Fixture, is_scanned: bool| {
         fixture.open();
-        assert!(!fixture.recovery.scanned);
+        assert_eq!(fixture.recovery.scanned, is_scanned);
         assert_eq!(fixture.log().log_end_offset(), Offset(21));
         for from in 0..21 {
             assert_eq!(read(&mut fixture, from), expected_records(from, 21));
@@ -146,6 +146,12 @@ fn log_with_legacy_messages_and_v2_batches_is_readable() {
         assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
         fixture.restart_clean();
         assert_eq!(read(&mut fixture, 0), expected_records(0, 22));
+    };
+    // A small log is scanned only if it has no index file at all.
+    for_each_format(|fixture, _| check(fixture, true));
+    for_each_format(|fixture, _| {
+        fixture.disk.set_content(&segment_path(0, "index"), vec![]);
+        check(fixture, false);
     });
 }
 

@@ -192,12 +192,17 @@ impl UnverifiedProduce {
                 let Some(header) = header.filter(BatchHeader::has_producer) else {
                     continue;
                 };
-                let Some(hosted) = verifications.replicas.partitions.get(topic_id, index) else {
-                    continue;
-                };
                 let slot = Slot {
                     topic: topic_index,
                     partition: partition_index,
+                };
+                let Some(hosted) = verifications.replicas.partitions.get(topic_id, index) else {
+                    // The log may be opened before the append. An unverified batch would then fail
+                    // the transaction, so make the client retry instead.
+                    let message = "the log of this replica was not open yet".to_owned();
+                    let error = (ErrorCode::NotLeaderOrFollower, message);
+                    verified.0.insert(slot, Err(error));
+                    continue;
                 };
                 if is_disabled {
                     verified.0.insert(slot, Ok(Verification::Off));

@@ -630,6 +630,19 @@ impl Fixture {
         );
     }
 
+    /// Closes the log as a broker with many logs does.
+    pub fn close_in_bulk(&mut self) {
+        let mut log = self.log.take().unwrap();
+        log.begin_close().unwrap();
+        for file in self.disk.state.lock().unwrap().files.values() {
+            let mut content = file.lock().unwrap();
+            content.flushed = content.data.clone();
+        }
+        log.finish_close();
+        let directory = self.directory.take().unwrap();
+        assert!(directory.close_clean(types::BrokerEpoch(7)).unwrap());
+    }
+
     pub fn restart_clean(&mut self) {
         self.close_clean();
         self.open();

@@ -1,0 +1,96 @@
+//! Closes all logs at shutdown.
+
+use std::sync::Arc;
+
+use partition_log::LogDirectory;
+use types::{BrokerEpoch, Now};
+
+use super::{HostedPartition, PartitionState};
+use crate::runtime::context::Context;
+use crate::runtime::sync::MutexGuard;
+use crate::{Replicas, locked};
+
+impl Replicas {
+    /// Closes all logs, and writes a clean shutdown marker to each directory whose logs all closed
+    /// successfully.
+    pub fn close_logs(&self, cx: &mut Context<'_>) {
+        let (now, mut failed) = (cx.now, Vec::new());
+        self.deferred_logs.clear();
+        let remaining = self.close_logs_in_bulk(now, &mut failed);
+        let results =
+            self.map_logs_in_parallel(&remaining, |it| it.lock_and_resign(now).log.close_clean());
+        for (hosted, result) in remaining.iter().zip(results) {
+            if let Err(error) = result {
+                tracing::error!(partition = %hosted.name, %error,
+                    "cannot close the log of a partition: the next start recovers it");
+                failed.push(hosted.directory());
+            }
+        }
+        let epoch = self.shared.controllers.broker_epoch();
+        for hosted in self.partitions.all() {
+            hosted.lock().record_high_watermark();
+        }
+        locked(&self.directory_handles).fill(None);
+        for (index, directory) in self.directories.lock().iter_mut().enumerate() {
+            let Some(open) = directory.take() else {
+                continue;
+            };
+            let closed = open.write_high_watermarks().and_then(|()| {
+                if failed.contains(&index) {
+                    open.write_checkpoints()
+                } else {
+                    open.close_clean(epoch.unwrap_or(BrokerEpoch::NONE))
+                        .map(drop)
+                }
+            });
+            if let Err(error) = closed {
+                tracing::error!(%error, at = now.wall.0,
+                    "cannot close a log directory: the next start recovers its logs");
+            }
+        }
+    }
+
+    /// If there are many logs, closes them with one flush per log directory. Returns the partitions
+    /// that must still be closed individually, and adds the indexes of failed directories to
+    /// `failed`.
+    fn close_logs_in_bulk(&self, now: Now, failed: &mut Vec<usize>) -> Vec<Arc<HostedPartition>> {
+        let partitions = self.partitions.all();
+        if partitions.len() < self.bulk_thresholds().volume_flush {
+            return partitions;
+        }
+        // A write error recurs, and is reported, when the log is closed individually.
+        let written = self.map_logs_in_parallel(&partitions, |hosted| {
+            hosted.lock_and_resign(now).log.begin_close().is_ok()
+        });
+        let mut flushed = Vec::new();
+        for (index, directory) in self.directories.lock().iter().enumerate() {
+            match directory.as_ref().map(LogDirectory::flush_volume) {
+                Some(Ok(true)) => flushed.push(index),
+                Some(Err(error)) => {
+                    tracing::error!(%error,
+                        "cannot close a log directory: the next start recovers its logs");
+                    failed.push(index);
+                }
+                Some(Ok(false)) | None => {}
+            }
+        }
+        let mut remaining = Vec::new();
+        for (hosted, is_written) in partitions.into_iter().zip(written) {
+            if is_written && flushed.contains(&hosted.directory()) {
+                hosted.lock().log.finish_close();
+            } else if !failed.contains(&hosted.directory()) {
+                remaining.push(hosted);
+            }
+        }
+        remaining
+    }
+}
+
+impl HostedPartition {
+    /// Locks the partition and gives up its role, so that nothing more is appended.
+    fn lock_and_resign(&self, now: Now) -> MutexGuard<'_, PartitionState> {
+        let mut hosted = self.lock();
+        let _ = hosted.resign(now);
+        hosted
+    }
+}

@@ -1,0 +1,287 @@
+//! Opens the logs of the replicas that the metadata assigns to this broker.
+//!
+//! Existing logs are opened on several threads. The owner of the background state waits for them,
+//! and they touch nothing but their own logs, so no other background work overlaps with them.
+
+use std::cell::LazyCell;
+use std::sync::Arc;
+
+use metadata::{Delta, Image, PartitionRegistration, Topic};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
+use replica_core::{Replica, ReplicaOffsets};
+use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+
+use super::deferred::is_dispensable;
+use super::transactions::log_open_transactions;
+use super::{HostedPartition, PartitionSettings};
+use crate::Replicas;
+use crate::disks::directories::HostingError;
+use crate::runtime::context::Context;
+
+/// Number of logs that are opened together. It limits the time for which the directories are
+/// locked, and the memory for logs that are not hosted yet.
+const LOGS_PER_ROUND: usize = 1024;
+
+/// A replica that is about to be hosted.
+pub(super) struct NewReplica<'a> {
+    pub(super) topic_id: TopicId,
+    pub(super) name: TopicPartition,
+    pub(super) registration: &'a Arc<PartitionRegistration>,
+    pub(super) settings: PartitionSettings,
+}
+
+#[derive(Clone, Copy)]
+struct Location {
+    /// Index of the log directory.
+    directory: usize,
+    /// Whether an interrupted move may have left newer records elsewhere.
+    may_lack_records: bool,
+}
+
+struct OpenedLog {
+    log: Box<PartitionLog>,
+    high_watermark: Offset,
+    /// Whether the log is empty, has lost files or is corrupt.
+    may_lack_records: bool,
+}
+
+impl Replicas {
+    /// Hosts the replicas in `delta` that are assigned to this broker and not hosted yet,
+    /// except those that stay deferred.
+    pub(super) fn host_new_replicas(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
+        let (existing, new): (Vec<_>, Vec<_>) = (self.find_new_replicas(image, delta).into_iter())
+            .partition(|replica| self.had_log(&replica.name));
+        for replicas in existing.chunks(LOGS_PER_ROUND) {
+            self.host_in_parallel(cx, replicas);
+        }
+        // The directory of a new log depends on the number of replicas that are already hosted.
+        for replica in &new {
+            if let Err(error) = self.host_replica(cx.now, replica) {
+                self.on_hosting_error(replica.topic_id, &replica.name, error, &mut cx.effects);
+            }
+        }
+    }
+
+    /// Returns the replicas whose logs must be opened now. This includes the deferred logs that
+    /// `delta` removes, because only an open log can be deleted or marked as stray.
+    fn find_new_replicas<'a>(&self, image: &Image, delta: &'a Delta) -> Vec<NewReplica<'a>> {
+        let (broker, deferred) = (self.shared.id, &self.deferred_logs);
+        let mut replicas = Vec::new();
+        for (&topic_id, topic) in &delta.topics {
+            let changed = topic
+                .partitions
+                .iter()
+                .map(|(index, it)| (index, &it.after));
+            let needed = changed.filter(|&(&index, after)| {
+                let key = (topic_id, index);
+                if deferred.contains(key) {
+                    return !is_dispensable(after, broker) && deferred.remove(key);
+                }
+                after.replicas.contains(&broker) && self.partitions.get(topic_id, index).is_none()
+            });
+            let absent = topic.absent_partitions.iter();
+            let absent = absent.filter(|(index, _)| deferred.remove((topic_id, **index)));
+            let partitions = needed.chain(absent);
+            replicas.extend(self.new_replicas(image, topic_id, &topic.name, partitions));
+        }
+        replicas
+    }
+
+    /// Opens the deferred logs of a removed topic, so that they are handled like all others.
+    pub(super) fn host_deferred_replicas(
+        &self,
+        cx: &mut Context<'_>,
+        image: &Image,
+        topic: &Topic,
+    ) {
+        let partitions = topic.partitions.iter();
+        let deferred =
+            partitions.filter(|(index, _)| self.deferred_logs.remove((topic.id, **index)));
+        let replicas = self.new_replicas(image, topic.id, &topic.name, deferred);
+        for replicas in replicas.chunks(LOGS_PER_ROUND) {
+            self.host_in_parallel(cx, replicas);
+        }
+    }
+
+    pub(super) fn new_replicas<'a>(
+        &self,
+        image: &Image,
+        topic_id: TopicId,
+        topic: &TopicName,
+        partitions: impl Iterator<Item = (&'a PartitionIndex, &'a Arc<PartitionRegistration>)>,
+    ) -> Vec<NewReplica<'a>> {
+        // The partitions of a topic share their settings.
+        let settings = LazyCell::new(|| self.shared.partition_settings(image, topic.as_str()));
+        let replicas = partitions.map(|(&partition, registration)| NewReplica {
+            topic_id,
+            name: TopicPartition {
+                topic: topic.clone(),
+                partition,
+            },
+            registration,
+            settings: settings.clone(),
+        });
+        replicas.collect()
+    }
+
+    fn had_log(&self, name: &TopicPartition) -> bool {
+        let directories = self.directories.lock();
+        directories.iter().flatten().any(|it| it.had_log(name))
+    }
+
+    /// Opens a replica's log and adds the partition to the table.
+    pub(super) fn host_replica(&self, now: Now, new: &NewReplica<'_>) -> Result<(), HostingError> {
+        let location = self.locate(now, new)?;
+        let opened = open_log(&self.directories.lock(), now, new, location);
+        self.add_to_table(now, new, location, opened)
+    }
+
+    pub(super) fn host_in_parallel(&self, cx: &mut Context<'_>, replicas: &[NewReplica<'_>]) {
+        let now = cx.now;
+        let mut fail = |new: &NewReplica<'_>, error| {
+            self.on_hosting_error(new.topic_id, &new.name, error, &mut cx.effects);
+        };
+        let mut located = Vec::with_capacity(replicas.len());
+        for new in replicas {
+            match self.locate(now, new) {
+                Ok(location) => located.push((new, location)),
+                Err(error) => fail(new, error),
+            }
+        }
+        let guard = self.directories.lock();
+        let directories = guard.as_slice();
+        let opened = self.map_logs_in_parallel(&located, |&(new, location)| {
+            let opened = open_log(directories, now, new, location);
+            self.directories.note_progress();
+            opened
+        });
+        drop(guard);
+        for ((new, location), opened) in located.into_iter().zip(opened) {
+            if let Err(error) = self.add_to_table(now, new, location, opened) {
+                fail(new, error);
+            }
+        }
+    }
+
+    fn locate(&self, now: Now, new: &NewReplica<'_>) -> Result<Location, HostingError> {
+        let (topic_id, name) = (new.topic_id, &new.name);
+        let assigned = new.registration.directory(self.shared.id);
+        let moved = self.resolve_interrupted_move(now.wall, topic_id, name, assigned)?;
+        let directory = match &moved {
+            Some(moved) => moved.directory,
+            None => self.select_directory(now.wall, topic_id, name, new.registration)?,
+        };
+        Ok(Location {
+            directory,
+            may_lack_records: moved.is_some_and(|moved| moved.may_lack_records),
+        })
+    }
+
+    fn add_to_table(
+        &self,
+        now: Now,
+        new: &NewReplica<'_>,
+        location: Location,
+        opened: Result<OpenedLog, LogError>,
+    ) -> Result<(), HostingError> {
+        let OpenedLog {
+            log,
+            high_watermark,
+            may_lack_records,
+        } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
+        if may_lack_records {
+            self.keep_partial_copies(now.wall, new.topic_id, &new.name)?;
+        }
+        let offsets = ReplicaOffsets {
+            log_start: log.log_start_offset(),
+            high_watermark,
+            log_end: log.log_end_offset(),
+            flushed_end: log.flushed_end().max(log.log_start_offset()),
+        };
+        let replica = Replica::new(self.shared.id, offsets, new.settings.replica);
+        log.record_high_watermark(replica.offsets().high_watermark);
+        self.partitions.insert(HostedPartition::new(
+            new.topic_id,
+            new.name.clone(),
+            location.directory,
+            self.partitions.next_serial(),
+            replica,
+            *log,
+            new.settings.clone(),
+        ));
+        Ok(())
+    }
+}
+
+/// Opens and recovers a log, and loads its producer state.
+fn open_log(
+    directories: &[Option<LogDirectory>],
+    now: Now,
+    new: &NewReplica<'_>,
+    location: Location,
+) -> Result<OpenedLog, LogError> {
+    let name = &new.name;
+    let Some(Some(directory)) = directories.get(location.directory) else {
+        let reason = format!("the log directory of {name} is closed");
+        return Err(LogError::Inconsistent(reason));
+    };
+    let config = Arc::clone(&new.settings.log);
+    let (mut log, recovery) = directory.open_log(name, Some(new.topic_id), config, now)?;
+    if location.may_lack_records {
+        log.record_lost_files()?;
+    }
+    log_recovery(name, &recovery);
+    // A crash can bring back truncated records in the unflushed tail, so cap the high watermark at
+    // the flushed offset. The leader will supply the current value.
+    let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
+    let checkpointed = directory.checkpointed_high_watermark(name);
+    let high_watermark = checkpointed.unwrap_or(Offset::ZERO).min(trusted_end);
+    let may_lack_records =
+        log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty();
+    let log_start = log.log_start_offset();
+    let producers = log.producers_mut()?;
+    producers.on_log_start(log_start);
+    producers.on_high_watermark(high_watermark);
+    log_open_transactions(name, producers);
+    Ok(OpenedLog {
+        log: Box::new(log),
+        high_watermark,
+        may_lack_records,
+    })
+}
+
+fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
+    if recovery.scanned {
+        tracing::debug!(
+            name: "a log is recovered", partition = %name,
+            truncated_bytes = recovery.truncated_bytes,
+            "recovered the log of a partition"
+        );
+    }
+    if let Some(offset) = recovery
+        .truncated_at
+        .filter(|_| recovery.truncated_bytes > 0)
+    {
+        tracing::info!(
+            name: "recovery truncates a log", partition = %name, %offset,
+            "recovery truncated a log at this offset: the records from there on had not been \
+             flushed"
+        );
+    }
+    if let Some(missing) = &recovery.missing_offsets {
+        tracing::error!(
+            name: "segment files are missing", partition = %name, from = %missing.start,
+            up_to = %missing.end,
+            "the files of these offsets have disappeared: copying them from another replica, if \
+             one has them"
+        );
+    }
+    for corrupt in &recovery.corrupt_ranges {
+        tracing::error!(
+            name: "recovery finds damage", partition = %name, from = %corrupt.start,
+            up_to = %corrupt.end,
+            "records are corrupt on disk: this broker does not return them, and fetches them from \
+             another replica"
+        );
+    }
+}

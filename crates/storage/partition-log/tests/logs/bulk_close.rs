@@ -1,0 +1,111 @@
+//! Tests closing logs for one volume flush, which writes no derived files for small logs.
+
+use environment::Disk as _;
+use partition_log::{LeaderBatch, LogConfig};
+use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
+
+use crate::support::{Fixture, fill_with_pairs, log_path, producer_batch, segment_path};
+
+const SEGMENT_AND_TOPIC_ID: [&str; 2] = ["00000000000000000000.log", "partition.metadata"];
+
+/// Returns a log with an idempotent producer and two leader epochs, at offsets 0 and 2.
+fn small_log() -> Fixture {
+    let mut fixture = Fixture::new(LogConfig::default());
+    for (sequence, epoch) in [(0, 3), (1, 3), (2, 5)] {
+        let (batch, now) = (producer_batch(sequence, 9), fixture.now);
+        let batches = [LeaderBatch::trusted(&batch)];
+        let log = fixture.log();
+        log.append_as_leader(&batches, LeaderEpoch(epoch), now)
+            .unwrap();
+    }
+    fixture
+}
+
+fn restart(fixture: &mut Fixture) {
+    fixture.close_in_bulk();
+    fixture.open();
+}
+
+fn epochs(fixture: &mut Fixture) -> Vec<(i32, i64)> {
+    let entries = fixture.log().epochs().unwrap().entries().iter();
+    entries.map(|it| (it.epoch.0, it.start_offset.0)).collect()
+}
+
+#[test]
+fn small_log_keeps_its_state_without_derived_files() {
+    let mut fixture = small_log();
+    for _ in 0..2 {
+        restart(&mut fixture);
+        assert_eq!(fixture.disk.file_names(&log_path()), SEGMENT_AND_TOPIC_ID);
+        assert_eq!(fixture.values().len(), 3);
+        assert_eq!(fixture.log().recovery_point(), Offset(3));
+        assert_eq!(epochs(&mut fixture), [(3, 0), (5, 2)]);
+        let producers = fixture.log().producers().unwrap();
+        assert_eq!(producers.get(ProducerId(9)).unwrap().last_sequence, 2);
+        let found = fixture.log().offset_for_timestamp(Timestamp(1000)).unwrap();
+        assert_eq!(found.unwrap().offset, Offset(0));
+    }
+}
+
+#[test]
+fn small_log_leaves_no_stale_derived_files() {
+    let mut fixture = small_log();
+    fixture.flush();
+    for suffix in ["index", "timeindex"] {
+        fixture.disk.set_content(&segment_path(0, suffix), vec![]);
+    }
+    fixture.append(6, &["after the epoch checkpoint"]);
+    fixture.close_in_bulk();
+    assert_eq!(fixture.disk.file_names(&log_path()), SEGMENT_AND_TOPIC_ID);
+}
+
+#[test]
+fn log_gets_derived_files_once_it_is_large() {
+    let mut fixture = small_log();
+    restart(&mut fixture);
+    fixture.append(5, &[&"x".repeat(70_000)]);
+    restart(&mut fixture);
+    assert!(!fixture.recovery.scanned);
+    assert!(fixture.disk.exists(&segment_path(4, "snapshot")));
+    assert_eq!(epochs(&mut fixture), [(3, 0), (5, 2)]);
+    assert!(!fixture.log().producers().unwrap().is_empty());
+}
+
+#[test]
+fn corruption_in_small_log_is_reported_and_not_truncated() {
+    let mut fixture = small_log();
+    fixture.close_in_bulk();
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    *content.last_mut().unwrap() ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    fixture.open();
+    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(2)..Offset(3)]);
+    assert_eq!(fixture.log().log_end_offset(), Offset(3));
+}
+
+#[test]
+fn lost_segment_of_small_log_is_reported() {
+    let mut fixture = small_log();
+    fixture.close_in_bulk();
+    fixture.disk.remove_file(&segment_path(0, "log")).unwrap();
+    fixture.open();
+    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(0)..Offset(3)]);
+    assert_eq!(fixture.log().log_end_offset(), Offset(3));
+}
+
+#[test]
+fn epoch_checkpoint_is_rewritten_only_for_epoch_with_batches() {
+    let mut fixture = Fixture::new(LogConfig::default());
+    fill_with_pairs(&mut fixture, 5);
+    fixture.restart_clean();
+    let path = log_path().join("leader-epoch-checkpoint");
+    let before = fixture.disk.content(&path);
+    fixture.log().assign_epoch(LeaderEpoch(1)).unwrap();
+    restart(&mut fixture);
+    assert_eq!(fixture.disk.content(&path), before);
+
+    fixture.log().assign_epoch(LeaderEpoch(2)).unwrap();
+    fixture.append(2, &["value"]);
+    restart(&mut fixture);
+    assert_eq!(epochs(&mut fixture), [(0, 0), (2, 10)]);
+}
