@@ -60,7 +60,7 @@ impl Server {
         let directory = target()
             .join("brokers")
             .join(format!("floor-{}", std::process::id()));
-        let (running, bootstrap) = start_floor(&directory, 0)?;
+        let (running, bootstrap) = start_floor(&directory, 0, 1)?;
         Ok(Self::Floor {
             bootstrap,
             running,
@@ -124,6 +124,7 @@ impl Server {
 pub(crate) fn start_floor(
     directory: &Path,
     followers: usize,
+    partitions: usize,
 ) -> Result<(BackgroundProcess, String), Failure> {
     let port = TcpListener::bind("127.0.0.1:0")
         .and_then(|listener| listener.local_addr())
@@ -132,7 +133,13 @@ pub(crate) fn start_floor(
     let args = [port.to_string(), directory.display().to_string()];
     let running = spawn_self(
         directory,
-        &["floor", &args[0], &args[1], &followers.to_string()],
+        &[
+            "floor",
+            &args[0],
+            &args[1],
+            &followers.to_string(),
+            &partitions.to_string(),
+        ],
     )?;
     let bootstrap = format!("127.0.0.1:{port}");
     for _ in 0..1000 {

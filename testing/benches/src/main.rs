@@ -82,10 +82,15 @@ enum Benchmark {
         port: String,
         directory: String,
         followers: usize,
+        partitions: usize,
     },
     /// Run a follower of the floor server; started by other benchmarks
     #[command(hide = true)]
-    FloorFollower { leader: String, directory: String },
+    FloorFollower {
+        leader: String,
+        directory: String,
+        partitions: usize,
+    },
 }
 
 fn main() -> ExitCode {
@@ -122,10 +127,13 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
             port,
             directory,
             followers,
-        } => floor::run(&port, &directory, followers)?,
-        Benchmark::FloorFollower { leader, directory } => {
-            floor::follower::run(&leader, &directory)?
-        }
+            partitions,
+        } => floor::run(&port, &directory, followers, partitions)?,
+        Benchmark::FloorFollower {
+            leader,
+            directory,
+            partitions,
+        } => floor::follower::run(&leader, &directory, partitions)?,
     }
     Ok(())
 }

@@ -8,6 +8,8 @@
 //   produce TOPIC RECORDS BYTES PRODUCERS   as fast as possible; latency until acknowledgement
 //   consume TOPIC RECORDS                   repeatedly from the beginning
 //   paced TOPIC RECORDS BYTES PER-SECOND    latency from scheduled send time until consumption
+//   fan-out TOPIC RECORDS BYTES PER-SECOND GROUPS   the same, read by each of several groups
+//   acked TOPIC RECORDS BYTES PER-SECOND    latency from scheduled send time until acknowledgement
 //   transact TOPIC RECORDS BYTES EACH       in transactions of EACH records
 //
 // The program connects and prints "ready". After the next input line, it runs the workload and
@@ -25,6 +27,7 @@ import java.util.Properties;
 import java.util.Random;
 import java.util.concurrent.Callable;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -128,24 +131,65 @@ public class Load {
         };
     }
 
-    Callable<long[]> paced(byte[] value, long perSecond) {
+    /** Sends the records at a fixed rate, and reports the latency of each acknowledgement. */
+    void sendPaced(KafkaProducer<byte[], byte[]> producer, byte[] value, long perSecond, long[] latencies) {
+        long begun = System.nanoTime();
+        for (int number = 0; number < records; number++) {
+            int index = number;
+            long intended = begun + number * 1_000_000_000L / perSecond;
+            // Sleep in 1 ms steps. Waking up for every record would take CPU from the brokers.
+            while (System.nanoTime() < intended) LockSupport.parkNanos(1_000_000);
+            ByteBuffer.wrap(value).putLong(intended);
+            producer.send(new ProducerRecord<>(topic, value), (sent, error) -> {
+                check(error);
+                latencies[index] = System.nanoTime() - intended;
+            });
+        }
+    }
+
+    Callable<long[]> acked(byte[] value, long perSecond) {
         var producer = connected(producer());
         producer.flush();
-        var consumer = consumer();
         return () -> {
             long[] latencies = new long[records];
-            Thread reading = new Thread(() ->
-                read(consumer, records, (got, place) -> latencies[place] = System.nanoTime() - ByteBuffer.wrap(got).getLong()));
-            reading.start();
-            long begun = System.nanoTime();
-            for (int number = 0; number < records; number++) {
-                long intended = begun + number * 1_000_000_000L / perSecond;
-                // Sleep in 1 ms steps. Waking up for every record would take CPU from the brokers.
-                while (System.nanoTime() < intended) LockSupport.parkNanos(1_000_000);
-                ByteBuffer.wrap(value).putLong(intended);
-                producer.send(new ProducerRecord<>(topic, value), (sent, error) -> check(error));
+            sendPaced(producer, value, perSecond, latencies);
+            producer.flush();
+            return latencies;
+        };
+    }
+
+    /** Returns the only members of new groups, which own all partitions and commit their offsets. */
+    List<KafkaConsumer<byte[], byte[]>> groups(int count) {
+        List<KafkaConsumer<byte[], byte[]>> members = new ArrayList<>();
+        for (int group = 0; group < count; group++) {
+            settings.put("group.id", topic + "-" + group);
+            var member = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
+            member.subscribe(List.of(topic));
+            members.add(member);
+            clients.add(member);
+        }
+        while (members.stream().anyMatch(member -> member.assignment().isEmpty())) {
+            members.forEach(member -> member.poll(Duration.ofMillis(10)));
+        }
+        members.forEach(member -> member.assignment().forEach(member::position));
+        return members;
+    }
+
+    Callable<long[]> paced(byte[] value, long perSecond, Supplier<List<KafkaConsumer<byte[], byte[]>>> connect) {
+        var producer = connected(producer());
+        producer.flush();
+        var consumers = connect.get();
+        return () -> {
+            long[] latencies = new long[records * consumers.size()];
+            List<Thread> readers = new ArrayList<>();
+            for (var consumer : consumers) {
+                int first = records * readers.size();
+                readers.add(new Thread(() ->
+                    read(consumer, records, (got, index) -> latencies[first + index] = System.nanoTime() - ByteBuffer.wrap(got).getLong())));
             }
-            reading.join();
+            readers.forEach(Thread::start);
+            sendPaced(producer, value, perSecond, new long[records]);
+            for (Thread reader : readers) reader.join();
             return latencies;
         };
     }
@@ -178,7 +222,9 @@ public class Load {
             Callable<long[]> run = switch (words[0]) {
                 case "produce" -> load.produce(value(words[3]), Integer.parseInt(words[4]));
                 case "consume" -> load.consume();
-                case "paced" -> load.paced(value(words[3]), Long.parseLong(words[4]));
+                case "paced" -> load.paced(value(words[3]), Long.parseLong(words[4]), () -> List.of(load.consumer()));
+                case "fan-out" -> load.paced(value(words[3]), Long.parseLong(words[4]), () -> load.groups(Integer.parseInt(words[5])));
+                case "acked" -> load.acked(value(words[3]), Long.parseLong(words[4]));
                 case "transact" -> load.transact(value(words[3]), Integer.parseInt(words[4]));
                 default -> throw new IllegalArgumentException(line);
             };

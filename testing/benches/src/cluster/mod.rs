@@ -40,7 +40,7 @@ struct Costs {
 fn measure_costs() -> Result<Costs, Failure> {
     let batch = batch();
     let mut costs = Costs::default();
-    let (floor, ours) = (Servers::floor()?, Servers::start_brokers(&highwater())?);
+    let (floor, ours) = (Servers::floor(1)?, Servers::start_brokers(&highwater())?);
     let reference = match kafka().and_then(|kind| Servers::start_brokers(&kind)) {
         Ok(servers) => Some(servers),
         Err(error) => {
@@ -78,9 +78,10 @@ fn measure_costs() -> Result<Costs, Failure> {
     Ok(costs)
 }
 
-/// Returns the CPU seconds per GB of each burst against a floor server with two followers.
-pub(crate) fn floor_costs(bursts: usize) -> Result<Vec<f64>, Failure> {
-    let (floor, batch) = (Servers::floor()?, batch());
+/// Returns the CPU seconds per GB of each burst against a floor server with two followers. Each
+/// request of 64 KB has one batch for each of `partitions`.
+pub(crate) fn floor_costs(bursts: usize, partitions: usize) -> Result<Vec<f64>, Failure> {
+    let (floor, batch) = (Servers::floor(partitions)?, batch());
     let burst = |_| {
         warm_page_cache(WARM_BURST_BYTES)?;
         floor.run_burst("floor", &batch, BURST_BYTES)

@@ -30,12 +30,12 @@ pub(super) enum Servers {
 }
 
 impl Servers {
-    /// Starts a floor server and its followers.
-    pub(super) fn floor() -> Result<Self, Failure> {
+    /// Starts a floor server and its followers. Each request is divided among `partitions`.
+    pub(super) fn floor(partitions: usize) -> Result<Self, Failure> {
         let directory = target()
             .join("brokers")
             .join(format!("floors-{}", std::process::id()));
-        let (leader, bootstrap) = start_floor(&directory.join("0"), REPLICAS - 1)?;
+        let (leader, bootstrap) = start_floor(&directory.join("0"), REPLICAS - 1, partitions)?;
         let mut running = vec![leader];
         for number in 1..REPLICAS {
             let directory = directory.join(number.to_string());
@@ -43,6 +43,7 @@ impl Servers {
                 "floor-follower",
                 &bootstrap,
                 &directory.display().to_string(),
+                &partitions.to_string(),
             ];
             running.push(spawn_self(&directory, &args)?);
         }

@@ -15,17 +15,17 @@ use crate::requests::FETCH_BYTES;
 const HEADER_BYTES: usize = 4 + FETCH_HEADER_BYTES;
 
 /// Replicates until this process or the leader is killed.
-pub(crate) fn run(leader: &str, directory: &str) -> Result<(), Failure> {
-    follow(leader, Path::new(directory))
+pub(crate) fn run(leader: &str, directory: &str, partitions: usize) -> Result<(), Failure> {
+    follow(leader, Path::new(directory), partitions)
         .map_err(|error| format!("a follower of the floor: {error}"))
 }
 
-fn follow(leader: &str, directory: &Path) -> std::io::Result<()> {
+fn follow(leader: &str, directory: &Path, partitions: usize) -> std::io::Result<()> {
     let mut stream = TcpStream::connect(leader)?;
     stream.set_nodelay(true)?;
-    let mut log = Log::new(directory)?;
+    let mut log = Log::new(directory, partitions)?;
     let mut generation = 0;
-    let mut buffer = vec![0; HEADER_BYTES + FETCH_BYTES];
+    let mut buffer = vec![0; HEADER_BYTES + partitions * FETCH_BYTES];
     loop {
         stream.write_all(&build_fetch_request(generation, log.end_position))?;
         let bytes = receive(&mut stream, &mut buffer)?;

@@ -1,9 +1,10 @@
 //! The floor server, which makes only the system calls that any broker needs. Its CPU time is a
 //! lower bound for a broker's.
 //!
-//! It runs one epoll thread. For a Produce request it computes the checksum, appends the bytes to a
-//! preallocated file and sends a response of realistic size. For a Fetch request it sends the next
-//! megabyte of the file with `sendfile`. It does not decode, validate or index anything.
+//! It runs one epoll thread. For a Produce request it computes the checksum, appends an equal share
+//! of the bytes to each partition's preallocated file and sends a response of realistic size. For a
+//! Fetch request it sends the next megabyte of each file with `sendfile`. It does not decode,
+//! validate or index anything.
 //!
 //! With followers, it responds to a Produce request once all of them have fetched past its end.
 
@@ -41,8 +42,15 @@ const SEND_BUFFER_BYTES: usize = 102_400;
 const LISTENER_TOKEN: u64 = 0;
 
 /// Serves requests until the process is killed.
-pub(crate) fn run(port: &str, directory: &str, followers: usize) -> Result<(), Failure> {
-    serve(port, Path::new(directory), followers).map_err(|error| format!("the floor: {error}"))
+pub(crate) fn run(
+    port: &str,
+    directory: &str,
+    followers: usize,
+    partitions: usize,
+) -> Result<(), Failure> {
+    Log::new(Path::new(directory), partitions)
+        .and_then(|log| serve(port, log, followers))
+        .map_err(|error| format!("the floor: {error}"))
 }
 
 /// The log and its replication progress.
@@ -89,7 +97,9 @@ struct Peer {
     output: Vec<u8>,
     /// Log position of the next fetch.
     position: u64,
-    /// Log bytes that remain to be sent for the current fetch.
+    /// Bytes of each partition that the current fetch returns.
+    range_bytes: usize,
+    /// Bytes of all partitions that remain to be sent for the current fetch.
     remaining_bytes: usize,
     /// End positions of the Produce requests that wait for replication.
     pending_produces: VecDeque<u64>,
@@ -97,7 +107,7 @@ struct Peer {
     pending_fetch: Option<FollowerFetch>,
 }
 
-fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> {
+fn serve(port: &str, log: Log, followers: usize) -> std::io::Result<()> {
     let port: u16 = port.parse().map_err(std::io::Error::other)?;
     let listener = TcpListener::bind(("127.0.0.1", port))?;
     let poll = epoll::create(epoll::CreateFlags::CLOEXEC)?;
@@ -108,7 +118,7 @@ fn serve(port: &str, directory: &Path, followers: usize) -> std::io::Result<()> 
         epoll::EventFlags::IN,
     )?;
     let mut leader = Leader {
-        log: Log::new(directory)?,
+        log,
         generation: 0,
         followers,
         positions: BTreeMap::new(),
@@ -176,6 +186,7 @@ impl Peer {
             readable: true,
             output: Vec::new(),
             position: 0,
+            range_bytes: 0,
             remaining_bytes: 0,
             pending_produces: VecDeque::new(),
             pending_fetch: None,
@@ -215,10 +226,15 @@ impl Peer {
             let available =
                 usize::try_from(leader.log.end_position.saturating_sub(position)).unwrap_or(0);
             if generation == leader.generation {
-                self.remaining_bytes = available.min(FETCH_BYTES);
+                self.begin_fetch(&leader.log, available.min(FETCH_BYTES));
             }
             self.queue_header(FETCH_HEADER_BYTES, leader.generation);
         }
+    }
+
+    fn begin_fetch(&mut self, log: &Log, range_bytes: usize) {
+        self.range_bytes = range_bytes;
+        self.remaining_bytes = range_bytes * log.files.len();
     }
 
     /// Queues a response header of `bytes` that carries the log generation.
@@ -305,7 +321,7 @@ impl Peer {
                 if self.position + FETCH_BYTES as u64 > leader.log.end_position {
                     self.position = 0;
                 }
-                self.remaining_bytes = FETCH_BYTES;
+                self.begin_fetch(&leader.log, FETCH_BYTES);
                 self.queue_header(FETCH_HEADER_BYTES, 0);
             }
             Some(&REPLICATE_API_KEY) => {
@@ -327,7 +343,12 @@ impl Peer {
 
     /// Writes the queued output. Returns `false` if the socket would block.
     fn send(&mut self, log: &Log) -> std::io::Result<bool> {
+        // Without the cork, each partition would end a packet and wake the follower.
+        let is_corked = self.remaining_bytes > 0 && log.files.len() > 1;
         if !self.output.is_empty() {
+            if is_corked {
+                sockopt::set_tcp_cork(&self.stream, true)?;
+            }
             if self.remaining_bytes > 0 {
                 rustix::net::send(
                     &self.stream,
@@ -342,17 +363,20 @@ impl Peer {
             self.output.clear();
         }
         while self.remaining_bytes > 0 {
-            match rustix::fs::sendfile(
-                &self.stream,
-                &log.file,
-                Some(&mut self.position),
-                self.remaining_bytes,
-            ) {
+            let later_files = (self.remaining_bytes - 1) / self.range_bytes;
+            let count = self.remaining_bytes - later_files * self.range_bytes;
+            let file = &log.files[log.files.len() - 1 - later_files];
+            let mut position = self.position + (self.range_bytes - count) as u64;
+            match rustix::fs::sendfile(&self.stream, file, Some(&mut position), count) {
                 Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
-                Ok(sent) => self.remaining_bytes -= sent.min(self.remaining_bytes),
+                Ok(sent) => self.remaining_bytes -= sent,
                 Err(rustix::io::Errno::AGAIN) => return Ok(false),
                 Err(error) => return Err(error.into()),
             }
+        }
+        self.position += std::mem::take(&mut self.range_bytes) as u64;
+        if is_corked {
+            sockopt::set_tcp_cork(&self.stream, false)?;
         }
         Ok(true)
     }

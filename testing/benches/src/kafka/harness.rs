@@ -11,7 +11,8 @@ use conformance::harness::cluster::{
 use conformance::harness::process::InteractiveProcess;
 use conformance::tools::{Java, Python};
 
-use super::rows::{BASE_ROW, Load, Metric, Row};
+use super::cold_reads::ColdTopic;
+use super::rows::{BASE_ROW, Load, Metric, Rate, Row};
 use crate::comparison::warm_page_cache;
 use crate::procfs::{cpu_seconds, resident_megabytes};
 use crate::requests::open_connections;
@@ -46,15 +47,18 @@ pub(super) struct Sample {
     pub(super) megabytes: f64,
     /// Latency percentiles: p50, p99 and p99.9.
     pub(super) latencies_ms: [f64; 3],
+    /// The p99 of the same load without cold reads, or zero if the row has none.
+    pub(super) undisturbed_p99_ms: f64,
 }
 
 impl Sample {
     /// Returns a value proportional to the metric, for comparing samples of the same workload.
     pub(super) fn value(&self, metric: Metric) -> f64 {
         match metric {
-            Metric::Cpu => self.cpu_seconds,
+            Metric::Cpu | Metric::CpuOverFloor => self.cpu_seconds,
             Metric::Throughput => 1.0 / self.seconds,
             Metric::P99 => self.latencies_ms[1],
+            Metric::P99Growth => self.latencies_ms[1] / self.undisturbed_p99_ms,
             Metric::Memory => self.megabytes,
         }
     }
@@ -138,7 +142,8 @@ impl Harness {
         ids.try_for_each(|id| action(self.cluster.node(id)?))
     }
 
-    /// Measures a workload once, on a new topic. `rate` is in records per second.
+    /// Measures a workload once, on a new topic. `rate` is half of Kafka's throughput, in records per
+    /// second.
     pub(super) fn measure(&mut self, row: &Row, rate: u32) -> Result<Sample, Failure> {
         self.for_each_node(Node::resume)?;
         self.topic_count += 1;
@@ -165,14 +170,17 @@ impl Harness {
             Load::Librdkafka => {
                 return run_load(&self.cluster, &mut self.librdkafka, &line("produce", 1));
             }
-            Load::PerfTest => {
-                return measure_brokers(&self.cluster, || self.run_perf_test(row, topic));
+            Load::PerfTest(limit) => {
+                return measure_brokers(&self.cluster, || self.run_perf_test(row, topic, limit));
             }
             Load::Consume => {
                 self.run(&BASE_ROW, topic, rate)?;
                 format!("consume {topic} {}", row.records)
             }
-            Load::Paced => line("paced", rate),
+            Load::Paced(Rate::HalfOfKafka) => line("paced", rate),
+            Load::Paced(Rate::PerSecond(rate)) => line("paced", rate),
+            Load::FanOut { rate, groups } => format!("{} {groups}", line("fan-out", rate)),
+            Load::ColdReads(rate) => return self.run_cold_reads(topic, &line("acked", rate)),
             Load::Transact(records_per_transaction) => line("transact", records_per_transaction),
             Load::Idle(count) => {
                 let _open = open_connections(&self.cluster.bootstrap(), count)?;
@@ -194,13 +202,26 @@ impl Harness {
         run_load(&self.cluster, client, &line)
     }
 
-    fn run_perf_test(&self, row: &Row, topic: &str) -> Result<Sample, Failure> {
+    fn run_cold_reads(&mut self, topic: &str, load: &str) -> Result<Sample, Failure> {
+        let cold = ColdTopic::create(&mut self.cluster, &format!("{topic}-cold"))?;
+        let mut run = || run_load(&self.cluster, &mut self.java_client, load);
+        let undisturbed = run()?;
+        let sample = cold.read_during(run)?;
+        cold.delete()?;
+        Ok(Sample {
+            undisturbed_p99_ms: undisturbed.value(Metric::P99),
+            ..sample
+        })
+    }
+
+    fn run_perf_test(&self, row: &Row, topic: &str, limit: Option<u32>) -> Result<Sample, Failure> {
+        let throughput = limit.map_or(-1, i64::from).to_string();
         let tool = self
             .java
             .broker_with_heap("512m", "org.apache.kafka.tools.ProducerPerformance");
         let run = tool
             .args(["--bootstrap-server", &self.cluster.bootstrap()])
-            .args(["--topic", topic, "--throughput", "-1"])
+            .args(["--topic", topic, "--throughput", &throughput])
             .args(["--num-records", &row.records.to_string()])
             .args(["--record-size", &row.record_bytes.to_string()]);
         let output = run

@@ -1,5 +1,6 @@
 //! Compares three Highwater brokers with three Kafka brokers, using the same real clients.
 
+mod cold_reads;
 mod harness;
 mod page;
 mod rows;
@@ -59,9 +60,10 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         .into_iter()
         .filter(|row| names.is_empty() || names.iter().any(|name| name == row.name));
     let results = compare(rows, run_counts)?;
-    let text = page::format_tables(&results, &floor_costs(run_counts.pairs_with_goal)?);
+    let floor = floor_costs(run_counts.pairs_with_goal, BASE_ROW.partitions_per_broker())?;
+    let text = page::format_tables(&results, &floor);
     println!("{text}");
-    page::goals(&results)
+    page::goals(&results, &floor)
         .iter()
         .for_each(|goal| println!("{goal}"));
     if run_counts == FULL_RUN && names.is_empty() {
@@ -96,7 +98,11 @@ fn compare(
     let mut results = Vec::new();
     for row in rows {
         // The base load does not warm up these code paths in Kafka.
-        if row.is_encrypted || matches!(row.load, Load::Consume | Load::Paced | Load::Transact(_)) {
+        let has_new_paths = matches!(
+            row.load,
+            Load::Consume | Load::Paced(_) | Load::FanOut { .. } | Load::Transact(_)
+        );
+        if row.is_encrypted || has_new_paths {
             measure(row, run_counts.warm_ups / 6, rate)?;
         }
         let pairs = if row.goals.is_empty() {

@@ -38,8 +38,7 @@ impl RowSamples {
     }
 
     fn cost_columns(&self) -> [String; 4] {
-        let records = f64::from(self.row.records);
-        let gigabytes = records * f64::from(self.row.record_bytes) / 1e9;
+        let (records, gigabytes) = (self.row.counted_records(), self.row.counted_gigabytes());
         let (per_record, per_gigabyte) = match self.row.load {
             Load::Idle(_) => (
                 self.format_medians(1, |it| 100.0 * it.cpu_seconds / it.seconds) + " % of a core",
@@ -73,10 +72,25 @@ impl RowSamples {
         ]
     }
 
-    fn goal(&self, metric: Metric, limit: f64) -> Goal {
-        let ratios = self.ratios(metric);
+    /// Returns the ratios that a goal limits. `floor` is the baseline's CPU seconds per GB.
+    fn goal_ratios(&self, metric: Metric, floor: &[f64]) -> Vec<f64> {
+        let own = self.highwater.iter().map(|it| it.value(metric));
+        match metric {
+            Metric::P99Growth => own.collect(),
+            Metric::CpuOverFloor => {
+                let gigabytes = self.row.counted_gigabytes();
+                ratios(&own.map(|it| it / gigabytes).collect::<Vec<_>>(), floor)
+            }
+            _ => self.ratios(metric),
+        }
+    }
+
+    fn goal(&self, metric: Metric, limit: f64, floor: &[f64]) -> Goal {
+        let ratios = self.goal_ratios(metric, floor);
         let (name, is_minimum) = match metric {
             Metric::Cpu => ("processor time", false),
+            Metric::CpuOverFloor => ("processor time over the baseline's", false),
+            Metric::P99Growth => ("p99 over that without cold reads", false),
             Metric::Throughput => ("throughput", true),
             Metric::P99 => ("p99", false),
             Metric::Memory => ("memory", false),
@@ -97,12 +111,12 @@ impl RowSamples {
     }
 }
 
-pub(super) fn goals(results: &[RowSamples]) -> Vec<Goal> {
+pub(super) fn goals(results: &[RowSamples], floor: &[f64]) -> Vec<Goal> {
     let of_rows = results.iter().flat_map(|it| {
         it.row
             .goals
             .iter()
-            .map(|(metric, limit)| it.goal(*metric, *limit))
+            .map(|(metric, limit)| it.goal(*metric, *limit, floor))
     });
     of_rows.collect()
 }
@@ -110,14 +124,15 @@ pub(super) fn goals(results: &[RowSamples]) -> Vec<Goal> {
 /// Formats all figures as Markdown. `floor` is the cost of the baseline in CPU seconds per GB.
 pub(super) fn format_tables(results: &[RowSamples], floor: &[f64]) -> String {
     let mut text = format!(
-        "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines took {} \
-         CPU seconds per GB.\n",
+        "Measured against Kafka {KAFKA_VERSION} on {}.\nIn the same run, three baselines with the \
+         base row's batches took {} CPU seconds per GB.\n",
         describe_machine(),
         format_summary(floor, 2)
     );
     text += "\n| cost of all brokers | pairs | CPU µs per record | CPU s per GB | ratio | memory \
              in MB |\n|---|---|---|---|---|---|\n";
-    for it in results {
+    let is_cold = |it: &&RowSamples| matches!(it.row.load, Load::ColdReads(_));
+    for it in results.iter().filter(|it| !is_cold(it)) {
         let _ = writeln!(
             text,
             "| {} | {} | {} |",
@@ -134,6 +149,16 @@ pub(super) fn format_tables(results: &[RowSamples], floor: &[f64]) -> String {
             "| {} | {} |",
             it.row.title,
             it.speed_columns().join(" | ")
+        );
+    }
+    for it in results.iter().filter(is_cold) {
+        let _ = writeln!(
+            text,
+            "\nCold reads change the producer's p99 from {} ms to {} ms,\nfor Highwater by a \
+             factor of {}.",
+            it.format_medians(1, |it| it.undisturbed_p99_ms),
+            it.format_medians(1, |it| it.value(Metric::P99)),
+            format_summary(&it.goal_ratios(Metric::P99Growth, floor), 2)
         );
     }
     text
@@ -185,8 +210,13 @@ mod tests {
             highwater: [1.0, 2.0, 9.0].map(sample).to_vec(),
             kafka: vec![sample(10.0); 3],
         };
-        let verdicts =
-            |metric, limits: [f64; 2]| limits.map(|limit| measured.goal(metric, limit).verdict);
+        let verdicts = |metric, limits: [f64; 2]| {
+            limits.map(|limit| measured.goal(metric, limit, &[5.0; 3]).verdict)
+        };
+        assert_eq!(
+            verdicts(Metric::CpuOverFloor, [2.1, 1.9]),
+            [Verdict::Met, Verdict::Missed]
+        );
         assert_eq!(
             verdicts(Metric::Cpu, [0.21, 0.19]),
             [Verdict::Met, Verdict::Missed]

@@ -7,12 +7,16 @@ pub(super) enum Load {
     Produce(u32),
     /// One unthrottled librdkafka producer.
     Librdkafka,
-    /// `kafka-producer-perf-test.sh`.
-    PerfTest,
+    /// `kafka-producer-perf-test.sh`, with a limit in records per second.
+    PerfTest(Option<u32>),
     /// A Java consumer reads stored records.
     Consume,
-    /// One producer at half of Kafka's throughput in the base workload, and one consumer.
-    Paced,
+    /// One producer at a fixed rate, and one consumer.
+    Paced(Rate),
+    /// One producer at a fixed rate, and the given number of groups with one consumer each.
+    FanOut { rate: u32, groups: u32 },
+    /// One producer at the given rate, first alone and then beside a reader of uncached records.
+    ColdReads(u32),
     /// A transactional producer with the given number of records per transaction.
     Transact(u32),
     /// The given number of idle connections.
@@ -20,10 +24,21 @@ pub(super) enum Load {
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Rate {
+    PerSecond(u32),
+    /// Half of Kafka's throughput in the base workload.
+    HalfOfKafka,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Metric {
     Cpu,
+    /// CPU time compared with the floor server's instead of Kafka's.
+    CpuOverFloor,
     Throughput,
     P99,
+    /// The p99 compared with Highwater's own without cold reads, instead of Kafka's.
+    P99Growth,
     Memory,
 }
 
@@ -63,6 +78,23 @@ impl Row {
             goals: &[],
         }
     }
+
+    /// Returns the number of records over which the cost is divided.
+    pub(super) fn counted_records(&self) -> f64 {
+        match self.load {
+            Load::FanOut { groups, .. } => f64::from(self.records * groups),
+            _ => f64::from(self.records),
+        }
+    }
+
+    /// Returns the number of partitions that each of the three brokers leads.
+    pub(super) fn partitions_per_broker(&self) -> usize {
+        self.partitions.unsigned_abs().div_ceil(3) as usize
+    }
+
+    pub(super) fn counted_gigabytes(&self) -> f64 {
+        self.counted_records() * f64::from(self.record_bytes) / 1e9
+    }
 }
 
 /// Number of records to consume. The stored records are read several times, because one pass is too
@@ -70,15 +102,15 @@ impl Row {
 const CONSUMED_RECORDS: u32 = 1_000_000;
 
 pub(super) const BASE_ROW: Row = Row {
-    goals: &[(Metric::Cpu, 0.14)],
+    goals: &[(Metric::Cpu, 0.2), (Metric::CpuOverFloor, 1.3)],
     ..Row::new("base", "base")
 };
 
-pub(super) const ROWS: [Row; 19] = [
+pub(super) const ROWS: [Row; 24] = [
     BASE_ROW,
     Row {
-        load: Load::PerfTest,
-        goals: BASE_ROW.goals,
+        load: Load::PerfTest(None),
+        goals: &[(Metric::Cpu, 0.2)],
         ..Row::new("perf-test", "Kafka's producer perf test")
     },
     Row {
@@ -115,10 +147,43 @@ pub(super) const ROWS: [Row; 19] = [
         ..Row::new("consume-one-replica", "consume, 1 replica")
     },
     Row {
-        load: Load::Paced,
+        load: Load::Paced(Rate::HalfOfKafka),
         records: 100_000,
-        goals: &[(Metric::P99, 0.3)],
+        goals: &[(Metric::Cpu, 0.3), (Metric::P99, 0.1)],
         ..Row::new("paced", "end to end at half of Kafka's rate")
+    },
+    Row {
+        load: Load::Paced(Rate::PerSecond(10_000)),
+        records: 40_000,
+        goals: &[(Metric::Cpu, 0.25)],
+        ..Row::new("paced-10000", "end to end at 10,000 records/s")
+    },
+    Row {
+        load: Load::Paced(Rate::PerSecond(1000)),
+        records: 5000,
+        goals: &[(Metric::Cpu, 0.25)],
+        ..Row::new("paced-1000", "end to end at 1,000 records/s")
+    },
+    Row {
+        load: Load::PerfTest(Some(10_000)),
+        records: 60_000,
+        goals: &[(Metric::Cpu, 0.2)],
+        ..Row::new("perf-test-10000", "Kafka's perf test at 10,000 records/s")
+    },
+    Row {
+        load: Load::FanOut {
+            rate: 5000,
+            groups: 10,
+        },
+        records: 20_000,
+        goals: &[(Metric::Cpu, 0.4)],
+        ..Row::new("fan-out", "10 groups at 5,000 records/s")
+    },
+    Row {
+        load: Load::ColdReads(1000),
+        records: 4000,
+        goals: &[(Metric::P99Growth, 1.2)],
+        ..Row::new("cold-reads", "1,000 records/s beside cold reads")
     },
     Row {
         load: Load::Idle(1000),
@@ -134,6 +199,7 @@ pub(super) const ROWS: [Row; 19] = [
     Row {
         load: Load::Produce(334),
         records: 30_000,
+        goals: &[(Metric::Cpu, 0.25)],
         ..Row::new("many-connections", "1,000 connections")
     },
     Row {

@@ -45,15 +45,19 @@ pub(super) fn run() -> Result<(), Failure> {
             .collect()
     })?;
     print_memory(&cluster)?;
-    measure_restarts(&mut cluster, |cluster| {
-        let mut connection = Connection::open(&cluster.bootstrap())?;
-        heartbeats.iter().try_for_each(|heartbeat| {
-            until(STEP_TIMEOUT, "a member is in its group", || {
-                check_error_code(connection.call(JOIN_GROUP_VERSION, heartbeat)?.error_code)
-                    .map(Some)
+    measure_restarts(
+        &mut cluster,
+        |_| Ok(()),
+        |cluster| {
+            let mut connection = Connection::open(&cluster.bootstrap())?;
+            heartbeats.iter().try_for_each(|heartbeat| {
+                until(STEP_TIMEOUT, "a member is in its group", || {
+                    check_error_code(connection.call(JOIN_GROUP_VERSION, heartbeat)?.error_code)
+                        .map(Some)
+                })
             })
-        })
-    })
+        },
+    )
 }
 
 /// Joins a new group and returns the member's Heartbeat request.

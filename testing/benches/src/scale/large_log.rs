@@ -47,11 +47,15 @@ pub(super) fn run() -> Result<(), Failure> {
     run_step("first start, until a record is appended", || {
         node.start().and_then(|()| append())
     })?;
-    measure_restarts(&mut cluster, |_| {
-        [0, END_OFFSET / 2 + 7, END_OFFSET - 1, END_OFFSET]
-            .into_iter()
-            .try_for_each(|offset| read_at_offset(&bootstrap, offset.into()))
-    })?;
+    measure_restarts(
+        &mut cluster,
+        |_| Ok(()),
+        |_| {
+            [0, END_OFFSET / 2 + 7, END_OFFSET - 1, END_OFFSET]
+                .into_iter()
+                .try_for_each(|offset| read_at_offset(&bootstrap, offset.into()))
+        },
+    )?;
     print_memory(&cluster)
 }
 

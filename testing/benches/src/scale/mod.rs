@@ -62,15 +62,19 @@ fn print_memory(cluster: &Cluster) -> Result<(), Failure> {
     Ok(())
 }
 
-/// Restarts a single broker after a kill and after a clean shutdown. After each start, `check`
-/// waits until all data is available.
+/// Restarts a single broker after a kill and after a clean shutdown. After each start,
+/// `first_request` waits until some data is available, and `check` until all of it is.
 fn measure_restarts(
     cluster: &mut Cluster,
+    first_request: impl Fn(&Cluster) -> Result<(), Failure>,
     check: impl Fn(&Cluster) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let start = |name: &str, cluster: &mut Cluster| {
         run_step(name, || {
-            cluster.node(0)?.start()?;
+            run_step("  until the first request is served", || {
+                cluster.node(0)?.start()?;
+                first_request(cluster)
+            })?;
             check(cluster)
         })
     };

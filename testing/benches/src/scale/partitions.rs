@@ -144,6 +144,16 @@ impl Topics {
         Ok(readable.collect())
     }
 
+    /// Reads the last partition of the last topic from a single broker.
+    fn read_one_partition(&self, cluster: &Cluster) -> Result<(), Failure> {
+        let topic = self.names.last().ok_or("there is no topic")?;
+        until(STEP_TIMEOUT, "a partition responds", || {
+            let mut broker = Connection::open(&cluster.bootstrap())?;
+            let read = self.read_batch(&mut broker, topic, &[PARTITIONS_PER_TOPIC - 1])?;
+            Ok((!read.is_empty()).then_some(()))
+        })
+    }
+
     fn wait_for_full_isr(&self, cluster: &Cluster) -> Result<(), Failure> {
         self.names.iter().try_for_each(|name| {
             until(STEP_TIMEOUT, "all replicas are in sync", || {
@@ -161,9 +171,11 @@ pub(super) fn run_on_one_broker(partitions: i32) -> Result<(), Failure> {
     println!("one broker, {partitions} partitions; a start ends when all of them were read");
     let mut cluster = Cluster::start(&highwater(), &Layout::combined(1))?;
     let topics = Topics::create_and_write(&cluster, partitions, 1)?;
-    measure_restarts(&mut cluster, |cluster| {
-        topics.for_each_leader(cluster, Topics::read_batch)
-    })?;
+    measure_restarts(
+        &mut cluster,
+        |cluster| topics.read_one_partition(cluster),
+        |cluster| topics.for_each_leader(cluster, Topics::read_batch),
+    )?;
     run_step("second record into each", || {
         topics.for_each_leader(&cluster, Topics::write_batch)
     })?;
