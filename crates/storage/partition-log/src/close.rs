@@ -1,8 +1,9 @@
 //! Closes a log, or frees its memory, after writing the state that exists only in memory.
 //!
 //! Creating a file costs more than reading a small log. When many logs are closed together, the
-//! small ones therefore get no indexes, producer snapshot or leader epoch checkpoint. A missing
-//! index makes the next start, and Kafka, derive all of these from the segment.
+//! small ones therefore get no indexes and no producer snapshot. A missing index makes the next
+//! start, and Kafka, derive both from the segment. The leader epoch checkpoint is always written,
+//! because no checksum covers the epochs in the batches.
 
 use std::sync::Arc;
 
@@ -35,10 +36,11 @@ impl PartitionLog {
         if !self.exists || !self.has_unflushed_state() {
             return Ok(());
         }
+        self.prepare_epoch_checkpoint()?;
         if self.is_small_and_unindexed() {
             self.remove_stale_files()?;
+            self.save_epochs()?;
         } else {
-            self.prepare_epoch_checkpoint()?;
             self.write_in_memory_state()?;
         }
         self.release_files();
@@ -67,9 +69,6 @@ impl PartitionLog {
         let base = self.active_segment_base();
         for kind in [FileKind::OffsetIndex, FileKind::TimeIndex] {
             self.files.remove(&file_name(base, kind))?;
-        }
-        if self.epochs_unsaved {
-            self.files.remove(LEADER_EPOCHS_FILE)?;
         }
         Ok(())
     }

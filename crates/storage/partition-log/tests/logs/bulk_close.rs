@@ -1,4 +1,4 @@
-//! Tests closing logs for one volume flush, which writes no derived files for small logs.
+//! Tests closing logs for one volume flush, which writes no indexes or snapshots for small logs.
 
 use environment::Disk as _;
 use partition_log::{LeaderBatch, LogConfig};
@@ -6,7 +6,11 @@ use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 use crate::support::{Fixture, fill_with_pairs, log_path, producer_batch, segment_path};
 
-const SEGMENT_AND_TOPIC_ID: [&str; 2] = ["00000000000000000000.log", "partition.metadata"];
+const SMALL_LOG_FILES: [&str; 3] = [
+    "00000000000000000000.log",
+    "leader-epoch-checkpoint",
+    "partition.metadata",
+];
 
 /// Returns a log with an idempotent producer and two leader epochs, at offsets 0 and 2.
 fn small_log() -> Fixture {
@@ -36,7 +40,7 @@ fn small_log_keeps_its_state_without_derived_files() {
     let mut fixture = small_log();
     for _ in 0..2 {
         restart(&mut fixture);
-        assert_eq!(fixture.disk.file_names(&log_path()), SEGMENT_AND_TOPIC_ID);
+        assert_eq!(fixture.disk.file_names(&log_path()), SMALL_LOG_FILES);
         assert_eq!(fixture.values().len(), 3);
         assert_eq!(fixture.log().recovery_point(), Offset(3));
         assert_eq!(epochs(&mut fixture), [(3, 0), (5, 2)]);
@@ -56,7 +60,7 @@ fn small_log_leaves_no_stale_derived_files() {
     }
     fixture.append(6, &["after the epoch checkpoint"]);
     fixture.close_in_bulk();
-    assert_eq!(fixture.disk.file_names(&log_path()), SEGMENT_AND_TOPIC_ID);
+    assert_eq!(fixture.disk.file_names(&log_path()), SMALL_LOG_FILES);
 }
 
 #[test]
@@ -81,6 +85,19 @@ fn corruption_in_small_log_is_reported_and_not_truncated() {
     fixture.open();
     assert_eq!(fixture.recovery.corrupt_ranges, [Offset(2)..Offset(3)]);
     assert_eq!(fixture.log().log_end_offset(), Offset(3));
+}
+
+#[test]
+fn corrupt_leader_epoch_in_small_log_is_reported() {
+    let mut fixture = small_log();
+    fixture.close_in_bulk();
+    let mut content = fixture.disk.content(&segment_path(0, "log"));
+    // The batches have equal sizes, and the epoch follows the base offset and the length.
+    let last_epoch = content.len() / 3 * 2 + 12;
+    content[last_epoch] ^= 1;
+    fixture.disk.set_content(&segment_path(0, "log"), content);
+    fixture.open();
+    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(2)..Offset(3)]);
 }
 
 #[test]
