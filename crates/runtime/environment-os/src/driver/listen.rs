@@ -173,10 +173,13 @@ async fn accept_loop(
     node: usize,
     info: &ListenerInfo,
 ) {
+    const ACCEPTS_PER_YIELD: u32 = 64;
     let mut last_warning = None;
-    loop {
+    for step in (0..ACCEPTS_PER_YIELD).cycle() {
         // A flood of connections must not keep the thread from serving the existing ones.
-        tokio::task::yield_now().await;
+        if step == 0 {
+            tokio::task::yield_now().await;
+        }
         let accepted = match listener.accept().await {
             Ok((stream, address)) => {
                 wait_for_unreserved_descriptor(stream, info, &mut last_warning)

@@ -311,9 +311,9 @@ impl Future for ConnectionTask {
         let this = self.get_mut();
         let mut slice = TimeSlice::default();
         loop {
-            if slice.must_yield(cx.waker()) {
-                return Poll::Pending;
-            }
+            // The last step of a slice also checks the mailbox and the deadline, which a client
+            // that never stops sending would otherwise starve.
+            let is_last = slice.must_yield(cx.waker());
             let mut progress = this.handle_requests();
             progress |= this.send(cx)?;
             if this.connection.closing().is_some() {
@@ -323,7 +323,7 @@ impl Future for ConnectionTask {
                 None => return Poll::Ready(Ok(())),
                 Some(received) => progress |= received,
             }
-            if progress {
+            if progress && !is_last {
                 continue;
             }
             let closing = this.mailbox.take_replies(&mut this.replies, cx.waker());
@@ -331,12 +331,15 @@ impl Future for ConnectionTask {
                 for (sequence, reply) in this.replies.drain(..) {
                     this.connection.complete(sequence, reply);
                 }
+                if is_last {
+                    return Poll::Pending;
+                }
                 continue;
             }
             if closing && this.connection.writer().is_empty() && this.is_flushed {
                 return Poll::Ready(Ok(()));
             }
-            if this.poll_deadline(cx) {
+            if this.poll_deadline(cx) && !is_last {
                 continue;
             }
             if this.connection.closing().is_some() {
