@@ -116,6 +116,9 @@ impl MarkerWriter<'_> {
         }
         let resolved = topic_without_acl_check(self.image, topic);
         let hosted = resolved.and_then(|resolved| self.replicas.partitions.get(resolved.id, index));
+        if let (Some(resolved), None) = (resolved, &hosted) {
+            self.replicas.deferred_logs.request((resolved.id, index));
+        }
         let hosted = hosted.ok_or(ErrorCode::UnknownTopicOrPartition);
         match hosted {
             Err(error) => PartitionResult::complete(error),

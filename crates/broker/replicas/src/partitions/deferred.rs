@@ -23,7 +23,8 @@ use crate::{Replicas, locked};
 const RECOVERED_RECORDS_MAX: Offset = Offset(1000);
 /// Target duration of a round, by which it delays metadata updates and requested logs.
 const ROUND_TIME: Duration = Duration::from_millis(50);
-const ROUND_LOGS_MAX: usize = 1024;
+/// Limits the duration of a round in which the logs are much slower than in the previous one.
+const ROUND_LOGS_MAX: usize = 256;
 /// Pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_micros(200);
 
@@ -52,7 +53,7 @@ impl DeferredLogs {
     }
 
     /// Moves a log to the front of the queue, if it is deferred.
-    pub(crate) fn request(&self, key: PartitionKey) {
+    pub fn request(&self, key: PartitionKey) {
         let mut state = locked(&self.0);
         if state.keys.contains(&key) {
             state.requested.insert(key);
@@ -158,7 +159,8 @@ impl Replicas {
         let mut replicas = Vec::with_capacity(keys.len());
         for keys in keys.chunk_by(|a, b| a.0 == b.0) {
             let Some(topic) = image.topics().by_id(keys[0].0) else {
-                unreachable!("a deferred log is opened when its topic is removed");
+                // A stopping broker does not apply the removal of a topic.
+                continue;
             };
             let partitions = keys.iter().map(|(_, index)| index);
             let partitions = partitions.filter_map(|it| Some((it, topic.partitions.get(it)?)));
