@@ -1,8 +1,7 @@
 //! Measures the cost of one produced batch on the leader and on a follower, in counts that do not
 //! depend on machine speed.
 //!
-//! Only one batch is in flight at a time. On a slow machine each high watermark update needs its
-//! own fetch, which the budgets allow for.
+//! Only one batch is in flight at a time, so each one costs a fetch from both followers.
 
 use std::array::from_fn;
 use std::net::SocketAddr;
@@ -28,13 +27,20 @@ const VALUE_BYTES: usize = 16_000;
 const ROUNDS: usize = 10;
 const BATCHES: u64 = 20;
 
-const COST_NAMES: [&str; 4] = ["system calls", "allocations", "copied bytes", "requests"];
-type Counts = [u64; COST_NAMES.len()];
-/// Maximum counts per batch, in the order of `COST_NAMES`. A batch is copied twice: from the socket
-/// and into the file. A follower's requests are counted on the leader.
+const COST_NAMES: [&str; 5] = [
+    "system calls",
+    "allocations",
+    "copied bytes",
+    "requests",
+    "context switches",
+];
+type Counts = [f64; COST_NAMES.len()];
+/// Maximum counts per batch, in the order of `COST_NAMES`, at 10 % above the measured ones. A batch
+/// is copied twice: from the socket and into the file. A follower's requests are counted on the
+/// leader.
 const BUDGETS: [(&str, Counts); 2] = [
-    ("leader", [24, 130, 58_000, 5]),
-    ("follower", [7, 45, 36_000, 0]),
+    ("leader", [16.5, 75.0, 49_800.0, 3.3, 1.9]),
+    ("follower", [3.3, 22.0, 36_000.0, 0.0, 1.1]),
 ];
 
 /// `strace` filter that excludes waits, whose number depends on the scheduler.
@@ -57,10 +63,12 @@ pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
     for ((role, budgets), counts) in BUDGETS.into_iter().zip(measured) {
         for ((cost_name, budget), count) in COST_NAMES.into_iter().zip(budgets).zip(counts) {
-            let verdict = match count {
-                0 if budget > 0 => Err("nothing was counted".to_owned()),
-                count if count > budget => Err("above the budget".to_owned()),
-                _ => Ok(()),
+            let verdict = if count > budget {
+                Err("above the budget".to_owned())
+            } else if count == 0.0 && budget > 0.0 {
+                Err("nothing was counted".to_owned())
+            } else {
+                Ok(())
             };
             outcomes.push(Outcome::of(
                 format!("budgets: {count} of {budget} {cost_name} per batch on a {role}"),
@@ -79,39 +87,86 @@ fn measure_costs(
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
     let follower = CostMeter::attach(cluster.node(1)?, strace, library)?;
+    let mut producer = launch(&mut cluster)?;
+    let costs = lowest_per_batch(&mut producer, || Ok([leader.costs()?, follower.costs()?]))?;
+    // Scraping metrics has a cost, so requests are counted in rounds of their own.
+    let requests = lowest_per_batch(&mut producer, || {
+        Ok([[leader.requests()?], [follower.requests()?]])
+    })?;
+    drop(cluster);
+    // A traced process stops at every system call, so context switches need another cluster.
+    let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
+    let mut producer = launch(&mut cluster)?;
+    let processes = [cluster.node(0)?.process_id(), cluster.node(1)?.process_id()];
+    let [Some(leader), Some(follower)] = processes else {
+        return Err("a broker has exited".to_owned());
+    };
+    let switches = lowest_per_batch(&mut producer, || {
+        Ok([[context_switches(leader)?], [context_switches(follower)?]])
+    })?;
+    Ok(from_fn(|role| {
+        let [calls, allocations, copied] = costs[role];
+        [
+            calls,
+            allocations,
+            copied,
+            requests[role][0],
+            switches[role][0],
+        ]
+    }))
+}
+
+/// Starts the cluster, creates the topic and connects to its leader.
+fn launch(cluster: &mut Cluster) -> Result<Connection, Failure> {
     cluster.launch()?;
     cluster.admin().create_topic(
         &NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]).with_config("retention.ms", "-1"),
     )?;
-    let mut connection = Connection::open(&cluster.node(0)?.bootstrap())?;
+    Connection::open(&cluster.node(0)?.bootstrap())
+}
+
+/// Returns the lowest increase per batch of the counts that `read` returns for each role.
+fn lowest_per_batch<const N: usize>(
+    producer: &mut Connection,
+    read: impl Fn() -> Result<[[u64; N]; 2], Failure>,
+) -> Result<[[f64; N]; 2], Failure> {
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
     let batch = batch.build();
-    let mut minimum = [[u64::MAX; COST_NAMES.len()]; 2];
+    let mut lowest = [[u64::MAX; N]; 2];
     for _ in 0..ROUNDS {
-        // Scraping metrics has a cost, so do it outside the measured interval.
-        let requests = [leader.requests()?, follower.requests()?];
-        let before = [leader.costs()?, follower.costs()?];
+        let before = read()?;
         let errors: Result<Vec<i16>, _> = (0..BATCHES)
-            .map(|_| produce(&mut connection, TOPIC, batch.clone()))
+            .map(|_| produce(producer, TOPIC, batch.clone()))
             .collect();
-        let after = [leader.costs()?, follower.costs()?];
+        let after = read()?;
         // A new leader may reject the first batches.
         if errors?.iter().any(|error| *error != 0) {
             continue;
         }
-        for (role, counter) in [&leader, &follower].into_iter().enumerate() {
-            let [calls, allocations, copied] = from_fn(|at| after[role][at] - before[role][at]);
-            let round = [
-                calls,
-                allocations,
-                copied,
-                counter.requests()? - requests[role],
-            ];
-            minimum[role] = from_fn(|at| minimum[role][at].min(round[at] / BATCHES));
+        for (role, lowest) in lowest.iter_mut().enumerate() {
+            // The context switches decrease when a thread exits. Such a round is ignored.
+            let increase = |at: usize| after[role][at].wrapping_sub(before[role][at]);
+            *lowest = from_fn(|at| lowest[at].min(increase(at)));
         }
     }
-    Ok(minimum)
+    Ok(lowest.map(|counts| counts.map(|count| count as f64 / BATCHES as f64)))
+}
+
+/// Returns how often the threads of a process have gone to sleep. Preemptions and the wakeups of
+/// the data threads' monitor are left out, because they depend on the speed of the machine.
+fn context_switches(process: u32) -> Result<u64, Failure> {
+    let threads = std::fs::read_dir(format!("/proc/{process}/task"));
+    let threads = threads.map_err(|error| format!("the threads of process {process}: {error}"))?;
+    let statuses =
+        threads.flat_map(|thread| std::fs::read_to_string(thread?.path().join("status")));
+    let count = |status: String| {
+        let field = |name: &str| Some(status.lines().find_map(|it| it.strip_prefix(name))?.trim());
+        let is_counted = field("Name:")? != "data-monitor";
+        let switches = field("voluntary_ctxt_switches:").filter(|_| is_counted)?;
+        switches.parse::<u64>().ok()
+    };
+    Ok(statuses.filter_map(count).sum())
 }
 
 /// The files and the metrics endpoint from which one broker's counts are read.
