@@ -46,13 +46,10 @@ impl PartitionLog {
         let checkpointed = environment.log_offsets(partition);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::without_directory(files, config, topic_id);
-        let Some(DirectoryListing {
-            entries,
-            possibly_lost_segments: suspects,
-        }) = log.clean_up_and_list()?
-        else {
+        let Some(listing) = log.clean_up_and_list()? else {
             return Ok((log, Recovery::default()));
         };
+        let (entries, suspects) = (listing.entries, listing.possibly_lost_segments);
         log.exists = true;
         log.load_markers(&entries);
         log.flush_state.topic_id_unflushed = log.is_in_new_logs_file();
@@ -69,11 +66,7 @@ impl PartitionLog {
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
             || checkpointed.state == LogState::Closed;
         let recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
-        // A small log may have been closed without its derived files.
-        let lacks_derived_files = recovery_point > log.log_start
-            && log.segments.iter().all(|it| it.was_found_unindexed)
-            && log.is_small_and_unindexed();
-        let skips_scan = clean && !lacks_derived_files;
+        let skips_scan = clean && !log.lacks_derived_files(recovery_point);
         // Recovery itself rebuilds the indexes of the segments that it scans.
         let unscanned = match skips_scan {
             true => log.segments.len(),
@@ -107,6 +100,13 @@ impl PartitionLog {
         log.assert_invariants();
         log.publish_state(LogState::Open);
         Ok((log, recovery))
+    }
+
+    /// Returns whether this is a small log that was closed without its indexes and snapshot.
+    fn lacks_derived_files(&self, recovery_point: Offset) -> bool {
+        recovery_point > self.log_start
+            && self.segments.iter().all(|it| it.was_found_unindexed)
+            && self.is_small_and_unindexed()
     }
 
     /// Rebuilds malformed indexes. A full disk or a corrupt segment is not an error here, because

@@ -142,8 +142,8 @@ impl Harness {
         ids.try_for_each(|id| action(self.cluster.node(id)?))
     }
 
-    /// Measures a workload once, on a new topic. `rate` is half of Kafka's throughput, in records per
-    /// second.
+    /// Measures a workload once, on a new topic. `rate` is half of Kafka's throughput, in records
+    /// per second.
     pub(super) fn measure(&mut self, row: &Row, rate: u32) -> Result<Sample, Failure> {
         self.for_each_node(Node::resume)?;
         self.topic_count += 1;

@@ -403,7 +403,8 @@ impl PartitionState {
         }
         let after = self.visible_state();
         if after != before {
-            // Consumers cannot read uncommitted records, so an append alone concerns only followers.
+            // Consumers cannot read uncommitted records, so an append alone concerns only
+            // followers.
             let effective_end = before.effective_end;
             let is_only_append = before
                 == VisibleState {
