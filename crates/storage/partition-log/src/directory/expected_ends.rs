@@ -21,8 +21,9 @@ impl ExpectedEndOffsets {
     pub(super) fn new(restart: Restart, checkpoints: [&[(TopicPartition, Offset)]; 2]) -> Self {
         let mut ends = checkpoints.concat();
         ends.retain(|(_, offset)| restart != Restart::Unclean && *offset > Offset::ZERO);
-        // The map keeps the last entry of each partition, which is then the highest.
-        ends.sort();
+        // Keep the highest offset of each partition.
+        ends.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
+        ends.dedup_by(|a, b| a.0 == b.0);
         Self(Mutex::new(ends.into_iter().collect()))
     }
 

@@ -296,8 +296,10 @@ impl ModelTest {
                     false => Vec::new(),
                 };
                 self.fixture.open();
-                let has_index = files.iter().any(|name| name.ends_with(".index"));
-                assert!(!self.fixture.recovery.scanned || !has_index);
+                // Only a single segment without any index file may need a scan.
+                let count = |suffix: &str| files.iter().filter(|it| it.ends_with(suffix)).count();
+                let is_unindexed = count(".log") == 1 && count("index") == 0;
+                assert!(!self.fixture.recovery.scanned || is_unindexed, "{files:?}");
                 self.flushed_offset = self.model.end();
             }
             23 => {
