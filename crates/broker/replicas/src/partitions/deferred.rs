@@ -1,9 +1,9 @@
 //! Lets a broker with very many logs serve clients before all of them are open.
 //!
-//! A log is deferred only if no other replica can be waiting for it and it opens quickly. The owner
-//! of the background state opens the deferred logs in short rounds between its other work, starting
-//! with those that clients have requested. Until then, a replica rejects requests with a retriable
-//! error, and health checks report it as not open.
+//! A log is deferred only if no other replica depends on it and it opens quickly. A background task
+//! opens the deferred logs in short rounds, starting with those that clients have requested. Until
+//! then, a replica rejects requests with a retriable error, and health checks report it as not
+//! open.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -193,10 +193,8 @@ impl Replicas {
     }
 
     fn schedule_round(&self, cx: &mut Context<'_>) {
-        let (at, event) = (
-            cx.now.instant + ROUND_PAUSE,
-            TimerEvent::Task(Task::OpenLogs),
-        );
+        let at = cx.now.instant + ROUND_PAUSE;
+        let event = TimerEvent::Task(Task::OpenLogs);
         self.shared.deadlines.schedule(at, event, cx.out);
     }
 }

@@ -1,7 +1,7 @@
 //! Opens the logs of the replicas that the metadata assigns to this broker.
 //!
-//! Existing logs are opened on several threads. The owner of the background state waits for them,
-//! and they touch nothing but their own logs, so no other background work overlaps with them.
+//! Existing logs are opened in parallel. The caller blocks until all threads have finished, so no
+//! other background work overlaps with them.
 
 use std::cell::LazyCell;
 use std::sync::Arc;
@@ -20,7 +20,7 @@ use crate::runtime::context::Context;
 
 /// Number of logs that are opened together. It limits the time for which the directories are
 /// locked, and the memory for logs that are not hosted yet.
-const LOGS_PER_ROUND: usize = 1024;
+const LOGS_PER_BATCH: usize = 1024;
 
 /// A replica that is about to be hosted.
 pub(super) struct NewReplica<'a> {
@@ -51,9 +51,7 @@ impl Replicas {
     pub(super) fn host_new_replicas(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         let (existing, new): (Vec<_>, Vec<_>) = (self.find_new_replicas(image, delta).into_iter())
             .partition(|replica| self.had_log(&replica.name));
-        for replicas in existing.chunks(LOGS_PER_ROUND) {
-            self.host_in_parallel(cx, replicas);
-        }
+        self.host_in_parallel(cx, &existing);
         // The directory of a new log depends on the number of replicas that are already hosted.
         for replica in &new {
             if let Err(error) = self.host_replica(cx.now, replica) {
@@ -98,9 +96,7 @@ impl Replicas {
         let deferred =
             partitions.filter(|(index, _)| self.deferred_logs.remove((topic.id, **index)));
         let replicas = self.new_replicas(image, topic.id, &topic.name, deferred);
-        for replicas in replicas.chunks(LOGS_PER_ROUND) {
-            self.host_in_parallel(cx, replicas);
-        }
+        self.host_in_parallel(cx, &replicas);
     }
 
     pub(super) fn new_replicas<'a>(
@@ -137,6 +133,12 @@ impl Replicas {
     }
 
     pub(super) fn host_in_parallel(&self, cx: &mut Context<'_>, replicas: &[NewReplica<'_>]) {
+        for batch in replicas.chunks(LOGS_PER_BATCH) {
+            self.host_batch(cx, batch);
+        }
+    }
+
+    fn host_batch(&self, cx: &mut Context<'_>, replicas: &[NewReplica<'_>]) {
         let now = cx.now;
         let mut fail = |new: &NewReplica<'_>, error| {
             self.on_hosting_error(new.topic_id, &new.name, error, &mut cx.effects);

@@ -245,8 +245,8 @@ impl TimeSlice {
     /// Number of steps per slice. A step reads from the socket once and handles what has arrived.
     const STEPS: u32 = 16;
 
-    /// Counts a step. Returns whether the slice is used up, in which case the task has been
-    /// scheduled again and must return `Pending`.
+    /// Counts a step and returns whether the slice has expired. If so, the task has been
+    /// rescheduled and must return `Pending` before it starts another step.
     pub(crate) fn must_yield(&mut self, waker: &Waker) -> bool {
         self.steps += 1;
         let is_used_up = self.steps > Self::STEPS;
