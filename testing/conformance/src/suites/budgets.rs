@@ -25,6 +25,9 @@ const VALUE_BYTES: usize = 16_000;
 /// Number of measurement rounds. The lowest result is used, because heartbeats and checkpoints
 /// inflate some rounds.
 const ROUNDS: usize = 10;
+/// Context switches need more rounds, because they also depend on the order in which requests
+/// arrive.
+const CONTEXT_SWITCH_ROUNDS: usize = 200;
 const BATCHES: u64 = 20;
 
 const COST_NAMES: [&str; 5] = [
@@ -88,9 +91,11 @@ fn measure_costs(
     let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
     let follower = CostMeter::attach(cluster.node(1)?, strace, library)?;
     let mut producer = launch(&mut cluster)?;
-    let costs = lowest_per_batch(&mut producer, || Ok([leader.costs()?, follower.costs()?]))?;
+    let costs = lowest_per_batch(&mut producer, ROUNDS, || {
+        Ok([leader.costs()?, follower.costs()?])
+    })?;
     // Scraping metrics has a cost, so requests are counted in rounds of their own.
-    let requests = lowest_per_batch(&mut producer, || {
+    let requests = lowest_per_batch(&mut producer, ROUNDS, || {
         Ok([[leader.requests()?], [follower.requests()?]])
     })?;
     drop(cluster);
@@ -101,7 +106,7 @@ fn measure_costs(
     let [Some(leader), Some(follower)] = processes else {
         return Err("a broker has exited".to_owned());
     };
-    let switches = lowest_per_batch(&mut producer, || {
+    let switches = lowest_per_batch(&mut producer, CONTEXT_SWITCH_ROUNDS, || {
         Ok([[context_switches(leader)?], [context_switches(follower)?]])
     })?;
     Ok(from_fn(|role| {
@@ -128,13 +133,14 @@ fn launch(cluster: &mut Cluster) -> Result<Connection, Failure> {
 /// Returns the lowest increase per batch of the counts that `read` returns for each role.
 fn lowest_per_batch<const N: usize>(
     producer: &mut Connection,
+    rounds: usize,
     read: impl Fn() -> Result<[[u64; N]; 2], Failure>,
 ) -> Result<[[f64; N]; 2], Failure> {
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
     let batch = batch.build();
     let mut lowest = [[u64::MAX; N]; 2];
-    for _ in 0..ROUNDS {
+    for _ in 0..rounds {
         let before = read()?;
         let errors: Result<Vec<i16>, _> = (0..BATCHES)
             .map(|_| produce(producer, TOPIC, batch.clone()))
