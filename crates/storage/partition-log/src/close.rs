@@ -7,8 +7,9 @@
 
 use std::sync::Arc;
 
-use environment::File;
+use environment::{File, OpenMode};
 
+use crate::directory::read_if_present;
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::log::{FlushState, PartitionLog};
@@ -16,6 +17,17 @@ use crate::names::{FileKind, LEADER_EPOCHS_FILE, file_name};
 
 /// Maximum size of a log that is scanned at startup instead of having its derived files written.
 const SMALL_LOG_BYTES_MAX: u64 = 64 << 10;
+
+/// Returns whether the leader epoch checkpoint `new` only adds entries to `old`, and leaves them at
+/// the same positions. No mixture of the two is then a valid checkpoint with a wrong entry.
+fn can_overwrite(old: &[u8], new: &[u8]) -> bool {
+    // The entries follow the lines with the version and the count.
+    let old_entries = old.splitn(3, |byte| *byte == b'\n').nth(2);
+    let new_entries = new.splitn(3, |byte| *byte == b'\n').nth(2);
+    old_entries.zip(new_entries).is_some_and(|(before, after)| {
+        after.starts_with(before) && old.len() - before.len() == new.len() - after.len()
+    })
+}
 
 impl PartitionLog {
     /// Writes all in-memory state, flushes the log (blocking) and closes its files. If the log is
@@ -36,10 +48,9 @@ impl PartitionLog {
         if !self.exists || !self.has_unflushed_state() {
             return Ok(());
         }
-        self.prepare_epoch_checkpoint()?;
+        self.save_epochs_in_place()?;
         if self.is_small_and_unindexed() {
             self.remove_stale_files()?;
-            self.save_epochs()?;
         } else {
             self.write_in_memory_state()?;
         }
@@ -73,21 +84,34 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Removes the leader epoch checkpoint if it has to be written again, because ext4 flushes a
-    /// file that is renamed over another. After a crash in between, the epochs are rebuilt from the
-    /// batches.
-    fn prepare_epoch_checkpoint(&mut self) -> Result<(), LogError> {
-        let Some(epochs) = self.epochs.as_deref().filter(|_| self.epochs_unsaved) else {
-            return Ok(());
-        };
-        // The next start would discard an epoch without batches, so it is no reason to write.
-        let mut with_batches = epochs.clone();
-        with_batches.truncate_from_end(self.log_end);
-        if self.read_epoch_checkpoint()? == Some(with_batches) {
-            self.epochs_unsaved = false;
+    /// Writes the leader epoch checkpoint without the temporary file, which costs several times as
+    /// much as the write. A crash leaves the old checkpoint, the new one or an invalid one, and
+    /// recovery rebuilds an invalid one from the batches.
+    fn save_epochs_in_place(&mut self) -> Result<(), LogError> {
+        if !self.epochs_unsaved {
             return Ok(());
         }
-        self.files.remove(LEADER_EPOCHS_FILE)
+        let mut epochs = self.epochs()?.clone();
+        // The next start would discard an epoch without batches.
+        epochs.truncate_from_end(self.log_end);
+        let text = epochs.encode();
+        let path = self.files.path(LEADER_EPOCHS_FILE);
+        if let Some(saved) = read_if_present(self.files.disk(), &path)? {
+            if saved == text.as_bytes() {
+                self.epochs_unsaved = false;
+                return Ok(());
+            }
+            if !can_overwrite(&saved, text.as_bytes()) {
+                self.files.remove(LEADER_EPOCHS_FILE)?;
+            }
+        }
+        let file = self.files.disk().open(&path, OpenMode::Create);
+        file.and_then(|file| file.write_all_at(&[text.as_bytes()], 0))
+            .context(|| format!("writing {}", path.display()))?;
+        self.flush_state.directory_changed = true;
+        self.flush_state.epochs_unflushed = true;
+        self.epochs_unsaved = false;
+        Ok(())
     }
 
     /// Marks the log as flushed and closes its files.
@@ -137,12 +161,7 @@ impl PartitionLog {
         files.extend(self.files_to_flush(self.log_end)?);
         for kind in [FileKind::Snapshot, FileKind::Window] {
             let path = self.files.path(&file_name(self.log_end, kind));
-            files.extend(
-                self.files
-                    .disk()
-                    .open(&path, environment::OpenMode::ReadWrite)
-                    .ok(),
-            );
+            files.extend(self.files.disk().open(&path, OpenMode::ReadWrite).ok());
         }
         for file in files {
             file.sync_data()

@@ -1,10 +1,10 @@
 //! Tests closing logs for one volume flush, which writes no indexes or snapshots for small logs.
 
-use environment::Disk as _;
+use environment::{Disk as _, OpenMode};
 use partition_log::{LeaderBatch, LogConfig};
 use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
-use crate::support::{Fixture, fill_with_pairs, log_path, producer_batch, segment_path};
+use crate::support::{Fixture, Rng, fill_with_pairs, log_path, producer_batch, segment_path};
 
 const SMALL_LOG_FILES: [&str; 3] = [
     "00000000000000000000.log",
@@ -125,4 +125,52 @@ fn epoch_checkpoint_is_rewritten_only_for_epoch_with_batches() {
     fixture.append(2, &["value"]);
     restart(&mut fixture);
     assert_eq!(epochs(&mut fixture), [(0, 0), (2, 10)]);
+}
+
+#[test]
+fn epoch_checkpoint_is_extended_in_place() {
+    let mut fixture = small_log();
+    fixture.log().assign_epoch(LeaderEpoch(6)).unwrap();
+    restart(&mut fixture);
+    let path = log_path().join("leader-epoch-checkpoint");
+    let file = fixture.disk.open(&path, OpenMode::Read).unwrap();
+    fixture.append(7, &["value"]);
+    restart(&mut fixture);
+    let expected = b"0\n3\n3 0\n5 2\n7 3\n";
+    assert_eq!(fixture.disk.content(&path), expected);
+    assert_eq!(file.len().unwrap(), expected.len() as u64);
+}
+
+#[test]
+fn shorter_epoch_checkpoint_replaces_the_old_one() {
+    let mut fixture = small_log();
+    restart(&mut fixture);
+    let path = log_path().join("leader-epoch-checkpoint");
+    let with_empty_epochs = b"0\n4\n3 0\n5 2\n1000 3\n1001 4\n";
+    fixture.disk.set_content(&path, with_empty_epochs.to_vec());
+    fixture.append(7, &["value"]);
+    fixture.close_in_bulk();
+    assert_eq!(fixture.disk.content(&path), b"0\n3\n3 0\n5 2\n7 3\n");
+}
+
+#[test]
+fn crash_before_volume_flush_leaves_no_wrong_epoch() {
+    // The checkpoint grows to several pages, and its count to three digits.
+    for seed in 1..150 {
+        let mut fixture = Fixture::new(LogConfig::default());
+        for epoch in 0..seed {
+            fixture.append(1000 + epoch, &["flushed"]);
+        }
+        restart(&mut fixture);
+        for epoch in seed..seed + 3 {
+            fixture.append(1000 + epoch, &["not flushed"]);
+        }
+        fixture.log().begin_close().unwrap();
+        fixture.crash_machine(&mut Rng::new(seed.unsigned_abs().into()));
+        fixture.open();
+        let end = i32::try_from(fixture.log().log_end_offset().0).unwrap();
+        assert!(end >= seed, "seed {seed}");
+        let expected: Vec<_> = (0..end).map(|it| (1000 + it, i64::from(it))).collect();
+        assert_eq!(epochs(&mut fixture), expected, "seed {seed}");
+    }
 }
