@@ -6,8 +6,8 @@
 //! tasks are ready.
 //!
 //! A monitor thread adds workers under sustained load, and replaces those that are blocked, for
-//! example by a slow disk. Workers share one queue and take turns at the reactor, so a blocked
-//! worker delays only the task that it is running.
+//! example by a slow disk. Workers share one queue and take turns at the reactor, so no task is
+//! tied to a blocked worker except the one that it is running.
 
 mod load;
 mod worker;
@@ -17,7 +17,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::task::Waker;
-use std::thread;
+use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use async_task::Runnable;
@@ -37,8 +37,6 @@ pub(crate) struct DataThreads {
     reactor_handle: Handle,
     threads_max: usize,
     state: Mutex<State>,
-    /// Signals a new entry in [`State::wakeups`].
-    worker_needed: Condvar,
     /// Signals that a task has started while the monitor was asleep.
     monitor_needed: Condvar,
     worker_exited: Condvar,
@@ -54,10 +52,9 @@ struct State {
     load: Load,
     /// Number of workers that are neither parked nor in [`run_blocking`].
     active: usize,
-    /// Number of parked workers that have not been woken.
-    parked: usize,
-    /// Number of parked workers that must resume. They already count as active.
-    wakeups: usize,
+    /// The parked workers. The last one is woken first, so that surplus workers time out and free
+    /// their buffers.
+    parked: Vec<Thread>,
     thread_count: usize,
     is_monitor_asleep: bool,
     is_stopped: bool,
@@ -78,13 +75,11 @@ impl DataThreads {
                 last_poll: now,
                 load: Load::new(cores, now),
                 active: 0,
-                parked: 0,
-                wakeups: 0,
+                parked: Vec::new(),
                 thread_count: 0,
                 is_monitor_asleep: false,
                 is_stopped: false,
             }),
-            worker_needed: Condvar::new(),
             monitor_needed: Condvar::new(),
             worker_exited: Condvar::new(),
         });
@@ -114,7 +109,7 @@ impl DataThreads {
         let mut state = self.lock();
         state.is_stopped = true;
         state.wake_reactor();
-        self.worker_needed.notify_all();
+        state.parked.iter().for_each(Thread::unpark);
         self.monitor_needed.notify_all();
         let (mut state, _) = self
             .worker_exited
@@ -165,11 +160,9 @@ impl DataThreads {
         if !has_work || state.is_stopped || state.active >= state.load.workers_wanted() {
             return;
         }
-        if state.parked > 0 {
-            state.parked -= 1;
-            state.wakeups += 1;
+        if let Some(worker) = state.parked.pop() {
             state.active += 1;
-            self.worker_needed.notify_one();
+            worker.unpark();
         } else if state.thread_count < self.threads_max {
             // If no thread can be created, the monitor tries again.
             let _ = self.spawn_worker(state);

@@ -79,6 +79,22 @@ fn announced_blocking_calls_replacement_first() {
 }
 
 #[test]
+fn surplus_workers_exit_while_others_are_in_use() {
+    let threads = DataThreads::start(1).unwrap();
+    let blocked: Vec<_> = (0..20)
+        .map(|_| spawn_blocked(&threads, |block| run_blocking(block)))
+        .collect();
+    drop(blocked);
+    // Each blocking call wakes a parked worker.
+    let deadline = Instant::now() + TIMEOUT;
+    while threads.lock().thread_count > 15 {
+        assert!(Instant::now() < deadline, "the workers take turns");
+        drop(spawn_blocked(&threads, |block| run_blocking(block)));
+    }
+    threads.stop(TIMEOUT);
+}
+
+#[test]
 fn sockets_are_served_while_queue_is_never_empty() {
     let threads = DataThreads::start(1).unwrap();
     let is_done = Arc::new(AtomicBool::new(false));

@@ -2,8 +2,9 @@
 
 use std::future::poll_fn;
 use std::panic::{self, AssertUnwindSafe};
-use std::sync::{Arc, MutexGuard, PoisonError};
+use std::sync::{Arc, MutexGuard};
 use std::task::Poll;
+use std::thread;
 use std::time::{Duration, Instant};
 
 use async_task::Runnable;
@@ -14,7 +15,7 @@ use super::{DataThreads, RUNNING_IN, State};
 /// Maximum time between two polls of the reactor while the queue is never empty.
 const POLL_INTERVAL: Duration = Duration::from_micros(500);
 /// Time after which a parked worker exits.
-const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Guard<'a> = MutexGuard<'a, State>;
 
@@ -100,17 +101,19 @@ impl DataThreads {
             state.wake_reactor();
         }
         state.active -= 1;
-        state.parked += 1;
-        let (mut state, _) = self
-            .worker_needed
-            .wait_timeout_while(state, IDLE_TIMEOUT, |it| it.wakeups == 0 && !it.is_stopped)
-            .unwrap_or_else(PoisonError::into_inner);
-        let was_woken = state.wakeups > 0;
-        if was_woken {
-            state.wakeups -= 1;
-        } else {
-            state.parked -= 1;
+        let this = thread::current();
+        state.parked.push(this.clone());
+        let deadline = Instant::now() + IDLE_TIMEOUT;
+        while let Some(index) = state.parked.iter().position(|it| it.id() == this.id()) {
+            let remaining = deadline.saturating_duration_since(Instant::now());
+            if state.is_stopped || remaining.is_zero() {
+                state.parked.remove(index);
+                return (state, false);
+            }
+            drop(state);
+            thread::park_timeout(remaining);
+            state = self.lock();
         }
-        (state, was_woken)
+        (state, true)
     }
 }
