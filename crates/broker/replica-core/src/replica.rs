@@ -149,6 +149,16 @@ impl Replica {
         self.has_lost_contact = has_lost_contact;
     }
 
+    /// Returns whether this is a leader whose successor could not advance the high watermark,
+    /// because the ISR would be below `min.insync.replicas` without this replica.
+    #[must_use]
+    pub fn leads_minimum_isr(&self) -> bool {
+        self.leader().is_some_and(|leader| {
+            let members = leader.in_sync().committed().members();
+            members.len() <= leader.effective_min_in_sync(self.settings.min_in_sync)
+        })
+    }
+
     /// Returns whether records could be committed without this replica learning of them.
     #[must_use]
     pub fn may_be_stale(&self) -> bool {

@@ -1,5 +1,7 @@
 //! When followers learn of a new high watermark.
 
+use environment_sim::Crash;
+
 use crate::fixture::{ConfigSource, Fixture, Layout};
 
 const RACK_AWARE_SELECTOR: &str =
@@ -37,5 +39,15 @@ fn high_watermark_is_sent_promptly_if_followers_serve_consumers() {
     let mut fixture = start(RACK_AWARE_SELECTOR);
     assert!(fixture.write(0, 10));
     fixture.run_for_ms(30);
+    assert_eq!(follower_high_watermark(&fixture), 2);
+}
+
+#[test]
+fn committed_record_stays_readable_if_leader_of_minimum_isr_fails() {
+    let mut fixture = start("min.insync.replicas=2\n");
+    assert!(fixture.write(0, 10));
+    fixture.run_for_ms(30);
+    fixture.cluster.crash(fixture.first_broker, Crash::Process);
+    fixture.run_for_ms(5000);
     assert_eq!(follower_high_watermark(&fixture), 2);
 }

@@ -65,6 +65,8 @@ pub struct ReadOutcome {
     pub aborted: Vec<AbortedTransaction>,
     /// Whether the read stopped at a size limit, so that waiting would not add records.
     pub reached_limit: bool,
+    /// See [`replica_core::Replica::leads_minimum_isr`].
+    pub leads_minimum_isr: bool,
 }
 
 /// The part of a [`ReadOutcome`] that comes from the log.
@@ -259,6 +261,7 @@ impl PartitionState {
             log_start: offsets.log_start,
             aborted,
             reached_limit: false,
+            leads_minimum_isr: self.replica.leads_minimum_isr(),
         }
     }
 

@@ -19,6 +19,8 @@ pub(super) struct PartitionRead {
     pub(super) sent_offsets: Option<(Offset, Offset)>,
     /// Whether the response reports an error or changed offsets.
     pub(super) has_update: bool,
+    /// See [`ReadOutcome::leads_minimum_isr`].
+    pub(super) leads_minimum_isr: bool,
     /// Whether the size limits left records unread.
     pub(super) has_more: bool,
     /// Whether replication throttling suppressed the read. A later fetch returns any records.
@@ -53,6 +55,7 @@ impl PartitionRead {
             data,
             sent_offsets: None,
             has_update: true,
+            leads_minimum_isr: false,
             has_more: false,
             is_throttled: false,
             counters: None,
@@ -115,6 +118,7 @@ impl PartitionRead {
             sent_offsets: last_sent,
             // If more records remain, a later response carries the new high watermark.
             has_update: requested.sent_offsets != last_sent && !outcome.reached_limit,
+            leads_minimum_isr: outcome.leads_minimum_isr,
             has_more: outcome.reached_limit,
             is_throttled: false,
             counters: None,

@@ -16,7 +16,7 @@ use super::partition_read::PartitionRead;
 
 /// Maximum delay of an update that no client is waiting for.
 const UPDATE_DELAY: Duration = Duration::from_millis(100);
-/// Maximum delay of an update that a client may be waiting for.
+/// Maximum delay of an update that a client may be waiting for, now or after a failover.
 const AWAITED_UPDATE_DELAY: Duration = Duration::from_millis(5);
 
 /// An offset that a follower has not been sent yet, in order of urgency.
@@ -24,6 +24,9 @@ const AWAITED_UPDATE_DELAY: Duration = Duration::from_millis(5);
 pub(super) enum PendingUpdate {
     /// Awaited only by consumers that fetch from the follower.
     HighWatermark,
+    /// If the leader fails, the records above the follower's high watermark are unreadable until
+    /// the ISR has recovered.
+    HighWatermarkAtMinimumIsr,
     /// Awaited by DeleteRecords.
     LogStart,
 }
@@ -33,7 +36,10 @@ impl PendingUpdate {
     pub(super) fn find(requested: &SessionPartition, read: &PartitionRead) -> Option<Self> {
         let (_, known_start) = requested.sent_offsets.filter(|_| read.has_update)?;
         Some(match read.sent_offsets {
-            Some((_, log_start)) if log_start == known_start => Self::HighWatermark,
+            Some((_, log_start)) if log_start == known_start => match read.leads_minimum_isr {
+                true => Self::HighWatermarkAtMinimumIsr,
+                false => Self::HighWatermark,
+            },
             _ => Self::LogStart,
         })
     }
