@@ -14,7 +14,6 @@ use environment::{
 };
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
-use protocol::ApiKey;
 use replica_core::AckOutcome;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
@@ -40,7 +39,8 @@ use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
-use crate::dispatch::{dispatch, versions};
+use crate::dispatch::log_gate::LogGate;
+use crate::dispatch::versions;
 use crate::groups::jobs::GroupJobs;
 use crate::groups::{self, GroupCoordinator};
 use crate::lag::{LagExporter, LeaderLag};
@@ -93,6 +93,7 @@ pub struct Broker {
     pub(crate) replicas: Arc<Replicas>,
     pub(crate) background: Background<Self>,
     pub(crate) startup_gate: StartupGate,
+    pub(crate) log_gate: LogGate,
     pub(crate) quotas: Arc<ClientQuotas>,
     pub(crate) diagnostics: OptionalDiagnostics,
 
@@ -199,6 +200,7 @@ impl Broker {
             background: Background::new(),
             diagnostics: parts.diagnostics,
             startup_gate: StartupGate::default(),
+            log_gate: LogGate::default(),
             lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
@@ -318,7 +320,7 @@ impl Broker {
             TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
             TimerEvent::Task(Task::Lifecycle) => self.lifecycle.send_due_requests(self, cx),
             TimerEvent::Task(Task::Forward) => self.forwarding.resend_pending(cx),
-            TimerEvent::Task(Task::OpenLogs) => self.replicas.open_deferred_logs(cx),
+            TimerEvent::Task(Task::OpenLogs) => self.open_deferred_logs(cx),
             TimerEvent::Task(Task::Retention) => self.replicas.enforce_retention(cx),
             TimerEvent::Task(Task::Creation) => topic_creation::retry_creation(&self.discovery, cx),
             TimerEvent::Task(Task::LeaderQueries) => leader_queries::recheck(&self.discovery, cx),
@@ -363,21 +365,6 @@ impl Broker {
                 self.producer_ids.refill(cx);
             }
         }
-    }
-
-    /// Handles one request and runs its effects.
-    pub(crate) fn serve_request(
-        &self,
-        now: Now,
-        from: &ConnectionInfo,
-        id: RequestId,
-        request: Bytes,
-        out: &mut Vec<Output>,
-    ) -> Reply {
-        let mut cx = Context::new(now, out);
-        let reply = dispatch(self, &mut cx, from, id, request);
-        self.run_effects(&mut cx);
-        reply
     }
 }
 
@@ -522,10 +509,7 @@ impl LifecycleListener for Broker {
     }
 
     fn on_started(&self, cx: &mut Context<'_>) {
-        self.startup_gate
-            .drain_and_open(cx, |now, from, id, request, out| {
-                self.serve_request(now, from, id, request, out)
-            });
+        self.open_startup_gate(cx);
     }
 
     fn on_stopped(&self, cx: &mut Context<'_>) {
@@ -547,17 +531,7 @@ impl Node for Broker {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        // In ZooKeeper mode, the controller shares the broker's listeners and must be reachable
-        // before the broker is unfenced. Other nodes start every connection with ApiVersions, so
-        // that request bypasses the startup gate.
-        let has_controller = self.shared.config.zookeeper.is_some();
-        if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
-            return self.serve_request(now, from, id, request, out);
-        }
-        match self.startup_gate.hold_if_closed(from, id, request) {
-            Some(request) => self.serve_request(now, from, id, request, out),
-            None => Reply::Later,
-        }
+        self.admit_request(now, from, id, request, out)
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
@@ -570,6 +544,7 @@ impl Node for Broker {
             Event::JobCompleted(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
                 self.startup_gate.remove_connection(connection);
+                self.log_gate.remove_connection(connection);
                 self.forwarding.remove_connection(connection);
                 self.discovery.remove_connection(connection);
                 self.producer_ids.remove_connection(connection);

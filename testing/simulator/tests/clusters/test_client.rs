@@ -1,8 +1,9 @@
-//! A simulated client that sends a single request, and builders for common requests.
+//! A simulated client that sends its requests once, and builders for common requests.
 
 #![allow(dead_code, reason = "each test binary uses only some helpers")]
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -19,25 +20,28 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 #[derive(Debug)]
 struct OneShotClient {
-    call: Mutex<Option<Output>>,
-    response: Mutex<Option<Result<Bytes, CallError>>>,
+    calls: Mutex<Vec<Call>>,
+    responses: Mutex<BTreeMap<CallId, Result<Bytes, CallError>>>,
+}
+
+impl OneShotClient {
+    fn responses(&self) -> MutexGuard<'_, BTreeMap<CallId, Result<Bytes, CallError>>> {
+        self.responses
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 impl Node for OneShotClient {
     fn on(&self, _: Now, event: Event, _: &mut Vec<Output>) {
-        if let Event::CallCompleted(_, result) = event {
-            *self.response.lock().unwrap_or_else(PoisonError::into_inner) =
-                Some(result.map(|response| response.frame));
+        if let Event::CallCompleted(id, result) = event {
+            self.responses().insert(id, result.map(|it| it.frame));
         }
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        let call = self
-            .call
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .take();
-        if let Some(Output::Call(mut call)) = call {
+        let mut calls = self.calls.lock().unwrap_or_else(PoisonError::into_inner);
+        for mut call in calls.drain(..) {
             call.deadline = now.instant + LIMIT;
             out.push(Output::Call(call));
         }
@@ -47,27 +51,20 @@ impl Node for OneShotClient {
 /// A request in flight.
 pub(crate) struct PendingRequest {
     client: Arc<OneShotClient>,
+    id: CallId,
     version: i16,
 }
 
 impl PendingRequest {
     /// Returns whether the request has completed or failed.
     pub(crate) fn is_finished(&self) -> bool {
-        let response = self.client.response.lock();
-        response.unwrap_or_else(PoisonError::into_inner).is_some()
+        self.client.responses().contains_key(&self.id)
     }
 
     /// Runs the simulation until the response arrives.
     pub(crate) fn wait<R: Request>(self, cluster: &mut Cluster) -> R::Response {
-        let take_result = || {
-            let response = self.client.response.lock();
-            response.unwrap_or_else(PoisonError::into_inner).take()
-        };
-        let mut result = None;
-        cluster.simulation.run_until(LIMIT, |_| {
-            result = result.take().or_else(take_result);
-            result.is_some()
-        });
+        cluster.simulation.run_until(LIMIT, |_| self.is_finished());
+        let result = self.client.responses().remove(&self.id);
         let bytes = result.expect("a response").expect("the node is reachable");
         let (_, response) = decode_response::<R>(self.version, bytes).expect("a valid response");
         response
@@ -87,27 +84,39 @@ pub(crate) fn send_request<R: Request>(
 /// Sends a request to a port of a node without waiting for the response.
 pub(crate) fn start_request<R: Request>(
     cluster: &mut Cluster,
-    (member, port): (usize, u16),
+    to: (usize, u16),
     version: i16,
     request: &R,
 ) -> PendingRequest {
-    let frame = encode_request(version, 1, Some("asker"), request).expect("a valid request");
-    let endpoint = Endpoint {
-        host: format!("n{}", member + 1),
-        port,
-    };
-    let call = Call {
-        id: CallId(1),
-        peer: BrokerId(1),
-        endpoint,
-        role: environment::Role::Broker,
-        lane: environment::Lane::Client(0),
-        request: Arc::new(frame),
-        deadline: types::Instant(0),
-    };
+    let [pending] = start_requests(cluster, to, version, [request]);
+    pending
+}
+
+/// Sends several requests on one connection without waiting for their responses.
+pub(crate) fn start_requests<R: Request, const N: usize>(
+    cluster: &mut Cluster,
+    (member, port): (usize, u16),
+    version: i16,
+    requests: [&R; N],
+) -> [PendingRequest; N] {
+    let calls = (0..).zip(requests).map(|(id, request)| {
+        let frame = encode_request(version, 1, Some("asker"), request).expect("a valid request");
+        Call {
+            id: CallId(id),
+            peer: BrokerId(1),
+            endpoint: Endpoint {
+                host: format!("n{}", member + 1),
+                port,
+            },
+            role: environment::Role::Broker,
+            lane: environment::Lane::Client(0),
+            request: Arc::new(frame),
+            deadline: types::Instant(0),
+        }
+    });
     let client = Arc::new(OneShotClient {
-        call: Mutex::new(Some(Output::Call(call))),
-        response: Mutex::default(),
+        calls: Mutex::new(calls.collect()),
+        responses: Mutex::default(),
     });
     let process = cluster.simulation.add_process("asker");
     let node = NodeSpec {
@@ -117,7 +126,11 @@ pub(crate) fn start_request<R: Request>(
         listeners: Vec::new(),
     };
     cluster.simulation.start(process, vec![node]);
-    PendingRequest { client, version }
+    std::array::from_fn(|id| PendingRequest {
+        client: Arc::clone(&client),
+        id: CallId(id as u64),
+        version,
+    })
 }
 
 /// Creates a topic with one partition and one replica. Returns the error code.

@@ -6,9 +6,24 @@ use std::time::Duration;
 use environment::Disk as _;
 use environment_sim::{Crash, DiskDelay};
 use protocol::ErrorCode;
+use protocol::messages::alter_replica_log_dirs::{
+    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
+};
+use protocol::messages::delete_records::{
+    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
+};
+use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
+use protocol::messages::list_offsets::{
+    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+};
+use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
+use protocol::messages::write_txn_markers::{
+    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
+};
 
 use crate::fixture::{Fixture, Layout, START_TIME_MS, single_record_batch};
-use crate::test_client::{delete_topic_request, single_batch_fetch};
+use crate::test_client::{delete_topic_request, single_batch_fetch, start_request, start_requests};
 
 const TOPIC_COUNT: usize = 100;
 const STOP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -26,6 +41,8 @@ fn with_records(layout: Layout, replicas: i16) -> Fixture {
         let response = fixture.produce(&name, single_record_batch(START_TIME_MS, b"value"));
         assert_eq!(response.error_code, 0);
     }
+    // Wait for the high watermark checkpoint.
+    fixture.run_for_ms(6000);
     fixture
 }
 
@@ -34,12 +51,16 @@ fn start_broker(fixture: &mut Fixture) {
     fixture.wait_for_brokers();
 }
 
-/// Starts the stopped broker on a slow disk, and returns the topics that are not open yet.
-fn start_slowly(fixture: &mut Fixture) -> Vec<String> {
+fn slow_down_disk(fixture: &Fixture) {
     fixture.disk().set_delay(DiskDelay {
         operation: Duration::from_millis(10),
         ..DiskDelay::default()
     });
+}
+
+/// Starts the stopped broker on a slow disk, and returns the topics that are not open yet.
+fn start_slowly(fixture: &mut Fixture) -> Vec<String> {
+    slow_down_disk(fixture);
     start_broker(fixture);
     let deferred = unopened_topics(fixture);
     assert!(deferred.len() > TOPIC_COUNT / 2, "{deferred:?}");
@@ -67,6 +88,21 @@ fn high_watermark(fixture: &mut Fixture, topic: &str) -> Result<i64, i16> {
     match &response.responses[0].partitions[0] {
         partition if partition.error_code == 0 => Ok(partition.high_watermark),
         partition => Err(partition.error_code),
+    }
+}
+
+fn list_offsets(topics: &[String]) -> ListOffsetsRequest {
+    let topic = |name: &String| ListOffsetsTopic {
+        name: name.as_str().into(),
+        partitions: vec![ListOffsetsPartition {
+            timestamp: -1,
+            ..ListOffsetsPartition::default()
+        }],
+    };
+    ListOffsetsRequest {
+        replica_id: -1,
+        topics: topics.iter().map(topic).collect(),
+        ..ListOffsetsRequest::default()
     }
 }
 
@@ -99,6 +135,126 @@ fn requested_log_is_opened_before_others() {
         finish_opening(&mut fixture);
         assert_all_records_are_served(&mut fixture);
     }
+}
+
+#[test]
+fn requests_that_are_not_always_retried_wait_for_their_log() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let mut deferred = start_slowly(&mut fixture);
+    let mut next_topic = || deferred.pop().expect("a topic");
+
+    let response = fixture.produce(&next_topic(), single_record_batch(START_TIME_MS, b"second"));
+    assert_eq!((response.error_code, response.base_offset), (0, 1));
+
+    let request = list_offsets(&[next_topic()]);
+    let found = &fixture.send(6, &request).topics[0].partitions[0];
+    assert_eq!((found.error_code, found.offset), (0, 1));
+
+    let topics = vec![DeleteRecordsTopic {
+        name: next_topic().as_str().into(),
+        partitions: vec![DeleteRecordsPartition::default()],
+    }];
+    let request = DeleteRecordsRequest {
+        topics,
+        timeout_ms: 2000,
+    };
+    assert_eq!(
+        fixture.send(2, &request).topics[0].partitions[0].error_code,
+        0
+    );
+
+    let topics = vec![TopicRequest {
+        name: next_topic().as_str().into(),
+        partition_indexes: vec![0],
+    }];
+    let response = fixture.send(0, &DescribeProducersRequest { topics });
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+
+    let dirs = vec![AlterReplicaLogDir {
+        path: "/data".into(),
+        topics: vec![AlterReplicaLogDirTopic {
+            name: next_topic().as_str().into(),
+            partitions: vec![0],
+        }],
+    }];
+    let response = fixture.send(2, &AlterReplicaLogDirsRequest { dirs });
+    assert_eq!(response.results[0].partitions[0].error_code, 0);
+
+    assert!(!has_started(&fixture), "a request waited for other logs");
+    fixture.disk().set_delay(DiskDelay::default());
+    let response = fixture.send(4, &DescribeLogDirsRequest { topics: None });
+    assert_eq!(response.results[0].topics.len(), TOPIC_COUNT);
+}
+
+#[test]
+fn produce_request_does_not_overtake_a_held_one() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let mut deferred = start_slowly(&mut fixture);
+    let [open, last] = [(); 2].map(|()| deferred.pop().expect("a topic"));
+    let batch = single_record_batch(START_TIME_MS, b"value");
+    assert_eq!(fixture.produce(&open, batch.clone()).base_offset, 1);
+    let request_for = |topics: &[&str]| ProduceRequest {
+        acks: 1,
+        topic_data: Vec::from_iter(topics.iter().map(|&name| TopicProduceData {
+            name: name.into(),
+            partition_data: vec![PartitionProduceData {
+                index: 0,
+                records: Some(batch.clone().into()),
+            }],
+            ..TopicProduceData::default()
+        })),
+        ..ProduceRequest::default()
+    };
+    let requests = [&request_for(&[&open, &last]), &request_for(&[&open])];
+    let offsets = start_requests(&mut fixture.cluster, (1, 9092), 9, requests).map(|pending| {
+        let topics = pending
+            .wait::<ProduceRequest>(&mut fixture.cluster)
+            .responses;
+        Vec::from_iter(
+            topics
+                .iter()
+                .map(|it| it.partition_responses[0].base_offset),
+        )
+    });
+    assert_eq!(offsets, [vec![2, 1], vec![3]]);
+}
+
+#[test]
+fn query_of_all_partitions_does_not_delay_a_small_request() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let deferred = start_slowly(&mut fixture);
+    let query = start_request(&mut fixture.cluster, (1, 9092), 6, &list_offsets(&deferred));
+    fixture.run_for_ms(100);
+    let last = deferred.last().expect("a topic");
+    let response = fixture.produce(last, single_record_batch(START_TIME_MS, b"second"));
+    assert_eq!(response.error_code, 0);
+    assert!(!query.is_finished() && !has_started(&fixture));
+}
+
+#[test]
+fn transaction_marker_opens_its_log_before_others() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let last = start_slowly(&mut fixture).pop().expect("a topic");
+    let markers = vec![WritableTxnMarker {
+        topics: vec![WritableTxnMarkerTopic {
+            name: last.as_str().into(),
+            partition_indexes: vec![0],
+        }],
+        ..WritableTxnMarker::default()
+    }];
+    let request = WriteTxnMarkersRequest { markers };
+    let write_marker = |fixture: &mut Fixture| {
+        fixture.send(1, &request).markers[0].topics[0].partitions[0].error_code
+    };
+    let not_open = ErrorCode::UnknownTopicOrPartition.code();
+    assert_eq!(write_marker(&mut fixture), not_open);
+    fixture.run_for_ms(300);
+    assert_eq!(write_marker(&mut fixture), 0);
+    assert!(!unopened_topics(&fixture).is_empty());
 }
 
 #[test]
@@ -141,6 +297,44 @@ fn machine_crash_defers_no_log() {
     fixture.cluster.crash(1, Crash::Machine);
     start_broker(&mut fixture);
     assert!(unopened_topics(&fixture).is_empty());
+}
+
+#[test]
+fn process_crash_defers_no_log_if_high_watermarks_are_lost() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    fixture.cluster.crash(1, Crash::Process);
+    let checkpoint = Path::new("/data/replication-offset-checkpoint");
+    fixture.disk().remove_file(checkpoint).expect("a file");
+    slow_down_disk(&fixture);
+    start_broker(&mut fixture);
+    assert!(unopened_topics(&fixture).is_empty());
+}
+
+#[test]
+fn failover_does_not_wait_for_deferred_logs() {
+    let mut fixture = with_records(Layout::Separate(2), 2);
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let mut deferred = start_slowly(&mut fixture);
+    let (first, last) = (
+        topic_names().find(|it| !deferred.contains(it)),
+        deferred.pop(),
+    );
+    let (first, last) = (first.expect("an open log"), last.expect("a deferred log"));
+    // The first log rejoins its ISR, and is then the only candidate.
+    fixture.run_for_ms(500);
+    fixture.cluster.crash(2, Crash::Process);
+    fixture.run_for_ms(500);
+    assert_eq!(high_watermark(&mut fixture, &first), Ok(1));
+    assert!(unopened_topics(&fixture).contains(&last));
+
+    // After a power loss, the recovery needs the end offsets of the deferred logs.
+    fixture.cluster.crash(2, Crash::Machine);
+    fixture.cluster.start(2).expect("the node starts");
+    finish_opening(&mut fixture);
+    fixture.run_for_ms(2000);
+    let image = fixture.cluster.broker(1).expect("a running broker").image();
+    let mut partitions = image.topics().iter().flat_map(|it| it.partitions.iter());
+    assert!(partitions.all(|(_, it)| it.has_leader() && it.in_sync.len() == 2));
 }
 
 #[test]

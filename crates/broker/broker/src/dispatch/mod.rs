@@ -1,7 +1,9 @@
 //! Decodes request headers and routes each request to its handler.
 
+mod admission;
 mod api_versions;
 pub(crate) mod apis;
+pub(crate) mod log_gate;
 mod not_supported;
 pub(crate) mod versions;
 

@@ -2,8 +2,7 @@
 //!
 //! A log is deferred only if no other replica depends on it and it opens quickly. A background task
 //! opens the deferred logs in short rounds, starting with those that clients have requested. Until
-//! then, a replica rejects requests with a retriable error, and health checks report it as not
-//! open.
+//! then, the broker holds a request for such a log or rejects it with a retriable error.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -37,8 +36,9 @@ pub struct DeferredLogs(Mutex<State>);
 #[derive(Debug, Default)]
 struct State {
     keys: BTreeSet<PartitionKey>,
-    /// The subset of `keys` for which a request was rejected.
-    requested: BTreeSet<PartitionKey>,
+    /// The logs that requests have needed, ordered by the magnitude of the request's size. Some may
+    /// be open by now.
+    requested: BTreeSet<(u32, PartitionKey)>,
     /// Start time and size limit of the previous round.
     last_round: Option<(Instant, usize)>,
 }
@@ -48,23 +48,33 @@ impl DeferredLogs {
         locked(&self.0).keys.is_empty()
     }
 
-    pub(super) fn contains(&self, key: PartitionKey) -> bool {
+    pub fn contains(&self, key: PartitionKey) -> bool {
         locked(&self.0).keys.contains(&key)
     }
 
-    /// Moves a log to the front of the queue, if it is deferred.
+    /// Moves a log ahead of those that nobody has requested, if it is deferred. Call this when
+    /// rejecting a request that the client will retry.
     pub fn request(&self, key: PartitionKey) {
-        let mut state = locked(&self.0);
-        if state.keys.contains(&key) {
-            state.requested.insert(key);
-        }
+        self.request_with_size(&[key], ROUND_LOGS_MAX);
+    }
+
+    /// Moves the logs that a waiting request needs to the front of the queue. Small requests go
+    /// first, so that a query of all partitions does not delay them.
+    pub fn request_all(&self, keys: &[PartitionKey]) {
+        self.request_with_size(keys, keys.len());
+    }
+
+    fn request_with_size(&self, keys: &[PartitionKey], size: usize) {
+        let state = &mut *locked(&self.0);
+        let deferred = keys.iter().filter(|key| state.keys.contains(key));
+        state
+            .requested
+            .extend(deferred.map(|key| (size.ilog2(), *key)));
     }
 
     /// Returns whether the log was deferred.
     pub(super) fn remove(&self, key: PartitionKey) -> bool {
-        let mut state = locked(&self.0);
-        state.requested.remove(&key);
-        state.keys.remove(&key)
+        locked(&self.0).keys.remove(&key)
     }
 
     pub(super) fn clear(&self) {
@@ -81,14 +91,18 @@ impl DeferredLogs {
             Some((_, size)) => size,
         };
         state.last_round = Some((now, size));
-        let by_priority = state.requested.iter().chain(&state.keys);
-        by_priority.take(size).copied().collect()
+        let State {
+            keys, requested, ..
+        } = &mut *state;
+        let requested = std::iter::from_fn(|| requested.pop_first()).map(|(_, key)| key);
+        let requested = requested.filter(|key| keys.contains(key));
+        requested.chain(keys.iter().copied()).take(size).collect()
     }
 }
 
 /// Returns whether no election and no other replica can depend on the contents of this broker's
 /// log: it is the only replica, or it can neither be elected nor delay a commit.
-pub(super) fn is_dispensable(partition: &PartitionRegistration, broker: BrokerId) -> bool {
+fn is_dispensable(partition: &PartitionRegistration, broker: BrokerId) -> bool {
     if partition.replicas == [broker] {
         // An unclean recovery needs the end of the log.
         return !partition.has_no_complete_replica();
@@ -105,12 +119,23 @@ fn opens_quickly(directory: &LogDirectory, name: &TopicPartition) -> bool {
     directory.had_log(name)
         && match directory.restart() {
             Restart::Clean { .. } => true,
-            // A log without a checkpoint is only a few seconds old.
+            // A log that the checkpoint omits is only a few seconds old.
             Restart::Warm { .. } => {
                 (directory.checkpointed_high_watermark(name)).is_none_or(is_short)
             }
             Restart::New | Restart::Unclean => false,
         }
+}
+
+/// Returns whether the sizes of the logs that need recovery can be estimated.
+fn has_known_log_sizes(directory: &LogDirectory) -> bool {
+    let mut listed = directory.listed_directories().iter();
+    directory.restart().is_clean()
+        || listed.any(|it| {
+            directory
+                .checkpointed_high_watermark(&it.partition)
+                .is_some()
+        })
 }
 
 fn has_interrupted_move(directory: &LogDirectory) -> bool {
@@ -128,6 +153,7 @@ impl Replicas {
         if directories().any(has_interrupted_move) {
             return;
         }
+        let directories = Vec::from_iter(directories().filter(|it| has_known_log_sizes(it)));
         let mut keys = Vec::new();
         for (&topic_id, change) in &delta.topics {
             // Coordinators load their partitions as soon as they are elected.
@@ -138,7 +164,7 @@ impl Replicas {
                 let topic = change.name.clone();
                 let name = TopicPartition { topic, partition };
                 if is_dispensable(after, self.shared.id)
-                    && directories().any(|it| opens_quickly(it, &name))
+                    && directories.iter().any(|it| opens_quickly(it, &name))
                 {
                     keys.push((topic_id, partition));
                 }
@@ -186,6 +212,7 @@ impl Replicas {
         if !self.deferred_logs.is_empty() {
             return self.schedule_round(cx);
         }
+        self.deferred_logs.clear();
         self.forget_expected_ends();
         if !keys.is_empty() {
             tracing::info!("all logs are open");

@@ -11,7 +11,6 @@ use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
 use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::deferred::is_dispensable;
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
@@ -73,7 +72,11 @@ impl Replicas {
             let needed = changed.filter(|&(&index, after)| {
                 let key = (topic_id, index);
                 if deferred.contains(key) {
-                    return !is_dispensable(after, broker) && deferred.remove(key);
+                    // Opening the log here would delay the other changes, such as elections.
+                    if after.has_no_complete_replica() {
+                        deferred.request_all(&[key]);
+                    }
+                    return !after.replicas.contains(&broker) && deferred.remove(key);
                 }
                 after.replicas.contains(&broker) && self.partitions.get(topic_id, index).is_none()
             });
