@@ -86,8 +86,9 @@ impl Connection {
     fn write_frame(&mut self, frame: Frame) -> io::Result<()> {
         let bytes = frame.into_bytes().map_err(io::Error::other)?;
         let length = i32::try_from(bytes.len()).map_err(io::Error::other)?;
-        self.stream.write_all(&length.to_be_bytes())?;
-        self.stream.write_all(&bytes)
+        // Like real clients, use one write. Two could wake the broker twice.
+        let framed = [&length.to_be_bytes(), &bytes[..]].concat();
+        self.stream.write_all(&framed)
     }
 
     fn read_frame(&mut self) -> io::Result<Bytes> {

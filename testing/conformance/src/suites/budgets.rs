@@ -6,7 +6,9 @@
 use std::array::from_fn;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
+use bytes::Bytes;
 use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
@@ -15,7 +17,7 @@ use crate::clients::http;
 use crate::clients::partition::produce;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::{BrokerKind, free_address};
-use crate::harness::cluster::{Cluster, Layout, NewTopic, Node};
+use crate::harness::cluster::{Cluster, Layout, NewTopic, Node, until};
 use crate::report::Outcome;
 use crate::tools::{self, Strace};
 
@@ -25,10 +27,10 @@ const VALUE_BYTES: usize = 16_000;
 /// Number of measurement rounds. The lowest result is used, because heartbeats and checkpoints
 /// inflate some rounds.
 const ROUNDS: usize = 10;
-/// Context switches need more rounds, because they also depend on the order in which requests
-/// arrive.
-const CONTEXT_SWITCH_ROUNDS: usize = 200;
 const BATCHES: u64 = 20;
+/// Number of batches whose context switches are counted, each on its own.
+const CONTEXT_SWITCH_SAMPLES: usize = 101;
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 const COST_NAMES: [&str; 5] = [
     "system calls",
@@ -40,9 +42,9 @@ const COST_NAMES: [&str; 5] = [
 type Counts = [f64; COST_NAMES.len()];
 /// Maximum counts per batch, in the order of `COST_NAMES`, at 10 % above the measured ones. A batch
 /// is copied twice: from the socket and into the file. A follower's requests are counted on the
-/// leader.
+/// leader. Context switches are counted with a single follower: one for each message received.
 const BUDGETS: [(&str, Counts); 2] = [
-    ("leader", [16.5, 75.0, 49_800.0, 3.3, 1.9]),
+    ("leader", [16.5, 75.0, 49_800.0, 3.3, 2.2]),
     ("follower", [3.3, 22.0, 36_000.0, 0.0, 1.1]),
 ];
 
@@ -90,25 +92,14 @@ fn measure_costs(
     let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
     let leader = CostMeter::attach(cluster.node(0)?, strace, library)?;
     let follower = CostMeter::attach(cluster.node(1)?, strace, library)?;
-    let mut producer = launch(&mut cluster)?;
-    let costs = lowest_per_batch(&mut producer, ROUNDS, || {
-        Ok([leader.costs()?, follower.costs()?])
-    })?;
+    let mut producer = launch(&mut cluster, &[0, 1, 2])?;
+    let costs = lowest_per_batch(&mut producer, || Ok([leader.costs()?, follower.costs()?]))?;
     // Scraping metrics has a cost, so requests are counted in rounds of their own.
-    let requests = lowest_per_batch(&mut producer, ROUNDS, || {
+    let requests = lowest_per_batch(&mut producer, || {
         Ok([[leader.requests()?], [follower.requests()?]])
     })?;
     drop(cluster);
-    // A traced process stops at every system call, so context switches need another cluster.
-    let mut cluster = Cluster::prepare(kind, &Layout::separate(3, 1))?;
-    let mut producer = launch(&mut cluster)?;
-    let processes = [cluster.node(0)?.process_id(), cluster.node(1)?.process_id()];
-    let [Some(leader), Some(follower)] = processes else {
-        return Err("a broker has exited".to_owned());
-    };
-    let switches = lowest_per_batch(&mut producer, CONTEXT_SWITCH_ROUNDS, || {
-        Ok([[context_switches(leader)?], [context_switches(follower)?]])
-    })?;
+    let switches = median_context_switches(kind)?;
     Ok(from_fn(|role| {
         let [calls, allocations, copied] = costs[role];
         [
@@ -116,31 +107,72 @@ fn measure_costs(
             allocations,
             copied,
             requests[role][0],
-            switches[role][0],
+            switches[role],
         ]
     }))
 }
 
+/// Returns the median number of context switches that a batch causes on an idle leader and its
+/// follower.
+///
+/// This needs its own cluster, because a traced process stops at every system call. It has only one
+/// follower, because two fetches may or may not arrive within the same wakeup.
+fn median_context_switches(kind: &BrokerKind) -> Result<[f64; 2], Failure> {
+    let mut cluster = Cluster::prepare(kind, &Layout::separate(2, 1))?;
+    let mut producer = launch(&mut cluster, &[0, 1])?;
+    let [Some(leader), Some(follower)] = [0, 1].map(|id| cluster.process_id(id)) else {
+        return Err("a broker has exited".to_owned());
+    };
+    // Poll without a pause, so that few of the brokers' timers fire within a sample.
+    let deadline = Instant::now() + TIMEOUT;
+    let read_when_idle = || loop {
+        match context_switches(leader)?.zip(context_switches(follower)?) {
+            Some(counts) => return Ok(counts),
+            None if Instant::now() > deadline => return Err("the brokers stay busy".to_owned()),
+            None => std::thread::yield_now(),
+        }
+    };
+    let batch = test_batch();
+    let mut samples = [Vec::new(), Vec::new()];
+    for _ in 0..CONTEXT_SWITCH_SAMPLES {
+        // A new leader may reject the first batches.
+        let before = until(TIMEOUT, "the leader accepts a batch", || {
+            let before = read_when_idle()?;
+            Ok((produce(&mut producer, TOPIC, batch.clone())? == 0).then_some(before))
+        })?;
+        let after = read_when_idle()?;
+        // The count decreases when a thread exits.
+        samples[0].push(after.0.saturating_sub(before.0));
+        samples[1].push(after.1.saturating_sub(before.1));
+    }
+    Ok(samples.map(|mut it| *it.select_nth_unstable(CONTEXT_SWITCH_SAMPLES / 2).1 as f64))
+}
+
+fn test_batch() -> Bytes {
+    let mut batch = BatchBuilder::new(Offset(0));
+    batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
+    batch.build()
+}
+
 /// Starts the cluster, creates the topic and connects to its leader.
-fn launch(cluster: &mut Cluster) -> Result<Connection, Failure> {
+fn launch(cluster: &mut Cluster, replicas: &[i32]) -> Result<Connection, Failure> {
     cluster.launch()?;
-    cluster.admin().create_topic(
-        &NewTopic::with_assignment(TOPIC, &[&[0, 1, 2]]).with_config("retention.ms", "-1"),
-    )?;
+    // As in a healthy production cluster, the ISR is larger than its minimum.
+    let topic = NewTopic::with_assignment(TOPIC, &[replicas])
+        .with_config("min.insync.replicas", &(replicas.len() - 1).to_string())
+        .with_config("retention.ms", "-1");
+    cluster.admin().create_topic(&topic)?;
     Connection::open(&cluster.node(0)?.bootstrap())
 }
 
 /// Returns the lowest increase per batch of the counts that `read` returns for each role.
 fn lowest_per_batch<const N: usize>(
     producer: &mut Connection,
-    rounds: usize,
     read: impl Fn() -> Result<[[u64; N]; 2], Failure>,
 ) -> Result<[[f64; N]; 2], Failure> {
-    let mut batch = BatchBuilder::new(Offset(0));
-    batch.append(Timestamp(0), None, Some(&[1; VALUE_BYTES]), &[]);
-    let batch = batch.build();
+    let batch = test_batch();
     let mut lowest = [[u64::MAX; N]; 2];
-    for _ in 0..rounds {
+    for _ in 0..ROUNDS {
         let before = read()?;
         let errors: Result<Vec<i16>, _> = (0..BATCHES)
             .map(|_| produce(producer, TOPIC, batch.clone()))
@@ -151,28 +183,29 @@ fn lowest_per_batch<const N: usize>(
             continue;
         }
         for (role, lowest) in lowest.iter_mut().enumerate() {
-            // The context switches decrease when a thread exits. Such a round is ignored.
-            let increase = |at: usize| after[role][at].wrapping_sub(before[role][at]);
-            *lowest = from_fn(|at| lowest[at].min(increase(at)));
+            *lowest = from_fn(|at| lowest[at].min(after[role][at] - before[role][at]));
         }
     }
     Ok(lowest.map(|counts| counts.map(|count| count as f64 / BATCHES as f64)))
 }
 
-/// Returns how often the threads of a process have gone to sleep. Preemptions and the wakeups of
-/// the data threads' monitor are left out, because they depend on the speed of the machine.
-fn context_switches(process: u32) -> Result<u64, Failure> {
+/// Returns how often the threads of a process have gone to sleep, or `None` if one is awake.
+/// Preemptions and the data threads' monitor are left out, because their counts depend on the speed
+/// of the machine.
+fn context_switches(process: u32) -> Result<Option<u64>, Failure> {
     let threads = std::fs::read_dir(format!("/proc/{process}/task"));
     let threads = threads.map_err(|error| format!("the threads of process {process}: {error}"))?;
     let statuses =
         threads.flat_map(|thread| std::fs::read_to_string(thread?.path().join("status")));
     let count = |status: String| {
         let field = |name: &str| Some(status.lines().find_map(|it| it.strip_prefix(name))?.trim());
-        let is_counted = field("Name:")? != "data-monitor";
-        let switches = field("voluntary_ctxt_switches:").filter(|_| is_counted)?;
-        switches.parse::<u64>().ok()
+        match (field("Name:")?, field("State:")?) {
+            ("data-monitor", _) => Some(0),
+            (_, "S (sleeping)") => field("voluntary_ctxt_switches:")?.parse::<u64>().ok(),
+            _ => None,
+        }
     };
-    Ok(statuses.filter_map(count).sum())
+    Ok(statuses.map(count).sum())
 }
 
 /// The files and the metrics endpoint from which one broker's counts are read.
