@@ -17,8 +17,9 @@ const LAYOUTS: [(&str, LayoutFactory); 3] = [
     ("zookeeper", || Layout::in_zookeeper(3, 1)),
 ];
 
-/// Name of the transactions check, which runs with a single layout.
+/// Names of the checks that run with a single layout.
 const TRANSACTIONS_CHECK: &str = "transactions";
+const SMALL_LOGS_CHECK: &str = "small-logs";
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Options {
@@ -26,7 +27,7 @@ pub(super) struct Options {
     #[arg(long)]
     from: Option<String>,
     /// Checks to run [default: all]
-    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS_CHECK])]
+    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS_CHECK, SMALL_LOGS_CHECK])]
     checks: Vec<String>,
 }
 
@@ -37,7 +38,7 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         .as_deref()
         .map_or(RELEASES.to_vec(), |from| vec![from]);
     let current = highwater()?;
-    // Lazy because the transactions check needs no third-party clients.
+    // Lazy because only the rolling upgrades need third-party clients.
     let clients = LazyCell::new(Clients::find);
     let mut steps = Steps::default();
     let is_selected = |name: &str| super::is_selected(&options.checks, name);
@@ -46,6 +47,10 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
         if is_selected(TRANSACTIONS_CHECK) {
             println!("from {release}, {TRANSACTIONS_CHECK}:");
             steps.extend(upgrade::transactions::run(&earlier, &current)?);
+        }
+        if is_selected(SMALL_LOGS_CHECK) {
+            println!("from {release}, {SMALL_LOGS_CHECK}:");
+            steps.extend(vec![upgrade::small_logs::run(&earlier, &current)]);
         }
         for (name, layout) in LAYOUTS {
             if is_selected(name) {

@@ -3,6 +3,7 @@
 
 mod build;
 mod open_transactions;
+pub mod small_logs;
 pub mod transactions;
 
 use std::time::Duration;
