@@ -10,6 +10,7 @@ mod balancer;
 mod consistency;
 mod disks;
 mod groups;
+mod many_logs;
 mod permissions;
 mod table;
 mod timeline;
@@ -29,6 +30,7 @@ use balancer::BALANCER;
 use consistency::CONSISTENCY;
 use disks::DISKS;
 use groups::GROUPS;
+use many_logs::MANY_LOGS;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use timeline::TIMELINE;
@@ -76,6 +78,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         GROUPS,
         BALANCER,
         TIMELINE,
+        MANY_LOGS,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
