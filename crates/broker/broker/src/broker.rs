@@ -167,11 +167,8 @@ impl Broker {
         }
         let incarnation = new_incarnation_id(&*parts.entropy);
         let registration = Registration::new(incarnation, &config, parts.endpoints, &directories);
-        let controller_epoch = directories
-            .iter()
-            .map(LogDirectory::controller_epoch)
-            .max()
-            .unwrap_or(ControllerEpoch::NONE);
+        let controller_epochs = directories.iter().map(LogDirectory::controller_epoch);
+        let controller_epoch = controller_epochs.max().unwrap_or(ControllerEpoch::NONE);
 
         let calls = CallIds::default();
         let offline = parts.offline_directories;

@@ -27,7 +27,9 @@ pub(super) struct Options {
     #[arg(long)]
     from: Option<String>,
     /// Checks to run [default: all]
-    #[arg(value_parser = ["combined", "separate", "zookeeper", TRANSACTIONS_CHECK, SMALL_LOGS_CHECK])]
+    #[arg(value_parser = [
+        "combined", "separate", "zookeeper", TRANSACTIONS_CHECK, SMALL_LOGS_CHECK
+    ])]
     checks: Vec<String>,
 }
 
