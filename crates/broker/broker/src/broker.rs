@@ -39,7 +39,7 @@ use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
 use crate::cluster::metadata_log::MetadataFetcher;
 use crate::coordinator::Coordinators;
 use crate::discovery::{Discovery, leader_queries, topic_creation};
-use crate::dispatch::log_gate::LogGate;
+use crate::dispatch::gate::RequestGate;
 use crate::dispatch::versions;
 use crate::groups::jobs::GroupJobs;
 use crate::groups::{self, GroupCoordinator};
@@ -48,7 +48,6 @@ use crate::records::fetch::FetchHandler;
 use crate::records::{delete_records, produce};
 use crate::security::listeners::stored::ListenerSettingsUpdater;
 use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
-use crate::startup_gate::StartupGate;
 use crate::timeline_sync::TimelineSync;
 use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
@@ -92,8 +91,7 @@ pub struct Broker {
     pub(crate) shared: Arc<Shared>,
     pub(crate) replicas: Arc<Replicas>,
     pub(crate) background: Background<Self>,
-    pub(crate) startup_gate: StartupGate,
-    pub(crate) log_gate: LogGate,
+    pub(crate) gate: RequestGate,
     pub(crate) quotas: Arc<ClientQuotas>,
     pub(crate) diagnostics: OptionalDiagnostics,
 
@@ -196,8 +194,7 @@ impl Broker {
         Ok(Self {
             background: Background::new(),
             diagnostics: parts.diagnostics,
-            startup_gate: StartupGate::default(),
-            log_gate: LogGate::default(),
+            gate: RequestGate::default(),
             lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
@@ -506,7 +503,7 @@ impl LifecycleListener for Broker {
     }
 
     fn on_started(&self, cx: &mut Context<'_>) {
-        self.open_startup_gate(cx);
+        self.start_serving(cx);
     }
 
     fn on_stopped(&self, cx: &mut Context<'_>) {
@@ -540,8 +537,7 @@ impl Node for Broker {
             }
             Event::JobCompleted(job, result) => complete_job(self, &mut cx, job, result),
             Event::Disconnected(connection) => {
-                self.startup_gate.remove_connection(connection);
-                self.log_gate.remove_connection(connection);
+                self.gate.remove_connection(connection);
                 self.forwarding.remove_connection(connection);
                 self.discovery.remove_connection(connection);
                 self.producer_ids.remove_connection(connection);

@@ -17,7 +17,7 @@
 //! | `groups`, `security`, `cluster` | Consumer groups; TLS, SASL and ACLs; cluster membership |
 //! | `timeline_sync` | Exchanges cluster events with the controller, and serves them |
 //! | `coordinator` | The runtime of the group and transaction coordinators |
-//! | `api`, `background`, `startup_gate` | Request context and authorization; task ordering |
+//! | `api`, `background` | Request context and authorization; task ordering |
 //!
 //! Partitions, disks and the shared runtime are in the `replicas` crate, below all of these.
 //!
@@ -44,7 +44,6 @@ mod records;
 #[cfg(all(test, feature = "schedules"))]
 mod schedules;
 mod security;
-mod startup_gate;
 mod timeline_sync;
 mod transactions;
 

@@ -13,7 +13,7 @@ impl Broker {
     /// Returns whether the broker has opened all of its logs and begun to serve clients.
     #[must_use]
     pub fn has_started(&self) -> bool {
-        self.startup_gate.is_open() && self.replicas.deferred_logs.is_empty()
+        self.gate.is_unfenced() && self.replicas.deferred_logs.is_empty()
     }
 
     #[must_use]

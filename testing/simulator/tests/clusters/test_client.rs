@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use environment::{Call, CallError, CallId, Endpoint, Event, Node, Output};
-use environment_sim::NodeSpec;
+use environment_sim::{Crash, NodeSpec, ProcessId};
 use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::delete_topics::{DeleteTopicState, DeleteTopicsRequest};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
@@ -51,6 +51,7 @@ impl Node for OneShotClient {
 /// A request in flight.
 pub(crate) struct PendingRequest {
     client: Arc<OneShotClient>,
+    process: ProcessId,
     id: CallId,
     version: i16,
 }
@@ -59,6 +60,11 @@ impl PendingRequest {
     /// Returns whether the request has completed or failed.
     pub(crate) fn is_finished(&self) -> bool {
         self.client.responses().contains_key(&self.id)
+    }
+
+    /// Ends the client, which closes its connection.
+    pub(crate) fn disconnect(self, cluster: &mut Cluster) {
+        cluster.simulation.crash(self.process, Crash::Process);
     }
 
     /// Runs the simulation until the response arrives.
@@ -128,6 +134,7 @@ pub(crate) fn start_requests<R: Request, const N: usize>(
     cluster.simulation.start(process, vec![node]);
     std::array::from_fn(|id| PendingRequest {
         client: Arc::clone(&client),
+        process,
         id: CallId(id as u64),
         version,
     })

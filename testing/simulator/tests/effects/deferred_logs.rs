@@ -221,6 +221,64 @@ fn produce_request_does_not_overtake_a_held_one() {
     assert_eq!(offsets, [vec![2, 1], vec![3]]);
 }
 
+/// Sends one record with `acks=0` and closes the connection.
+fn produce_and_disconnect(fixture: &mut Fixture, topic: &str, value: &[u8]) {
+    let request = ProduceRequest {
+        acks: 0,
+        topic_data: vec![TopicProduceData {
+            name: topic.into(),
+            partition_data: vec![PartitionProduceData {
+                index: 0,
+                records: Some(single_record_batch(START_TIME_MS, value).into()),
+            }],
+            ..TopicProduceData::default()
+        }],
+        ..ProduceRequest::default()
+    };
+    let pending = start_request(&mut fixture.cluster, (1, 9092), 9, &request);
+    fixture.run_for_ms(20);
+    pending.disconnect(&mut fixture.cluster);
+}
+
+/// Restarts the broker while the controller is down, so that it holds every request.
+fn restart_without_controller(fixture: &mut Fixture) {
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.cluster.crash(0, Crash::Process);
+    fixture.cluster.start(1).expect("the node starts");
+}
+
+#[test]
+fn request_without_acks_is_served_after_its_connection_closes() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    restart_without_controller(&mut fixture);
+    produce_and_disconnect(&mut fixture, "topic-0", b"before unfencing");
+    fixture.cluster.start(0).expect("the controller starts");
+    fixture.wait_for_brokers();
+    finish_opening(&mut fixture);
+    assert_eq!(high_watermark(&mut fixture, "topic-0"), Ok(2));
+
+    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    let last = start_slowly(&mut fixture).pop().expect("a topic");
+    produce_and_disconnect(&mut fixture, &last, b"deferred log");
+    assert!(unopened_topics(&fixture).contains(&last));
+    finish_opening(&mut fixture);
+    let expected = if last == "topic-0" { 3 } else { 2 };
+    assert_eq!(high_watermark(&mut fixture, &last), Ok(expected));
+}
+
+#[test]
+fn at_most_32_mib_of_requests_are_kept_for_closed_connections() {
+    let mut fixture = with_records(Layout::Separate(1), 1);
+    restart_without_controller(&mut fixture);
+    for _ in 0..40 {
+        produce_and_disconnect(&mut fixture, "topic-0", &vec![0; 1_000_000]);
+    }
+    fixture.cluster.start(0).expect("the controller starts");
+    fixture.wait_for_brokers();
+    finish_opening(&mut fixture);
+    assert_eq!(high_watermark(&mut fixture, "topic-0"), Ok(1 + 33));
+}
+
 #[test]
 fn query_of_all_partitions_does_not_delay_a_small_request() {
     let mut fixture = with_records(Layout::Separate(1), 1);

@@ -1,4 +1,4 @@
-//! Passes requests through the gates that hold them while the broker starts.
+//! Passes requests through the gate that holds them while the broker starts.
 
 use bytes::Bytes;
 use environment::{ConnectionInfo, Output, Reply, RequestId};
@@ -21,23 +21,24 @@ impl Broker {
     ) -> Reply {
         // In ZooKeeper mode, the controller shares the broker's listeners and must be reachable
         // before the broker is unfenced. Other nodes start every connection with ApiVersions, so
-        // that request bypasses the startup gate.
+        // that request bypasses the gate.
         let has_controller = self.shared.config.zookeeper.is_some();
         if has_controller && request.starts_with(&ApiKey::ApiVersions.code().to_be_bytes()) {
             return self.serve_request(now, from, id, request, out);
         }
-        match self.startup_gate.hold_if_closed(from, id, request) {
-            Some(request) => self.serve_or_hold(now, from, id, request, out),
+        let deferred = &self.replicas.deferred_logs;
+        match (self.gate).hold_if_needed(&self.shared, deferred, from, id, request) {
+            Some(request) => self.serve_request(now, from, id, request, out),
             None => Reply::Later,
         }
     }
 
-    /// Admits the requests that arrived before the broker was unfenced.
-    pub(crate) fn open_startup_gate(&self, cx: &mut Context<'_>) {
-        self.startup_gate
-            .drain_and_open(cx, |now, from, id, request, out| {
-                self.serve_or_hold(now, from, id, request, out)
-            });
+    /// Starts serving requests. Called once, when the broker is unfenced for the first time.
+    pub(crate) fn start_serving(&self, cx: &mut Context<'_>) {
+        let image = self.shared.image.load();
+        self.gate.set_unfenced(&image, &self.replicas.deferred_logs);
+        self.serve_held_requests(cx);
+        cx.out.push(Output::Ready);
     }
 
     /// Opens the next deferred logs, and serves the requests that were waiting for them.
@@ -46,27 +47,17 @@ impl Broker {
         if (self.replicas.log_reports).is_any_needed(&self.shared.image.load()) {
             self.lifecycle.heartbeat_now(self, cx);
         }
-        let deferred = &self.replicas.deferred_logs;
-        self.log_gate
-            .release(cx, deferred, |now, from, id, request, out| {
-                self.serve_request(now, from, id, request, out)
-            });
+        self.serve_held_requests(cx);
     }
 
-    /// Serves a request, unless it must wait for a deferred log.
-    fn serve_or_hold(
-        &self,
-        now: Now,
-        from: &ConnectionInfo,
-        id: RequestId,
-        request: Bytes,
-        out: &mut Vec<Output>,
-    ) -> Reply {
-        let (gate, deferred) = (&self.log_gate, &self.replicas.deferred_logs);
-        match gate.hold_if_needed(&self.shared, deferred, from, id, request) {
-            Some(request) => self.serve_request(now, from, id, request, out),
-            None => Reply::Later,
-        }
+    fn serve_held_requests(&self, cx: &mut Context<'_>) {
+        assert!(cx.owns_background, "only one thread serves held requests");
+        self.gate.release(&self.replicas.deferred_logs, |held| {
+            let reply = self.serve_request(cx.now, &held.from, held.id, held.frame, cx.out);
+            if !matches!(reply, Reply::Later) {
+                cx.out.push(Output::Reply(held.id, reply));
+            }
+        });
     }
 
     /// Handles one request and runs its effects.

@@ -3,8 +3,9 @@
 mod admission;
 mod api_versions;
 pub(crate) mod apis;
-pub(crate) mod log_gate;
+pub(crate) mod gate;
 mod not_supported;
+mod required_logs;
 pub(crate) mod versions;
 
 use std::cell::Cell;

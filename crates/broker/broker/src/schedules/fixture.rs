@@ -197,9 +197,8 @@ impl Fixture {
         fixture.tick(Duration::ZERO);
         fixture.commit_metadata(&records);
         let mut out = Vec::new();
-        fixture
-            .broker
-            .on_started(&mut Context::new(time_after(Duration::ZERO), &mut out));
+        let mut cx = Context::new(time_after(Duration::ZERO), &mut out);
+        (fixture.broker.background).run(&fixture.broker, &mut cx, Broker::on_started);
         fixture.handle_outputs(out);
         Arc::new(fixture)
     }
