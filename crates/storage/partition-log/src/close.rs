@@ -108,9 +108,7 @@ impl PartitionLog {
         let file = self.files.disk().open(&path, OpenMode::Create);
         file.and_then(|file| file.write_all_at(&[text.as_bytes()], 0))
             .context(|| format!("writing {}", path.display()))?;
-        self.flush_state.directory_changed = true;
-        self.flush_state.epochs_unflushed = true;
-        self.epochs_unsaved = false;
+        self.mark_epochs_written();
         Ok(())
     }
 

@@ -194,10 +194,15 @@ impl PartitionLog {
             self.files.disk().rename(&temporary, &path)
         };
         write().context(|| format!("writing {}", path.display()))?;
+        self.mark_epochs_written();
+        Ok(())
+    }
+
+    /// Records that the leader epoch checkpoint is current, but not yet flushed.
+    pub(crate) fn mark_epochs_written(&mut self) {
         self.flush_state.directory_changed = true;
         self.flush_state.epochs_unflushed = true;
         self.epochs_unsaved = false;
-        Ok(())
     }
 
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the

@@ -172,6 +172,11 @@ impl PacedProducer {
     }
 }
 
+/// Returns the Unix time in milliseconds.
+pub(crate) fn now_ms() -> i64 {
+    (now_us() / 1000).cast_signed()
+}
+
 /// Returns the Unix time in microseconds, which the client programs also print.
 pub(crate) fn now_us() -> u64 {
     let elapsed = SystemTime::now()

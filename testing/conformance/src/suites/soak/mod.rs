@@ -24,11 +24,12 @@ mod writers;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, Instant};
 
 use group_workload::Check;
 
 use crate::Failure;
+use crate::clients::producer::now_ms;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Store};
 use crate::suites::differential::random::Random;
@@ -110,11 +111,6 @@ impl Context {
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
-fn now_ms() -> i64 {
-    let elapsed = SystemTime::now().duration_since(UNIX_EPOCH);
-    elapsed.map_or(0, |elapsed| elapsed.as_millis() as i64)
 }
 
 /// Runs the soak test, and prints its faults and the number of operations of each kind.

@@ -1,12 +1,13 @@
 //! Downgrades a broker that has closed its small logs without indexes and producer snapshots.
 
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::Duration;
 
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::Failure;
 use crate::clients::partition::{produce, read};
+use crate::clients::producer::now_ms;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, NewTopic, until};
@@ -63,9 +64,12 @@ fn write_and_read(
     for sequence in (round - 1).max(0)..=round {
         let batch = BatchBuilder::new(Offset::ZERO);
         let mut batch = batch.producer(producer, ProducerEpoch(0), sequence);
-        let now = SystemTime::now().duration_since(UNIX_EPOCH);
-        let now = i64::try_from(now.unwrap_or_default().as_millis()).unwrap_or_default();
-        batch.append(Timestamp(now), None, Some(&sequence.to_be_bytes()), &[]);
+        batch.append(
+            Timestamp(now_ms()),
+            None,
+            Some(&sequence.to_be_bytes()),
+            &[],
+        );
         let batch = batch.build();
         until(TIMEOUT, "the batch is acknowledged", || {
             match produce(&mut Connection::open(address)?, topic, batch.clone())? {
