@@ -186,3 +186,9 @@ fn jaas_syntax_error_causes_no_follow_on_errors_in_config_check() {
     );
     assert!(report.ends_with(": 1 error.\n"), "{report}");
 }
+
+#[test]
+fn test_nodes_never_get_the_same_port() {
+    let ports: std::collections::BTreeSet<u16> = (0..500).map(|_| free_port()).collect();
+    assert_eq!(ports.len(), 500);
+}

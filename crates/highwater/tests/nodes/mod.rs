@@ -218,8 +218,15 @@ pub(crate) fn assert_rejected(outcome: Result<(), String>, expected: &str) {
     assert!(message.contains(expected), "{message}");
 }
 
-/// Returns a port that is currently free.
+/// Returns a free port and reserves it for a minute.
+///
+/// The port is left in `TIME_WAIT`, so the system assigns it to no other socket. A node can still
+/// bind it, because its listeners set `SO_REUSEADDR`.
 pub(crate) fn free_port() -> u16 {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("a port");
-    listener.local_addr().expect("an address").port()
+    let address = listener.local_addr().expect("an address");
+    let _client = std::net::TcpStream::connect(address).expect("a connection");
+    // The side that closes first enters `TIME_WAIT`.
+    drop(listener.accept().expect("a connection"));
+    address.port()
 }
