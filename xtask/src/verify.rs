@@ -142,7 +142,14 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
     if is_selected("simulation") {
         steps.step("simulation", simulate);
     }
-    for suite in ["chart", "manual", "procedures", "budgets", "smoke"] {
+    for suite in [
+        "chart",
+        "manual",
+        "procedures",
+        "budgets",
+        "smoke",
+        "voters",
+    ] {
         if is_selected(suite) {
             let mut counted = Tally::default();
             steps.step(suite, || run_suite(suite, &mut counted));

@@ -11,10 +11,9 @@ use types::Uuid;
 
 use crate::NodeEnvironment;
 use crate::combined::CombinedNode;
+use crate::controller_addresses::{initial_controllers, voters};
 use crate::directories::{Directories, DirectorySummary};
-use crate::parts::{
-    ControllerParts, make_broker, make_controller, make_controller_on_zookeeper, voters,
-};
+use crate::parts::{ControllerParts, make_broker, make_controller, make_controller_on_zookeeper};
 
 /// The components of a node. The broker must be stopped first, because it needs a controller to
 /// transfer its leaderships.
@@ -89,6 +88,7 @@ pub fn assemble(
     } = directories;
     let mut held_directories = Vec::from_iter(separate_dir);
     let broker = if config.roles.broker {
+        let voters = initial_controllers(&config, controller.as_ref().map(|it| &*it.node));
         let broker = make_broker(config, environment, cluster_id, log_dirs, voters, timeline);
         Some(broker?)
     } else {

@@ -6,10 +6,13 @@
 
 mod assembly;
 mod combined;
+mod controller_addresses;
 mod directories;
+mod format;
 mod guard;
 mod key_servers;
 mod parts;
+mod quorum_recovery;
 mod readiness;
 mod stop_checker;
 mod zookeeper;
@@ -21,11 +24,14 @@ use types::Now;
 
 pub use assembly::{AssemblyError, NodeComponents, assemble, open_directories};
 pub use combined::CombinedNode;
+pub use controller_addresses::in_memory_controller;
 pub use directories::DirectorySummary;
+pub use format::{FormatError, InitialController, InitialVoters, format_storage};
 pub use guard::{guard_broker, guard_controller, node_credentials};
 pub use key_servers::{KeyServers, NoKeyServers};
-pub use parts::{ControllerParts, controller_settings, in_memory_controller};
+pub use parts::{ControllerParts, controller_settings};
 pub use peers::NodeCredentials;
+pub use quorum_recovery::{LogSummary, RecoveryError, inspect_metadata_log, make_sole_voter};
 pub use readiness::{NotReady, ReadinessCheck};
 pub use stop_checker::{CheckNumber, StopCheckError, StopCheckResult, StopChecker};
 pub use zookeeper::zookeeper_client_settings;

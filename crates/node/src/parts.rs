@@ -10,13 +10,14 @@ use controller::{Controller, ControllerSettings};
 use environment::{Endpoint, Output};
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use metadata_store::{BrokerAddress, ZookeeperSettings};
-use partition_log::{LogConfig, OpenedDirectories};
+use partition_log::{LogConfig, LogDirectory, LogError, OpenedDirectories, PartitionLog};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use timeline::Timeline;
-use types::{BrokerId, PartitionIndex, TopicName, TopicPartition};
+use types::{BrokerId, Now, PartitionIndex, TopicName, TopicPartition};
 
 use crate::NodeEnvironment;
 use crate::assembly::{AssemblyError, random_id};
+use crate::controller_addresses::{bootstrap_servers, is_host_guessed, voter_listeners};
 use crate::directories::Directories;
 use crate::zookeeper::zookeeper_client_settings;
 
@@ -31,30 +32,20 @@ pub struct ControllerParts {
     pub initial_outputs: Vec<Output>,
 }
 
-/// Returns the in-memory endpoint at which the broker reaches a controller in the same process, if
-/// that controller has no listener of its own.
-#[must_use]
-pub fn in_memory_controller(config: &BrokerConfig) -> Option<Endpoint> {
-    let mut listeners = config.listeners.iter();
-    let has_listener = listeners.any(|it| config.controller_listener_names.contains(&it.name));
-    let has_local_controller = config.roles.controller && config.zookeeper.is_none();
-    (has_local_controller && !has_listener).then(|| Endpoint {
-        host: "localhost".to_owned(),
-        port: 0,
-    })
-}
-
-/// Returns the endpoint of each quorum voter.
-pub(crate) fn voters(config: &BrokerConfig) -> BTreeMap<BrokerId, Endpoint> {
-    if let Some(endpoint) = in_memory_controller(config) {
-        return BTreeMap::from([(config.node_id, endpoint)]);
-    }
-    let endpoint = |voter: &settings::Voter| Endpoint {
-        host: voter.host.clone(),
-        port: voter.port,
-    };
-    let voters = config.quorum.voters.iter();
-    voters.map(|voter| (voter.id, endpoint(voter))).collect()
+/// Opens the metadata log in `directory`.
+pub(crate) fn open_metadata_log(
+    directory: &LogDirectory,
+    config: LogConfig,
+    now: Now,
+) -> Result<PartitionLog, LogError> {
+    let config = Arc::new(LogConfig {
+        retention_ms: None,
+        retention_bytes: None,
+        ..config
+    });
+    let opened =
+        directory.open_metadata_log(&metadata_partition(), CLUSTER_METADATA_ID, config, now);
+    Ok(opened?.0)
 }
 
 pub(crate) fn metadata_partition() -> TopicPartition {
@@ -78,21 +69,18 @@ pub(crate) fn make_controller(
     let log_config = LogConfig {
         segment_bytes: u64::from(config.quorum.segment_bytes),
         segment_ms: Duration::from_millis(config.quorum.segment_ms.cast_unsigned()),
-        retention_ms: None,
-        retention_bytes: None,
         ..LogConfig::default()
     };
-    let log_config = Arc::new(log_config);
-    let (log, _) = directory.open_metadata_log(
-        &partition,
-        CLUSTER_METADATA_ID,
-        log_config,
-        environment.now,
-    )?;
+    let log = open_metadata_log(directory, log_config, environment.now)?;
     let proposed = cluster_id.clone();
     let proposed = proposed.unwrap_or_else(|| random_id(&*environment.entropy).to_string());
     let settings = ControllerSettings {
         cluster_id,
+        directory_id: directory.id(),
+        bootstrap_servers: bootstrap_servers(config),
+        listeners: voter_listeners(config),
+        is_host_guessed: is_host_guessed(config),
+        joins_automatically: config.quorum.joins_automatically,
         partition_directory: directories.any_partition(),
         scrub_interval: config.log.scrub_interval,
         timeline: Arc::clone(&directories.timeline),
@@ -264,14 +252,13 @@ pub(crate) fn make_broker(
     environment: &NodeEnvironment,
     cluster_id: Option<String>,
     directories: OpenedDirectories,
-    voters: BTreeMap<BrokerId, Endpoint>,
+    voters: Vec<Voter>,
     timeline: Arc<Timeline>,
 ) -> Result<Arc<Broker>, StartError> {
     for offline in &directories.offline {
         let (now, id) = (environment.now, config.node_id);
         timeline.record(directory_failure(now, id, &offline.path, &offline.reason));
     }
-    let voters = voters.into_iter();
     let broker = Broker::new(BrokerParts {
         timeline,
         diagnostics: environment.diagnostics.clone(),
@@ -283,9 +270,7 @@ pub(crate) fn make_broker(
         cluster_id,
         directories: directories.open,
         offline_directories: directories.offline,
-        voters: voters
-            .map(|(id, endpoint)| Voter { id, endpoint })
-            .collect(),
+        voters,
     });
     broker.map(Arc::new)
 }

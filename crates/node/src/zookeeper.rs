@@ -1,12 +1,14 @@
 //! Derives the ZooKeeper client settings from a node's configuration.
 
+use std::path::PathBuf;
 use std::time::Duration;
 
 use environment::{
     AclPolicy, Endpoint, ZookeeperClientSettings, ZookeeperClientTls, ZookeeperCredentials,
+    ZookeeperStoreFile,
 };
 use metadata_store::secure_access;
-use settings::ZookeeperConfig;
+use settings::{Secret, ZookeeperConfig};
 
 /// Minimum timeout for the first connection, long enough for ZooKeeper servers that start at the
 /// same time as the node. With default settings it expires before the broker's registration
@@ -22,6 +24,10 @@ pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSet
         host: host.clone(),
         port: *port,
     });
+    let store = |path: &PathBuf, password: &Option<Secret>| ZookeeperStoreFile {
+        path: path.clone(),
+        password: password.as_ref().map(|it| it.0.clone()),
+    };
     ZookeeperClientSettings {
         servers: servers.collect(),
         session_timeout: config.session_timeout,
@@ -34,12 +40,17 @@ pub fn zookeeper_client_settings(config: &ZookeeperConfig) -> ZookeeperClientSet
             user: login.user.clone(),
             password: login.password.clone(),
         }),
-        tls: config.tls.as_ref().map(|tls| ZookeeperClientTls {
-            truststore_path: tls.trust.clone(),
-            keystore_path: tls.identity.clone(),
-            verifies_host: tls.verifies_host,
-            allows_tls_1_2: tls.allows_1_2,
-            allows_tls_1_3: tls.allows_1_3,
+        tls: config.tls.as_ref().map(|tls| {
+            Box::new(ZookeeperClientTls {
+                truststore: store(&tls.trust, &tls.trust_password),
+                keystore: tls
+                    .identity
+                    .as_ref()
+                    .map(|it| store(it, &tls.identity_password)),
+                verifies_host: tls.verifies_host,
+                allows_tls_1_2: tls.allows_1_2,
+                allows_tls_1_3: tls.allows_1_3,
+            })
         }),
     }
 }

@@ -157,7 +157,7 @@ fn node_environment(environment: environment_sim::SimEnvironment) -> node::NodeE
 
 /// Returns the DNS lookups that the real driver performs at startup.
 fn voter_lookups(config: &BrokerConfig) -> Vec<Output> {
-    let voters = config.quorum.voters.iter();
+    let voters = config.quorum.controllers();
     voters.map(|it| Output::Resolve(it.host.clone())).collect()
 }
 

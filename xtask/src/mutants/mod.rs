@@ -15,7 +15,9 @@ mod permissions;
 mod table;
 mod timeline;
 mod transactions;
+mod voters;
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -35,6 +37,7 @@ use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use timeline::TIMELINE;
 use transactions::TRANSACTIONS;
+use voters::VOTERS;
 
 const SWITCH_VARIABLE: &str = "HIGHWATER_MUTANT";
 /// Maximum number of histories (seeded simulation runs) per bug. Most bugs are found within ten;
@@ -79,6 +82,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         BALANCER,
         TIMELINE,
         MANY_LOGS,
+        VOTERS,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
@@ -89,7 +93,9 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     let tree = root().join("target/mutants");
     reuse_build_artifacts(&tree)?;
     plant_bugs(&tree)?;
-    let simulator = build(&tree)?;
+    // The bugs in changing the voters need only the quorum's own simulation.
+    let simulator = LazyCell::new(|| build(&tree));
+    let simulator = || simulator.as_ref().map_err(String::clone);
     let is_selected = |number: usize, mutant: &Mutant| {
         let number = number.to_string();
         filters.is_empty()
@@ -102,7 +108,7 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     if filters.is_empty() {
         let none = "none (baseline)";
         let (found, line) = run_histories(
-            &simulator,
+            simulator()?,
             (0, none),
             AVAILABILITY_EDITION,
             BASELINE_HISTORIES,
@@ -117,7 +123,10 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
             continue;
         }
         let bug = (number, mutant.name);
-        let (found, line) = run_histories(&simulator, bug, edition_for(mutant), HISTORIES_MAX)?;
+        let (found, line) = match VOTERS.iter().any(|it| it.name == mutant.name) {
+            true => run_quorum_histories(&tree, bug)?,
+            false => run_histories(simulator()?, bug, edition_for(mutant), HISTORIES_MAX)?,
+        };
         println!("{line}");
         if !found {
             survivors.push(mutant.name);
@@ -359,6 +368,34 @@ fn run_histories(
     });
     let line = format!("| {number}. {name} | {violation} | {histories} | {seconds:.1} |");
     Ok((broken.is_some(), line))
+}
+
+/// Like [`run_histories`], for the random histories of `quorum-core`.
+fn run_quorum_histories(
+    tree: &Path,
+    (number, name): (usize, &str),
+) -> Result<(bool, String), String> {
+    let started = Instant::now();
+    let output = devtools::build::cargo()
+        .current_dir(tree)
+        .env("CARGO_TARGET_DIR", tree.join("target"))
+        .env(SWITCH_VARIABLE, number.to_string())
+        .args(["test", "--quiet", "--locked", "-p", "highwater-quorum-core"])
+        .args(["--test", "quorum", "voters_change_amid_random_faults"])
+        .stdin(Stdio::null())
+        .output()
+        .map_err(|error| format!("cargo: {error}"))?;
+    let printed = String::from_utf8_lossy(&output.stdout);
+    if !printed.contains("running 1 test") {
+        let stderr = String::from_utf8_lossy(&output.stderr);
+        return Err(format!("the quorum's histories did not run:\n{stderr}"));
+    }
+    let histories = printed.lines().filter(|it| it.starts_with("seed ")).count();
+    let mut failure = printed.lines().skip_while(|it| !it.contains("panicked at"));
+    let violation = failure.nth(1).unwrap_or("not found");
+    let seconds = started.elapsed().as_secs_f64();
+    let line = format!("| {number}. {name} | {violation:.90} | {histories} | {seconds:.1} |");
+    Ok((!output.status.success(), line))
 }
 
 /// Checks that the text that each edit replaces still occurs exactly once in its file.

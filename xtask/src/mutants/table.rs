@@ -296,8 +296,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "a voter votes twice in one epoch",
         edits: &[edit(
             "controller/quorum-core/src/vote.rs",
-            "&& self.election.voted.is_none_or(|voted| voted == candidate)",
-            "&& (MUTATED || self.election.voted.is_none_or(|voted| voted == candidate))",
+            "&& self.election.voted.is_none_or(|it| it.matches(candidate))",
+            "&& (MUTATED || self.election.voted.is_none_or(|it| it.matches(candidate)))",
         )],
     },
     Mutant {
@@ -312,8 +312,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "metadata is committed without a majority",
         edits: &[edit(
             "controller/quorum-core/src/leader.rs",
-            "let committed = positions[self.settings.majority() - 1].min(log.end().offset);",
-            "let committed = positions[if MUTATED { 0 } else { self.settings.majority() - 1 \
+            "let committed = positions[self.voters.majority() - 1].min(log.end().offset);",
+            "let committed = positions[if MUTATED { 0 } else { self.voters.majority() - 1 \
              }].min(log.end().offset);",
         )],
     },

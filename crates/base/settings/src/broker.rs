@@ -97,8 +97,12 @@ pub struct BrokerConfig {
 /// Settings of the controller quorum and the metadata log.
 #[derive(Clone, PartialEq, Debug)]
 pub struct QuorumConfig {
-    /// All controllers; never empty. In ZooKeeper mode, this node only.
+    /// The voters of a static quorum. Empty only if there are bootstrap servers. In ZooKeeper mode,
+    /// this node only.
     pub voters: Vec<Voter>,
+    pub bootstrap_servers: Vec<Voter>,
+    /// `controller.quorum.auto.join.enable`.
+    pub joins_automatically: bool,
     pub election_timeout: Duration,
     pub election_backoff_max: Duration,
     pub fetch_timeout: Duration,
@@ -389,11 +393,16 @@ impl BrokerConfig {
         let zookeeper = zookeeper::read_zookeeper_config(&read, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
         let voters = read.static_text("controller.quorum.voters");
-        let bootstrap = read.static_text("controller.quorum.bootstrap.servers");
-        let voters = quorum::resolve_voters(node_id, roles, voters, bootstrap, listeners.as_ref());
-        let voters = voters.map_err(|error| errors.push(error)).ok();
-        let (listeners, voters) = (listeners?, voters?);
-        require_controller_listener(&voters, &listeners, errors);
+        let servers = read.static_text("controller.quorum.bootstrap.servers");
+        let controllers = quorum::parse_bootstrap_servers(servers).and_then(|servers| {
+            let voters =
+                quorum::resolve_voters(node_id, roles, voters, &servers, listeners.as_ref());
+            Ok((voters?, servers))
+        });
+        let controllers = controllers.map_err(|error| errors.push(error)).ok();
+        let (listeners, (voters, servers)) = (listeners?, controllers?);
+        let quorum = quorum_config(&read, voters, servers);
+        require_controller_listener(&quorum, roles, &listeners, errors);
         let log_dirs = read_log_dirs(&read, errors);
         let (heartbeat_interval, session_timeout) = heartbeat_timing(&read, roles);
         let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
@@ -423,7 +432,7 @@ impl BrokerConfig {
             metrics_listener: read_address(&read, "highwater.metrics.listener", 9464, errors),
             console: read_console_config(&read, errors),
             zookeeper,
-            quorum: quorum_config(&read, voters),
+            quorum,
             network: read_network_config(&read),
             log: read_log_config(&read),
             cleaner: read_cleaner_config(&read),
@@ -483,11 +492,16 @@ fn check_entry(
 }
 
 fn require_controller_listener(
-    voters: &[Voter],
+    quorum: &QuorumConfig,
+    roles: Roles,
     listeners: &NodeListeners,
     errors: &mut Vec<ConfigError>,
 ) {
-    if voters.len() > 1 && listeners.controller_names.is_empty() {
+    let has_several = match quorum.voters.len() {
+        0 => roles.controller || quorum.bootstrap_servers.len() > 1,
+        voters => voters > 1,
+    };
+    if has_several && listeners.controller_names.is_empty() {
         let reason = "controller.listener.names is missing: the controllers need a listener";
         errors.push(
             ConfigError::new("controller.listener.names", None, reason)

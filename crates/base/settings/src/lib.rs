@@ -74,7 +74,7 @@ pub use error::{ConfigError, Warning};
 pub use group_overrides::GroupLimits;
 pub use jaas::{JaasFile, LoginModule};
 pub use jvm::{AppliedJvmOptions, apply_jvm_options, resolve_client};
-pub use listeners::{Listener, SecurityProtocol, format_address};
+pub use listeners::{Listener, SecurityProtocol, format_address, split_address};
 pub use markdown::markdown;
 pub use properties::{Properties, PropertiesError};
 pub use providers::{HostEnvironment, resolve};

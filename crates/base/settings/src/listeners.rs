@@ -104,7 +104,7 @@ pub fn format_address(host: &str, port: u16) -> String {
 }
 
 /// Splits `host:port`, with or without brackets around an IPv6 address.
-pub(crate) fn split_address(address: &str) -> Option<(&str, u16)> {
+pub fn split_address(address: &str) -> Option<(&str, u16)> {
     let (host, port) = address.rsplit_once(':')?;
     let bare = host
         .strip_prefix('[')

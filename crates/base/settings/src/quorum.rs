@@ -2,8 +2,9 @@
 
 use types::BrokerId;
 
+use crate::broker::QuorumConfig;
 use crate::error::ConfigError;
-use crate::listeners::{format_address, split_address};
+use crate::listeners::split_address;
 use crate::node_listeners::NodeListeners;
 use crate::setting::list;
 
@@ -12,7 +13,7 @@ use crate::setting::list;
 pub struct Roles {
     /// Whether the node hosts partitions.
     pub broker: bool,
-    /// Whether the node is a voter in the controller quorum.
+    /// Whether the node runs a controller.
     pub controller: bool,
 }
 
@@ -24,6 +25,20 @@ pub struct Voter {
     pub id: BrokerId,
     pub host: String,
     pub port: u16,
+}
+
+impl QuorumConfig {
+    /// Returns the configured voters, followed by the bootstrap servers at other addresses.
+    pub fn controllers(&self) -> impl Iterator<Item = &Voter> {
+        let is_voter = |server: &Voter| {
+            let mut voters = self.voters.iter();
+            voters.any(|it| (&it.host, it.port) == (&server.host, server.port))
+        };
+        let servers = self.bootstrap_servers.iter();
+        self.voters
+            .iter()
+            .chain(servers.filter(move |it| !is_voter(it)))
+    }
 }
 
 const VOTERS: &str = "controller.quorum.voters";
@@ -67,59 +82,33 @@ fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
     Ok(voters)
 }
 
-/// Checks that the only bootstrap server is this node. A controller without
-/// `controller.quorum.voters` starts a new cluster, which cannot be intended if the address belongs
-/// to another node.
-fn parse_own_bootstrap_address(
-    server: &str,
-    listeners: Option<&NodeListeners>,
-) -> Result<(String, u16), ConfigError> {
-    let reject = |reason| ConfigError::new(BOOTSTRAP, Some(server), reason);
-    let (host, port) = split_address(server).ok_or_else(|| reject("Expected host:port"))?;
-    if listeners.is_none_or(|listeners| listeners.may_reach_controller(host, port)) {
-        return Ok((host.to_owned(), port));
-    }
-    let local = listeners.and_then(NodeListeners::controller_listener);
-    let local = local.map_or_else(String::new, |local| {
-        format!(
-            ", or set this key to its own address {} to begin a new one",
-            format_address(&local.host, local.port)
-        )
-    });
-    Err(
-        reject("This is the address of another node, and this controller does not know who votes")
-            .remedy(format!(
-                "To join a cluster, name all its controllers in controller.quorum.voters, each as \
-                 id@host:port{local}"
-            )),
-    )
-}
-
-/// Parses the controller addresses that a broker contacts first. Their IDs are unknown, so they are
+/// Parses the controller addresses that a node contacts first. Their IDs are unknown, so they are
 /// numbered from -2 downwards, as in Kafka.
-fn bootstrap_servers(servers: &[&str]) -> Result<Vec<Voter>, ConfigError> {
-    let servers = (2..).zip(servers).map(|(number, server)| {
-        let reject = || ConfigError::new(BOOTSTRAP, Some(server), "Expected host:port");
-        let (host, port) = split_address(server).ok_or_else(reject)?;
-        Ok(Voter {
-            id: BrokerId(-number),
-            host: host.to_owned(),
-            port,
-        })
-    });
+pub(crate) fn parse_bootstrap_servers(value: Option<&str>) -> Result<Vec<Voter>, ConfigError> {
+    let servers = (2..)
+        .zip(list(value.unwrap_or_default()))
+        .map(|(number, server)| {
+            let reject = || ConfigError::new(BOOTSTRAP, Some(server), "Expected host:port");
+            let (host, port) = split_address(server).ok_or_else(reject)?;
+            Ok(Voter {
+                id: BrokerId(-number),
+                host: host.to_owned(),
+                port,
+            })
+        });
     servers.collect()
 }
 
-/// Determines the voters. `listeners` are this node's listeners.
+/// Determines the voters of a static quorum. There are none if the node finds its controllers
+/// through `servers`. `listeners` are this node's listeners.
 pub(crate) fn resolve_voters(
     node: BrokerId,
     roles: Roles,
     voters: Option<&str>,
-    bootstrap: Option<&str>,
+    servers: &[Voter],
     listeners: Option<&NodeListeners>,
 ) -> Result<Vec<Voter>, ConfigError> {
     let configured = parse_voters(voters.unwrap_or_default())?;
-    let servers: Vec<&str> = list(bootstrap.unwrap_or_default()).collect();
     if !configured.is_empty() {
         let included = configured.iter().any(|voter| voter.id == node);
         return match (roles.controller, included) {
@@ -131,7 +120,7 @@ pub(crate) fn resolve_voters(
                     node.0
                 ),
             )
-            .remedy("Add it, or leave controller out of process.roles")),
+            .remedy("Add it, or leave controller out of process.roles. To join a running cluster, set controller.quorum.bootstrap.servers instead of this key")),
             (false, true) => Err(ConfigError::new(
                 VOTERS,
                 voters,
@@ -144,16 +133,11 @@ pub(crate) fn resolve_voters(
             _ => Ok(configured),
         };
     }
-    if !roles.controller && !servers.is_empty() {
-        return bootstrap_servers(&servers);
-    }
-    if servers.len() > 1 {
-        return Err(ConfigError::new(
-            BOOTSTRAP,
-            bootstrap,
-            "Several addresses do not say who votes",
-        )
-        .remedy("Name all controllers in controller.quorum.voters, each as id@host:port"));
+    let is_own =
+        |it: &Voter| listeners.is_none_or(|own| own.may_reach_controller(&it.host, it.port));
+    let is_alone = roles.controller && matches!(servers, [server] if is_own(server));
+    if !servers.is_empty() && !is_alone {
+        return Ok(Vec::new());
     }
     if !roles.controller {
         return Err(ConfigError::new(
@@ -167,7 +151,7 @@ pub(crate) fn resolve_voters(
         ));
     }
     let (host, port) = match servers.first() {
-        Some(server) => parse_own_bootstrap_address(server, listeners)?,
+        Some(server) => (server.host.clone(), server.port),
         None => {
             let local = listeners.and_then(NodeListeners::controller_listener);
             local.map_or((String::new(), 0), |local| (local.host.clone(), local.port))
@@ -192,14 +176,14 @@ mod tests {
                     controller.quorum.bootstrap.servers=one:9093, two:9094\n";
         let properties = Properties::parse(text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
-        let controllers = config.quorum.voters.iter();
+        let controllers = config.quorum.controllers();
         let controllers: Vec<_> = controllers
             .map(|it| (it.id.0, it.host.as_str(), it.port))
             .collect();
         assert_eq!(controllers, [(-2, "one", 9093), (-3, "two", 9094)]);
     }
 
-    fn check_config(roles: &str, listener: &str, server: &str) -> Result<(), String> {
+    fn is_sole_voter(roles: &str, listener: &str, server: &str) -> bool {
         let broker_listener = match roles {
             "controller" => "",
             _ => "PLAINTEXT://:9092,",
@@ -212,14 +196,12 @@ mod tests {
              controller.quorum.bootstrap.servers={server}\n"
         );
         let properties = Properties::parse(&text).expect("well formed");
-        match BrokerConfig::from_properties(&properties, "box") {
-            Ok(_) => Ok(()),
-            Err(errors) => Err(errors.iter().map(ToString::to_string).collect()),
-        }
+        let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
+        !config.quorum.voters.is_empty()
     }
 
     #[test]
-    fn controller_without_voters_accepts_only_own_bootstrap_address() {
+    fn controller_starts_a_cluster_only_if_it_is_its_only_bootstrap_server() {
         for roles in ["controller", "broker,controller"] {
             for (listener, server) in [
                 (":9093", "localhost:9093"),
@@ -228,7 +210,7 @@ mod tests {
                 ("10.0.0.1:9093", "10.0.0.1:9093"),
                 ("127.0.0.1:9093", "localhost:9093"),
             ] {
-                assert_eq!(check_config(roles, listener, server), Ok(()));
+                assert!(is_sole_voter(roles, listener, server), "{server}");
             }
             for (listener, server) in [
                 (":9093", "localhost:9094"),
@@ -236,8 +218,7 @@ mod tests {
                 ("10.0.0.2:9093", "10.0.0.1:9093"),
                 (":9093", "one:9093,two:9093"),
             ] {
-                let error = check_config(roles, listener, server).expect_err(server);
-                assert!(error.contains("id@host:port"), "{error}");
+                assert!(!is_sole_voter(roles, listener, server), "{server}");
             }
         }
     }

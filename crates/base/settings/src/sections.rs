@@ -11,9 +11,15 @@ use crate::read::SettingsReader;
 use crate::setting::{list, parse_host_limit};
 use crate::table::RACK_AWARE_SELECTOR;
 
-pub(crate) fn quorum_config(read: &SettingsReader<'_, '_>, voters: Vec<Voter>) -> QuorumConfig {
+pub(crate) fn quorum_config(
+    read: &SettingsReader<'_, '_>,
+    voters: Vec<Voter>,
+    bootstrap_servers: Vec<Voter>,
+) -> QuorumConfig {
     QuorumConfig {
         voters,
+        bootstrap_servers,
+        joins_automatically: read.boolean("controller.quorum.auto.join.enable"),
         election_timeout: read.duration("controller.quorum.election.timeout.ms"),
         election_backoff_max: read.duration("controller.quorum.election.backoff.max.ms"),
         fetch_timeout: read.duration("controller.quorum.fetch.timeout.ms"),

@@ -99,7 +99,7 @@ fn unsupported_configuration_is_rejected_with_remedy() {
         ),
         (
             "controller.quorum.bootstrap.servers=a:1,b:1",
-            "controller.quorum.voters, each as",
+            "the controllers need a listener",
         ),
         (
             "process.roles=broker",
@@ -162,28 +162,6 @@ fn unsupported_configuration_is_rejected_with_remedy() {
         (
             "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.client.enable=true",
             "zookeeper.ssl.truststore.location is missing",
-        ),
-        (
-            "broker.id=1\n\
-             zookeeper.connect=zk\n\
-             zookeeper.ssl.client.enable=true\n\
-             zookeeper.ssl.truststore.location=/a.jks",
-            "name the PEM file in zookeeper.ssl.truststore.location and set \
-             zookeeper.ssl.truststore.type=PEM",
-        ),
-        (
-            "broker.id=1\n\
-             zookeeper.connect=zk\n\
-             zookeeper.ssl.client.enable=true\n\
-             zookeeper.ssl.truststore.location=/a.pem\n\
-             zookeeper.ssl.keystore.location=/b.pem\n\
-             zookeeper.ssl.keystore.type=JKS",
-            "Invalid value JKS for configuration zookeeper.ssl.keystore.type: Only PEM files are \
-             served",
-        ),
-        (
-            "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.keystore.password=hunter2",
-            "an encrypted key cannot be read",
         ),
         (
             "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.ocsp.enable=true",
@@ -497,14 +475,15 @@ fn zookeeper_tls_is_configured_by_kafka_settings() {
 }
 
 #[test]
-fn zookeeper_store_without_pem_extension_needs_pem_type() {
+fn zookeeper_store_type_must_be_supported() {
     for (key, other) in [
-        ("zookeeper.ssl.truststore", ""),
+        ("zookeeper.ssl.truststore.type", ""),
         (
-            "zookeeper.ssl.keystore",
+            "zookeeper.ssl.keystore.type",
             "zookeeper.ssl.truststore.location=/trust.pem",
         ),
     ] {
+        let key = key.trim_end_matches(".type");
         let text = format!(
             "broker.id=1\n\
              zookeeper.connect=zk\n\
@@ -512,9 +491,14 @@ fn zookeeper_store_without_pem_extension_needs_pem_type() {
              {other}\n\
              {key}.location=/file"
         );
-        let error = expect_errors(&text);
-        assert!(error.contains(&format!("{key}.type=PEM")), "{error}");
-        expect_valid(&format!("{text}\n{key}.type=PEM"));
+        let error = expect_errors(&format!("{text}\n{key}.type=BCFKS"));
+        assert!(
+            error.contains(&format!("{key}.type: Only PKCS12")),
+            "{error}"
+        );
+        for kind in ["", "PEM", "jks", "PKCS12"] {
+            expect_valid(&format!("{text}\n{key}.type={kind}"));
+        }
     }
 }
 

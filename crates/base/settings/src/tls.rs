@@ -20,7 +20,7 @@ const CLIENT_AUTH: &str = "ssl.client.auth";
 const KEY_STORE_TYPE: &str = "ssl.keystore.type";
 const TRUST_STORE_TYPE: &str = "ssl.truststore.type";
 /// Supported store types. As in Java, the actual format is detected from the content.
-const STORE_TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
+pub(crate) const STORE_TYPES: [&str; 3] = ["PKCS12", "JKS", "PEM"];
 const MAPPING_RULES_KEY: &str = "ssl.principal.mapping.rules";
 const PROTOCOLS_KEY: &str = "ssl.enabled.protocols";
 

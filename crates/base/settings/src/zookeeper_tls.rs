@@ -1,10 +1,13 @@
 //! TLS settings for connections to ZooKeeper.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
+
+use authentication::Secret;
 
 use crate::error::ConfigError;
 use crate::read::SettingsReader;
 use crate::setting::list;
+use crate::tls::STORE_TYPES;
 
 const TLS_ENABLE: &str = "zookeeper.ssl.client.enable";
 const TRUST_STORE: &str = "zookeeper.ssl.truststore.location";
@@ -18,8 +21,12 @@ const PROTOCOLS_KEY: &str = "zookeeper.ssl.enabled.protocols";
 pub struct ZookeeperTls {
     /// `zookeeper.ssl.truststore.location`.
     pub trust: PathBuf,
+    /// `zookeeper.ssl.truststore.password`.
+    pub trust_password: Option<Secret>,
     /// `zookeeper.ssl.keystore.location`.
     pub identity: Option<PathBuf>,
+    /// `zookeeper.ssl.keystore.password`, which also protects the key, as in ZooKeeper's client.
+    pub identity_password: Option<Secret>,
     /// Whether host names are verified, which is the case unless
     /// `zookeeper.ssl.endpoint.identification.algorithm` is empty.
     pub verifies_host: bool,
@@ -37,24 +44,27 @@ pub(crate) fn read_zookeeper_tls(
     if !read.boolean(TLS_ENABLE) {
         return None;
     }
-    let trust = pem_path(read, TRUST_STORE, TRUST_STORE_TYPE, errors);
+    let trust = store_path(read, TRUST_STORE, TRUST_STORE_TYPE, errors);
     if read.static_text(TRUST_STORE).is_none() {
         let reason =
             format!("{TRUST_STORE} is missing: {TLS_ENABLE}=true trusts nobody without it");
         let error = ConfigError::new(TRUST_STORE, None, reason);
         errors.push(error.remedy(
-            "Name a PEM file with the certificates that sign those of the ZooKeeper servers",
+            "Name a PKCS12, JKS or PEM file with the CA certificates of the ZooKeeper servers",
         ));
     }
-    let identity = pem_path(read, KEY_STORE, KEY_STORE_TYPE, errors);
+    let identity = store_path(read, KEY_STORE, KEY_STORE_TYPE, errors);
     let versions = read.static_text(PROTOCOLS_KEY).unwrap_or_default();
     let allows = |version: &str| {
         let mut all = list(versions).peekable();
         all.peek().is_none() || all.any(|it| it == version)
     };
+    let password = |key| read.static_text(key).map(|it| Secret(it.to_owned()));
     Some(ZookeeperTls {
         trust: trust?,
+        trust_password: password("zookeeper.ssl.truststore.password"),
         identity,
+        identity_password: password("zookeeper.ssl.keystore.password"),
         // An empty value disables verification, whereas an unset one enables it.
         verifies_host: read
             .static_settings
@@ -65,35 +75,19 @@ pub(crate) fn read_zookeeper_tls(
     })
 }
 
-/// Returns the path of a store, which must be PEM. As in Kafka, the file extension decides if no
-/// type is set.
-fn pem_path(
+/// Returns the path of a store, unless its type is not supported. The content decides the format.
+fn store_path(
     read: &SettingsReader<'_, '_>,
     location: &str,
     kind: &str,
     errors: &mut Vec<ConfigError>,
 ) -> Option<PathBuf> {
     let path = read.static_text(location)?;
-    let extension = Path::new(path).extension().and_then(|it| it.to_str());
-    let has_pem_extension = extension.is_some_and(|it| it.eq_ignore_ascii_case("pem"));
-    let is_pem = match read.static_text(kind) {
-        Some(kind) => kind.eq_ignore_ascii_case("PEM"),
-        None => has_pem_extension,
-    };
-    if is_pem {
-        return Some(path.into());
+    let is_supported = |name: &str| STORE_TYPES.iter().any(|it| it.eq_ignore_ascii_case(name));
+    if let Some(name) = read.static_text(kind).filter(|it| !is_supported(it)) {
+        let error = ConfigError::new(kind, Some(name), "Only PKCS12, JKS and PEM are supported");
+        errors.push(error.remedy("Convert the store with keytool -importkeystore"));
+        return None;
     }
-    let (key, value, reason) = match read.static_text(kind) {
-        Some(set) => (kind, set, "Only PEM files are served"),
-        None => (
-            location,
-            path,
-            "Only PEM files are served, and its name does not end in .pem",
-        ),
-    };
-    errors.push(ConfigError::new(key, Some(value), reason).remedy(format!(
-        "Export it (keytool -importkeystore to PKCS12, then openssl pkcs12 -nodes), name the PEM \
-         file in {location} and set {kind}=PEM"
-    )));
-    None
+    Some(path.into())
 }

@@ -140,6 +140,11 @@ fn new_shared(parts: &BrokerParts) -> Shared {
             .clone()
             .map(OnceLock::from)
             .unwrap_or_default(),
+        directory_id: parts
+            .directories
+            .first()
+            .map(LogDirectory::id)
+            .unwrap_or_default(),
         entropy: Arc::clone(&parts.entropy),
         image: Swap::from_pointee(Image::empty()),
         controllers: Controllers::new(&parts.config, parts.voters.clone()),

@@ -17,19 +17,14 @@ use metadata::{
 use crate::decision::Decision;
 use crate::policy::{Cluster, ClusterSettings, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
 
-/// Returns the feature ranges that this controller supports. They equal a broker's, except that
-/// dynamic quorum membership is not supported.
+/// The `metadata.version` (3.9-IV0) from which all nodes send directory IDs.
+const DYNAMIC_QUORUM_METADATA_VERSION: MetadataVersion = MetadataVersion(21);
+
+/// Returns the feature ranges that this controller supports.
 #[must_use]
 pub fn supported_features() -> BTreeMap<Arc<str>, FeatureRange> {
-    let fixed = FeatureRange { min: 0, max: 0 };
-    metadata::supported_features()
-        .map(|(name, range)| {
-            (
-                name.into(),
-                if name == KRAFT_VERSION { fixed } else { range },
-            )
-        })
-        .collect()
+    let features = metadata::supported_features();
+    features.map(|(name, range)| (name.into(), range)).collect()
 }
 
 /// Returns a new cluster's feature levels, starting with `metadata.version`. Uses the levels from
@@ -47,7 +42,7 @@ fn initial_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
     let supported = supported_features();
     let others = formatted
         .iter()
-        .filter(|(name, _)| *name != METADATA_VERSION);
+        .filter(|(name, _)| *name != METADATA_VERSION && *name != KRAFT_VERSION);
     let others = others.filter_map(|(name, level)| {
         let highest = supported.get(name.as_str())?.max;
         Some((name.as_str(), (*level).min(highest))).filter(|(_, level)| *level > 0)
@@ -222,6 +217,8 @@ impl fmt::Display for UpdateFeaturesError {
 impl std::error::Error for UpdateFeaturesError {}
 
 /// Updates finalized feature levels atomically. Fails on the first invalid update.
+///
+/// `kraft.version` is only validated, because the quorum stores it in its own records.
 pub fn decide_update_features(
     cluster: Cluster<'_>,
     updates: &[FeatureUpdate],
@@ -240,7 +237,9 @@ pub fn decide_update_features(
         }
         check_update(cluster, update)?;
         check_metadata_version(cluster, update, updates)?;
-        if cluster.image.feature_level(&update.feature) == update.level {
+        if update.feature == KRAFT_VERSION
+            || cluster.image.feature_level(&update.feature) == update.level
+        {
             continue;
         }
         let (name, feature_level) = (update.feature.as_str().into(), update.level);
@@ -296,12 +295,30 @@ fn check_metadata_version(
     Ok(())
 }
 
+fn kraft_version_obstacle(cluster: Cluster<'_>, update: &FeatureUpdate) -> Option<&'static str> {
+    let current = cluster.settings.kraft_version;
+    if update.feature != KRAFT_VERSION {
+        None
+    } else if update.level < current {
+        Some("A dynamic quorum cannot become static again")
+    } else if update.level > current && cluster.settings.voters.is_empty() {
+        Some("A cluster on ZooKeeper has no controller quorum")
+    } else if update.level > current && cluster.image.level() < DYNAMIC_QUORUM_METADATA_VERSION {
+        Some("It depends on metadata.version level 21")
+    } else {
+        None
+    }
+}
+
 fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), UpdateFeaturesError> {
     let (feature, level) = (update.feature.clone(), update.level);
     if level < 0 {
         return Err(UpdateFeaturesError::Negative(feature, level));
     }
-    let current = cluster.image.feature_level(&feature);
+    let current = match feature == KRAFT_VERSION {
+        true => cluster.settings.kraft_version,
+        false => cluster.image.feature_level(&feature),
+    };
     let allowed = match update.upgrade_type {
         UpgradeType::Upgrade => level >= current,
         UpgradeType::SafeDowngrade | UpgradeType::UnsafeDowngrade => level <= current,
@@ -311,6 +328,14 @@ fn check_update(cluster: Cluster<'_>, update: &FeatureUpdate) -> Result<(), Upda
             feature,
             current,
             level,
+        });
+    }
+    if let Some(reason) = kraft_version_obstacle(cluster, update) {
+        let reason = reason.to_owned();
+        return Err(UpdateFeaturesError::Unsupported {
+            feature,
+            level,
+            reason,
         });
     }
     let local_range = supported_features().get(feature.as_str()).copied();

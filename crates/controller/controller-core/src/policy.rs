@@ -41,6 +41,8 @@ pub struct ClusterSettings {
     /// The quorum's voters. A feature can be upgraded only if all of them are known to support it.
     /// Empty if the metadata is not stored in a controller quorum.
     pub voters: BTreeSet<BrokerId>,
+    /// The quorum's `kraft.version`, which is not part of the metadata image.
+    pub kraft_version: i16,
     /// Feature levels chosen by `kafka-storage.sh format`, or empty if it was not used.
     pub formatted_features: BTreeMap<String, i16>,
     /// Initial SCRAM credentials added by `kafka-storage.sh format`.

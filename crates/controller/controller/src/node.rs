@@ -38,7 +38,13 @@ impl Controller {
     ) -> Result<Self, ControllerError> {
         let store = EmbeddedSettings {
             node: settings.node_id,
+            directory_id: settings.directory_id,
             voters: settings.voters.clone(),
+            bootstrap_servers: settings.bootstrap_servers.clone(),
+            listener_name: settings.listener_name.to_string(),
+            listeners: settings.listeners.clone(),
+            is_host_guessed: settings.is_host_guessed,
+            joins_automatically: settings.joins_automatically,
             cluster_id: settings.cluster_id.clone(),
             proposed_cluster_id: settings.proposed_cluster_id.clone(),
             election_timeout: settings.quorum_election_timeout,
@@ -154,9 +160,8 @@ impl Controller {
     /// Returns the endpoints of the quorum's voters, which are empty with another store.
     #[must_use]
     pub fn voters(&self) -> BTreeMap<BrokerId, Endpoint> {
-        let state = self.lock();
-        match state.store {
-            ControllerStore::Embedded(_) => state.controllers(),
+        match &self.lock().store {
+            ControllerStore::Embedded(store) => store.voters(),
             ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => BTreeMap::new(),
         }
     }

@@ -62,7 +62,7 @@ impl Publisher {
         let Some(replica) = parked.request.fetch.request.replica else {
             return false;
         };
-        let reported = self.sent_high_watermarks.get(&replica).copied();
+        let reported = self.sent_high_watermarks.get(&replica.id).copied();
         let log_end_offset = parked.request.fetch.request.log_end.offset;
         fetched.high_watermark.is_some_and(|high_watermark| {
             Some(high_watermark) > reported && reported < Some(log_end_offset)
@@ -106,7 +106,7 @@ impl Publisher {
     ) -> FetchResponse {
         let replica = parked.request.fetch.request.replica;
         if let (Some(replica), Some(high_watermark)) = (replica, fetched.high_watermark) {
-            self.sent_high_watermarks.insert(replica, high_watermark);
+            self.sent_high_watermarks.insert(replica.id, high_watermark);
         }
         fetch_response(&parked.request, fetched, voters)
     }

@@ -8,16 +8,26 @@ use std::time::Duration;
 use ::settings::BrokerConfig;
 use environment::Endpoint;
 use metadata::SecurityProtocol;
-use metadata_store::{Embedded, EmbeddedError, Memory, Store, Zookeeper};
+use metadata_store::{Embedded, EmbeddedError, Memory, Store, VoterListener, Zookeeper};
 use timeline::Timeline;
-use types::{BrokerId, IncarnationId};
+use types::{BrokerId, DirectoryId, IncarnationId};
 
 #[derive(Clone, Debug)]
 pub struct ControllerSettings {
     /// `node.id`.
     pub node_id: BrokerId,
-    /// The voters and their endpoints. Ignored by stores that track sessions themselves.
+    /// The voters of a static quorum. Ignored by stores that track sessions themselves.
     pub voters: BTreeMap<BrokerId, Endpoint>,
+    /// `controller.quorum.bootstrap.servers`, by their negative placeholder IDs.
+    pub bootstrap_servers: BTreeMap<BrokerId, Endpoint>,
+    /// The ID of the log directory that holds the metadata log.
+    pub directory_id: DirectoryId,
+    /// This node's advertised controller listeners.
+    pub listeners: Vec<VoterListener>,
+    /// Whether the first listener's host is only the machine's name, which no setting confirms.
+    pub is_host_guessed: bool,
+    /// `controller.quorum.auto.join.enable`.
+    pub joins_automatically: bool,
     /// Name of the controller listener, such as `CONTROLLER`.
     pub listener_name: Arc<str>,
     pub listener_protocol: SecurityProtocol,
@@ -89,6 +99,11 @@ impl ControllerSettings {
         Self {
             node_id,
             voters,
+            bootstrap_servers: BTreeMap::new(),
+            directory_id: DirectoryId::ZERO,
+            listeners: Vec::new(),
+            is_host_guessed: false,
+            joins_automatically: false,
             listener_name: "CONTROLLER".into(),
             listener_protocol: SecurityProtocol::PLAINTEXT,
             cluster_id: None,

@@ -24,7 +24,9 @@ mod tests;
 pub use batch::{BatchDecodeError, decode_batch, encode_batch};
 pub use embedded::wire;
 pub use embedded::{
-    BootstrapMetadata, Embedded, EmbeddedError, EmbeddedSettings, SnapshotPart, stored_voters,
+    BootstrapMetadata, ChangeRejection, DYNAMIC_KRAFT_VERSION, Embedded, EmbeddedError,
+    EmbeddedSettings, SnapshotPart, StoppedLog, Voter, VoterListener, VoterRequest,
+    write_initial_voters,
 };
 pub use memory::{Memory, MemoryFaults};
 pub use store::{

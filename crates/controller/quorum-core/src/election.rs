@@ -51,13 +51,19 @@ impl Quorum {
         log: &dyn LogView,
         out: &mut Vec<Action>,
     ) {
+        if !self.may_campaign() {
+            return self.forget_leader(now, out);
+        }
         let wait_until = if now < self.election_not_before {
             Some(self.election_not_before)
         } else if !self.membership.has_voting_rights
             && (log.end().offset > Offset::ZERO || !self.settings.may_bootstrap)
         {
             // The member may have lost its log directory and is catching up, so it cannot vote for
-            // itself.
+            // itself. The leader does not contact it if it is no longer a voter.
+            if self.follower().is_none() {
+                self.discover_leader(now, log, out);
+            }
             Some(self.next_election_time(now))
         } else {
             None
@@ -79,8 +85,7 @@ impl Quorum {
         let mut election = self.new_round(now);
         election.follower = follower;
         // Keep in-flight fetches.
-        self.in_flight
-            .retain(|_, (_, kind)| matches!(kind, RequestKind::Fetch | RequestKind::Snapshot));
+        self.in_flight.retain(|_, (_, kind)| kind.is_replication());
         self.role = Role::Prospective(election);
         self.request_votes(log, out);
         self.count_votes(now, log, out);
@@ -89,7 +94,7 @@ impl Quorum {
     fn new_round(&mut self, now: Instant) -> Election {
         let timeout = self.election_timeout(now);
         Election {
-            granted: BTreeSet::from([self.settings.node]),
+            granted: BTreeSet::from_iter(self.is_voter().then_some(self.settings.node)),
             rejected: BTreeSet::new(),
             retry_at: BTreeMap::new(),
             deadline: now + timeout + self.random.duration_below(timeout / 2),
@@ -99,8 +104,7 @@ impl Quorum {
     }
 
     fn request_votes(&mut self, log: &dyn LogView, out: &mut Vec<Action>) {
-        let others: Vec<_> = self.settings.other_voters().collect();
-        for voter in others {
+        for voter in self.other_voters() {
             self.request_vote(voter, log, out);
         }
     }
@@ -112,7 +116,8 @@ impl Quorum {
                 .cluster_id
                 .clone()
                 .filter(|_| self.membership.is_cluster_id_committed),
-            candidate: self.settings.node,
+            candidate: self.settings.key(),
+            voter_directory: self.directory_of(voter),
             epoch: self.election.epoch,
             log_end: log.end(),
             pre_vote: matches!(self.role, Role::Prospective(_)),
@@ -133,7 +138,12 @@ impl Quorum {
             } else if has_timed_out {
                 self.backoff.grow(now, PRE_VOTE_DOUBLINGS_MAX);
             }
-            return self.start_pre_vote(now, log, out);
+            self.start_pre_vote(now, log, out);
+            // The voters that this member knows may all have been replaced.
+            if !self.settings.bootstrap_servers.is_empty() && !self.is_leader() {
+                self.discover_leader(now, log, out);
+            }
+            return;
         }
         let is_due = |(voter, at): (&BrokerId, &Instant)| (*at <= now).then_some(*voter);
         let due: Vec<_> = election.retry_at.iter().filter_map(is_due).collect();
@@ -196,11 +206,11 @@ impl Quorum {
         // An empty log means that the quorum is being bootstrapped. That requires all voters,
         // because an absent one might hold records of an earlier quorum.
         let is_bootstrap = log.end().offset == Offset::ZERO;
-        let voters = self.settings.voters.len();
+        let voters = self.voters.len();
         let needed = if is_bootstrap {
             voters
         } else {
-            self.settings.majority()
+            self.voters.majority()
         };
         match &self.role {
             Role::Prospective(election) if election.granted.len() >= needed => {
@@ -246,8 +256,7 @@ impl Quorum {
             return;
         };
         let follower = election.follower.take();
-        self.in_flight
-            .retain(|_, (_, kind)| matches!(kind, RequestKind::Fetch | RequestKind::Snapshot));
+        self.in_flight.retain(|_, (_, kind)| kind.is_replication());
         let start_at = self.election_not_before.max(now);
         self.role = match follower {
             // Keep treating the leader as dead, so that other members' pre-votes are granted.
@@ -267,12 +276,11 @@ impl Quorum {
     }
 
     fn become_candidate(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
-        let node = self.settings.node;
         let epoch = self.election.epoch.next();
         self.election = ElectionState {
             epoch,
             leader: None,
-            voted: Some(node),
+            voted: Some(self.settings.key()),
         };
         let election = self.new_round(now);
         self.change_role(Role::Candidate(election));
@@ -296,7 +304,7 @@ impl Quorum {
         let epoch = self.election.epoch;
         assert_eq!(
             self.election.voted,
-            Some(self.settings.node),
+            Some(self.settings.key()),
             "a leader must have voted for itself"
         );
         assert!(
@@ -304,16 +312,14 @@ impl Quorum {
             "the log already has records of the new leader's epoch"
         );
         self.election.leader = Some(self.settings.node);
-        self.change_role(Role::Leader(Leader::new(
-            &self.settings,
-            log.end().offset,
-            now,
-        )));
+        let mut leader = Leader::new(&self.settings, log.end().offset, now);
+        leader.set_voters(self.settings.node, &self.voters, now);
+        self.change_role(Role::Leader(leader));
         if self.membership.cluster_id.is_none() {
             self.membership.cluster_id = Some(self.settings.proposed_cluster_id.clone());
             self.persist_membership(out);
         }
-        let voters: Vec<_> = self.settings.voters.iter().copied().collect();
+        let voters = self.voters.ids().collect();
         out.push(Action::LeaderChanged {
             epoch,
             leader: self.election.leader,
@@ -323,8 +329,7 @@ impl Quorum {
             voters,
             granting,
         });
-        let others: Vec<_> = self.settings.other_voters().collect();
-        for voter in others {
+        for voter in self.other_voters() {
             self.send_begin_epoch(voter, out);
         }
         self.persist_election(out);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
 
-use crate::quorum::{Discovery, RANK_STAGGER, RequestKind, Role};
+use crate::quorum::{RANK_STAGGER, RequestKind, Role};
 use crate::{
     Action, Failure, FetchRequest, FetchResponse, LogPosition, LogView, Quorum, QuorumError,
     QuorumSettings, Request, SnapshotChunk, SnapshotRequest,
@@ -17,8 +17,8 @@ use crate::{
 #[derive(Clone, Debug)]
 pub(crate) struct Follower {
     pub(crate) leader: BrokerId,
-    /// Whether the follower knows the leader's cluster ID, either from BeginQuorumEpoch or because
-    /// its own cluster ID is committed. A voter does not fetch until then.
+    /// Whether the follower knows the leader's cluster ID, either from the leader or because its
+    /// own cluster ID is committed. It does not fetch until then.
     pub(crate) knows_cluster_id: bool,
     /// Time of the leader's last response, or the time at which it was discovered.
     last_contact: Instant,
@@ -26,6 +26,8 @@ pub(crate) struct Follower {
     pub(crate) election_at: Option<Instant>,
     /// Earliest time of the next fetch.
     pub(crate) retry_at: Instant,
+    /// Whether the leader has responded to a fetch, rather than being known only from others.
+    pub(crate) has_fetched: bool,
     /// Number of failed fetches since the last response.
     failures: u32,
     leader_high_watermark: Option<Offset>,
@@ -53,6 +55,7 @@ impl Follower {
             last_contact: now,
             election_at: None,
             retry_at: now,
+            has_fetched: false,
             failures: 0,
             leader_high_watermark: None,
             catch_up_until: None,
@@ -100,8 +103,7 @@ impl Quorum {
     }
 
     fn is_fetch_idle(&self) -> bool {
-        self.in_flight_destination(RequestKind::Fetch).is_none()
-            && self.in_flight_destination(RequestKind::Snapshot).is_none()
+        !(self.in_flight.values()).any(|(_, kind)| kind.is_replication())
     }
 
     /// Returns the time of the next fetch, or [`Instant::NEVER`] if it waits for another event.
@@ -119,17 +121,9 @@ impl Quorum {
         }
     }
 
-    /// Returns when an observer without a leader queries the next voter.
-    pub(crate) fn discovery_deadline(&self) -> Instant {
-        if self.is_fetch_idle() {
-            self.discovery.retry_at
-        } else {
-            Instant::NEVER
-        }
-    }
-
+    /// A voter first waits for BeginQuorumEpoch, which carries the cluster ID.
     fn may_fetch(&self, follower: &Follower) -> bool {
-        follower.knows_cluster_id || !self.settings.is_voter()
+        follower.knows_cluster_id || !self.may_campaign() || !follower.is_leader_alive()
     }
 
     pub(crate) fn tick_follower(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
@@ -152,18 +146,8 @@ impl Quorum {
     /// Presumes the leader dead. A voter schedules an election; an observer restarts leader
     /// discovery.
     fn presume_leader_dead(&mut self, now: Instant, out: &mut Vec<Action>) {
-        if !self.settings.is_voter() {
-            let epoch = self.election.epoch;
-            self.election.leader = None;
-            self.change_role(Role::Unattached {
-                election_at: Instant::NEVER,
-            });
-            self.discovery.retry_at = now + self.settings.retry_backoff;
-            out.push(Action::LeaderChanged {
-                epoch,
-                leader: None,
-            });
-            return;
+        if !self.may_campaign() {
+            return self.forget_leader(now, out);
         }
         let start_at = (now + RANK_STAGGER * self.rank()).max(self.election_not_before);
         if let Role::Follower(follower) = &mut self.role
@@ -171,6 +155,20 @@ impl Quorum {
         {
             follower.election_at = Some(start_at);
         }
+    }
+
+    /// Makes an observer search for a leader again.
+    pub(crate) fn forget_leader(&mut self, now: Instant, out: &mut Vec<Action>) {
+        let epoch = self.election.epoch;
+        self.election.leader = None;
+        self.change_role(Role::Unattached {
+            election_at: Instant::NEVER,
+        });
+        self.discovery.retry_at = now + self.settings.retry_backoff;
+        out.push(Action::LeaderChanged {
+            epoch,
+            leader: None,
+        });
     }
 
     /// Sends the next fetch, unless one is in flight or fetching is blocked.
@@ -183,7 +181,8 @@ impl Quorum {
         if !self.is_fetch_idle() {
             return;
         }
-        if !self.settings.is_voter() && matches!(self.role, Role::Unattached { .. }) {
+        let has_no_leader = matches!(self.role, Role::Unattached { .. } | Role::Resigned { .. });
+        if has_no_leader && !self.may_campaign() {
             return self.discover_leader(now, log, out);
         }
         // The fetch offset acknowledges records, so they must be flushed first.
@@ -197,6 +196,7 @@ impl Quorum {
         follower.awaits_flush = !flushed;
         let ready = flushed && !follower.awaits_log && follower.retry_at <= now;
         let (leader, download) = (follower.leader, follower.download);
+        let knows_cluster_id = follower.knows_cluster_id;
         if !ready
             || self
                 .follower()
@@ -204,12 +204,15 @@ impl Quorum {
         {
             return;
         }
+        if !knows_cluster_id {
+            return self.request_cluster_id(leader, out);
+        }
         let (kind, request) = match download {
             None => (RequestKind::Fetch, Request::Fetch(self.fetch_request(log))),
             Some(download) => {
                 let request = SnapshotRequest {
                     cluster_id: self.membership.cluster_id.clone(),
-                    replica: self.settings.node,
+                    replica: self.settings.key(),
                     leader_epoch: self.election.epoch,
                     snapshot: download.snapshot,
                     position: download.position,
@@ -220,32 +223,12 @@ impl Quorum {
         self.send(leader, kind, request, out);
     }
 
-    fn fetch_request(&self, log: &dyn LogView) -> FetchRequest {
+    pub(crate) fn fetch_request(&self, log: &dyn LogView) -> FetchRequest {
         FetchRequest {
             cluster_id: self.membership.cluster_id.clone(),
-            replica: Some(self.settings.node),
+            replica: Some(self.settings.key()),
             leader_epoch: self.election.epoch,
             log_end: log.end(),
-        }
-    }
-
-    /// Queries the voters in turn until one of them names the leader. Used by observers.
-    fn discover_leader(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
-        let Discovery {
-            next_voter,
-            retry_at,
-        } = self.discovery;
-        if retry_at > now {
-            return;
-        }
-        let voters = self.settings.voters.len();
-        if let Some(&voter) = self.settings.voters.iter().nth(next_voter % voters) {
-            self.discovery = Discovery {
-                next_voter: next_voter + 1,
-                retry_at: now + self.settings.retry_backoff,
-            };
-            let request = Request::Fetch(self.fetch_request(log));
-            self.send(voter, RequestKind::Fetch, request, out);
         }
     }
 
@@ -302,6 +285,7 @@ impl Quorum {
             return;
         };
         follower.mark_leader_alive(now);
+        follower.has_fetched = true;
         follower.failures = 0;
         follower.retry_at = now;
         follower.leader_high_watermark =

@@ -7,10 +7,11 @@ use std::time::Duration;
 use types::{BrokerId, Instant, Offset};
 
 use crate::log_view::{PositionValidity, validate_position};
+use crate::progress::Progress;
 use crate::quorum::Role;
 use crate::{
     Action, FetchPlan, FetchRequest, LogView, Quorum, QuorumDescription, QuorumError,
-    QuorumSettings, ReplicaProgress,
+    QuorumSettings, ReplicaKey, ReplicaProgress, VoterSet,
 };
 
 /// Maximum number of observers tracked for DescribeQuorum.
@@ -25,49 +26,9 @@ pub(crate) struct Leader {
     /// Whether the epoch's first record is committed.
     pub(crate) is_established: bool,
     /// Progress of the other voters.
-    progress: BTreeMap<BrokerId, Progress>,
-    observers: BTreeMap<BrokerId, Progress>,
+    progress: BTreeMap<ReplicaKey, Progress>,
+    observers: BTreeMap<ReplicaKey, Progress>,
     begin_epoch_at: Instant,
-}
-
-#[derive(Clone, Copy, Debug)]
-struct Progress {
-    position: Option<Offset>,
-    /// The replica's position counts towards commits only once it reaches this offset. A voter that
-    /// fetches with an empty log may have lost records, so it must first reach the leader's log end
-    /// offset at the time of that fetch.
-    min_counted_offset: Offset,
-    /// Time of the last fetch, or of the election if there has been none.
-    last_contact: Instant,
-    last_fetch: Option<Instant>,
-    last_caught_up: Option<Instant>,
-}
-
-impl Progress {
-    fn new(now: Instant) -> Self {
-        Self {
-            position: None,
-            min_counted_offset: Offset::ZERO,
-            last_contact: now,
-            last_fetch: None,
-            last_caught_up: None,
-        }
-    }
-
-    fn counted_position(&self) -> Offset {
-        self.position
-            .filter(|&at| at >= self.min_counted_offset)
-            .unwrap_or(Offset::ZERO)
-    }
-
-    fn describe(&self, replica: BrokerId) -> ReplicaProgress {
-        ReplicaProgress {
-            replica,
-            log_end_offset: self.position,
-            last_fetch: self.last_fetch,
-            last_caught_up: self.last_caught_up,
-        }
-    }
 }
 
 impl Leader {
@@ -75,17 +36,63 @@ impl Leader {
         Self {
             epoch_start,
             is_established: false,
-            progress: settings
-                .other_voters()
-                .map(|voter| (voter, Progress::new(now)))
-                .collect(),
+            progress: BTreeMap::new(),
             observers: BTreeMap::new(),
             begin_epoch_at: now + begin_epoch_interval(settings),
         }
     }
 
+    /// Tracks the voters other than `leader`. A replica keeps its progress when its role changes.
+    pub(crate) fn set_voters(&mut self, leader: BrokerId, voters: &VoterSet, now: Instant) {
+        let mut previous = std::mem::take(&mut self.progress);
+        for voter in voters.keys().filter(|it| it.id != leader) {
+            let as_static = ReplicaKey::without_directory(voter.id);
+            let known = (previous.remove(&voter))
+                .or_else(|| previous.remove(&as_static))
+                .or_else(|| self.observers.remove(&voter));
+            self.progress
+                .insert(voter, known.unwrap_or_else(|| Progress::new(now)));
+        }
+    }
+
+    pub(crate) fn progress_of(&self, replica: ReplicaKey) -> Option<&Progress> {
+        (self.progress.get(&replica)).or_else(|| self.observers.get(&replica))
+    }
+
+    /// Returns a voter, or an observer with the ID `observer`, that has fetched after `since`
+    /// without a directory ID.
+    pub(crate) fn replica_without_directory(
+        &self,
+        observer: BrokerId,
+        since: Instant,
+    ) -> Option<BrokerId> {
+        let observers = self.observers.iter().filter(|(key, _)| key.id == observer);
+        let mut replicas = self.progress.iter().chain(observers);
+        let found = replicas.find(|(_, it)| it.omits_directory && it.last_fetch >= Some(since));
+        found.map(|(key, _)| key.id)
+    }
+
+    /// Returns the progress of a fetching replica, or `None` if there are too many observers.
+    fn track(&mut self, now: Instant, replica: ReplicaKey) -> Option<&mut Progress> {
+        if let Some((_, progress)) = self.progress.iter_mut().find(|(it, _)| it.matches(replica)) {
+            return Some(progress);
+        }
+        let observers = &mut self.observers;
+        if !observers.contains_key(&replica) && observers.len() >= OBSERVERS_MAX {
+            observers.retain(|_, progress| now.since(progress.last_contact) < OBSERVER_EXPIRY);
+            if observers.len() >= OBSERVERS_MAX {
+                return None;
+            }
+        }
+        Some(
+            observers
+                .entry(replica)
+                .or_insert_with(|| Progress::new(now)),
+        )
+    }
+
     /// Returns the other voters, most caught-up first.
-    pub(crate) fn voters_by_progress(&self) -> Vec<BrokerId> {
+    pub(crate) fn voters_by_progress(&self) -> Vec<ReplicaKey> {
         let mut voters: Vec<_> = self.progress.iter().collect();
         voters.sort_by_key(|(voter, progress)| {
             (std::cmp::Reverse(progress.counted_position()), **voter)
@@ -93,33 +100,10 @@ impl Leader {
         voters.into_iter().map(|(voter, _)| *voter).collect()
     }
 
-    pub(crate) fn next_deadline(&self, settings: &QuorumSettings) -> Instant {
-        if self.progress.is_empty() {
-            return Instant::NEVER;
-        }
-        self.begin_epoch_at
-            .min(self.last_majority_contact(settings) + majority_timeout(settings))
-    }
-
     pub(crate) fn extend_timeout(&mut self, by: Duration) {
         for progress in self.progress.values_mut() {
             progress.last_contact = progress.last_contact + by;
         }
-    }
-
-    /// Returns the latest time at which the leader had contact with a majority, including itself.
-    fn last_majority_contact(&self, settings: &QuorumSettings) -> Instant {
-        let mut contacts: Vec<_> = self
-            .progress
-            .values()
-            .map(|progress| progress.last_contact)
-            .collect();
-        contacts.sort_unstable_by(|a, b| b.cmp(a));
-        // The leader itself counts towards the majority.
-        settings
-            .majority()
-            .checked_sub(2)
-            .map_or(Instant::NEVER, |index| contacts[index])
     }
 }
 
@@ -134,16 +118,33 @@ fn begin_epoch_interval(settings: &QuorumSettings) -> Duration {
 }
 
 impl Quorum {
+    pub(crate) fn leader_deadline(&self, leader: &Leader) -> Instant {
+        if leader.progress.is_empty() {
+            return Instant::NEVER;
+        }
+        leader.begin_epoch_at.min(self.majority_deadline(leader))
+    }
+
+    /// Returns when the leader resigns unless more voters fetch.
+    fn majority_deadline(&self, leader: &Leader) -> Instant {
+        let mut contacts = Vec::from_iter(leader.progress.values().map(|it| it.last_contact));
+        contacts.sort_unstable_by(|a, b| b.cmp(a));
+        // The leader counts towards the majority unless it is being removed.
+        let others_needed = self.voters.majority() - usize::from(self.is_voter());
+        others_needed
+            .checked_sub(1)
+            .map_or(Instant::NEVER, |index| {
+                contacts[index] + majority_timeout(&self.settings)
+            })
+    }
+
     pub(crate) fn tick_leader(&mut self, now: Instant, out: &mut Vec<Action>) {
+        if matches!(&self.role, Role::Leader(leader) if self.majority_deadline(leader) <= now) {
+            return self.resign(now, out);
+        }
         let Role::Leader(leader) = &mut self.role else {
             return;
         };
-        if leader.progress.is_empty() {
-            return;
-        }
-        if leader.last_majority_contact(&self.settings) + majority_timeout(&self.settings) <= now {
-            return self.resign(now, out);
-        }
         if leader.begin_epoch_at <= now {
             let interval = begin_epoch_interval(&self.settings);
             leader.begin_epoch_at = now + interval;
@@ -156,7 +157,7 @@ impl Quorum {
                 .progress
                 .iter()
                 .filter(|(_, progress)| silent(progress))
-                .map(|(voter, _)| *voter)
+                .map(|(voter, _)| voter.id)
                 .collect();
             for voter in silent {
                 self.send_begin_epoch(voter, out);
@@ -193,7 +194,7 @@ impl Quorum {
             PositionValidity::Snapshot(snapshot) => return FetchPlan::Snapshot(snapshot),
             PositionValidity::Valid => {}
         }
-        let is_voter = |replica: BrokerId| self.settings.voters.contains(&replica);
+        let is_voter = |replica: ReplicaKey| self.voters.contains(replica);
         let until = if request.replica.is_some_and(is_voter) {
             log.end().offset
         } else {
@@ -225,7 +226,7 @@ impl Quorum {
         let is_valid = end.offset >= Offset::ZERO
             && end.epoch.0 >= 0
             && end.epoch <= request.leader_epoch
-            && request.replica != Some(self.settings.node);
+            && request.replica.is_none_or(|it| it.id != self.settings.node);
         (!is_valid).then_some(QuorumError::Invalid)
     }
 
@@ -241,34 +242,13 @@ impl Quorum {
         let (Role::Leader(leader), Some(replica)) = (&mut self.role, request.replica) else {
             return;
         };
-        let position = request.log_end.offset;
-        let progress = match leader.progress.get_mut(&replica) {
-            Some(progress) => progress,
-            None => {
-                let observers = &mut leader.observers;
-                if !observers.contains_key(&replica) && observers.len() >= OBSERVERS_MAX {
-                    observers
-                        .retain(|_, progress| now.since(progress.last_contact) < OBSERVER_EXPIRY);
-                    if observers.len() >= OBSERVERS_MAX {
-                        return;
-                    }
-                }
-                observers
-                    .entry(replica)
-                    .or_insert_with(|| Progress::new(now))
-            }
-        };
-        progress.last_contact = now;
-        progress.last_fetch = Some(now);
-        if !is_prefix {
+        let Some(progress) = leader.track(now, replica) else {
             return;
-        }
-        if position == Offset::ZERO && progress.position != Some(Offset::ZERO) {
-            progress.min_counted_offset = log.end().offset;
-        }
-        progress.position = Some(position);
-        if position >= log.end().offset {
-            progress.last_caught_up = Some(now);
+        };
+        progress.record_contact(now, replica);
+        if is_prefix {
+            let position = request.log_end.offset;
+            progress.record_position(now, position, log.end().offset, self.high_watermark);
         }
     }
 
@@ -287,15 +267,21 @@ impl Quorum {
             .values()
             .map(Progress::counted_position)
             .collect();
-        positions.push(log.flushed_end());
+        if self.is_voter() {
+            positions.push(log.flushed_end());
+        }
         positions.sort_unstable_by(|a, b| b.cmp(a));
-        let committed = positions[self.settings.majority() - 1].min(log.end().offset);
+        let committed = positions[self.voters.majority() - 1].min(log.end().offset);
         // Commit only records of the current epoch. An older record can still be overwritten by a
         // later leader, even if a majority has it.
         if committed <= leader.epoch_start || Some(committed) <= self.high_watermark {
             return;
         }
         self.raise_high_watermark(committed, out);
+        if !self.may_campaign() {
+            // The leader's own removal is committed.
+            return self.resign(now, out);
+        }
         if let Role::Leader(leader) = &mut self.role
             && !leader.is_established
         {
@@ -312,11 +298,12 @@ impl Quorum {
         };
         let local = ReplicaProgress {
             replica: self.settings.node,
+            directory: self.directory_of(self.settings.node),
             log_end_offset: Some(log.end().offset),
             last_fetch: Some(now),
             last_caught_up: Some(now),
         };
-        let mut voters = vec![local];
+        let mut voters = Vec::from_iter(self.is_voter().then_some(local));
         voters.extend(
             leader
                 .progress

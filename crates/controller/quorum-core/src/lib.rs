@@ -1,5 +1,5 @@
-//! The KRaft consensus protocol (KIP-595, with the pre-vote of KIP-996): elections, epochs,
-//! replication progress and commit.
+//! The KRaft consensus protocol (KIP-595, with KIP-853 and the pre-vote of KIP-996): elections,
+//! epochs, replication progress, commit and changes of the voter set.
 //!
 //! A [`Quorum`] is the state machine of one member. It takes messages, information about its local
 //! log and the current time, and emits [`Action`]s. It performs no I/O, reads no clock and is
@@ -9,22 +9,27 @@
 //! - A vote is durable before it counts, and a voter votes at most once per epoch.
 //! - The high watermark never decreases. The leader advances it only over records of its own epoch
 //!   that a majority has flushed.
+//! - The voter set changes by one voter at a time, after the previous change is committed.
 //! - Records below the high watermark are never truncated.
 //! - A voter that may have lost its disk neither votes nor counts towards a majority until it has
 //!   recovered every record that it may have held.
 
 mod action;
+mod discovery;
 mod election;
 mod follower;
 mod leader;
 mod log_view;
 mod message;
+mod progress;
 mod quorum;
 mod random;
+mod reconfiguration;
 mod settings;
 mod timeouts;
 mod transitions;
 mod vote;
+mod voter_set;
 
 pub use action::Action;
 pub use log_view::{LogPosition, LogView};
@@ -34,4 +39,6 @@ pub use message::{
     SnapshotRequest, VoteRequest, VoteResponse,
 };
 pub use quorum::{Quorum, QuorumDescription, ReplicaProgress, State};
+pub use reconfiguration::{ChangeError, VoterChange};
 pub use settings::{ElectionState, Membership, QuorumSettings};
+pub use voter_set::{ReplicaKey, VoterSet};

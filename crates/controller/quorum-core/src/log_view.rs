@@ -2,6 +2,8 @@
 
 use types::{LeaderEpoch, Offset};
 
+use crate::VoterSet;
+
 /// An offset and the epoch of the preceding record. Ordered by epoch first, as elections compare
 /// logs.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
@@ -30,6 +32,10 @@ pub trait LogView {
 
     /// Returns the end offset and last epoch of the newest snapshot.
     fn latest_snapshot(&self) -> Option<LogPosition>;
+
+    /// Returns the voter sets of the snapshot and the log with their offsets, oldest first. The
+    /// snapshot's set has a negative offset. A static quorum has none.
+    fn voter_sets(&self) -> &[(Offset, VoterSet)];
 }
 
 /// How a fetch position relates to the leader's log.

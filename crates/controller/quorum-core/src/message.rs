@@ -1,8 +1,8 @@
 //! Messages between quorum members, independent of the wire format.
 
-use types::{BrokerId, LeaderEpoch, Offset};
+use types::{BrokerId, DirectoryId, LeaderEpoch, Offset};
 
-use crate::LogPosition;
+use crate::{LogPosition, ReplicaKey};
 
 /// Identifies a sent request. Responses to requests that are no longer tracked are ignored.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -16,6 +16,8 @@ pub enum Request {
     EndQuorumEpoch(EndQuorumEpochRequest),
     Fetch(FetchRequest),
     FetchSnapshot(SnapshotRequest),
+    /// Asks for the cluster ID.
+    ClusterId,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -25,6 +27,7 @@ pub enum Response {
     Epoch(QuorumEpochResponse),
     Fetch(FetchResponse),
     Snapshot(SnapshotChunk),
+    ClusterId(String),
 }
 
 /// The reason why a request got no usable response.
@@ -46,7 +49,9 @@ pub enum Failure {
 pub struct VoteRequest {
     /// Set only if the candidate's cluster ID is committed.
     pub cluster_id: Option<String>,
-    pub candidate: BrokerId,
+    pub candidate: ReplicaKey,
+    /// The receiver's directory ID in the candidate's voter set. Zero if that set is static.
+    pub voter_directory: DirectoryId,
     /// The epoch that the candidate wants to lead or, for a pre-vote, its current epoch.
     pub epoch: LeaderEpoch,
     /// The end of the candidate's log.
@@ -70,6 +75,8 @@ pub struct VoteResponse {
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BeginQuorumEpochRequest {
     pub cluster_id: Option<String>,
+    /// The receiver's directory ID in the leader's voter set. Zero if that set is static.
+    pub voter_directory: DirectoryId,
     pub leader: BrokerId,
     pub epoch: LeaderEpoch,
 }
@@ -81,7 +88,7 @@ pub struct EndQuorumEpochRequest {
     pub leader: BrokerId,
     pub epoch: LeaderEpoch,
     /// The order in which voters should start elections, most caught-up first.
-    pub preferred_successors: Vec<BrokerId>,
+    pub preferred_successors: Vec<ReplicaKey>,
 }
 
 /// The reason why a quorum request was rejected.
@@ -95,6 +102,8 @@ pub enum QuorumError {
     ClusterId,
     /// The sender or the receiver is not a voter.
     VoterSet,
+    /// The request is for another directory of the receiver.
+    VoterKey,
     /// The request is invalid, for example because it names a second leader for an epoch.
     Invalid,
     /// The receiver is not the leader.
@@ -121,7 +130,7 @@ pub struct FetchRequest {
     /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
     /// `None` for a reader without a node ID.
-    pub replica: Option<BrokerId>,
+    pub replica: Option<ReplicaKey>,
     pub leader_epoch: LeaderEpoch,
     /// The end of the sender's log.
     pub log_end: LogPosition,
@@ -165,7 +174,7 @@ pub struct FetchResponse {
 pub struct SnapshotRequest {
     /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
-    pub replica: BrokerId,
+    pub replica: ReplicaKey,
     pub leader_epoch: LeaderEpoch,
     pub snapshot: LogPosition,
     /// Byte position to read from.

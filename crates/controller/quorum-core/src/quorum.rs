@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use types::{BrokerId, Instant, LeaderEpoch, Offset};
+use types::{BrokerId, DirectoryId, Instant, LeaderEpoch, Offset};
 
+use crate::discovery::Discovery;
 use crate::election::Election;
 use crate::follower::Follower;
 use crate::leader::Leader;
@@ -12,7 +13,7 @@ use crate::random::Random;
 use crate::timeouts::Backoff;
 use crate::{
     Action, ElectionState, Failure, LogView, Membership, QuorumSettings, Request, RequestTag,
-    Response,
+    Response, VoterSet,
 };
 
 /// Delay before a voter starts an election, multiplied by its rank among the voters to avoid split
@@ -47,6 +48,15 @@ pub(crate) enum RequestKind {
     EndEpoch,
     Fetch,
     Snapshot,
+    Discovery,
+    ClusterId,
+}
+
+impl RequestKind {
+    /// Returns whether a follower sends this to its leader, one request at a time.
+    pub(crate) fn is_replication(self) -> bool {
+        matches!(self, Self::Fetch | Self::Snapshot | Self::ClusterId)
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -68,6 +78,8 @@ pub(crate) enum Role {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ReplicaProgress {
     pub replica: BrokerId,
+    /// Zero for the voters of a static quorum.
+    pub directory: DirectoryId,
     /// `None` until the replica's first fetch from this leader.
     pub log_end_offset: Option<Offset>,
     /// Time of the replica's last fetch.
@@ -88,14 +100,6 @@ pub struct QuorumDescription {
     pub observers: Vec<ReplicaProgress>,
 }
 
-/// An observer's round-robin search for the leader.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct Discovery {
-    /// Index of the voter to query next, modulo the number of voters.
-    pub(crate) next_voter: usize,
-    pub(crate) retry_at: Instant,
-}
-
 /// The state machine of one quorum member, either a voter or an observer.
 #[derive(Clone, Debug)]
 pub struct Quorum {
@@ -103,6 +107,11 @@ pub struct Quorum {
     pub(crate) election: ElectionState,
     pub(crate) membership: Membership,
     pub(crate) role: Role,
+    pub(crate) voters: VoterSet,
+    /// The offset of `voters` in the log, or `None` if they come from the settings.
+    pub(crate) voters_offset: Option<Offset>,
+    /// Whether this member is in the voter set that precedes `voters`.
+    pub(crate) was_voter: bool,
     pub(crate) high_watermark: Option<Offset>,
     pub(crate) random: Random,
     /// Number of consecutive elections that this member lost or that timed out.
@@ -117,31 +126,28 @@ pub struct Quorum {
 
 impl Quorum {
     /// Creates a member from its persisted state.
-    ///
-    /// # Panics
-    /// If no voters are configured.
     #[must_use]
     pub fn new(
         settings: QuorumSettings,
         mut election: ElectionState,
         membership: Membership,
+        log: &dyn LogView,
         now: Instant,
     ) -> Self {
-        assert!(
-            !settings.voters.is_empty(),
-            "a quorum has at least one voter"
-        );
         // A restarted leader may have lost unflushed records, so it must not resume its epoch. It
         // keeps its vote for itself, so that it cannot elect a second leader in that epoch.
         let was_leader = election.leader == Some(settings.node);
         if was_leader {
             election.leader = None;
-            election.voted = Some(settings.node);
+            election.voted = Some(settings.key());
         }
         let mut random = Random::new(settings.seed);
         let wait = random.duration_below(RANK_STAGGER / 4);
         let mut quorum = Self {
             role: Role::Unattached { election_at: now },
+            voters: settings.voters.clone(),
+            voters_offset: None,
+            was_voter: false,
             high_watermark: None,
             random,
             lost_elections: 0,
@@ -150,13 +156,14 @@ impl Quorum {
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {
-                next_voter: 0,
+                next_target: 0,
                 retry_at: now,
             },
             settings,
             election,
             membership,
         };
+        quorum.reload_voters(now, log);
         quorum.role = match quorum.election.leader {
             Some(leader) => Role::Follower(Follower::new(
                 leader,
@@ -167,7 +174,7 @@ impl Quorum {
                 election_at: now + RANK_STAGGER * quorum.rank() + wait,
             },
         };
-        if quorum.settings.voters.len() == 1 {
+        if quorum.voters.len() == 1 && quorum.is_voter() {
             quorum.role = Role::Unattached { election_at: now };
         }
         quorum
@@ -177,7 +184,7 @@ impl Quorum {
     pub fn state(&self) -> State {
         match &self.role {
             Role::Leader(_) => State::Leader,
-            _ if !self.settings.is_voter() => State::Observer,
+            _ if !self.may_campaign() => State::Observer,
             Role::Unattached { .. } => State::Unattached,
             Role::Follower(_) => State::Follower,
             Role::Prospective(_) => State::Prospective,
@@ -240,7 +247,7 @@ impl Quorum {
             | Role::Resigned {
                 election_at: start_at,
             } => {
-                if self.settings.is_voter() {
+                if self.may_campaign() {
                     *start_at
                 } else {
                     self.discovery_deadline()
@@ -252,7 +259,7 @@ impl Quorum {
             Role::Prospective(election) | Role::Candidate(election) => {
                 election.next_deadline().min(self.fetch_deadline())
             }
-            Role::Leader(leader) => leader.next_deadline(&self.settings),
+            Role::Leader(leader) => self.leader_deadline(leader),
         }
     }
 
@@ -265,7 +272,7 @@ impl Quorum {
             | Role::Resigned {
                 election_at: start_at,
             } => {
-                if self.settings.is_voter() && *start_at <= now {
+                if self.may_campaign() && *start_at <= now {
                     self.start_pre_vote(now, log, out);
                 }
             }
@@ -281,7 +288,10 @@ impl Quorum {
         if let Some(follower) = self.follower_mut() {
             follower.awaits_log = false;
         }
+        self.reload_voters(now, log);
         self.advance_high_watermark(now, log, out);
+        // A snapshot needs no flush, and the next fetch lets the leader make this member a voter.
+        self.check_caught_up(now, log, out);
         self.fetch_when_idle(now, log, out);
     }
 
@@ -311,6 +321,7 @@ impl Quorum {
         if let Role::Follower(follower) = &mut self.role {
             follower.awaits_log = false;
         }
+        self.reload_voters(now, log);
         if log.start() > self.high_watermark.unwrap_or(Offset::ZERO) {
             // A snapshot contains only committed records.
             self.raise_high_watermark(log.start(), out);
@@ -361,6 +372,13 @@ impl Quorum {
             (RequestKind::Snapshot, Response::Snapshot(chunk)) => {
                 self.on_snapshot_chunk(now, chunk, log, out);
             }
+            (RequestKind::Discovery, Response::Fetch(response)) => {
+                self.discovery.retry_at = now + self.settings.retry_backoff;
+                self.observe_epoch(now, response.epoch, response.leader, out);
+            }
+            (RequestKind::ClusterId, Response::ClusterId(cluster_id)) => {
+                self.on_cluster_id(now, cluster_id, out);
+            }
             _ => self.handle_failure(now, from, request_kind, Failure::Rejected, log, out),
         }
         self.fetch_when_idle(now, log, out);
@@ -396,9 +414,10 @@ impl Quorum {
                 self.on_pre_vote_unsupported(now, from, log, out);
             }
             RequestKind::Vote => self.on_vote_failed(now, from, failure),
-            RequestKind::Fetch | RequestKind::Snapshot => {
+            RequestKind::Fetch | RequestKind::Snapshot | RequestKind::ClusterId => {
                 self.on_fetch_failed(now, failure, log, out)
             }
+            RequestKind::Discovery => self.discovery.retry_at = now + self.settings.retry_backoff,
             // The leader resends BeginQuorumEpoch to voters that do not fetch.
             RequestKind::BeginEpoch | RequestKind::EndEpoch => {}
         }
@@ -480,7 +499,7 @@ impl Quorum {
     /// Returns this voter's zero-based position among the voters that could succeed the leader.
     pub(crate) fn rank(&self) -> u32 {
         let before =
-            |&&voter: &&BrokerId| voter < self.settings.node && Some(voter) != self.election.leader;
-        u32::try_from(self.settings.voters.iter().filter(before).count()).unwrap_or(u32::MAX)
+            |&voter: &BrokerId| voter < self.settings.node && Some(voter) != self.election.leader;
+        u32::try_from(self.voters.ids().filter(before).count()).unwrap_or(u32::MAX)
     }
 }

@@ -1,16 +1,21 @@
 //! A member's settings and persistent state.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use types::{BrokerId, LeaderEpoch};
+use types::{BrokerId, DirectoryId, LeaderEpoch};
+
+use crate::{ReplicaKey, VoterSet};
 
 /// The voter set and timeouts of a quorum.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct QuorumSettings {
     pub node: BrokerId,
-    /// All voters. A node outside this set is an observer.
-    pub voters: BTreeSet<BrokerId>,
+    /// Identifies this member's copy of the log.
+    pub directory: DirectoryId,
+    /// The voters while the log has no voter set. A node outside the set is an observer.
+    pub voters: VoterSet,
+    /// Placeholder IDs of further nodes that may know the leader.
+    pub bootstrap_servers: Vec<BrokerId>,
     /// `controller.quorum.election.timeout.ms`: how long an election may take before it is retried.
     pub election_timeout: Duration,
     /// `controller.quorum.election.backoff.max.ms`: maximum backoff after a lost election. The
@@ -32,20 +37,12 @@ pub struct QuorumSettings {
 }
 
 impl QuorumSettings {
-    /// Returns the number of voters needed to elect a leader or commit a record.
-    pub(crate) fn majority(&self) -> usize {
-        self.voters.len() / 2 + 1
-    }
-
-    pub(crate) fn is_voter(&self) -> bool {
-        self.voters.contains(&self.node)
-    }
-
-    pub(crate) fn other_voters(&self) -> impl Iterator<Item = BrokerId> + '_ {
-        self.voters
-            .iter()
-            .copied()
-            .filter(|&voter| voter != self.node)
+    #[must_use]
+    pub fn key(&self) -> ReplicaKey {
+        ReplicaKey {
+            id: self.node,
+            directory: self.directory,
+        }
     }
 }
 
@@ -57,7 +54,7 @@ pub struct ElectionState {
     /// The leader of that epoch, if known. It may be forgotten on restart.
     pub leader: Option<BrokerId>,
     /// The candidate that this member voted for in that epoch.
-    pub voted: Option<BrokerId>,
+    pub voted: Option<ReplicaKey>,
 }
 
 /// A member's persistent cluster identity and voting rights.

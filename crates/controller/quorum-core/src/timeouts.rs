@@ -61,7 +61,9 @@ impl Quorum {
     pub fn request_timeout(&self, now: Instant, request: &Request) -> Duration {
         let shortest = self.settings.fetch_timeout / 2;
         match request {
-            Request::Fetch(_) | Request::FetchSnapshot(_) => self.settings.fetch_timeout,
+            Request::Fetch(_) | Request::FetchSnapshot(_) | Request::ClusterId => {
+                self.settings.fetch_timeout
+            }
             // Allow for both sides persisting the vote first. The round has its own deadline.
             Request::Vote(vote) if !vote.pre_vote => {
                 let longest_round = self.settings.election_timeout * 2_u32.pow(VOTE_DOUBLINGS_MAX);

@@ -24,8 +24,7 @@ impl Quorum {
             epoch,
             leader: None,
         });
-        let others: Vec<_> = self.settings.other_voters().collect();
-        for voter in others {
+        for voter in self.other_voters() {
             let request = Request::EndQuorumEpoch(crate::EndQuorumEpochRequest {
                 cluster_id: self.membership.cluster_id.clone(),
                 leader: self.settings.node,
@@ -118,7 +117,7 @@ impl Quorum {
                 leader: Some(leader),
                 voted,
             };
-            if newer || voted == Some(self.settings.node) {
+            if newer || voted.is_some_and(|it| it.id == self.settings.node) {
                 self.persist_election(out);
             }
         }

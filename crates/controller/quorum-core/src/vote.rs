@@ -1,11 +1,11 @@
 //! Handles Vote, BeginQuorumEpoch and EndQuorumEpoch requests.
 
-use types::{BrokerId, Instant, LeaderEpoch, Offset};
+use types::{BrokerId, DirectoryId, Instant, LeaderEpoch, Offset};
 
 use crate::quorum::{EPOCH_MAX, RANK_STAGGER, RequestKind, Role};
 use crate::{
     Action, BeginQuorumEpochRequest, EndQuorumEpochRequest, LogPosition, LogView, Quorum,
-    QuorumEpochResponse, QuorumError, Request, VoteRequest, VoteResponse,
+    QuorumEpochResponse, QuorumError, ReplicaKey, Request, VoteRequest, VoteResponse,
 };
 
 fn is_valid_epoch(epoch: LeaderEpoch) -> bool {
@@ -23,7 +23,7 @@ impl Quorum {
         out: &mut Vec<Action>,
     ) -> VoteResponse {
         if let Some(rejection) = self.vote_error(request) {
-            self.announce_leader_to_candidate(request.candidate, out);
+            self.announce_leader_to_candidate(request.candidate.id, out);
             return self.vote_response(false, Some(rejection));
         }
         if request.epoch > self.election.epoch {
@@ -39,9 +39,9 @@ impl Quorum {
                 self.may_vote_for(request.candidate)
             };
         if !granted {
-            self.announce_leader_to_candidate(request.candidate, out);
+            self.announce_leader_to_candidate(request.candidate.id, out);
         } else if request.pre_vote {
-            self.yield_to_candidate(now, request.candidate);
+            self.yield_to_candidate(now, request.candidate.id);
         } else {
             self.grant_vote(now, request.candidate, out);
         }
@@ -52,14 +52,23 @@ impl Quorum {
         if self.is_other_cluster(request.cluster_id.as_ref()) {
             return Some(QuorumError::ClusterId);
         }
-        let voters = &self.settings.voters;
-        if !voters.contains(&request.candidate) || !self.settings.is_voter() {
+        // A candidate with a dynamic voter set may know of changes that this member lacks.
+        let is_known = self.voters.contains(request.candidate) && self.is_voter();
+        if !is_known && request.voter_directory == DirectoryId::ZERO {
             return Some(QuorumError::VoterSet);
         }
-        if request.candidate == self.settings.node || !is_valid_epoch(request.epoch) {
+        if !self.is_own_directory(request.voter_directory) {
+            return Some(QuorumError::VoterKey);
+        }
+        if request.candidate.id == self.settings.node || !is_valid_epoch(request.epoch) {
             return Some(QuorumError::Invalid);
         }
         (request.epoch < self.election.epoch).then_some(QuorumError::Fenced)
+    }
+
+    fn is_own_directory(&self, directory: DirectoryId) -> bool {
+        let id = self.settings.node;
+        self.settings.key().matches(ReplicaKey { id, directory })
     }
 
     fn vote_response(&self, granted: bool, rejection: Option<QuorumError>) -> VoteResponse {
@@ -95,6 +104,8 @@ impl Quorum {
     fn would_grant_pre_vote(&self) -> bool {
         match &self.role {
             Role::Leader(_) => false,
+            // An observer keeps rediscovering a dead leader from the voters that still name it.
+            Role::Follower(follower) if !self.may_campaign() => !follower.has_fetched,
             Role::Follower(follower) => !follower.is_leader_alive(),
             Role::Unattached { .. }
             | Role::Prospective(_)
@@ -104,9 +115,9 @@ impl Quorum {
     }
 
     /// Allows one vote per epoch, and none once the epoch's leader is known.
-    fn may_vote_for(&self, candidate: BrokerId) -> bool {
+    fn may_vote_for(&self, candidate: ReplicaKey) -> bool {
         self.election.leader.is_none()
-            && self.election.voted.is_none_or(|voted| voted == candidate)
+            && self.election.voted.is_none_or(|it| it.matches(candidate))
             && !self.is_leader()
     }
 
@@ -132,7 +143,7 @@ impl Quorum {
         }
     }
 
-    fn grant_vote(&mut self, now: Instant, candidate: BrokerId, out: &mut Vec<Action>) {
+    fn grant_vote(&mut self, now: Instant, candidate: ReplicaKey, out: &mut Vec<Action>) {
         assert!(!self.is_leader(), "a leader must not grant votes");
         if self.election.voted == Some(candidate) {
             return;
@@ -159,7 +170,7 @@ impl Quorum {
     fn announce_leader_to_candidate(&mut self, candidate: BrokerId, out: &mut Vec<Action>) {
         if self.is_leader()
             && candidate != self.settings.node
-            && self.settings.voters.contains(&candidate)
+            && self.voters.get(candidate).is_some()
         {
             self.send_begin_epoch(candidate, out);
         }
@@ -168,6 +179,7 @@ impl Quorum {
     pub(crate) fn send_begin_epoch(&mut self, voter: BrokerId, out: &mut Vec<Action>) {
         let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
             cluster_id: self.membership.cluster_id.clone(),
+            voter_directory: self.directory_of(voter),
             leader: self.settings.node,
             epoch: self.election.epoch,
         });
@@ -184,12 +196,8 @@ impl Quorum {
     ) -> QuorumEpochResponse {
         let rejection = self.begin_epoch_error(request);
         if rejection.is_none() {
-            if !self.membership.is_cluster_id_committed && request.cluster_id.is_some() {
-                let adopted = self.membership.cluster_id != request.cluster_id;
-                self.membership.cluster_id.clone_from(&request.cluster_id);
-                if adopted {
-                    self.persist_membership(out);
-                }
+            if let Some(cluster_id) = &request.cluster_id {
+                self.adopt_cluster_id(cluster_id, out);
             }
             match &mut self.role {
                 Role::Follower(follower)
@@ -208,14 +216,17 @@ impl Quorum {
             }
             self.fetch_when_idle(now, log, out);
         }
-        self.epoch_response(rejection)
+        // A node whose disk was replaced follows the leader as an observer.
+        let is_for_other_disk = !self.is_own_directory(request.voter_directory);
+        self.epoch_response(rejection.or(is_for_other_disk.then_some(QuorumError::VoterKey)))
     }
 
     fn begin_epoch_error(&self, request: &BeginQuorumEpochRequest) -> Option<QuorumError> {
         if self.is_other_cluster(request.cluster_id.as_ref()) {
             return Some(QuorumError::ClusterId);
         }
-        if !self.settings.voters.contains(&request.leader) {
+        let is_known = self.voters.get(request.leader).is_some();
+        if !is_known && request.voter_directory == DirectoryId::ZERO {
             return Some(QuorumError::VoterSet);
         }
         if request.epoch < self.election.epoch {
@@ -242,7 +253,7 @@ impl Quorum {
         if self.is_other_cluster(request.cluster_id.as_ref()) {
             return self.epoch_response(Some(QuorumError::ClusterId));
         }
-        if !self.settings.voters.contains(&request.leader) {
+        if self.voters.get(request.leader).is_none() && !self.is_dynamic() {
             return self.epoch_response(Some(QuorumError::VoterSet));
         }
         if request.epoch < self.election.epoch {
@@ -253,11 +264,11 @@ impl Quorum {
             return self.epoch_response(Some(QuorumError::Invalid));
         }
         self.observe_epoch(now, request.epoch, Some(request.leader), out);
-        let node = self.settings.node;
+        let key = self.settings.key();
         let rank = request
             .preferred_successors
             .iter()
-            .position(|&voter| voter == node);
+            .position(|voter| voter.matches(key));
         let rank = rank.unwrap_or(request.preferred_successors.len());
         let start_at = now + RANK_STAGGER * u32::try_from(rank).unwrap_or(u32::MAX);
         if let Role::Follower(follower) = &mut self.role {

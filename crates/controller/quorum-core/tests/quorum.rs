@@ -1,5 +1,6 @@
 //! Scenario tests and seeded fault histories for the quorum protocol.
 
+mod reconfiguration;
 mod simulation;
 
 use std::collections::BTreeSet;
@@ -7,7 +8,7 @@ use std::time::Duration;
 
 use quorum_core::{
     Action, ElectionState, Failure, LogPosition, LogView, Membership, Quorum, QuorumSettings,
-    Request, Response, State, VoteResponse,
+    Request, Response, State, VoteResponse, VoterSet,
 };
 use simulation::Simulation;
 use types::{BrokerId, Instant, LeaderEpoch, Offset};
@@ -53,7 +54,7 @@ fn commit_one_record(simulation: &mut Simulation, description: &str) {
 fn kafka_could_start(simulation: &Simulation) -> bool {
     simulation.members.iter().all(|(id, member)| {
         let stored = member.election;
-        let is_candidate = stored.leader.is_none() && stored.voted == Some(*id);
+        let is_candidate = stored.leader.is_none() && stored.voted.is_some_and(|it| it.id == *id);
         !is_candidate || member.log.end().epoch < stored.epoch
     })
 }
@@ -464,6 +465,10 @@ impl LogView for SingleRecordLog {
     fn latest_snapshot(&self) -> Option<LogPosition> {
         None
     }
+
+    fn voter_sets(&self) -> &[(Offset, VoterSet)] {
+        &[]
+    }
 }
 
 /// Creates one of three voters, with a [`SingleRecordLog`] and no known leader.
@@ -474,7 +479,9 @@ fn standalone_voter(
 ) -> Quorum {
     let settings = QuorumSettings {
         node: C,
-        voters: BTreeSet::from([A, B, C]),
+        directory: types::DirectoryId::from_u128(1_000),
+        voters: VoterSet::of_ids([A, B, C]),
+        bootstrap_servers: Vec::new(),
         election_timeout: ms(500),
         election_backoff_max,
         fetch_timeout: ms(1_000),
@@ -491,7 +498,7 @@ fn standalone_voter(
         has_voting_rights: true,
         ..Membership::default()
     };
-    Quorum::new(settings, election, membership, now)
+    Quorum::new(settings, election, membership, &SingleRecordLog, now)
 }
 
 /// Returns the backoffs of a candidate that repeatedly wins the pre-vote and loses the vote.

@@ -12,6 +12,7 @@ mod lag;
 mod maintenance;
 mod move_replicas;
 mod operating;
+mod quorum;
 mod quota;
 mod records;
 #[cfg(test)]
@@ -35,6 +36,7 @@ pub(crate) use lag::{ExplainGroupArguments, WatchArguments};
 pub(crate) use maintenance::{CanStopCommand, HealthCommand};
 pub(crate) use move_replicas::MoveReplicasCommand;
 pub(crate) use operating::{ExplainCommand, TransactionCommand};
+pub(crate) use quorum::{ControllerCommand, FormatCommand, RecoverQuorumCommand, StorageCommand};
 pub(crate) use quota::{EntityName, QuotaCommand};
 pub(crate) use records::{
     Acks, Codec, ConsumeCommand, InputFormat, ProduceCommand, ResetOffsetsCommand,
@@ -159,6 +161,9 @@ pub(crate) enum Command {
     /// Describe the cluster, check its health, and elect leaders.
     #[command(subcommand)]
     Cluster(ClusterCommand),
+    /// Format a node's directories for a dynamic controller quorum.
+    #[command(subcommand)]
+    Storage(StorageCommand),
     /// Explain a partition's state, its leader candidates, and any data loss from electing them.
     Explain(ExplainCommand),
     /// Show and change topic and broker settings, or check a properties file.

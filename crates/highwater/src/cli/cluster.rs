@@ -2,6 +2,7 @@
 
 mod balancer;
 pub(super) mod can_stop;
+mod controller;
 mod describe;
 mod elect;
 mod events;
@@ -9,6 +10,7 @@ mod features;
 pub(super) mod health;
 mod log_level;
 pub(super) mod move_replicas;
+pub(super) mod recover_quorum;
 mod throttle;
 mod wait;
 mod zookeeper;
@@ -44,9 +46,10 @@ pub(crate) fn run(
         ClusterCommand::Throttle(command) => throttle::run(command, cluster, output),
         ClusterCommand::LogLevel(command) => log_level::run(command, cluster, output),
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
-        // Not reached: `dispatch` runs the import without connecting, because the brokers are
-        // stopped.
-        ClusterCommand::ImportZookeeper(command) => super::import::run(command, output),
+        ClusterCommand::Controller(command) => controller::run(command, cluster, output),
+        ClusterCommand::ImportZookeeper(_) | ClusterCommand::RecoverQuorum(_) => {
+            unreachable!("`dispatch` runs the commands for stopped nodes without connecting")
+        }
     }
 }
 

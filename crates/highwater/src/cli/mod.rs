@@ -28,11 +28,11 @@ mod reassign;
 mod server;
 mod signals;
 mod sizes;
+mod storage;
 mod token;
 mod topic;
 mod transaction;
 mod user;
-mod voters;
 mod zookeeper_client;
 
 use clap::Parser as _;
@@ -88,6 +88,10 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Explain(command) => explain::run(command, &mut connect(arguments)?, &output),
         Command::Cluster(ClusterCommand::ImportZookeeper(command)) => import::run(command, &output),
+        Command::Cluster(ClusterCommand::RecoverQuorum(command)) => {
+            cluster::recover_quorum::run(command, &output)
+        }
+        Command::Storage(command) => storage::run(command, &output),
         Command::Cluster(ClusterCommand::Health(command)) => {
             cluster::health::run(command, arguments, &output)
         }

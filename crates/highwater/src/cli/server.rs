@@ -12,7 +12,7 @@ use settings::{
 
 use super::arguments::ServerCommand;
 use super::failure::USAGE;
-use super::{Failure, broker_id, log, signals, voters};
+use super::{Failure, broker_id, log, signals};
 use crate::server::wiring;
 
 pub(crate) fn run(command: &ServerCommand) -> Result<(), Failure> {
@@ -152,6 +152,12 @@ fn read_failure(file: &Path, error: &Error) -> Failure {
     Failure::new(USAGE, format!("cannot read {path}: {reason}"), remedy)
 }
 
+/// Reads the configuration of a node that this process does not start.
+pub(super) fn read_config(file: &Path) -> Result<BrokerConfig, Failure> {
+    let origin = file.display().to_string();
+    parse_config(&resolve_if_possible(&read(file)?, &origin)?, &origin)
+}
+
 /// Parses the properties. Reports all errors at once, and logs warnings such as ignored settings.
 pub(super) fn parse_config(properties: &Properties, origin: &str) -> Result<BrokerConfig, Failure> {
     let ConfigReport {
@@ -165,12 +171,11 @@ pub(super) fn parse_config(properties: &Properties, origin: &str) -> Result<Brok
     config.ok_or_else(|| invalid_config_error(origin, &errors))
 }
 
-/// Validates the properties. A node ID or voters that are missing from the file are read from the
-/// log directories.
+/// Validates the properties. A node ID that is missing from the file is read from the log
+/// directories.
 fn check_settings(properties: &Properties) -> ConfigReport {
     let mut properties = properties.clone();
     broker_id::apply_stored_id(&mut properties);
-    voters::apply_stored_voters(&mut properties);
     let host_name = wiring::host_name();
     let checked = BrokerConfig::check(&properties, &host_name);
     let config = checked.config.as_ref();

@@ -29,7 +29,7 @@ mod check;
 mod own_address;
 
 use check::check;
-pub(crate) use check::{check_all, check_token_keys};
+pub(crate) use check::{check_all, check_token_keys, offline_environment};
 
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(30);
 
@@ -60,6 +60,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let clock = OsClock::new();
     let RestoredSettings { saved, warnings } = dynamic_security::restore(&mut config)?;
     saved.log_if_present();
+    own_address::join_if_bootstrap_is_remote(&mut config);
     validate_config(&config, &warnings)?;
     limit_open_logs(&mut config, raise_open_files_limit());
     let certificates = Arc::new(Certificates::open(&config)?);
@@ -315,7 +316,7 @@ pub(crate) fn bind_error_message(key: &str, address: &str, error: &std::io::Erro
 fn driver_settings(config: &BrokerConfig) -> DriverSettings {
     let size = |bytes: u32| usize::try_from(bytes).unwrap_or(usize::MAX);
     let network = &config.network;
-    let voters = config.quorum.voters.iter();
+    let voters = config.quorum.controllers();
     let other_voters = voters.filter(|voter| voter.id != config.node_id);
     DriverSettings {
         connection_limits: ConnectionLimits {

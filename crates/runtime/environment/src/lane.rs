@@ -35,6 +35,8 @@ pub enum Lane {
     Timeline,
     /// A controller's registration with the active controller.
     ControllerRegistration,
+    /// Requests about a change of the controller quorum's voters, which wait for its commit.
+    Voters,
     /// Probes that check whether a broker process is running.
     Probe,
     /// Probes that check whether a follower can reach its leader.
@@ -49,7 +51,11 @@ impl Lane {
     #[must_use]
     pub const fn uses_control_thread(self) -> bool {
         match self {
-            Self::Control | Self::ControllerRegistration | Self::Probe | Self::LeaderProbe => true,
+            Self::Control
+            | Self::ControllerRegistration
+            | Self::Voters
+            | Self::Probe
+            | Self::LeaderProbe => true,
             Self::Metadata
             | Self::Forward
             | Self::Fetch

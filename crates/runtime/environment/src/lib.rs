@@ -25,7 +25,7 @@ pub use node::{
 pub use zookeeper::{
     AclPolicy, Change, Operation, OperationId, OperationResponse, SessionNumber, SessionState,
     Stat, Write, ZnodeAcl, ZookeeperClientSettings, ZookeeperClientTls, ZookeeperCredentials,
-    ZookeeperError, ZookeeperEvent, ZookeeperRequest,
+    ZookeeperError, ZookeeperEvent, ZookeeperRequest, ZookeeperStoreFile,
 };
 
 use types::Now;

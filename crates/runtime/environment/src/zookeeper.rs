@@ -87,13 +87,26 @@ impl fmt::Debug for ZookeeperCredentials {
     }
 }
 
+/// A key store or trust store in PKCS12, JKS or PEM format.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ZookeeperStoreFile {
+    pub path: PathBuf,
+    pub password: Option<String>,
+}
+
+impl fmt::Debug for ZookeeperStoreFile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.path.fmt(f)
+    }
+}
+
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ZookeeperClientTls {
-    /// `zookeeper.ssl.truststore.location`: a PEM file with the trusted CA certificates.
-    pub truststore_path: PathBuf,
-    /// `zookeeper.ssl.keystore.location`: a PEM file with this node's certificate and private key,
-    /// for servers that require client authentication.
-    pub keystore_path: Option<PathBuf>,
+    /// `zookeeper.ssl.truststore.*`: the trusted CA certificates.
+    pub truststore: ZookeeperStoreFile,
+    /// `zookeeper.ssl.keystore.*`: this node's certificate and private key, for servers that
+    /// require client authentication.
+    pub keystore: Option<ZookeeperStoreFile>,
     /// `zookeeper.ssl.endpoint.identification.algorithm`: whether the server's certificate must
     /// match its host name.
     pub verifies_host: bool,
@@ -118,7 +131,7 @@ pub struct ZookeeperClientSettings {
     /// Credentials for SASL DIGEST-MD5, or `None` for an unauthenticated session.
     pub login: Option<ZookeeperCredentials>,
     /// `None` for plaintext connections.
-    pub tls: Option<ZookeeperClientTls>,
+    pub tls: Option<Box<ZookeeperClientTls>>,
 }
 
 impl ZookeeperClientSettings {

@@ -155,7 +155,14 @@ impl QuorumDescription {
             true => describe(it, "active controller"),
             false => describe(it, "standby"),
         });
-        let observers = quorum.observers.iter().map(|it| describe(it, "broker"));
+        let observers = quorum.observers.iter().map(|it| QuorumMember {
+            // A controller with a new disk has the ID of a voter, but not its state.
+            voter_state: None,
+            ..match quorum.addresses.contains_key(&it.id) {
+                true => describe(it, "observer"),
+                false => describe(it, "broker"),
+            }
+        });
         Self {
             leader: quorum.leader,
             epoch: quorum.epoch,

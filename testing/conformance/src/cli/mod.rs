@@ -9,6 +9,7 @@ mod package;
 mod programs;
 mod side_by_side;
 mod upgrade;
+mod voters;
 mod zookeeper;
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -130,6 +131,12 @@ enum Command {
     Upgrade(upgrade::Options),
     /// Compare Highwater's znodes with those of Kafka 3.9
     Zookeeper(zookeeper::Options),
+    /// Add, replace and remove controllers under load, and recover a lost quorum
+    Voters {
+        /// Run the checks with Kafka's tool and with a mixed quorum instead
+        #[arg(long)]
+        with_kafka: bool,
+    },
 }
 
 impl Cli {
@@ -139,6 +146,7 @@ impl Cli {
         };
         match command {
             Command::Balancer(options) => balancer::run(&options),
+            Command::Voters { with_kafka } => voters::run(with_kafka),
             Command::Budgets => print_outcomes(budgets::check(&highwater()?)),
             Command::Chart => print_outcomes(chart::check()),
             Command::ClusterInput => print_outcomes(cluster_input::run(&highwater()?)?),

@@ -22,4 +22,5 @@ pub mod soak;
 pub mod takeover;
 pub mod third_party;
 pub mod upgrade;
+pub mod voters;
 pub mod znodes;

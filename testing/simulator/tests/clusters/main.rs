@@ -44,5 +44,6 @@ mod topic_recreation;
 mod unclean_election;
 mod unclean_recovery;
 mod unsupported_requests;
+mod voters;
 mod workload_fixture;
 mod zookeeper;

@@ -67,6 +67,16 @@ impl PendingRequest {
         cluster.simulation.crash(self.process, Crash::Process);
     }
 
+    /// Returns the response, or `None` if the request has failed or is still in flight.
+    pub(crate) fn response<R: Request>(&self) -> Option<R::Response> {
+        let bytes = self.client.responses().remove(&self.id)?.ok()?;
+        Some(
+            decode_response::<R>(self.version, bytes)
+                .expect("a valid response")
+                .1,
+        )
+    }
+
     /// Runs the simulation until the response arrives.
     pub(crate) fn wait<R: Request>(self, cluster: &mut Cluster) -> R::Response {
         cluster.simulation.run_until(LIMIT, |_| self.is_finished());

@@ -500,6 +500,8 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
         ApiKey::UnregisterController => {
             whole!(0, unregister_controller::UnregisterControllerRequest)
         }
+        ApiKey::AddRaftVoter => whole!(1, add_raft_voter::AddRaftVoterRequest),
+        ApiKey::RemoveRaftVoter => whole!(0, remove_raft_voter::RemoveRaftVoterRequest),
         ApiKey::ListConfigResources => {
             whole!(1, list_config_resources::ListConfigResourcesRequest)
         }

@@ -62,14 +62,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Names of the controller listeners. Brokers connect to the first one."),
     Setting::broker("controller.quorum.voters", Kind::List, Some(""))
         .high()
-        .doc("All controllers of the quorum, each as id@host:port."),
+        .doc("All controllers of a static quorum, each as id@host:port. A dynamic quorum takes its voters from the metadata log instead."),
     Setting::broker("controller.quorum.bootstrap.servers", Kind::List, Some(""))
         .high()
         .doc(
-            "Controller addresses, each as host:port, from which a broker discovers the voters. A \
-             controller without `controller.quorum.voters` uses the voters stored by \
-             `kafka-storage.sh format --initial-controllers`. If there are none, it may list only \
-             itself here, and is the only voter.",
+            "Controller addresses, each as host:port, through which a node finds the active \
+             controller. A new controller that lists only itself starts a cluster as its only \
+             voter.",
         ),
     Setting::broker(
         "controller.quorum.election.timeout.ms",
@@ -138,8 +137,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .low()
-    .ignored(reasons::MEMBERSHIP)
-    .doc("Whether a new controller joins the quorum automatically."),
+    .doc(
+        "Whether a controller that is not a voter adds itself to a dynamic quorum once it has \
+         caught up. It first removes the voter with the same ID and another directory, if any.",
+    ),
     Setting::broker("broker.heartbeat.interval.ms", Kind::Int, Some("2000"))
         .highwater_default("500")
         .doc("How often a broker sends a heartbeat to the active controller."),

@@ -28,8 +28,6 @@ pub(super) const LZ4_LEVEL: &str = "lz4 has one level here, the fastest";
 pub(super) const LINGER: &str =
     "records are gathered while the last batch is on its way, and wait for nothing else";
 pub(super) const LOGGING: &str = "it only configures logging";
-pub(super) const MEMBERSHIP: &str =
-    "the members of the quorum are fixed by controller.quorum.voters";
 pub(super) const QUORUM_TIMEOUT: &str =
     "requests between controllers have the timeout controller.quorum.fetch.timeout.ms";
 pub(super) const DIRECTORIES: &str =
@@ -50,14 +48,11 @@ pub(super) const UNSTABLE: &str = "versions in development are never offered";
 pub(super) const PURGATORY: &str = "a request stops waiting at once and leaves nothing to tidy";
 pub(super) const ZOOKEEPER_IN_FLIGHT: &str = "a session asks without waiting for answers";
 pub(super) const ZOOKEEPER_MIGRATION: &str = "a cluster that is kept in ZooKeeper stays there";
-pub(super) const ZOOKEEPER_KEY: &str = "an encrypted key cannot be read; keep it plain in the PEM \
-                                        file, where only the broker reads it";
 pub(super) const ZOOKEEPER_REVOCATION: &str = "whether a certificate was revoked is not looked up";
 pub(super) const ZOOKEEPER_SOCKET: &str =
     "one client speaks to ZooKeeper, plain or encrypted as zookeeper.ssl.client.enable says";
 pub(super) const ZOOKEEPER_SUITES: &str = "suites cannot be chosen: those of TLS 1.3 are offered, \
                                            and those of TLS 1.2 with forward secrecy";
-pub(super) const ZOOKEEPER_TRUST: &str = "certificates in a PEM file are not encrypted";
 pub(super) const ZOOKEEPER_VERSION: &str =
     "the newest version is taken that zookeeper.ssl.enabled.protocols and the server allow";
 pub(super) const VERSIONS: &str = "ssl.enabled.protocols names the versions of TLS";

@@ -35,23 +35,19 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("zookeeper.ssl.client.enable", Kind::Boolean, Some("false"))
         .doc("Whether connections to ZooKeeper use TLS."),
     Setting::broker("zookeeper.ssl.truststore.location", Kind::Text, None)
-        .doc("PEM file with the CA certificates for verifying the ZooKeeper servers."),
-    Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None).doc(
-        "Format of the trust store, which must be PEM. Not needed if the file name ends in .pem.",
-    ),
+        .doc("Trust store with the CA certificates for verifying the ZooKeeper servers."),
+    Setting::broker("zookeeper.ssl.truststore.type", Kind::Text, None)
+        .doc("PKCS12, JKS or PEM. The format is detected from the content."),
     Setting::broker("zookeeper.ssl.truststore.password", Kind::Password, None)
-        .ignored(reasons::ZOOKEEPER_TRUST)
         .doc("Password of the trust store for ZooKeeper."),
     Setting::broker("zookeeper.ssl.keystore.location", Kind::Text, None).doc(
-        "PEM file with this node's certificate chain and private key, for ZooKeeper servers that \
+        "Key store with this node's certificate chain and private key, for ZooKeeper servers that \
          require a client certificate.",
     ),
-    Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None).doc(
-        "Format of the key store, which must be PEM. Not needed if the file name ends in .pem.",
-    ),
+    Setting::broker("zookeeper.ssl.keystore.type", Kind::Text, None)
+        .doc("PKCS12, JKS or PEM. The format is detected from the content."),
     Setting::broker("zookeeper.ssl.keystore.password", Kind::Password, None)
-        .rejected(reasons::ZOOKEEPER_KEY)
-        .doc("Password of the key store for ZooKeeper."),
+        .doc("Password of the key store for ZooKeeper, and of its key."),
     Setting::broker(
         "zookeeper.ssl.endpoint.identification.algorithm",
         Kind::Text,

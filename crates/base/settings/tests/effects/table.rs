@@ -373,6 +373,12 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     static_settings(
+        &[
+            "testing/simulator/tests/clusters/voters/mod.rs::controllers_join_automatically_but_not_after_their_removal",
+        ],
+        &["controller.quorum.auto.join.enable"],
+    ),
+    static_settings(
         &["testing/simulator/tests/effects/identity.rs::quorum_consists_of_configured_voters"],
         &[
             "controller.listener.names",
@@ -462,7 +468,9 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &[
             "zookeeper.ssl.client.enable",
             "zookeeper.ssl.truststore.location",
+            "zookeeper.ssl.truststore.password",
             "zookeeper.ssl.keystore.location",
+            "zookeeper.ssl.keystore.password",
             "zookeeper.ssl.endpoint.identification.algorithm",
         ],
     ),
@@ -518,9 +526,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &["zookeeper.connection.timeout.ms"],
     ),
     static_settings(
-        &[
-            "crates/base/settings/src/tests.rs::zookeeper_store_without_pem_extension_needs_pem_type",
-        ],
+        &["crates/base/settings/src/tests.rs::zookeeper_store_type_must_be_supported"],
         &[
             "zookeeper.ssl.truststore.type",
             "zookeeper.ssl.keystore.type",

@@ -2,6 +2,7 @@
 
 use codec::Text;
 use environment::Reply;
+use metadata::KRAFT_VERSION;
 use protocol::ErrorCode;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
@@ -74,13 +75,14 @@ fn versions_response(shared: &Shared, error: ErrorCode, version: i16) -> ApiVers
             min_version: lowest,
             max_version: highest,
         });
-    let finalized_features = image
-        .features()
-        .iter()
+    let kraft_version = Some((KRAFT_VERSION, shared.controllers.kraft_version()));
+    let finalized_features = (image.features().iter())
+        .map(|(name, level)| (&**name, *level))
+        .chain(kraft_version.filter(|(_, level)| *level > 0))
         .map(|(name, level)| FinalizedFeatureKey {
-            name: Text::from(&**name),
-            max_version_level: *level,
-            min_version_level: *level,
+            name: Text::from(name),
+            max_version_level: level,
+            min_version_level: level,
         });
     ApiVersionsResponse {
         error_code: error.code(),

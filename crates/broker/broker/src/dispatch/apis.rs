@@ -264,5 +264,7 @@ pub(crate) const APIS: &[Api] = &[
     ),
     api!(ShareGroupHeartbeat, here not_supported::share_group_heartbeat),
     api!(StreamsGroupHeartbeat, here not_supported::streams_group_heartbeat),
+    api!(AddRaftVoter, controller unchanged),
+    api!(RemoveRaftVoter, controller unchanged),
     api!(UnregisterController, controller unchanged),
 ];

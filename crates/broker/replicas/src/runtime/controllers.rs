@@ -49,6 +49,21 @@ struct State {
     /// The controllers that may have ISR changes or forwarded requests in flight.
     contacted_voters: Vec<Voter>,
     broker_epoch: Option<BrokerEpoch>,
+    /// Whether the metadata log has a voter set.
+    is_quorum_dynamic: bool,
+}
+
+impl State {
+    fn select(&mut self, endpoint: &Endpoint) {
+        let index = self.voters.iter().position(|it| it.endpoint == *endpoint);
+        self.active_index = index.unwrap_or(0);
+    }
+}
+
+/// Inserts a controller directly after its other addresses, so that it is tried when they fail.
+fn insert_fallback(voters: &mut Vec<Voter>, voter: Voter) {
+    let last = voters.iter().rposition(|it| it.id == voter.id);
+    voters.insert(last.map_or(voters.len(), |index| index + 1), voter);
 }
 
 impl Controllers {
@@ -62,6 +77,7 @@ impl Controllers {
             failed_attempts: 0,
             contacted_voters: Vec::new(),
             broker_epoch: None,
+            is_quorum_dynamic: false,
         };
         Self {
             short_timeout: config.session_timeout.min(config.quorum.fetch_timeout),
@@ -126,15 +142,17 @@ impl Controllers {
             % state.voters.len();
     }
 
-    /// Adds a controller that another controller has reported, or fills in its ID.
+    /// Adds a controller that another controller has reported.
     pub fn add_voter(&self, voter: Voter) {
         let mut state = locked(&self.state);
+        let active = state.voters[state.active_index % state.voters.len()].clone();
         let mut existing = state.voters.iter_mut();
-        match existing.find(|it| is_same_voter(it, &voter)) {
-            Some(existing) if existing.id < BrokerId(0) => existing.id = voter.id,
-            Some(_) => {}
-            None => state.voters.push(voter),
+        match existing.find(|it| it.endpoint == voter.endpoint) {
+            // The ID was unknown, or another node has taken over the address.
+            Some(existing) => existing.id = voter.id,
+            None => insert_fallback(&mut state.voters, voter),
         }
+        state.select(&active.endpoint);
     }
 
     /// Applies a voter set from the metadata log (KIP-853). The set may be outdated, so the current
@@ -143,15 +161,17 @@ impl Controllers {
         let mut state = locked(&self.state);
         let active = state.voters[state.active_index % state.voters.len()].clone();
         for existing in std::iter::once(&active).chain(&self.configured_voters) {
-            if !voters.iter().any(|voter| is_same_voter(voter, existing)) {
-                voters.push(existing.clone());
+            if !voters.iter().any(|it| it.endpoint == existing.endpoint) {
+                insert_fallback(&mut voters, existing.clone());
             }
         }
-        let index = voters
-            .iter()
-            .position(|voter| is_same_voter(voter, &active));
-        state.active_index = index.unwrap_or(0);
-        state.voters = voters;
+        (state.voters, state.is_quorum_dynamic) = (voters, true);
+        state.select(&active.endpoint);
+    }
+
+    /// Returns the finalized `kraft.version`.
+    pub fn kraft_version(&self) -> i16 {
+        i16::from(locked(&self.state).is_quorum_dynamic)
     }
 
     /// Makes `active` the current controller. All other voters are dropped except the first, which
@@ -264,6 +284,18 @@ mod tests {
         controllers.add_voter(voter(2, 2));
         controllers.note_not_active(BrokerId(1), Some(BrokerId(2)));
         assert_eq!(controllers.active(), (BrokerId(2), voter(2, 2).endpoint));
+    }
+
+    #[test]
+    fn new_address_of_a_controller_is_tried_after_its_old_one() {
+        let controllers = controllers(&[voter(1, 1), voter(2, 2), voter(3, 3)]);
+        controllers.add_voter(voter(2, 9));
+        controllers.note_not_active(BrokerId(1), Some(BrokerId(2)));
+        controllers.note_not_active(BrokerId(2), None);
+        assert_eq!(controllers.active(), (BrokerId(2), voter(2, 9).endpoint));
+        // An old voter set that the broker replays does not displace the working address.
+        controllers.set_voters(vec![voter(1, 1), voter(2, 2)]);
+        assert_eq!(controllers.active(), (BrokerId(2), voter(2, 9).endpoint));
     }
 
     #[test]

@@ -24,6 +24,9 @@ pub struct Shared {
     pub config: Arc<BrokerConfig>,
     /// Unset while the log directories are new and no controller has reported the cluster ID.
     pub cluster_id: OnceLock<String>,
+    /// The ID of the first log directory. It tells this broker's metadata fetches from those of a
+    /// voter that has the same node ID by mistake.
+    pub directory_id: Uuid,
     /// Randomness for IDs that must be unique and unpredictable.
     pub entropy: Arc<dyn Entropy>,
     pub image: Swap<Image>,

@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use authorizer_core::{AclFilter, Operation, Origin, Requester, Resource};
 use environment::{AuthenticationState, Reply};
+use protocol::messages::add_raft_voter::AddRaftVoterResponse;
 use protocol::messages::begin_quorum_epoch::BeginQuorumEpochResponse;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatResponse;
 use protocol::messages::describe_acls::response::{AclDescription, DescribeAclsResource};
@@ -17,6 +18,8 @@ use protocol::messages::end_quorum_epoch::EndQuorumEpochResponse;
 use protocol::messages::envelope::EnvelopeResponse;
 use protocol::messages::fetch::FetchResponse;
 use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
+use protocol::messages::remove_raft_voter::RemoveRaftVoterResponse;
+use protocol::messages::update_raft_voter::UpdateRaftVoterResponse;
 use protocol::messages::vote::VoteResponse;
 use protocol::{ApiKey, ErrorCode, Text};
 use types::Principal;
@@ -62,10 +65,13 @@ fn required_operation(api: ApiKey) -> Option<Operation> {
         | ApiKey::Vote
         | ApiKey::BeginQuorumEpoch
         | ApiKey::EndQuorumEpoch
+        | ApiKey::UpdateRaftVoter
         | ApiKey::BrokerHeartbeat
         | ApiKey::Envelope => Some(Operation::ClusterAction),
         ApiKey::DescribeQuorum | ApiKey::DescribeAcls => Some(Operation::Describe),
-        ApiKey::DescribeCluster => Some(Operation::Alter),
+        ApiKey::DescribeCluster | ApiKey::AddRaftVoter | ApiKey::RemoveRaftVoter => {
+            Some(Operation::Alter)
+        }
         _ => None,
     }
 }
@@ -126,6 +132,9 @@ fn error_reply(to: ReplyTo, error: ErrorCode) -> Reply {
         ApiKey::Vote => answer!(VoteResponse),
         ApiKey::BeginQuorumEpoch => answer!(BeginQuorumEpochResponse),
         ApiKey::EndQuorumEpoch => answer!(EndQuorumEpochResponse),
+        ApiKey::AddRaftVoter => answer!(AddRaftVoterResponse),
+        ApiKey::RemoveRaftVoter => answer!(RemoveRaftVoterResponse),
+        ApiKey::UpdateRaftVoter => answer!(UpdateRaftVoterResponse),
         ApiKey::BrokerHeartbeat => answer!(BrokerHeartbeatResponse),
         ApiKey::Envelope => answer!(EnvelopeResponse),
         ApiKey::DescribeQuorum => answer!(DescribeQuorumResponse),

@@ -2,6 +2,7 @@
 
 use controller_core::supported_features;
 use environment::{Reply, RequestId};
+use metadata::KRAFT_VERSION;
 use protocol::messages::api_versions::{
     ApiVersion, ApiVersionsRequest, ApiVersionsResponse, FinalizedFeatureKey, SupportedFeatureKey,
 };
@@ -52,6 +53,11 @@ pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply 
     let supported = supported
         .iter()
         .filter(|(_, range)| range.max > 0 && (range.min > 0 || allows_level_zero));
+    let finalized = image
+        .features()
+        .iter()
+        .map(|(name, level)| (&**name, *level));
+    let finalized = finalized.chain([(KRAFT_VERSION, state.kraft_version())]);
     let response = ApiVersionsResponse {
         api_keys: supported_apis(),
         supported_features: supported
@@ -62,12 +68,10 @@ pub(super) fn handle(state: &mut State, incoming: IncomingRequest<'_>) -> Reply 
             })
             .collect(),
         finalized_features_epoch: image.position().offset.0,
-        finalized_features: image
-            .features()
-            .iter()
-            .filter(|(_, level)| **level > 0)
-            .map(|(name, &level)| FinalizedFeatureKey {
-                name: (&**name).into(),
+        finalized_features: finalized
+            .filter(|(_, level)| *level > 0)
+            .map(|(name, level)| FinalizedFeatureKey {
+                name: name.into(),
                 max_version_level: level,
                 min_version_level: level,
             })

@@ -37,6 +37,8 @@ fn is_forwardable(api: ApiKey) -> bool {
             | ApiKey::UnregisterController
             | ApiKey::UpdateFeatures
             | ApiKey::DescribeQuorum
+            | ApiKey::AddRaftVoter
+            | ApiKey::RemoveRaftVoter
     )
 }
 

@@ -17,6 +17,7 @@ mod quotas;
 mod sasl;
 mod scram;
 mod topics;
+pub(crate) mod voters;
 
 use bytes::Bytes;
 use codec::Reader;
@@ -35,7 +36,6 @@ use protocol::messages::create_partitions::CreatePartitionsRequest;
 use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
 use protocol::messages::unregister_broker::UnregisterBrokerRequest;
 use protocol::messages::unregister_controller::UnregisterControllerRequest;
-use protocol::messages::update_features::UpdateFeaturesRequest;
 use protocol::{ApiKey, HeaderError, RequestHeader, decode_request, decode_request_header};
 use timeline::wire;
 use types::Now;
@@ -45,7 +45,7 @@ use crate::reply::ReplyTo;
 use crate::state::State;
 
 /// The APIs that `dispatch` handles.
-pub(crate) const SUPPORTED_APIS: [ApiKey; 36] = [
+pub(crate) const SUPPORTED_APIS: [ApiKey; 39] = [
     ApiKey::Fetch,
     ApiKey::SaslHandshake,
     ApiKey::ApiVersions,
@@ -81,6 +81,9 @@ pub(crate) const SUPPORTED_APIS: [ApiKey; 36] = [
     ApiKey::AllocateProducerIds,
     ApiKey::ControllerRegistration,
     ApiKey::AssignReplicasToDirs,
+    ApiKey::AddRaftVoter,
+    ApiKey::RemoveRaftVoter,
+    ApiKey::UpdateRaftVoter,
     ApiKey::UnregisterController,
 ];
 
@@ -146,6 +149,9 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
         ApiKey::BeginQuorumEpoch => quorum::begin_epoch(state, incoming, effects),
         ApiKey::EndQuorumEpoch => quorum::end_epoch(state, incoming, effects),
         ApiKey::DescribeQuorum => quorum::describe_quorum(state, incoming),
+        ApiKey::AddRaftVoter => voters::add(state, incoming, effects),
+        ApiKey::RemoveRaftVoter => voters::remove(state, incoming, effects),
+        ApiKey::UpdateRaftVoter => voters::update(state, incoming, effects),
         ApiKey::DescribeCluster => describe::describe_cluster(state, incoming),
         ApiKey::Envelope => envelope::handle(state, incoming, effects),
         ApiKey::BrokerHeartbeat => brokers::heartbeat(state, incoming),
@@ -176,7 +182,7 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
             type Request = m::list_partition_reassignments::ListPartitionReassignmentsRequest;
             submit::<Request>(state, incoming)
         }
-        ApiKey::UpdateFeatures => submit::<UpdateFeaturesRequest>(state, incoming),
+        ApiKey::UpdateFeatures => voters::update_features(state, incoming, effects),
         ApiKey::AlterClientQuotas => submit::<AlterClientQuotasRequest>(state, incoming),
         ApiKey::AlterUserScramCredentials => {
             submit::<AlterUserScramCredentialsRequest>(state, incoming)

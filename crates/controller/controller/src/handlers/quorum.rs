@@ -1,5 +1,6 @@
 //! Vote (52), BeginQuorumEpoch (53), EndQuorumEpoch (54), DescribeQuorum (55).
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use environment::Reply;
@@ -17,6 +18,7 @@ use quorum_core::ReplicaProgress;
 use types::{BrokerId, Instant, Now, Offset};
 
 use super::{IncomingRequest, decode_body};
+use crate::settings::ControllerStore;
 use crate::state::State;
 
 const UNKNOWN_PARTITION: &str = "This server does not host this topic-partition.";
@@ -109,7 +111,6 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
     if !is_metadata_partition || request.topics.len() != 1 {
         return to.reply(&unknown_partition_response(&request));
     }
-    let (voters, listener) = (state.controllers(), state.settings.listener_name.clone());
     let (epoch, leader) = state.leader();
     let description = match state.store.embedded() {
         Some(store) => store.describe(now),
@@ -134,26 +135,54 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
             partition.leader_epoch = epoch.0;
         }
     }
-    let includes_nodes = to.version >= FIRST_VERSION_WITH_NODES;
-    let nodes = voters
-        .iter()
-        .filter(|_| includes_nodes)
-        .map(|(id, endpoint)| Node {
-            node_id: id.0,
-            listeners: vec![Listener {
-                name: (&*listener).into(),
-                host: endpoint.host.as_str().into(),
-                port: endpoint.port,
-            }],
-        });
+    let nodes = match to.version >= FIRST_VERSION_WITH_NODES {
+        true => describe_nodes(state, &partition.observers),
+        false => Vec::new(),
+    };
     to.reply(&DescribeQuorumResponse {
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
-        nodes: nodes.collect(),
+        nodes,
         ..DescribeQuorumResponse::default()
     })
+}
+
+/// Lists the listeners of the voters, and of the observers that have registered as controllers.
+fn describe_nodes(state: &State, observers: &[ReplicaState]) -> Vec<Node> {
+    let listener = |name: &str, host: &str, port| Listener {
+        name: name.into(),
+        host: host.into(),
+        port,
+    };
+    let mut nodes = BTreeMap::new();
+    for (id, endpoint) in state.controllers() {
+        let recorded = match &state.store {
+            ControllerStore::Embedded(store) => store.recorded_listeners(id),
+            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => &[],
+        };
+        let recorded = recorded.iter();
+        let mut listeners = Vec::from_iter(
+            recorded.map(|it| listener(&it.name, &it.endpoint.host, it.endpoint.port)),
+        );
+        if listeners.is_empty() {
+            listeners.push(listener(
+                &state.settings.listener_name,
+                &endpoint.host,
+                endpoint.port,
+            ));
+        }
+        nodes.insert(id.0, listeners);
+    }
+    let registered = |it: &ReplicaState| state.image().controllers().get(&BrokerId(it.replica_id));
+    for controller in observers.iter().filter_map(registered) {
+        let endpoints = controller.endpoints.iter();
+        let listeners = endpoints.map(|it| listener(&it.name, &it.host, it.port));
+        nodes.entry(controller.id.0).or_insert(listeners.collect());
+    }
+    let node = |(node_id, listeners)| Node { node_id, listeners };
+    nodes.into_iter().map(node).collect()
 }
 
 /// Builds the error response for a request that names anything but the metadata partition.
@@ -183,7 +212,7 @@ fn replica_state(progress: &ReplicaProgress, now: Now) -> ReplicaState {
         log_end_offset: progress.log_end_offset.unwrap_or(Offset::NONE).0,
         last_fetch_timestamp: to_unix_ms(progress.last_fetch, now),
         last_caught_up_timestamp: to_unix_ms(progress.last_caught_up, now),
-        ..ReplicaState::default()
+        replica_directory_id: progress.directory,
     }
 }
 

@@ -128,7 +128,7 @@ impl State {
         let has_successor = match &self.store {
             // Any broker with a ZooKeeper session can become the controller.
             ControllerStore::Zookeeper(_) => true,
-            ControllerStore::Embedded(store) => store.voters().len() > 1,
+            ControllerStore::Embedded(store) => store.voter_set().len() > 1,
             ControllerStore::Memory(_) => false,
         };
         has_successor && self.isolation.resign_not_before <= now

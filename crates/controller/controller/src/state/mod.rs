@@ -12,6 +12,7 @@ pub(crate) mod registration;
 mod sessions;
 mod stopping;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Princi
 use crate::balancer::Balancer;
 use crate::controller_metrics::ElectionCounters;
 use crate::driver::StoreDriver;
+use crate::handlers::voters::PendingVoterRequest;
 use crate::job::{DecisionContext, DecisionInputs, Job};
 use crate::mutations::MutationQuotas;
 use crate::publisher::Publisher;
@@ -68,6 +70,7 @@ pub(crate) struct State {
     /// Recently logged denials of cluster operations, by principal and host.
     pub(crate) denials: RejectionLog<(Arc<Principal>, Arc<str>), ()>,
     registration: Registration,
+    pub(crate) pending_voter_request: Option<PendingVoterRequest>,
     pub(crate) publisher: Publisher,
     counters: ElectionCounters,
     next_leaderless_sweep: Instant,
@@ -115,17 +118,15 @@ impl State {
         entropy: Arc<dyn Entropy>,
     ) -> Self {
         let on_zookeeper = matches!(store, ControllerStore::Zookeeper(_));
-        let (voters, formatted) = match &store {
-            ControllerStore::Embedded(store) => (
-                store.voters().keys().copied().collect(),
-                store.bootstrap_metadata().clone(),
-            ),
+        let formatted = match &store {
+            ControllerStore::Embedded(store) => store.bootstrap_metadata().clone(),
             ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
         };
         let group_limits = settings.node.as_deref().map(::settings::GroupLimits::of);
         let cluster_settings = ClusterSettings {
             node: settings.node_id,
-            voters,
+            voters: BTreeSet::new(),
+            kraft_version: 0,
             formatted_features: formatted.features,
             formatted_users: formatted.scram_users,
             topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
@@ -156,6 +157,7 @@ impl State {
             registration_rejections: RejectionLog::default(),
             denials: RejectionLog::default(),
             registration: Registration::default(),
+            pending_voter_request: None,
             publisher: Publisher::default(),
             counters: ElectionCounters::default(),
             next_leaderless_sweep: Instant::NEVER,
@@ -181,6 +183,7 @@ impl State {
         out: &mut Vec<Output>,
     ) -> Result<(), ControllerError> {
         self.next_snapshot = now.instant + self.settings.snapshot_after;
+        self.update_quorum_settings();
         for event in std::mem::take(&mut effects.events) {
             self.handle_store_event(now, event, &mut effects);
         }
@@ -217,6 +220,21 @@ impl State {
 
     pub(crate) fn is_active(&self) -> bool {
         self.active_epoch.is_some()
+    }
+
+    pub(crate) fn kraft_version(&self) -> i16 {
+        self.cluster_settings.kraft_version
+    }
+
+    /// Copies the quorum's current voters and `kraft.version` to the inputs of decisions.
+    fn update_quorum_settings(&mut self) {
+        if let ControllerStore::Embedded(store) = &self.store {
+            let (settings, voters) = (&mut self.cluster_settings, store.voter_set());
+            settings.kraft_version = store.kraft_version();
+            if !voters.ids().eq(settings.voters.iter().copied()) {
+                settings.voters = voters.ids().collect();
+            }
+        }
     }
 
     pub(crate) fn counters(&self) -> ElectionCounters {
@@ -350,6 +368,8 @@ impl State {
             for event in std::mem::take(&mut effects.events) {
                 self.handle_store_event(now, event, &mut effects);
             }
+            self.update_quorum_settings();
+            self.finish_voter_change(now, &mut effects);
             self.run_due_tasks(now, &mut effects);
             self.process_jobs(now, &mut effects);
             let more = self.active_epoch.is_some() && self.driver.is_ready();

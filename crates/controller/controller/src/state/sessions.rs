@@ -6,18 +6,20 @@ use std::collections::BTreeMap;
 use environment::Endpoint;
 use metadata_store::{BrokerAddress, Effects, SessionEpoch, Store as _};
 use quorum_core::{QuorumDescription, ReplicaProgress};
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, LeaderEpoch, Now, Offset};
+use types::{BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, LeaderEpoch, Now, Offset};
 
 use super::State;
 use crate::handlers::internal::SessionEnded;
 use crate::settings::ControllerStore;
 
 impl State {
-    /// Returns the controllers' endpoints: the voters with KRaft, or all nodes that have a
+    /// Returns the controllers' endpoints: the voters and the leader with KRaft, or all nodes that have a
     /// ZooKeeper session.
     pub(crate) fn controllers(&self) -> BTreeMap<BrokerId, Endpoint> {
-        let ControllerStore::Zookeeper(store) = &self.store else {
-            return self.settings.voters.clone();
+        let store = match &self.store {
+            ControllerStore::Embedded(store) => return store.controllers(),
+            ControllerStore::Memory(_) => return self.settings.voters.clone(),
+            ControllerStore::Zookeeper(store) => store,
         };
         let addresses = store.addresses();
         let endpoints =
@@ -40,10 +42,11 @@ impl State {
     }
 
     pub(super) fn endpoint_of(&self, controller: BrokerId) -> Option<Endpoint> {
-        let ControllerStore::Zookeeper(store) = &self.store else {
-            return self.settings.voters.get(&controller).cloned();
-        };
-        self.select_endpoint(store.address(controller)?)
+        match &self.store {
+            ControllerStore::Embedded(store) => store.endpoint_of(controller),
+            ControllerStore::Memory(_) => self.settings.voters.get(&controller).cloned(),
+            ControllerStore::Zookeeper(store) => self.select_endpoint(store.address(controller)?),
+        }
     }
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener, which
@@ -84,6 +87,7 @@ impl State {
         let end = self.image.position().offset.next();
         let progress = |replica: BrokerId| ReplicaProgress {
             replica,
+            directory: DirectoryId::ZERO,
             log_end_offset: match replica == self.settings.node_id {
                 true => Some(end),
                 false => self.sessions.applied_offset(replica).map(Offset::next),

@@ -1,18 +1,18 @@
-//! Executes the quorum's actions: persists state, appends, flushes, sends requests and notifies the
-//! controller.
+//! Executes the quorum's actions: persists state, appends, flushes and notifies the controller.
 
 use std::collections::VecDeque;
 use std::fmt::Display;
 use std::sync::Arc;
-use std::time::Duration;
 
-use environment::{Call, CallError, CallId, JobId, Lane, Output, Response};
+use environment::{JobId, Output};
 use metadata::{METADATA_VERSION, MetadataVersion, Record};
 use partition_log::LogError;
-use quorum_core::{Action, Failure, LogPosition, Request, RequestTag};
-use types::{BrokerId, ControllerEpoch, Now, Offset};
+use quorum_core::{Action, LogPosition};
+use types::{ControllerEpoch, Now, Offset};
 
-use super::{Embedded, EmbeddedError, PendingRequest, snapshot_event, wire};
+use super::log::leader_change_record;
+use super::voter_records::{version_record, voters_record};
+use super::{Embedded, EmbeddedError, snapshot_event};
 use crate::{Effects, StoreEvent};
 
 impl Embedded {
@@ -56,6 +56,9 @@ impl Embedded {
         if let Err(error) = self.maybe_flush(now, effects) {
             self.fail(&error, effects);
         }
+        if let Some(voters) = self.poll_voter_changes(now).filter(|_| !self.failed) {
+            self.write_voters(now, &voters, effects);
+        }
     }
 
     fn execute_action(
@@ -66,7 +69,8 @@ impl Embedded {
     ) -> Result<LogChange, EmbeddedError> {
         match action {
             Action::PersistElection(election) => {
-                if election.voted == Some(self.settings.node) && election.leader.is_none() {
+                if election.voted == Some(self.quorum.settings().key()) && election.leader.is_none()
+                {
                     tracing::info!(name: "a voter becomes a candidate",
                         "this controller stands for election at epoch {}", election.epoch);
                 }
@@ -92,9 +96,12 @@ impl Embedded {
                 // votes. Only a sole voter, or a cluster's first leader (which chooses the cluster
                 // ID), has unsaved changes here.
                 self.store_state_blocking()?;
-                let leader = self.settings.node;
-                self.log
-                    .append_leader_change(epoch, leader, &voters, &granting, now)?;
+                let mut records =
+                    vec![leader_change_record(self.settings.node, &voters, &granting)];
+                if self.log.has_only_initial_voters() {
+                    records.extend([version_record(), voters_record(self.log.voters.latest())]);
+                }
+                self.log.append_control(epoch, &records, now)?;
                 return Ok(LogChange::Appended);
             }
             // No state needs persisting first: the epoch and cluster ID were durable at fetch time.
@@ -250,83 +257,6 @@ impl Embedded {
             self.report_leadership_lost(effects);
             effects.outputs.push(Output::Exit(error.to_string()));
         }
-    }
-
-    pub(super) fn send_request(
-        &mut self,
-        now: Now,
-        tag: RequestTag,
-        to: BrokerId,
-        request: &Request,
-        effects: &mut Effects,
-    ) {
-        let Some(endpoint) = self.settings.voters.get(&to).cloned() else {
-            return;
-        };
-        let id = CallId(self.next_call);
-        self.next_call += 1;
-        let api = wire::Api::of(request);
-        let lane = match api {
-            wire::Api::Fetch | wire::Api::FetchSnapshot => Lane::Metadata,
-            wire::Api::Vote | wire::Api::BeginQuorumEpoch | wire::Api::EndQuorumEpoch => {
-                Lane::Control
-            }
-        };
-        // The wait is capped as in Kafka, because health checks treat a voter that has not fetched
-        // for a few seconds as missing.
-        let wait = (self.settings.fetch_timeout / 2).min(Duration::from_millis(500));
-        let outgoing =
-            wire::build_request(request, to, wait, &self.settings, self.metadata_version);
-        self.calls.insert(id, PendingRequest { tag, api });
-        let deadline = now.instant + self.quorum.request_timeout(now.instant, request);
-        effects.outputs.push(Output::Call(Call {
-            id,
-            peer: to,
-            endpoint,
-            role: environment::Role::Controller,
-            lane,
-            request: outgoing,
-            deadline,
-        }));
-    }
-
-    pub(crate) fn handle_response(
-        &mut self,
-        now: Now,
-        pending: PendingRequest,
-        result: &Result<Response, CallError>,
-        effects: &mut Effects,
-    ) {
-        if self.failed {
-            return;
-        }
-        let decoded = match result {
-            Ok(decoded) => wire::decode_response(pending.api, decoded.clone()).map_err(|error| {
-                tracing::warn!(
-                    "cannot decode the response of another controller: {error}. Check that all \
-                     controllers run a supported release"
-                );
-                Failure::Rejected
-            }),
-            Err(CallError::Refused) => Err(Failure::Refused),
-            Err(CallError::Disconnected) => Err(Failure::Disconnected),
-            Err(CallError::TimedOut) => Err(Failure::TimedOut),
-            Err(CallError::Unsupported) => Err(Failure::Unsupported),
-        };
-        let mut actions = Vec::new();
-        match decoded {
-            Ok((response, payload)) => {
-                self.response_payload = payload;
-                let quorum = &mut self.quorum;
-                quorum.on_response(now.instant, pending.tag, &response, &self.log, &mut actions);
-            }
-            Err(failure) => {
-                self.quorum
-                    .on_failure(now.instant, pending.tag, failure, &self.log, &mut actions);
-            }
-        }
-        self.execute_actions(now, actions, effects);
-        self.response_payload = None;
     }
 }
 

@@ -16,7 +16,8 @@ use quorum_core::LogPosition;
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp};
 
-use super::voter_records::VoterRecords;
+use super::Voter;
+use super::voter_records::{ControlRecord, decode_voters, version_record, voters_record};
 use crate::{decode_batch, encode_batch};
 
 const SUFFIX: &str = ".checkpoint";
@@ -85,12 +86,12 @@ fn control_batch(
     builder.build()
 }
 
-/// Encodes a snapshot and passes each batch to `append`. `voters` are the [`VoterRecords`] to
-/// include.
+/// Encodes a snapshot and passes each batch to `append`. `voters` are the control records of a
+/// dynamic quorum.
 pub(crate) fn snapshot_batches(
     epoch: LeaderEpoch,
     written_at: Timestamp,
-    voters: &[(ControlRecordType, Bytes)],
+    voters: &[ControlRecord],
     records: &mut dyn Iterator<Item = Record>,
     append: &mut dyn FnMut(&Bytes) -> io::Result<()>,
 ) -> io::Result<()> {
@@ -161,15 +162,17 @@ impl Checkpoints {
         latest.filter(|latest| latest.offset > Offset::ZERO)
     }
 
-    /// Reads the voter records from the newest file, even if `kafka-storage.sh format` wrote it.
-    pub(crate) fn voter_records(&self, disk: &dyn Disk) -> io::Result<VoterRecords> {
-        let mut voters = VoterRecords::default();
-        if let Some(newest) = self.snapshots.last() {
-            for batch in read_batches(disk, &self.path(*newest))? {
-                voters.collect_from(&batch, Offset::ZERO);
-            }
+    /// Reads the voters from the newest file, even if it is the one for offset 0.
+    pub(crate) fn voters(&self, disk: &dyn Disk) -> io::Result<Option<Vec<Voter>>> {
+        let Some(path) = self.snapshots.last().map(|newest| self.path(*newest)) else {
+            return Ok(None);
+        };
+        let mut latest = None;
+        for batch in read_batches(disk, &path)? {
+            let sets = decode_voters(&batch).map_err(|error| invalid_data(&path, &error))?;
+            latest = sets.into_iter().last().or(latest);
         }
-        Ok(voters)
+        Ok(latest.map(|(_, voters)| voters))
     }
 
     fn path(&self, snapshot: LogPosition) -> PathBuf {
@@ -203,7 +206,7 @@ impl Checkpoints {
         disk: &Arc<dyn Disk>,
         snapshot: LogPosition,
         written_at: Timestamp,
-        voters: &[(ControlRecordType, Bytes)],
+        voters: &[ControlRecord],
         records: &mut dyn Iterator<Item = Record>,
     ) -> io::Result<SnapshotCommit> {
         let file = disk.open(&self.part_path(snapshot), OpenMode::Truncate)?;
@@ -314,6 +317,30 @@ pub struct BootstrapMetadata {
     pub scram_users: Vec<UserScramCredentialRecord>,
 }
 
+/// Durably writes the first voter set of a new quorum to the snapshot file for offset 0, as
+/// `kafka-storage.sh format` does.
+pub fn write_initial_voters(
+    disk: &dyn Disk,
+    directory: &Path,
+    voters: &[Voter],
+    now: Timestamp,
+) -> io::Result<()> {
+    let (first, mut content) = (LogPosition::default(), Vec::new());
+    let control = [version_record(), voters_record(voters)];
+    snapshot_batches(
+        first.epoch,
+        now,
+        &control,
+        &mut std::iter::empty(),
+        &mut |batch| {
+            content.extend_from_slice(batch);
+            Ok(())
+        },
+    )?;
+    disk.create_dir_all(directory)?;
+    disk.write_atomically(&directory.join(file_name(first)), &content)
+}
+
 /// Reads the output of `kafka-storage.sh format`. Up to Kafka 4.3 it is in `bootstrap.checkpoint`
 /// next to the log directory; later releases write it to the snapshot file for offset 0.
 pub(crate) fn read_bootstrap_metadata(
@@ -379,7 +406,7 @@ mod tests {
     }
 
     /// Encodes a snapshot file with the given voter records and metadata records.
-    fn encode_snapshot(voters: &[(ControlRecordType, Bytes)], records: &[Record]) -> Vec<u8> {
+    fn encode_snapshot(voters: &[ControlRecord], records: &[Record]) -> Vec<u8> {
         let mut content = Vec::new();
         let mut records = records.iter().cloned();
         let append = &mut |batch: &Bytes| {
@@ -392,37 +419,34 @@ mod tests {
     }
 
     #[test]
-    fn snapshot_keeps_voter_records_written_by_kafka() {
+    fn snapshot_keeps_initial_voters() {
         let (disk, directory) = (environment_sim::SimDisk::new(), Path::new("/log"));
-        disk.create_dir_all(directory).expect("a directory");
-        let voters = [
-            (ControlRecordType::KRaftVersion, Bytes::from_static(b"one")),
-            (ControlRecordType::KRaftVoters, Bytes::from_static(b"them")),
-        ];
-        let at = |offset| LogPosition {
-            offset: Offset(offset),
-            epoch: LeaderEpoch(0),
+        let key = quorum_core::ReplicaKey {
+            id: types::BrokerId(1),
+            directory: types::Uuid::from_u128(1000),
         };
-        disk.write_atomically(
-            &directory.join(file_name(at(0))),
-            &encode_snapshot(&voters, &[]),
-        )
-        .expect("written");
+        let listener = crate::VoterListener::new("CONTROLLER", "one", 9093);
+        let voters = vec![Voter::new(key, vec![listener])];
+        write_initial_voters(&disk, directory, &voters, Timestamp(7)).expect("written");
         let mut checkpoints = Checkpoints::load(&disk, directory).expect("readable");
         assert_eq!(checkpoints.latest(), None);
-        let stored = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(stored.latest_before(Offset(9)), voters);
+        let stored = checkpoints.voters(&disk).expect("readable");
+        assert_eq!(stored.as_ref(), Some(&voters));
+        let at = LogPosition {
+            offset: Offset(9),
+            epoch: LeaderEpoch(0),
+        };
         let mut records = [feature("metadata.version", 30)].into_iter();
-        let kept = stored.latest_before(Offset(9));
+        let history = crate::embedded::voter_records::VoterHistory::of_snapshot(stored);
+        let kept = history.snapshot_records(at.offset);
         let shared: Arc<dyn Disk> = Arc::new(disk.clone());
-        let commit = checkpoints.write(&shared, at(9), Timestamp(8), &kept, &mut records);
+        let commit = checkpoints.write(&shared, at, Timestamp(8), &kept, &mut records);
         commit.and_then(|commit| commit.run()).expect("written");
-        checkpoints.add(at(9));
+        checkpoints.add(at);
         checkpoints.remove_older_snapshots(&disk).expect("removed");
-        assert_eq!(checkpoints.latest(), Some(at(9)));
-        let stored = checkpoints.voter_records(&disk).expect("readable");
-        assert_eq!(stored.latest_before(Offset(10)), voters);
-        assert_eq!(checkpoints.read(&disk, at(9)).expect("readable").len(), 1);
+        assert_eq!(checkpoints.latest(), Some(at));
+        assert_eq!(checkpoints.voters(&disk).expect("readable"), Some(voters));
+        assert_eq!(checkpoints.read(&disk, at).expect("readable").len(), 1);
     }
 
     #[test]

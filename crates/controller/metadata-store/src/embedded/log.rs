@@ -15,13 +15,13 @@ use partition_log::{
     ScrubPosition,
 };
 use protocol::records::control::{LeaderChangeMessage, leader_change_message};
-use quorum_core::{LogPosition, LogView};
+use quorum_core::{LogPosition, LogView, VoterSet};
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
 
 use super::EmbeddedError;
 use super::checkpoint::{Checkpoints, SnapshotCommit};
-use super::voter_records::VoterRecords;
+use super::voter_records::{ControlRecord, VoterHistory, decode_voters};
 use crate::{CommittedBatch, decode_batch, encode_batch};
 
 /// Maximum number of bytes per read while the log is loaded at startup.
@@ -40,7 +40,7 @@ pub(crate) struct MetadataLog {
     end_offset: Offset,
     /// Batches not yet reported as committed, oldest first.
     uncommitted: VecDeque<CommittedBatch>,
-    voters: VoterRecords,
+    pub(crate) voters: VoterHistory,
     pub(crate) bytes_since_snapshot: u64,
     snapshot_is_corrupt: bool,
     /// Time at which the next files of deleted segments are due for removal.
@@ -85,6 +85,10 @@ impl LogView for MetadataLog {
     fn latest_snapshot(&self) -> Option<LogPosition> {
         self.checkpoints.latest()
     }
+
+    fn voter_sets(&self) -> &[(Offset, VoterSet)] {
+        self.voters.sets()
+    }
 }
 
 impl MetadataLog {
@@ -123,7 +127,7 @@ impl MetadataLog {
         // start offset.
         log.advance_log_start(snapshot_end, now)?;
         let end = log.log_end_offset();
-        let voters = checkpoints.voter_records(&*disk)?;
+        let voters = VoterHistory::of_snapshot(checkpoints.voters(&*disk)?);
         let mut loaded = Self {
             disk,
             voters,
@@ -167,8 +171,10 @@ impl MetadataLog {
             for batch in Batch::split(bytes) {
                 let batch = batch.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
                 self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
-                self.voters.collect_from(&batch, batch.header().base_offset);
                 if batch.header().base_offset >= snapshot_end {
+                    let voters = decode_voters(&batch);
+                    (self.voters)
+                        .extend(voters.map_err(|it| EmbeddedError::Corrupt(it.to_string()))?);
                     self.bytes_since_snapshot += batch.bytes().len() as u64;
                     let decoded = decode_batch(&batch);
                     let decoded =
@@ -209,7 +215,7 @@ impl MetadataLog {
 
     fn track_appended_batch(&mut self, batch: &Batch, decoded: CommittedBatch) {
         self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
-        self.voters.collect_from(batch, batch.header().base_offset);
+        (self.voters).extend(decode_voters(batch).expect("checked before the append"));
         self.end_offset = batch.header().next_offset();
         self.bytes_since_snapshot += batch.bytes().len() as u64;
         self.uncommitted.push_back(decoded);
@@ -259,39 +265,39 @@ impl MetadataLog {
         self.append_as_leader(&batch, epoch, records, now)
     }
 
-    /// Appends the `LeaderChange` control record that starts an epoch.
-    pub(crate) fn append_leader_change(
+    /// Appends control records as one batch on the leader, and returns the last offset.
+    pub(crate) fn append_control(
         &mut self,
         epoch: LeaderEpoch,
-        leader: BrokerId,
-        voters: &[BrokerId],
-        granting: &[BrokerId],
+        records: &[ControlRecord],
         now: Now,
-    ) -> Result<(), EmbeddedError> {
-        let voter = |id: &BrokerId| leader_change_message::Voter {
-            voter_id: id.0,
-            ..leader_change_message::Voter::default()
-        };
-        let message = LeaderChangeMessage {
-            leader_id: leader.0,
-            voters: voters.iter().map(voter).collect(),
-            granting_voters: granting.iter().map(voter).collect(),
-            ..LeaderChangeMessage::default()
-        };
-        let value = message
-            .to_bytes(0)
-            .map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
+    ) -> Result<Offset, EmbeddedError> {
         let mut builder = BatchBuilder::new(self.end_offset)
             .leader_epoch(epoch)
             .control();
-        builder.append(
-            now.wall,
-            Some(&ControlRecordType::LeaderChange.key()),
-            Some(&value),
-            &[],
-        );
-        self.append_as_leader(&builder.build(), epoch, Vec::new(), now)?;
-        Ok(())
+        for (kind, value) in records {
+            builder.append(now.wall, Some(&kind.key()), Some(value), &[]);
+        }
+        self.append_as_leader(&builder.build(), epoch, Vec::new(), now)
+    }
+
+    /// Returns whether the voters come only from formatting, so that no other node can fetch them.
+    pub(crate) fn has_only_initial_voters(&self) -> bool {
+        let is_initial = matches!(self.voters.sets(), [(Offset::NONE, _)]);
+        is_initial && self.checkpoints.latest().is_none()
+    }
+
+    /// Discards the voter sets that were written below `start`. A snapshot that ends above `start`
+    /// was taken without them.
+    pub(crate) fn ignore_voters_before(&mut self, start: Offset) {
+        if self.start() <= start {
+            self.voters.discard_before(start);
+        }
+    }
+
+    /// Returns the batches after the snapshot that have not been reported as committed.
+    pub(crate) fn unreported(&self) -> impl Iterator<Item = &CommittedBatch> {
+        self.uncommitted.iter()
     }
 
     /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
@@ -312,6 +318,7 @@ impl MetadataLog {
                 )));
             }
             let decoded = decode_batch(&batch).map_err(|error| invalid(error.to_string()))?;
+            decode_voters(&batch).map_err(|error| invalid(error.to_string()))?;
             next = batch.header().next_offset();
             batches.push((batch, decoded));
         }
@@ -355,7 +362,7 @@ impl MetadataLog {
         let disk = Arc::clone(&self.disk);
         self.checkpoints.finish_fetched_snapshot(&disk, snapshot)?;
         let records = self.checkpoints.read(&*disk, snapshot)?;
-        self.voters = self.checkpoints.voter_records(&*disk)?;
+        self.voters = VoterHistory::of_snapshot(self.checkpoints.voters(&*disk)?);
         self.log.truncate_fully_and_start_at(snapshot.offset, now)?;
         self.removal_due = now.instant;
         self.end_offset = snapshot.offset;
@@ -456,7 +463,7 @@ impl MetadataLog {
         if latest >= Some(snapshot.offset) && !replaces {
             return Ok(None);
         }
-        let voters = self.voters.latest_before(snapshot.offset);
+        let voters = self.voters.snapshot_records(snapshot.offset);
         self.checkpoints
             .write(&self.disk, snapshot, written_at, &voters, records)
             .map(Some)
@@ -500,6 +507,26 @@ impl MetadataLog {
     pub(crate) fn close(&mut self) -> Result<(), LogError> {
         self.log.close_clean()
     }
+}
+
+/// Encodes the control record that starts an epoch.
+pub(crate) fn leader_change_record(
+    leader: BrokerId,
+    voters: &[BrokerId],
+    granting: &[BrokerId],
+) -> ControlRecord {
+    let voter = |id: &BrokerId| leader_change_message::Voter {
+        voter_id: id.0,
+        ..leader_change_message::Voter::default()
+    };
+    let message = LeaderChangeMessage {
+        leader_id: leader.0,
+        voters: voters.iter().map(voter).collect(),
+        granting_voters: granting.iter().map(voter).collect(),
+        ..LeaderChangeMessage::default()
+    };
+    let value = message.to_bytes(0).expect("integers can be encoded");
+    (ControlRecordType::LeaderChange, value)
 }
 
 /// Builds the error for corruption found at startup, when there is no in-memory state to repair it

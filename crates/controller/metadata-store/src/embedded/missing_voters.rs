@@ -16,6 +16,8 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 pub(super) struct QuorumStatus {
     pub(super) has_leader: bool,
     pub(super) is_log_empty: bool,
+    pub(super) is_dynamic: bool,
+    pub(super) is_voter: bool,
 }
 
 /// Tracks the voters whose last request failed, and when the next warning is due.
@@ -23,6 +25,16 @@ pub(super) struct QuorumStatus {
 pub(super) struct MissingVoters {
     failures: BTreeMap<BrokerId, CallError>,
     next_warning_at: Option<Instant>,
+}
+
+/// Completes a sentence whose subject is the node that a call failed to reach.
+pub(super) fn describe_failure(failure: &CallError) -> &'static str {
+    match failure {
+        CallError::Refused => "refuses connections",
+        CallError::Disconnected => "cannot be reached",
+        CallError::TimedOut => "does not respond in time",
+        CallError::Unsupported => "has no request version in common with this controller",
+    }
 }
 
 impl MissingVoters {
@@ -38,7 +50,7 @@ impl MissingVoters {
         &mut self,
         now: Instant,
         status: QuorumStatus,
-        voters: &BTreeMap<BrokerId, Endpoint>,
+        endpoint_of: impl Fn(BrokerId) -> Option<Endpoint>,
     ) -> Option<String> {
         if status.has_leader {
             self.next_warning_at = None;
@@ -53,18 +65,17 @@ impl MissingVoters {
             .failures
             .iter()
             .filter_map(|(voter, failure)| {
-                let endpoint = voters.get(voter)?;
-                let reason = match failure {
-                    CallError::Refused => "refuses connections",
-                    CallError::Disconnected => "cannot be reached",
-                    CallError::TimedOut => "does not respond in time",
-                    CallError::Unsupported => {
-                        "has no request version in common with this controller"
-                    }
-                };
-                Some(format!("controller {voter} at {endpoint} {reason}"))
+                let endpoint = endpoint_of(*voter)?;
+                let reason = describe_failure(failure);
+                Some(match *voter < BrokerId(0) {
+                    true => format!("bootstrap server {endpoint} {reason}"),
+                    false => format!("controller {voter} at {endpoint} {reason}"),
+                })
             })
             .collect();
+        if status.is_dynamic || !status.is_voter {
+            return Some(dynamic_quorum_warning(status, &missing));
+        }
         let needed = match status.is_log_empty {
             true => {
                 "The first election of a new cluster needs all controllers of \
@@ -88,6 +99,26 @@ impl MissingVoters {
     }
 }
 
+fn dynamic_quorum_warning(status: QuorumStatus, missing: &[String]) -> String {
+    let advice = match (status.is_voter, status.is_log_empty) {
+        (true, true) => "The first election of a new cluster needs all initial controllers",
+        (true, false) => {
+            "An election needs a majority of the voters. If it is lost for good, see `highwater \
+             cluster recover-quorum --help`"
+        }
+        (false, true) => {
+            "This controller waits to join the cluster at controller.quorum.bootstrap.servers. To \
+             start a new cluster instead, set controller.quorum.voters, or use `highwater storage \
+             format`"
+        }
+        (false, false) => {
+            "This controller is not a voter. Check controller.quorum.bootstrap.servers"
+        }
+    };
+    let missing = String::from_iter(missing.iter().map(|it| format!("; {it}")));
+    format!("this controller knows no leader{missing}. {advice}")
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -104,11 +135,14 @@ mod tests {
                 (BrokerId(id), Endpoint { host, port: 9093 })
             })
             .collect();
+        let endpoint_of = |id| voters.get(&id).cloned();
         let mut missing = MissingVoters::default();
         let begin = Instant(0);
         let leaderless = QuorumStatus {
             has_leader: false,
             is_log_empty: true,
+            is_dynamic: false,
+            is_voter: true,
         };
         let elected = QuorumStatus {
             has_leader: true,
@@ -120,7 +154,7 @@ mod tests {
         let mut logged = Vec::new();
         for after in 0..40 {
             let now = begin + Duration::from_secs(after);
-            if let Some(line) = missing.poll_warning(now, leaderless, &voters) {
+            if let Some(line) = missing.poll_warning(now, leaderless, endpoint_of) {
                 assert!(line.contains("controller 2 at [::1]:9093"), "{line}");
                 assert!(
                     !line.contains("host-1") && !line.contains("host-3"),
@@ -131,7 +165,7 @@ mod tests {
         }
         assert_eq!(logged, [3, 33]);
         let later = begin + Duration::from_secs(100);
-        assert_eq!(missing.poll_warning(later, elected, &voters), None);
-        assert_eq!(missing.poll_warning(later, leaderless, &voters), None);
+        assert_eq!(missing.poll_warning(later, elected, endpoint_of), None);
+        assert_eq!(missing.poll_warning(later, leaderless, endpoint_of), None);
     }
 }

@@ -7,51 +7,77 @@
 //! batch of its epoch is committed.
 
 mod actions;
+mod addresses;
+mod calls;
+mod change_error;
 mod checkpoint;
+mod earlier_release;
+mod error;
 mod hung_flush;
 mod log;
 mod missing_voters;
+mod opening;
+mod own_entry;
+mod recovery;
 mod scrubbing;
 mod serve;
 mod snapshotting;
 mod state;
 mod state_writer;
+mod voter_changes;
 mod voter_records;
 pub mod wire;
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
 use std::path::PathBuf;
-use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use environment::{CallError, CallId, Disk, Endpoint, JobId, Response};
+use environment::{CallError, CallId, Endpoint, JobId, Response};
 use metadata::{MetadataVersion, Record};
-use partition_log::{LogError, PartitionLog};
-use quorum_core::{
-    ElectionState, LogPosition, Membership, Quorum, QuorumDescription, QuorumSettings, RequestTag,
-    State,
-};
-use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
+use quorum_core::{LogPosition, Quorum, QuorumDescription, State, VoterSet};
+use types::{BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
-pub use checkpoint::BootstrapMetadata;
+use addresses::Addresses;
+use calls::PendingRequest;
+pub use change_error::ChangeRejection;
 pub(crate) use checkpoint::snapshot_batches;
+pub use checkpoint::{BootstrapMetadata, write_initial_voters};
+pub use error::EmbeddedError;
 use log::MetadataLog;
 use missing_voters::{MissingVoters, QuorumStatus};
+use own_entry::OwnEntry;
+pub use recovery::StoppedLog;
 use scrubbing::ScrubState;
 pub use serve::SnapshotPart;
 use snapshotting::PendingSnapshot;
-use state::StateFiles;
+use state::{StateFiles, VoterOverrides};
 use state_writer::StateWriter;
-pub use voter_records::stored_voters;
+use voter_changes::VoterChanges;
+pub use voter_changes::VoterRequest;
+pub use voter_records::{DYNAMIC_KRAFT_VERSION, Voter, VoterListener};
 
 /// Configuration of a quorum member.
 #[derive(Clone, Debug)]
 pub struct EmbeddedSettings {
     pub node: BrokerId,
+    /// The ID in `meta.properties` of the directory that holds the metadata log.
+    pub directory_id: DirectoryId,
+    /// The voters while the log has no voter set. Empty on a controller that joins a cluster.
     pub voters: BTreeMap<BrokerId, Endpoint>,
+    /// `controller.quorum.bootstrap.servers`, by their negative placeholder IDs.
+    pub bootstrap_servers: BTreeMap<BrokerId, Endpoint>,
+    /// The name of the listener on which other controllers are reached.
+    pub listener_name: String,
+    /// This node's advertised controller listeners.
+    pub listeners: Vec<VoterListener>,
+    /// Whether the first listener's host is only the machine's name. An address that other nodes
+    /// already use is then preferred.
+    pub is_host_guessed: bool,
+    /// `controller.quorum.auto.join.enable`.
+    pub joins_automatically: bool,
     /// ID of the cluster that this node belongs to, if known.
     pub cluster_id: Option<String>,
     /// ID to assign to a new cluster if this node becomes its first leader.
@@ -80,80 +106,6 @@ pub struct EmbeddedSettings {
     pub seed: u64,
 }
 
-#[derive(Debug, thiserror::Error)]
-pub enum EmbeddedError {
-    #[error("the metadata log: {0}")]
-    Log(LogError),
-    /// I/O on a snapshot or state file failed.
-    #[error("the metadata log: {0}")]
-    Io(io::Error),
-    /// The log contains unreadable data.
-    #[error("the metadata log: {0}")]
-    Corrupt(String),
-    /// There is a gap between the latest snapshot and the log start offset.
-    #[error(
-        "{} lacks a snapshot: its log begins at offset {log_start}, but its newest snapshot ends \
-         before offset {snapshot_end}. Restore the missing .checkpoint file, or move the directory \
-         away, so that this controller copies the metadata from the others",
-        directory.display()
-    )]
-    MissingSnapshot {
-        directory: PathBuf,
-        log_start: Offset,
-        /// End offset of the latest snapshot.
-        snapshot_end: Offset,
-    },
-    /// The metadata log of an existing cluster is missing, and there is no other voter to copy it
-    /// from.
-    #[error(
-        "{} has no metadata log, but log.dirs has partitions, such as {}: the metadata of this \
-         cluster is lost. Nothing was changed. Restore the directory from a backup. To start a new \
-         cluster instead, move the directories of all partitions out of log.dirs first",
-        directory.display(),
-        partition.display()
-    )]
-    LogLost {
-        directory: PathBuf,
-        /// A partition directory, which shows that the cluster is not new.
-        partition: PathBuf,
-    },
-    /// The directory belongs to another cluster.
-    #[error(
-        "{} belongs to cluster {found}, but this node belongs to cluster {expected}. Correct \
-         metadata.log.dir (or log.dirs)",
-        directory.display()
-    )]
-    ClusterIdMismatch {
-        directory: PathBuf,
-        /// Cluster ID stored in the directory.
-        found: String,
-        /// Cluster ID of this node.
-        expected: String,
-    },
-    /// The leader sent records that are corrupt or do not continue the log.
-    #[error("the metadata log: {0}")]
-    InvalidRecords(String),
-}
-
-impl From<LogError> for EmbeddedError {
-    fn from(error: LogError) -> Self {
-        Self::Log(error)
-    }
-}
-
-impl From<io::Error> for EmbeddedError {
-    fn from(error: io::Error) -> Self {
-        Self::Io(error)
-    }
-}
-
-/// An in-flight request to another voter.
-#[derive(Clone, Copy, Debug)]
-pub(crate) struct PendingRequest {
-    pub(crate) tag: RequestTag,
-    pub(crate) api: wire::Api,
-}
-
 /// A [`Store`] backed by one member of a KRaft quorum.
 #[derive(Debug)]
 pub struct Embedded {
@@ -164,6 +116,10 @@ pub struct Embedded {
     /// Latest `metadata.version` that this member knows to be committed.
     pub(crate) metadata_version: Option<MetadataVersion>,
     pub(crate) files: StateFiles,
+    overrides: VoterOverrides,
+    addresses: Addresses,
+    changes: VoterChanges,
+    own_entry: OwnEntry,
     /// In-flight commits, each with the offset of its last record.
     pub(crate) pending_commits: VecDeque<(Ticket, Offset)>,
     state_writer: StateWriter,
@@ -187,91 +143,7 @@ pub struct Embedded {
     pub(crate) failed: bool,
 }
 
-fn quorum_settings(settings: &EmbeddedSettings, may_bootstrap: bool) -> QuorumSettings {
-    QuorumSettings {
-        node: settings.node,
-        voters: settings.voters.keys().copied().collect(),
-        election_timeout: settings.election_timeout,
-        election_backoff_max: settings.election_backoff_max,
-        fetch_timeout: settings.fetch_timeout,
-        retry_backoff: settings.retry_backoff,
-        proposed_cluster_id: settings.proposed_cluster_id.clone(),
-        may_bootstrap,
-        seed: settings.seed,
-    }
-}
-
 impl Embedded {
-    /// Opens a quorum member and reports its latest snapshot in `effects`.
-    ///
-    /// Fails if the directory is corrupt, is incomplete or belongs to another cluster.
-    pub fn open(
-        settings: EmbeddedSettings,
-        disk: Arc<dyn Disk>,
-        log: PartitionLog,
-        now: Now,
-        effects: &mut Effects,
-    ) -> Result<Self, EmbeddedError> {
-        let directory = settings.directory.clone();
-        let files = StateFiles::new(directory.clone());
-        let election = files.load_election(&*disk)?;
-        let membership = files.load_membership(&*disk)?;
-        let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
-        let (log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
-        let may_bootstrap = !log.has_no_data() || settings.existing_partition_dir.is_none();
-        if !may_bootstrap {
-            handle_lost_log(&settings)?;
-        }
-        if election.is_none() {
-            log.create_directory(&directory)?;
-        }
-        let mut election = election.unwrap_or_default();
-        let log_epoch = quorum_core::LogView::end(&log).epoch;
-        if election.epoch < log_epoch {
-            // The log has a newer epoch than the state file, so the file was lost. Resume at the
-            // log's epoch. Forgetting the vote is safe, as that epoch has already had a leader.
-            election = ElectionState {
-                epoch: log_epoch,
-                leader: None,
-                voted: None,
-            };
-        }
-        let mut membership = recover_membership(membership, &settings, &election, &log)?;
-        membership.has_voting_rights &= may_bootstrap;
-        let quorum_settings = quorum_settings(&settings, may_bootstrap);
-        let durable_epoch = election.epoch;
-        let quorum = Quorum::new(quorum_settings, election, membership, now.instant);
-        let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
-        let mut member = Self {
-            metadata_version: None,
-            settings,
-            scrubbing,
-            quorum,
-            log,
-            bootstrap_metadata: formatted,
-            files,
-            pending_commits: VecDeque::new(),
-            state_writer: StateWriter::new(durable_epoch),
-            pending_snapshot: None,
-            snapshot_retry_at: now.instant,
-            in_flight_flush: None,
-            flush_began_at: now.instant,
-            next_job_number: 0,
-            missing_voters: MissingVoters::default(),
-            calls: BTreeMap::new(),
-            next_call: 0,
-            response_payload: None,
-            elected_epoch: None,
-            campaigning: false,
-            failed: false,
-        };
-        if let Some((at, records)) = snapshot {
-            member.update_metadata_version(&records);
-            effects.events.push(snapshot_event(at, records));
-        }
-        Ok(member)
-    }
-
     /// Returns the cluster ID once a record is known to be committed under it. From then on, other
     /// IDs are rejected.
     #[must_use]
@@ -303,10 +175,15 @@ impl Embedded {
         Some(description)
     }
 
-    /// Returns the voters and their endpoints.
     #[must_use]
-    pub fn voters(&self) -> &BTreeMap<BrokerId, Endpoint> {
-        &self.settings.voters
+    pub fn voter_set(&self) -> &VoterSet {
+        self.quorum.voters()
+    }
+
+    /// Returns a voter's listeners, which are empty in a static quorum.
+    #[must_use]
+    pub fn recorded_listeners(&self, id: BrokerId) -> &[VoterListener] {
+        self.log.voters.get(id).map_or(&[], |it| &it.listeners)
     }
 
     /// Returns the metadata with which a new cluster is initialized.
@@ -328,12 +205,13 @@ impl Embedded {
         let status = QuorumStatus {
             has_leader: self.quorum.has_leader() || self.failed,
             is_log_empty: quorum_core::LogView::end(&self.log).offset == Offset::ZERO,
+            is_dynamic: self.quorum.is_dynamic(),
+            is_voter: self.quorum.is_voter(),
         };
-        let voters = &self.settings.voters;
-        if let Some(line) = self
-            .missing_voters
-            .poll_warning(now.instant, status, voters)
-        {
+        let mut missing = std::mem::take(&mut self.missing_voters);
+        let warning = missing.poll_warning(now.instant, status, |id| self.endpoint_of(id));
+        self.missing_voters = missing;
+        if let Some(line) = warning {
             tracing::warn!("{line}");
         }
     }
@@ -344,60 +222,6 @@ impl Embedded {
             self.store_state_blocking()?;
         }
         Ok(self.log.close()?)
-    }
-}
-
-/// Handles an empty metadata log on a node that has partitions. Fails if there is no other voter to
-/// copy the log from, because starting would create a new cluster.
-fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
-    let directory = settings.directory.clone();
-    let partition = settings.existing_partition_dir.clone().unwrap_or_default();
-    if settings.voters.keys().all(|voter| *voter == settings.node) {
-        return Err(EmbeddedError::LogLost {
-            directory,
-            partition,
-        });
-    }
-    tracing::error!(
-        directory = %directory.display(), partition = %partition.display(),
-        "the metadata log is empty, but log.dirs has partitions: the log was lost, and this \
-         controller copies it from the others. If none of them has it, restore this directory from \
-         a backup"
-    );
-    Ok(())
-}
-
-/// Recovers the membership from the state file, the log and the node's settings.
-fn recover_membership(
-    stored: Option<Membership>,
-    settings: &EmbeddedSettings,
-    election: &ElectionState,
-    log: &MetadataLog,
-) -> Result<Membership, EmbeddedError> {
-    // A directory created by Kafka has no `voter-state` file. The node may vote if it has a log or
-    // a stored vote, because either shows that the directory was not wiped.
-    let has_state = !log.has_no_data() || election.voted.is_some();
-    let mut membership = stored.unwrap_or(Membership {
-        has_voting_rights: has_state,
-        ..Membership::default()
-    });
-    membership.has_voting_rights |= election.voted.is_some();
-    let Some(expected) = settings.cluster_id.clone() else {
-        return Ok(membership);
-    };
-    match membership.cluster_id {
-        Some(found) if membership.is_cluster_id_committed && found != expected => {
-            Err(EmbeddedError::ClusterIdMismatch {
-                directory: settings.directory.clone(),
-                found,
-                expected,
-            })
-        }
-        _ => Ok(Membership {
-            cluster_id: Some(expected),
-            is_cluster_id_committed: true,
-            has_voting_rights: membership.has_voting_rights,
-        }),
     }
 }
 
@@ -540,14 +364,15 @@ impl Store for Embedded {
         result: &Result<Response, CallError>,
         effects: &mut Effects,
     ) -> bool {
-        let Some(pending) = self.calls.remove(&call) else {
-            return false;
-        };
-        if let Some(voter) = self.quorum.request_destination(pending.tag) {
-            self.missing_voters
-                .record_result(voter, result.as_ref().err());
+        if self.on_probe_completed(call, result) {
+            self.execute_actions(now, Vec::new(), effects);
+            return true;
         }
-        self.handle_response(now, pending, result, effects);
+        let Some(pending) = self.calls.remove(&call) else {
+            return self.on_own_entry_response(now, call, result);
+        };
+        self.handle_response(now, &pending, result, effects);
+        self.maintain_own_entry(now, effects);
         self.log_missing_voters(now);
         true
     }
@@ -574,7 +399,9 @@ impl Store for Embedded {
             let deadline = self.log.removal_due.min(self.scrubbing.next_slice_at);
             match self.suspends_timeouts() {
                 true => deadline,
-                false => deadline.min(self.quorum.next_deadline()),
+                false => {
+                    (deadline.min(self.quorum.next_deadline())).min(self.changes.next_deadline())
+                }
             }
         } else {
             Instant::NEVER

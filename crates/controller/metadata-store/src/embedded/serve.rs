@@ -2,6 +2,7 @@
 //! changes.
 
 use codec::{FileRange, Piece, Records};
+use environment::Endpoint;
 use partition_log::LogError;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, vote};
 use quorum_core::{FetchPlan, LogPosition, QuorumError, SnapshotRequest};
@@ -139,7 +140,7 @@ impl Embedded {
             // Never grant a vote that could not be persisted.
             return wire::invalid_vote_response();
         }
-        wire::vote_response(&response, &self.settings.voters)
+        wire::vote_response(&response, &self.controllers())
     }
 
     /// Handles a new leader's announcement. Pass the response to [`Self::respond_when_stored`].
@@ -155,8 +156,16 @@ impl Embedded {
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
         let response = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
+        if (response.epoch, response.leader) == (parsed.epoch, Some(parsed.leader)) {
+            let mut listeners = request.leader_endpoints.iter();
+            let listener = listeners.find(|it| *it.name == *self.settings.listener_name);
+            self.note_leader_endpoint(listener.map(|it| {
+                let (host, port) = (it.host.to_string(), it.port);
+                (parsed.leader, Endpoint { host, port })
+            }));
+        }
         self.execute_actions(now, actions, effects);
-        wire::begin_response(response, &self.settings.voters)
+        wire::begin_response(response, &self.controllers())
     }
 
     /// Handles a leader's resignation. Pass the response to [`Self::respond_when_stored`].
@@ -173,6 +182,6 @@ impl Embedded {
         let quorum = &mut self.quorum;
         let response = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
-        wire::end_response(response, &self.settings.voters)
+        wire::end_response(response, &self.controllers())
     }
 }

@@ -5,9 +5,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use environment::Disk;
-use quorum_core::{ElectionState, Membership};
+use quorum_core::{ElectionState, Membership, ReplicaKey};
 use serde_json::{Value, json};
-use types::{BrokerId, LeaderEpoch};
+use types::{BrokerId, DirectoryId, LeaderEpoch, Offset};
 
 const QUORUM_STATE_FILE: &str = "quorum-state";
 const VOTER_STATE_FILE: &str = "voter-state";
@@ -15,6 +15,26 @@ const VOTER_STATE_FILE: &str = "voter-state";
 #[derive(Clone, Debug)]
 pub(crate) struct StateFiles {
     directory: PathBuf,
+}
+
+/// Exceptions to the voter records of a directory that an earlier release has used.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub(crate) struct VoterOverrides {
+    /// The directory ID to vote with, instead of that in `meta.properties`.
+    pub(crate) directory_id: Option<DirectoryId>,
+    pub(crate) ignores_voters_before: Option<Offset>,
+}
+
+/// The content of `voter-state`.
+#[derive(Debug)]
+pub(crate) struct VoterState {
+    pub(crate) membership: Membership,
+    /// `None` if a release without dynamic quorums wrote the file.
+    pub(crate) overrides: Option<VoterOverrides>,
+}
+
+fn parse_directory_id(value: &Value, field: &str) -> Option<DirectoryId> {
+    value.get(field)?.as_str()?.parse().ok()
 }
 
 fn corrupt_file_error(path: &Path, reason: &str) -> io::Error {
@@ -60,37 +80,47 @@ impl StateFiles {
                 .ok_or_else(|| corrupt_file_error(&path, &format!("it has no number \"{field}\"")))
         };
         let node = |id: i32| (id >= 0).then_some(BrokerId(id));
+        let directory = parse_directory_id(&value, "votedDirectoryId").unwrap_or(DirectoryId::ZERO);
         Ok(Some(ElectionState {
             epoch: LeaderEpoch(number("leaderEpoch", None)?),
             leader: node(number("leaderId", Some(-1))?),
-            voted: node(number("votedId", Some(-1))?),
+            voted: node(number("votedId", Some(-1))?).map(|id| ReplicaKey { id, directory }),
         }))
     }
 
-    /// Durably writes the election state in Kafka's format for a static quorum.
+    /// Durably writes the election state in Kafka's format. `static_voters` is `None` in a dynamic
+    /// quorum.
     pub(crate) fn store_election(
         &self,
         disk: &dyn Disk,
         election: ElectionState,
-        voters: impl Iterator<Item = BrokerId>,
+        static_voters: Option<&[BrokerId]>,
     ) -> io::Result<()> {
-        let id = |node: Option<BrokerId>| node.unwrap_or(BrokerId::NONE).0;
-        let voters: Vec<_> = voters
-            .map(|voter| format!("{{\"voterId\":{voter}}}"))
-            .collect();
-        let content = format!(
-            "{{\"clusterId\":\"\",\"leaderId\":{},\"leaderEpoch\":{},\"votedId\":{},\"\
-             appliedOffset\":0,\"currentVoters\":[{}],\"data_version\":0}}",
-            id(election.leader),
-            election.epoch,
-            id(election.voted),
-            voters.join(",")
+        let (leader, epoch) = (election.leader.unwrap_or(BrokerId::NONE), election.epoch);
+        let voted = (election.voted).unwrap_or(ReplicaKey::without_directory(BrokerId::NONE));
+        let vote = format!(
+            "\"leaderId\":{leader},\"leaderEpoch\":{epoch},\"votedId\":{}",
+            voted.id
         );
+        let content = match static_voters {
+            Some(voters) => {
+                let voters = voters.iter().map(|it| format!("{{\"voterId\":{it}}}"));
+                format!(
+                    "{{\"clusterId\":\"\",{vote},\"appliedOffset\":0,\"currentVoters\":[{}],\
+                     \"data_version\":0}}",
+                    Vec::from_iter(voters).join(",")
+                )
+            }
+            None => format!(
+                "{{{vote},\"votedDirectoryId\":\"{}\",\"data_version\":1}}",
+                voted.directory
+            ),
+        };
         disk.write_atomically(&self.directory.join(QUORUM_STATE_FILE), content.as_bytes())
     }
 
     /// Loads the membership, or returns `None` if the file does not exist.
-    pub(crate) fn load_membership(&self, disk: &dyn Disk) -> io::Result<Option<Membership>> {
+    pub(crate) fn load_membership(&self, disk: &dyn Disk) -> io::Result<Option<VoterState>> {
         let Some((path, value)) = self.load(disk, VOTER_STATE_FILE)? else {
             return Ok(None);
         };
@@ -98,13 +128,21 @@ impl StateFiles {
             let flag = value.get(field).and_then(Value::as_bool);
             flag.ok_or_else(|| corrupt_file_error(&path, &format!("it has no flag \"{field}\"")))
         };
-        Ok(Some(Membership {
+        let membership = Membership {
             cluster_id: value
                 .get("clusterId")
                 .and_then(Value::as_str)
                 .map(str::to_owned),
             is_cluster_id_committed: flag("settled")?,
             has_voting_rights: flag("full")?,
+        };
+        let overrides = value.get("overrides").map(|it| VoterOverrides {
+            directory_id: parse_directory_id(it, "directoryId"),
+            ignores_voters_before: it["ignoresVotersBefore"].as_i64().map(Offset),
+        });
+        Ok(Some(VoterState {
+            membership,
+            overrides,
         }))
     }
 
@@ -113,12 +151,17 @@ impl StateFiles {
         &self,
         disk: &dyn Disk,
         membership: &Membership,
+        overrides: VoterOverrides,
     ) -> io::Result<()> {
         let content = json!({
             "version": 1,
             "clusterId": membership.cluster_id,
             "settled": membership.is_cluster_id_committed,
             "full": membership.has_voting_rights,
+            "overrides": {
+                "directoryId": overrides.directory_id.map(|it| it.to_string()),
+                "ignoresVotersBefore": overrides.ignores_voters_before.map(|it| it.0),
+            },
         });
         disk.write_atomically(
             &self.directory.join(VOTER_STATE_FILE),

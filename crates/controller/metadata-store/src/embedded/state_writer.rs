@@ -12,7 +12,7 @@ use environment::{Disk, File, Job, JobId, Output, Reply, RequestId};
 use quorum_core::{ElectionState, Membership, Request, RequestTag, State};
 use types::{BrokerId, Instant, LeaderEpoch, Now};
 
-use super::state::StateFiles;
+use super::state::{StateFiles, VoterOverrides};
 use super::{Embedded, EmbeddedError};
 use crate::Effects;
 
@@ -44,7 +44,8 @@ impl UnsavedState {
 struct StateWrite {
     disk: Arc<dyn Disk>,
     files: StateFiles,
-    voters: Vec<BrokerId>,
+    static_voters: Option<Vec<BrokerId>>,
+    overrides: VoterOverrides,
     /// Locked during the write, and empty after it.
     changes: Mutex<UnsavedState>,
 }
@@ -57,11 +58,12 @@ impl Job for StateWrite {
     fn run(&self) -> io::Result<()> {
         let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(election) = changes.election {
-            let voters = self.voters.iter().copied();
+            let voters = self.static_voters.as_deref();
             self.files.store_election(&*self.disk, election, voters)?;
         }
         if let Some(membership) = &changes.membership {
-            self.files.store_membership(&*self.disk, membership)?;
+            self.files
+                .store_membership(&*self.disk, membership, self.overrides)?;
         }
         *changes = UnsavedState::default();
         Ok(())
@@ -166,7 +168,9 @@ impl Embedded {
         StateWrite {
             disk: Arc::clone(&self.log.disk),
             files: self.files.clone(),
-            voters: self.settings.voters.keys().copied().collect(),
+            static_voters: (!self.quorum.is_dynamic())
+                .then(|| self.quorum.voters().ids().collect()),
+            overrides: self.overrides,
             changes: Mutex::new(mem::take(&mut self.state_writer.unsaved)),
         }
     }

@@ -1,98 +1,192 @@
-//! The control records with which Kafka tracks a dynamic quorum (KIP-853).
-//!
-//! Highwater takes the voters from its settings, and falls back to these records if none are
-//! configured. Snapshots preserve the records because Kafka needs them if it is started on the same
-//! directory.
-
-use std::io;
-use std::path::Path;
+//! The control records that hold the voter set of a dynamic quorum (KIP-853).
 
 use bytes::Bytes;
-use codec::Message as _;
-use environment::Disk;
-use protocol::records::control::VotersRecord;
+use codec::{DecodeError, Message as _};
+use environment::Endpoint;
+use protocol::records::control::voters_record::{self, KRaftVersionFeature};
+use protocol::records::control::{KRaftVersionRecord, VotersRecord};
+use quorum_core::{ReplicaKey, VoterSet};
 use records::{Batch, ControlRecordType};
-use types::Offset;
+use types::{BrokerId, Offset};
 
-/// The `KRaftVersion` and `KRaftVoters` records of a log and its snapshot, with their offsets.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
-pub(crate) struct VoterRecords(Vec<(Offset, ControlRecordType, Bytes)>);
+/// The `kraft.version` of a dynamic quorum.
+pub const DYNAMIC_KRAFT_VERSION: i16 = 1;
 
-impl VoterRecords {
-    /// Collects the voter records of `batch`, if any, under the offset `at`.
-    pub(crate) fn collect_from(&mut self, batch: &Batch, at: Offset) {
-        if !batch.header().is_control() {
-            return;
-        }
-        // A control batch is never compressed.
-        let records = batch.records(0).into_iter().flatten().flatten();
-        for record in records {
-            let kind = record.key.as_deref().and_then(ControlRecordType::from_key);
-            let kind = kind.filter(|kind| {
-                matches!(
-                    kind,
-                    ControlRecordType::KRaftVersion | ControlRecordType::KRaftVoters
-                )
-            });
-            if let (Some(kind), Some(value)) = (kind, record.value) {
-                self.0.push((at, kind, Bytes::copy_from_slice(&value)));
-            }
-        }
-    }
+/// A control record's type and value.
+pub(crate) type ControlRecord = (ControlRecordType, Bytes);
 
-    /// Discards the records at or above `to`.
-    pub(crate) fn truncate(&mut self, to: Offset) {
-        self.0.retain(|(at, ..)| *at < to);
-    }
+/// A controller's listener, as other nodes reach it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct VoterListener {
+    pub name: String,
+    pub endpoint: Endpoint,
+}
 
-    /// Returns the records that a snapshot ending at `end` must contain: the latest version record,
-    /// then the latest voters record.
-    pub(crate) fn latest_before(&self, end: Offset) -> Vec<(ControlRecordType, Bytes)> {
-        let kinds = [
-            ControlRecordType::KRaftVersion,
-            ControlRecordType::KRaftVoters,
-        ];
-        let last = kinds.into_iter().filter_map(|record_type| {
-            let mut newest_first = self.0.iter().rev();
-            let record = newest_first.find(|(at, kind, _)| *at < end && *kind == record_type)?;
-            Some((record_type, record.2.clone()))
-        });
-        last.collect()
+/// A member of a recorded voter set.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Voter {
+    pub key: ReplicaKey,
+    pub listeners: Vec<VoterListener>,
+    /// The lowest and highest supported `kraft.version`.
+    pub kraft_versions: (i16, i16),
+}
+
+impl VoterListener {
+    #[must_use]
+    pub fn new(name: &str, host: &str, port: u16) -> Self {
+        let (name, host) = (name.to_owned(), host.to_owned());
+        let endpoint = Endpoint { host, port };
+        Self { name, endpoint }
     }
 }
 
-/// Reads the voters that Kafka or `kafka-storage.sh format` stored in a metadata log directory,
-/// without modifying it. Returns an empty record if there are none.
-///
-/// Fails if a file cannot be read or the latest voters record is corrupt.
-pub fn stored_voters(disk: &dyn Disk, directory: &Path) -> io::Result<VotersRecord> {
-    let entries = match disk.list(directory) {
-        Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(VotersRecord::default()),
-        entries => entries?,
-    };
-    let mut names: Vec<String> = entries.into_iter().map(|entry| entry.name).collect();
-    names.sort();
-    let newest_snapshot = names.iter().rfind(|name| name.ends_with(".checkpoint"));
-    let segments = names.iter().filter(|name| name.ends_with(".log"));
-    let mut records = VoterRecords::default();
-    for name in newest_snapshot.into_iter().chain(segments) {
-        let content = Bytes::from(disk.read(&directory.join(name))?);
-        // The log may end with a torn write. Recovery handles that when the log is opened.
-        let batches = Batch::split_lenient(content).map_while(Result::ok);
-        for batch in batches.take_while(|batch| batch.verify_crc().is_ok()) {
-            records.collect_from(&batch, Offset::ZERO);
+impl Voter {
+    /// Creates a voter that supports the same `kraft.version` levels as this release.
+    #[must_use]
+    pub fn new(key: ReplicaKey, listeners: Vec<VoterListener>) -> Self {
+        Self {
+            key,
+            listeners,
+            kraft_versions: (0, DYNAMIC_KRAFT_VERSION),
         }
     }
-    let newest = records.latest_before(Offset::MAX).into_iter();
-    let mut newest = newest.filter(|(kind, _)| *kind == ControlRecordType::KRaftVoters);
-    let Some((_, value)) = newest.next() else {
-        return Ok(VotersRecord::default());
+
+    pub(crate) fn endpoint(&self, listener: &str) -> Option<&Endpoint> {
+        let mut listeners = self.listeners.iter();
+        let found = listeners.find(|it| it.name.eq_ignore_ascii_case(listener));
+        found.map(|it| &it.endpoint)
+    }
+
+    fn from_record(voter: &voters_record::Voter) -> Self {
+        let listeners = voter.endpoints.iter();
+        let versions = &voter.kraft_version_feature;
+        Self {
+            key: ReplicaKey {
+                id: BrokerId(voter.voter_id),
+                directory: voter.voter_directory_id,
+            },
+            listeners: (listeners.map(|it| VoterListener::new(&it.name, &it.host, it.port)))
+                .collect(),
+            kraft_versions: (
+                versions.min_supported_version,
+                versions.max_supported_version,
+            ),
+        }
+    }
+
+    fn to_record(&self) -> voters_record::Voter {
+        let endpoint = |listener: &VoterListener| voters_record::Endpoint {
+            name: listener.name.as_str().into(),
+            host: listener.endpoint.host.as_str().into(),
+            port: listener.endpoint.port,
+        };
+        voters_record::Voter {
+            voter_id: self.key.id.0,
+            voter_directory_id: self.key.directory,
+            endpoints: self.listeners.iter().map(endpoint).collect(),
+            kraft_version_feature: KRaftVersionFeature {
+                min_supported_version: self.kraft_versions.0,
+                max_supported_version: self.kraft_versions.1,
+            },
+        }
+    }
+}
+
+/// Encodes the record that makes a quorum dynamic. It precedes the first voter set.
+pub(crate) fn version_record() -> ControlRecord {
+    let record = KRaftVersionRecord {
+        version: 0,
+        kraft_version: DYNAMIC_KRAFT_VERSION,
     };
-    VotersRecord::from_bytes(value, 0).map_err(|error| {
-        let message = format!(
-            "{}: cannot decode the voters record: {error}",
-            directory.display()
-        );
-        io::Error::new(io::ErrorKind::InvalidData, message)
-    })
+    let value = record.to_bytes(0).expect("two integers can be encoded");
+    (ControlRecordType::KRaftVersion, value)
+}
+
+pub(crate) fn voters_record(voters: &[Voter]) -> ControlRecord {
+    let voters = voters.iter().map(Voter::to_record).collect();
+    let value = VotersRecord { version: 0, voters }.to_bytes(0);
+    let value = value.expect("listeners are decoded from, or checked against, the same limits");
+    (ControlRecordType::KRaftVoters, value)
+}
+
+/// Decodes the voter sets of a batch, each with its offset.
+pub(crate) fn decode_voters(batch: &Batch) -> Result<Vec<(Offset, Vec<Voter>)>, DecodeError> {
+    if !batch.header().is_control() {
+        return Ok(Vec::new());
+    }
+    let mut sets = Vec::new();
+    // A control batch is never compressed, and its offsets have no gaps.
+    let records = batch.records(0).into_iter().flatten().flatten();
+    for (offset, record) in (batch.header().base_offset.0..).zip(records) {
+        let kind = record.key.as_deref().and_then(ControlRecordType::from_key);
+        if let (Some(ControlRecordType::KRaftVoters), Some(value)) = (kind, record.value) {
+            let voters = VotersRecord::from_bytes(value, 0)?.voters;
+            sets.push((
+                Offset(offset),
+                voters.iter().map(Voter::from_record).collect(),
+            ));
+        }
+    }
+    Ok(sets)
+}
+
+/// The voter sets of a snapshot and the log after it, oldest first.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub(crate) struct VoterHistory {
+    sets: Vec<(Offset, VoterSet)>,
+    /// The full entries of each element of `sets`.
+    voters: Vec<Vec<Voter>>,
+}
+
+impl VoterHistory {
+    /// Creates a history that starts with a snapshot's voters, if it has any.
+    pub(crate) fn of_snapshot(voters: Option<Vec<Voter>>) -> Self {
+        let mut history = Self::default();
+        history.extend(voters.map(|voters| (Offset::NONE, voters)));
+        history
+    }
+
+    pub(crate) fn extend(&mut self, sets: impl IntoIterator<Item = (Offset, Vec<Voter>)>) {
+        for (offset, voters) in sets {
+            (self.sets).push((offset, voters.iter().map(|it| it.key).collect()));
+            self.voters.push(voters);
+        }
+    }
+
+    pub(crate) fn sets(&self) -> &[(Offset, VoterSet)] {
+        &self.sets
+    }
+
+    /// Returns the current voters, which are empty in a static quorum.
+    pub(crate) fn latest(&self) -> &[Voter] {
+        self.voters.last().map_or(&[], Vec::as_slice)
+    }
+
+    pub(crate) fn get(&self, id: BrokerId) -> Option<&Voter> {
+        self.latest().iter().find(|it| it.key.id == id)
+    }
+
+    fn count_before(&self, end: Offset) -> usize {
+        self.sets.partition_point(|(offset, _)| *offset < end)
+    }
+
+    /// Discards the sets at or above `to`.
+    pub(crate) fn truncate(&mut self, to: Offset) {
+        let count = self.count_before(to);
+        self.sets.truncate(count);
+        self.voters.truncate(count);
+    }
+
+    /// Discards the sets below `start`.
+    pub(crate) fn discard_before(&mut self, start: Offset) {
+        let count = self.count_before(start);
+        self.sets.drain(..count);
+        self.voters.drain(..count);
+    }
+
+    /// Returns the records that a snapshot ending at `end` must contain.
+    pub(crate) fn snapshot_records(&self, end: Offset) -> Vec<ControlRecord> {
+        let voters = self.voters[..self.count_before(end)].last();
+        voters.map_or_else(Vec::new, |it| vec![version_record(), voters_record(it)])
+    }
 }

@@ -20,6 +20,7 @@ use environment_sim::{Random, SimDisk, SimEntropy};
 use metadata::Record;
 use metadata::internal_topics::CLUSTER_METADATA;
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory};
+use protocol::messages::update_raft_voter::UpdateRaftVoterResponse;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, fetch, fetch_snapshot, vote};
 use protocol::{
     ApiKey, Message, RequestHeader, decode_request, decode_request_header, encode_response,
@@ -117,7 +118,13 @@ fn open_member(
     };
     let settings = EmbeddedSettings {
         node: node(instance),
+        directory_id: opened.id(),
         voters: (0..count).map(voter).collect(),
+        bootstrap_servers: BTreeMap::new(),
+        listener_name: "CONTROLLER".to_owned(),
+        listeners: Vec::new(),
+        is_host_guessed: false,
+        joins_automatically: false,
         cluster_id: None,
         proposed_cluster_id: format!("cluster-of-{instance}"),
         election_timeout: Duration::from_millis(500),
@@ -342,7 +349,7 @@ impl TestQuorum {
                 let store = &self.members[instance].store;
                 let part = store.read_snapshot_chunk(&parsed, 100);
                 let response =
-                    wire::snapshot_response(&parsed, part, store.leader(), store.voters());
+                    wire::snapshot_response(&parsed, part, store.leader(), &store.voters());
                 self.respond(from, call.id, &header, &response);
             }
             Some(ApiKey::Fetch) => {
@@ -365,6 +372,9 @@ impl TestQuorum {
                 };
                 self.members[instance].delayed_fetches.push(parked);
                 self.serve_delayed_fetches(instance);
+            }
+            Some(ApiKey::UpdateRaftVoter) => {
+                self.respond(from, call.id, &header, &UpdateRaftVoterResponse::default());
             }
             other => panic!("unexpected request: {other:?}"),
         }
@@ -391,7 +401,7 @@ impl TestQuorum {
             if waits {
                 self.members[instance].delayed_fetches.push(parked);
             } else {
-                let voters = self.members[instance].store.voters().clone();
+                let voters = self.members[instance].store.voters();
                 let response = wire::fetch_response(&parked.request, fetched, &voters);
                 self.respond(parked.from, parked.call, &parked.header, &response);
             }

@@ -1,80 +1,27 @@
 //! A deterministic single-threaded quorum simulation. Logs flush with a delay, the network delays,
 //! drops and partitions messages, and invariants are checked at every step.
 
+mod log;
+mod voters;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 use std::time::Duration;
 
 use quorum_core::{
     Action, ElectionState, Failure, FetchPlan, FetchRequest, FetchResponse, LogPosition, LogView,
-    Membership, Quorum, QuorumError, QuorumSettings, Request, RequestTag, Response, SnapshotChunk,
-    State, VoteRequest, VoteResponse,
+    Membership, Quorum, QuorumError, QuorumSettings, ReplicaKey, Request, RequestTag, Response,
+    SnapshotChunk, State, VoteRequest, VoteResponse, VoterSet,
 };
-use types::{BrokerId, Instant, LeaderEpoch, Offset};
+use types::{BrokerId, DirectoryId, Instant, LeaderEpoch, Offset};
+
+pub(crate) use log::offset;
+use log::{Entry, Log, index};
 
 pub(crate) const SNAPSHOT_BYTES: u64 = 100;
 const CHUNK_BYTES: u64 = 40;
 const RECORDS_PER_FETCH: usize = 5;
 const FETCH_MAX_WAIT: Duration = Duration::from_millis(400);
-
-/// A record: the epoch in which it was written and a unique number.
-pub(crate) type Entry = (LeaderEpoch, u64);
-
-#[derive(Clone, Debug, Default)]
-pub(crate) struct Log {
-    /// All records, including those covered by the snapshot.
-    pub(crate) entries: Vec<Entry>,
-    pub(crate) start: usize,
-    pub(crate) flushed: usize,
-}
-
-impl LogView for Log {
-    fn start(&self) -> Offset {
-        offset(self.start)
-    }
-
-    fn end(&self) -> LogPosition {
-        position(&self.entries, self.entries.len())
-    }
-
-    fn flushed_end(&self) -> Offset {
-        offset(self.flushed)
-    }
-
-    fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
-        // The epoch of the snapshot's last record is also known.
-        let known = self
-            .entries
-            .get(self.start.saturating_sub(1)..)
-            .unwrap_or_default();
-        let at = self.start.saturating_sub(1) + known.partition_point(|(e, _)| *e <= epoch);
-        (at > self.start.saturating_sub(1) && at >= self.start).then(|| position(&self.entries, at))
-    }
-
-    fn latest_snapshot(&self) -> Option<LogPosition> {
-        (self.start > 0).then(|| position(&self.entries, self.start))
-    }
-}
-
-pub(crate) fn offset(at: usize) -> Offset {
-    Offset(i64::try_from(at).expect("small"))
-}
-
-fn index(offset: Offset) -> usize {
-    usize::try_from(offset.0).expect("not negative")
-}
-
-fn position(entries: &[Entry], end: usize) -> LogPosition {
-    let epoch = if end == 0 {
-        LeaderEpoch(0)
-    } else {
-        entries[end - 1].0
-    };
-    LogPosition {
-        epoch,
-        offset: offset(end),
-    }
-}
 
 struct ParkedFetch {
     deadline: Instant,
@@ -89,6 +36,7 @@ struct ParkedFetch {
 pub(crate) struct Member {
     pub(crate) quorum: Option<Quorum>,
     pub(crate) log: Log,
+    pub(crate) directory: DirectoryId,
     pub(crate) election: ElectionState,
     pub(crate) membership: Membership,
     /// Incarnation counter, used to discard events from before a crash or truncation.
@@ -131,12 +79,19 @@ pub(crate) struct Simulation {
     pub(crate) cluster_ids: BTreeSet<String>,
     /// Members whose nodes hold data of an existing cluster and therefore must not bootstrap.
     pub(crate) members_with_data: BTreeSet<BrokerId>,
+    /// The records that hold a voter set, by their numbers.
+    voter_records: BTreeMap<u64, VoterSet>,
+    /// The voters that a dynamic quorum was formatted with.
+    initial_voters: Option<VoterSet>,
+    /// The members whose disks were replaced, with the records that they had flushed.
+    replaced_disks: Vec<(ReplicaKey, Vec<Entry>)>,
 }
 
 impl Simulation {
     pub(crate) fn new(voters: i32, seed: u64) -> Self {
         let voters: BTreeSet<_> = (1..=voters).map(BrokerId).collect();
-        let member = || Member {
+        let member = |id: BrokerId| Member {
+            directory: DirectoryId::from_u128(1_000 + u128::from(id.0.unsigned_abs())),
             quorum: None,
             log: Log::default(),
             election: ElectionState::default(),
@@ -154,7 +109,7 @@ impl Simulation {
             events: BTreeMap::new(),
             event_sequence: 0,
             random: seed,
-            members: voters.iter().map(|&voter| (voter, member())).collect(),
+            members: voters.iter().map(|&voter| (voter, member(voter))).collect(),
             voters,
             delay: Duration::from_millis(1),
             drop_per_mille: 0,
@@ -164,6 +119,9 @@ impl Simulation {
             next_record: 1,
             cluster_ids: BTreeSet::new(),
             members_with_data: BTreeSet::new(),
+            voter_records: BTreeMap::new(),
+            initial_voters: None,
+            replaced_disks: Vec::new(),
         }
     }
 
@@ -191,9 +149,18 @@ impl Simulation {
     }
 
     pub(crate) fn start(&mut self, id: BrokerId) {
+        self.index_voter_sets(id);
+        // A member of a dynamic quorum reaches the member with ID n as bootstrap server -n.
+        let is_dynamic = self.initial_voters.is_some();
+        let (servers, voters) = self
+            .voters
+            .iter()
+            .partition::<Vec<BrokerId>, _>(|_| is_dynamic);
         let settings = QuorumSettings {
             node: id,
-            voters: self.voters.clone(),
+            directory: self.members[&id].directory,
+            voters: VoterSet::of_ids(voters),
+            bootstrap_servers: servers.iter().map(|it| BrokerId(-it.0)).collect(),
             election_timeout: Duration::from_millis(500),
             election_backoff_max: Duration::from_secs(1),
             fetch_timeout: Duration::from_secs(1),
@@ -210,6 +177,7 @@ impl Simulation {
             settings,
             member.election,
             member.membership.clone(),
+            &member.log,
             now,
         ));
         let run = member.incarnation;
@@ -316,7 +284,8 @@ impl Simulation {
     ) -> VoteResponse {
         let request = VoteRequest {
             cluster_id: None,
-            candidate,
+            candidate: ReplicaKey::without_directory(candidate),
+            voter_directory: DirectoryId::ZERO,
             epoch: LeaderEpoch(epoch),
             log_end: LogPosition {
                 epoch: LeaderEpoch(epoch),
@@ -379,7 +348,7 @@ impl Simulation {
         let line = |(id, member): (&BrokerId, &Member)| {
             let quorum = member.quorum.as_ref();
             format!(
-                "{id}: {:?} epoch {:?} leader {:?} log {}..{} flushed {} hw {:?} {:?}\n",
+                "{id}: {:?} epoch {:?} leader {:?} log {}..{} flushed {} hw {:?} {:?} {:?}\n",
                 quorum.map(Quorum::state),
                 quorum.map(Quorum::epoch),
                 quorum.map(Quorum::leader),
@@ -388,6 +357,11 @@ impl Simulation {
                 member.log.flushed,
                 quorum.map(Quorum::high_watermark),
                 member.membership,
+                member
+                    .log
+                    .voter_sets
+                    .last()
+                    .map(|(at, set)| (at, Vec::from_iter(set.ids()))),
             )
         };
         self.members.iter().map(line).collect()
@@ -436,6 +410,7 @@ impl Simulation {
         call: impl FnOnce(&mut Quorum, &Log, Instant, &mut Vec<Action>) -> T,
     ) -> T {
         let now = self.now;
+        self.index_voter_sets(id);
         let member = self.members.get_mut(&id).expect("a member");
         let mut quorum = member.quorum.take().expect("it runs");
         let mut out = Vec::new();
@@ -461,7 +436,9 @@ impl Simulation {
             match action {
                 Action::PersistElection(election) => member.election = election,
                 Action::PersistMembership(membership) => member.membership = membership,
-                Action::Send { tag, to, request } => self.send(id, to, tag, request),
+                Action::Send { tag, to, request } => {
+                    self.send(id, BrokerId(to.0.abs()), tag, request)
+                }
                 Action::AppendLeaderChange { epoch, .. } => {
                     let other = self.leaders.insert(epoch, id);
                     assert!(
@@ -470,6 +447,9 @@ impl Simulation {
                     );
                     let record = self.next_record;
                     self.next_record += 1;
+                    if let [(Offset::NONE, initial)] = member.log.voter_sets.as_slice() {
+                        self.voter_records.insert(record, initial.clone());
+                    }
                     member.log.entries.push((epoch, record));
                     appended = true;
                 }
@@ -515,7 +495,10 @@ impl Simulation {
                 }
                 Action::HighWatermark(to) => {
                     self.check_committed(id, index(to));
-                    if self.members[&id].quorum.as_ref().map(Quorum::state) == Some(State::Leader) {
+                    // A leader that has just committed its own removal has already resigned.
+                    let state = self.members[&id].quorum.as_ref().map(Quorum::state);
+                    if state == Some(State::Leader) || self.members[&id].established_epoch.is_some()
+                    {
                         self.check_majority(id, index(to));
                     }
                 }
@@ -558,23 +541,6 @@ impl Simulation {
                 _ => {}
             }
         }
-    }
-
-    /// Asserts that a majority has flushed the same records as the leader, up to `to`.
-    fn check_majority(&self, leader: BrokerId, to: usize) {
-        let leader_entries = &self.members[&leader].log.entries;
-        let holds = |member: &&Member| {
-            let has = member.log.flushed >= to
-                && member.log.entries.get(..to) == leader_entries.get(..to);
-            // The member may have acknowledged the records before it lost its directory.
-            has || member.lost_length >= to
-        };
-        let count = self.members.values().filter(holds).count();
-        assert!(
-            count > self.members.len() / 2,
-            "only {count} hold {to}\n{}",
-            self.describe()
-        );
     }
 
     fn check_committed(&mut self, id: BrokerId, to: usize) {
@@ -678,6 +644,21 @@ impl Simulation {
                     Event::Tick(id, self.members[&id].incarnation),
                 );
             }
+            Request::ClusterId => {
+                let membership = &self.members[&id].membership;
+                match membership
+                    .cluster_id
+                    .clone()
+                    .filter(|_| membership.is_cluster_id_committed)
+                {
+                    Some(it) => {
+                        self.respond(id, from, run, tag, Response::ClusterId(it), Vec::new())
+                    }
+                    None => {
+                        self.schedule(self.delay, Event::Failed(from, run, tag, Failure::Rejected))
+                    }
+                }
+            }
             Request::FetchSnapshot(request) => {
                 let quorum = self.members[&id].quorum.as_ref().expect("it runs");
                 let has_snapshot =
@@ -720,7 +701,7 @@ impl Simulation {
             match result {
                 FetchPlan::Read { until } => {
                     let from = index(fetch.request.log_end.offset);
-                    let until = index(until).min(from + RECORDS_PER_FETCH);
+                    let until = index(until).clamp(from, from + RECORDS_PER_FETCH);
                     payload = member.log.entries[from..until].to_vec();
                     response.has_records = !payload.is_empty();
                 }

@@ -49,6 +49,11 @@ pub(crate) enum ClusterCommand {
         #[command(flatten)]
         confirmation: Confirmation,
     },
+    /// Add a controller to the voters of the quorum, or remove one.
+    #[command(subcommand)]
+    Controller(super::ControllerCommand),
+    /// Rebuild the quorum from a stopped controller, after a majority of the voters is lost.
+    RecoverQuorum(super::RecoverQuorumCommand),
     /// Import a stopped Kafka 3 cluster whose metadata is in ZooKeeper.
     ImportZookeeper(ImportCommand),
 }

@@ -103,12 +103,14 @@ mod tests {
 
     fn quorum() -> Quorum {
         let replica = |id, log_end_offset| QuorumReplica {
+            directory: types::DirectoryId::ZERO,
             id,
             log_end_offset,
             last_fetch: 0,
             last_caught_up: 0,
         };
         Quorum {
+            listener_name: None,
             leader: 2,
             epoch: 5,
             high_watermark: 90,

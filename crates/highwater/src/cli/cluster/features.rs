@@ -88,6 +88,9 @@ fn build_prompt(
         FeatureDirection::Upgrade if changes.contains_key(metadata::METADATA_VERSION) => {
             "An upgrade of metadata.version usually cannot be reverted. Upgrade?"
         }
+        FeatureDirection::Upgrade if changes.contains_key(KRAFT_VERSION) => {
+            "A dynamic quorum cannot become static again, or run earlier releases. Upgrade?"
+        }
         FeatureDirection::Upgrade => return None,
     };
     let changes = changes.iter();
@@ -246,8 +249,7 @@ fn check_nodes_support(features: &ClusterFeatures, name: &str, level: i16) -> Re
     if unsupported.is_empty() {
         return Ok(());
     }
-    // No release supports `kraft.version` 1 in the controller, so an upgrade would not help.
-    let remedy = match name == KRAFT_VERSION || unsupported.len() == features.nodes.len() {
+    let remedy = match unsupported.len() == features.nodes.len() {
         true => "`highwater cluster features` shows the supported levels.",
         false => {
             "Upgrade these nodes first. If a broker has been removed permanently, run `highwater \

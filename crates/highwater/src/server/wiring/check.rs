@@ -25,7 +25,7 @@ pub(crate) fn check(config: &BrokerConfig) -> Findings {
     // Warnings about the directories are dropped, because the actual startup logs them.
     if let Err(error) = node::open_directories(
         config,
-        &dry_run_environment(Arc::new(DryRunDisk::default())),
+        &offline_environment(Arc::new(DryRunDisk::default())),
     ) {
         findings.errors.push(error.to_string());
     }
@@ -37,6 +37,7 @@ pub(crate) fn check(config: &BrokerConfig) -> Findings {
 pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
     let mut config = config.clone();
     let restored = dynamic_security::restore(&mut config);
+    own_address::join_if_bootstrap_is_remote(&mut config);
     let config = &config;
     let mut findings = check_addresses(config);
     match restored {
@@ -44,7 +45,7 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
         Err(error) => findings.errors.push(error),
     }
     let disk = Arc::new(DryRunDisk::ignoring_locks());
-    let opened = node::open_directories(config, &dry_run_environment(disk.clone()));
+    let opened = node::open_directories(config, &offline_environment(disk.clone()));
     let holders: Vec<String> = disk.lock_holders().iter().map(u32::to_string).collect();
     let checked = match opened {
         Ok(warnings) if !holders.is_empty() => {
@@ -57,7 +58,7 @@ pub(crate) fn check_all(config: &BrokerConfig) -> Findings {
         }
         Ok(_) => node::assemble(
             config.clone(),
-            &dry_run_environment(Arc::new(DryRunDisk::default())),
+            &offline_environment(Arc::new(DryRunDisk::default())),
         ),
         Err(error) => Err(error),
     };
@@ -115,7 +116,8 @@ pub(crate) fn check_token_keys(tokens: &TokenConfig) -> Option<String> {
     ))
 }
 
-fn dry_run_environment(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
+/// Returns the environment for opening the directories of a node that is not started.
+pub(crate) fn offline_environment(disk: Arc<dyn Disk>) -> node::NodeEnvironment {
     let clock = OsClock::new();
     node::NodeEnvironment {
         disk,

@@ -20,10 +20,41 @@ enum HostLocation {
     Unknown,
 }
 
-/// Rejects a `controller.quorum.bootstrap.servers` that points to another machine if this node
-/// would bootstrap a new cluster. A node that has already bootstrapped one only gets a warning.
+/// What a controller does whose only bootstrap server looks like its own address.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Bootstrap {
+    /// The settings hold as they are.
+    AsConfigured,
+    /// The address is another node's, so this one joins that node's cluster.
+    Join,
+    /// The address is wrong, but the node has already led a cluster.
+    Outdated,
+    /// The address does not resolve, and nothing shows that the node is meant to join a cluster.
+    Unresolved,
+}
+
+/// Keeps a new controller from starting its own cluster if its bootstrap server is another machine.
+pub(super) fn join_if_bootstrap_is_remote(config: &mut BrokerConfig) {
+    if classify(config, |host| locate_host(host, &host_name())) == Bootstrap::Join {
+        config.quorum.voters.clear();
+    }
+}
+
+/// Returns a warning or an error if the only bootstrap server of a controller is unusable.
 pub(super) fn check_bootstrap(config: &BrokerConfig) -> Result<Option<String>, String> {
-    check_bootstrap_with(config, |host| locate_host(host, &host_name()))
+    let server = config.static_value(BOOTSTRAP).unwrap_or_default();
+    match classify(config, |host| locate_host(host, &host_name())) {
+        Bootstrap::AsConfigured | Bootstrap::Join => Ok(None),
+        Bootstrap::Outdated => Ok(Some(format!(
+            "{BOOTSTRAP}={server} is not an address of this machine: list the controller listeners \
+             of all controllers there, including this one"
+        ))),
+        Bootstrap::Unresolved => Err(format!(
+            "{BOOTSTRAP}={server} does not resolve, and {VOTERS} is not set. To join a cluster, \
+             list its controllers in {BOOTSTRAP}; to begin a new cluster, set it to the controller \
+             listener of this node"
+        )),
+    }
 }
 
 /// Returns an error for each listener whose host is not an address of this machine.
@@ -74,10 +105,7 @@ fn bind_problem(host: &str) -> Option<&'static str> {
         .then_some("is not an address of this machine")
 }
 
-fn check_bootstrap_with(
-    config: &BrokerConfig,
-    machine: impl Fn(&str) -> HostLocation,
-) -> Result<Option<String>, String> {
+fn classify(config: &BrokerConfig, machine: impl Fn(&str) -> HostLocation) -> Bootstrap {
     let is_set = |key| {
         config
             .static_value(key)
@@ -87,32 +115,24 @@ fn check_bootstrap_with(
         config.roles.controller && config.zookeeper.is_none() && !is_set(VOTERS);
     let server = config.quorum.voters.first();
     let Some(server) = server.filter(|_| is_sole_controller && is_set(BOOTSTRAP)) else {
-        return Ok(None);
+        return Bootstrap::AsConfigured;
     };
-    let (host, port) = (server.host.as_str(), server.port);
+    let host = server.host.as_str();
     let listeners = config.listeners.iter();
     let advertised = config.advertised_listeners.iter();
     let advertised = advertised.chain(&config.advertised_controller_listeners);
     let mut local_listeners = listeners.chain(advertised);
     if local_listeners.any(|listener| listener.host.eq_ignore_ascii_case(host)) {
-        return Ok(None);
+        return Bootstrap::AsConfigured;
     }
-    let (has_bootstrapped, reason) = match machine(host) {
-        HostLocation::This => return Ok(None),
-        HostLocation::Other => (has_led_quorum(config), "is the address of another machine"),
-        HostLocation::Unknown => (is_formatted(config), "does not resolve"),
-    };
-    if has_bootstrapped {
-        return Ok(Some(format!(
-            "{BOOTSTRAP}={host}:{port} {reason}, and this controller is the only one of its \
-             cluster: set {BOOTSTRAP} to the controller listener of this node"
-        )));
+    match machine(host) {
+        HostLocation::This => Bootstrap::AsConfigured,
+        _ if has_led_quorum(config) => Bootstrap::Outdated,
+        HostLocation::Unknown if !is_formatted(config) && !config.quorum.joins_automatically => {
+            Bootstrap::Unresolved
+        }
+        HostLocation::Other | HostLocation::Unknown => Bootstrap::Join,
     }
-    Err(format!(
-        "{BOOTSTRAP}={host}:{port} {reason}, and {VOTERS} is not set. To join a cluster, name all \
-         its controllers in {VOTERS}, each as id@host:port; to begin a new cluster, set \
-         {BOOTSTRAP} to the controller listener of this node"
-    ))
 }
 
 /// Returns whether this node has voted for itself or been the leader, as the only controller of a
@@ -166,7 +186,7 @@ mod tests {
 
     use super::*;
 
-    fn check_host(host: &str, directory: &Path, voters: &str) -> Result<(), String> {
+    fn check_host(host: &str, directory: &Path, voters: &str) -> Bootstrap {
         let text = format!(
             "process.roles=broker,controller\n\
              node.id=1\n\
@@ -179,33 +199,36 @@ mod tests {
         );
         let properties = Properties::parse(&text).expect("well formed");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("accepted");
-        let checked = check_bootstrap_with(&config, |host| match host {
+        classify(&config, |host| match host {
             "alias" => HostLocation::This,
             "other" => HostLocation::Other,
             _ => HostLocation::Unknown,
-        });
-        checked.map(|_| ())
+        })
     }
 
     #[test]
-    fn new_controller_with_remote_bootstrap_address_is_rejected() {
+    fn new_controller_with_remote_bootstrap_address_starts_no_cluster() {
         let directory = tempfile::tempdir().expect("a directory");
         let directory = directory.path();
-        for local_host in ["box", "BOX", "alias"] {
+        for host in ["box", "BOX", "alias"] {
             assert_eq!(
-                check_host(local_host, directory, ""),
-                Ok(()),
-                "{local_host}"
+                check_host(host, directory, ""),
+                Bootstrap::AsConfigured,
+                "{host}"
             );
         }
-        for host in ["other", "unknown"] {
-            let error = check_host(host, directory, "").expect_err(host);
-            assert!(error.contains(VOTERS), "{error}");
-            assert_eq!(check_host(host, directory, "1@localhost:9093"), Ok(()));
+        for (host, expected) in [
+            ("other", Bootstrap::Join),
+            ("unknown", Bootstrap::Unresolved),
+        ] {
+            assert_eq!(check_host(host, directory, ""), expected);
+            assert_eq!(
+                check_host(host, directory, "1@localhost:9093"),
+                Bootstrap::AsConfigured
+            );
         }
         std::fs::write(directory.join("meta.properties"), "node.id=1\n").expect("written");
-        assert_eq!(check_host("unknown", directory, ""), Ok(()));
-        check_host("other", directory, "").expect_err("formatted as a member of that cluster");
+        assert_eq!(check_host("unknown", directory, ""), Bootstrap::Join);
     }
 
     #[test]
@@ -219,9 +242,9 @@ mod tests {
             std::fs::write(log.join("quorum-state"), state).expect("written");
         };
         write_leader(2);
-        check_host("other", directory, "").expect_err("it followed another controller");
+        assert_eq!(check_host("other", directory, ""), Bootstrap::Join);
         write_leader(1);
-        assert_eq!(check_host("other", directory, ""), Ok(()));
+        assert_eq!(check_host("other", directory, ""), Bootstrap::Outdated);
     }
 
     #[test]

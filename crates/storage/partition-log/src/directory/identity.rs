@@ -5,7 +5,7 @@ use std::path::Path;
 use environment::{Disk, Entropy};
 use types::{BrokerId, DirectoryId, Uuid};
 
-use super::read_if_present;
+use super::{LogDirectory, create_dir_durably, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
@@ -38,7 +38,7 @@ impl Identity {
         expected: &ClusterIdentity,
         has_partitions: bool,
     ) -> Result<Self, LogError> {
-        let Some(content) = read_if_present(disk, &path.join(META_PROPERTIES_FILE))? else {
+        let Some(stored) = MetaProperties::load(disk, path, expected)? else {
             if has_partitions {
                 return Err(LogError::Inconsistent(format!(
                     "{} holds partitions but no {META_PROPERTIES_FILE}, so their cluster and node \
@@ -55,27 +55,6 @@ impl Identity {
             identity.write(disk, path)?;
             return Ok(identity);
         };
-        let text = String::from_utf8_lossy(&content);
-        let stored = MetaProperties::parse(&text).ok_or_else(|| {
-            LogError::Inconsistent(format!(
-                "{} has no valid version or node ID: restore it from a backup",
-                path.join(META_PROPERTIES_FILE).display()
-            ))
-        })?;
-        check_property(
-            IdentityProperty::NodeId,
-            path,
-            Some(&stored.node_id.0.to_string()),
-            &expected.node_id.0.to_string(),
-        )?;
-        if let Some(cluster) = &expected.cluster_id {
-            check_property(
-                IdentityProperty::ClusterId,
-                path,
-                stored.cluster_id.as_deref(),
-                cluster,
-            )?;
-        }
         let complete = stored.directory_id.is_some()
             && stored.version == 1
             && (stored.cluster_id.is_some() || expected.cluster_id.is_none());
@@ -129,6 +108,41 @@ impl Identity {
     }
 }
 
+impl LogDirectory {
+    /// Returns a new directory ID.
+    #[must_use]
+    pub fn random_id(entropy: &dyn Entropy) -> DirectoryId {
+        new_directory_id(entropy)
+    }
+
+    /// Creates a directory if necessary, and writes its `meta.properties`.
+    pub fn format(
+        disk: &dyn Disk,
+        path: &Path,
+        identity: &ClusterIdentity,
+        directory_id: DirectoryId,
+    ) -> Result<(), LogError> {
+        create_dir_durably(disk, path).context(|| format!("creating {}", path.display()))?;
+        let identity = Identity {
+            cluster_id: identity.cluster_id.clone(),
+            node_id: identity.node_id,
+            directory_id,
+            is_new: true,
+        };
+        identity.write(disk, path)
+    }
+
+    /// Returns whether a directory has a `meta.properties`. Fails if that names another cluster or
+    /// node.
+    pub fn is_formatted(
+        disk: &dyn Disk,
+        path: &Path,
+        expected: &ClusterIdentity,
+    ) -> Result<bool, LogError> {
+        Ok(MetaProperties::load(disk, path, expected)?.is_some())
+    }
+}
+
 /// Returns the cluster ID from the `meta.properties` in `path`, if it is readable.
 pub(crate) fn stored_cluster_id(disk: &dyn Disk, path: &Path) -> Option<String> {
     let content = disk.read(&path.join(META_PROPERTIES_FILE)).ok()?;
@@ -143,6 +157,39 @@ struct MetaProperties {
 }
 
 impl MetaProperties {
+    /// Reads the file, if it exists, and checks that it names the expected cluster and node.
+    fn load(
+        disk: &dyn Disk,
+        path: &Path,
+        expected: &ClusterIdentity,
+    ) -> Result<Option<Self>, LogError> {
+        let Some(content) = read_if_present(disk, &path.join(META_PROPERTIES_FILE))? else {
+            return Ok(None);
+        };
+        let text = String::from_utf8_lossy(&content);
+        let stored = MetaProperties::parse(&text).ok_or_else(|| {
+            LogError::Inconsistent(format!(
+                "{} has no valid version or node ID: restore it from a backup",
+                path.join(META_PROPERTIES_FILE).display()
+            ))
+        })?;
+        check_property(
+            IdentityProperty::NodeId,
+            path,
+            Some(&stored.node_id.0.to_string()),
+            &expected.node_id.0.to_string(),
+        )?;
+        if let Some(cluster) = &expected.cluster_id {
+            check_property(
+                IdentityProperty::ClusterId,
+                path,
+                stored.cluster_id.as_deref(),
+                cluster,
+            )?;
+        }
+        Ok(Some(stored))
+    }
+
     fn parse(text: &str) -> Option<Self> {
         let version = find_property(text, "version")?.parse().ok()?;
         let node = match version {

@@ -13,12 +13,14 @@ const NOW: i64 = 1_000_000;
 /// A quorum led by node 1, whose voters last fetched this many milliseconds ago.
 fn quorum(fetch_ages: &[i64]) -> Quorum {
     let voter = |(id, age): (i32, &i64)| QuorumReplica {
+        directory: types::DirectoryId::ZERO,
         id,
         log_end_offset: 90,
         last_fetch: NOW - age,
         last_caught_up: NOW - age,
     };
     Quorum {
+        listener_name: None,
         leader: 1,
         epoch: 5,
         high_watermark: 90,

@@ -9,6 +9,7 @@ mod node;
 mod polling;
 pub(crate) mod security;
 mod views;
+mod voters;
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -167,6 +168,17 @@ impl Cluster {
 
     /// Writes a node's configuration and formats its storage if necessary.
     fn add_node(&mut self, spec: NodeSpec, store: &str) -> Result<(), Failure> {
+        let node = self.configure_node(spec, store)?;
+        if self.zookeeper.is_none() {
+            let features = self.layout.features.iter();
+            let options = Vec::from_iter(features.flat_map(|feature| ["--feature", feature]));
+            node.format_storage(CLUSTER_ID, &options)?;
+        }
+        self.nodes.push(node);
+        Ok(())
+    }
+
+    fn configure_node(&self, spec: NodeSpec, store: &str) -> Result<Node, Failure> {
         let dir = self.dir.join(format!("node-{}", spec.id));
         std::fs::create_dir_all(&dir).map_err(|error| error.to_string())?;
         let data = dir.join("data").display().to_string();
@@ -181,11 +193,7 @@ impl Cluster {
             .map(|network| network.namespace(spec.index));
         let node = Node::new(self.kind.clone(), spec, dir, namespace);
         node.configure(&text)?;
-        if self.zookeeper.is_none() {
-            node.format_storage(CLUSTER_ID, &self.layout.features)?;
-        }
-        self.nodes.push(node);
-        Ok(())
+        Ok(node)
     }
 
     /// Adds and starts a broker-only node, and returns its ID. Fails for a networked cluster, whose

@@ -144,7 +144,8 @@ impl Node {
         self.dir.join("node.log")
     }
 
-    fn properties_path(&self) -> PathBuf {
+    #[must_use]
+    pub fn properties_path(&self) -> PathBuf {
         self.dir.join("server.properties")
     }
 
@@ -203,18 +204,14 @@ impl Node {
     }
 
     /// Formats Kafka's storage. Does nothing for Highwater, which needs no formatting.
-    pub(crate) fn format_storage(
-        &self,
-        cluster_id: &str,
-        features: &[String],
-    ) -> Result<(), Failure> {
+    pub(crate) fn format_storage(&self, cluster_id: &str, options: &[&str]) -> Result<(), Failure> {
         let BrokerKind::Kafka(java) = &self.kind else {
             return Ok(());
         };
         let properties = self.properties_path().display().to_string();
         java.run("kafka.tools.StorageTool")
             .args(["format", "-t", cluster_id, "-c", &properties])
-            .args(features.iter().flat_map(|feature| ["--feature", feature]))
+            .args(options)
             .output()
             .and_then(Output::require_success)
             .map(drop)

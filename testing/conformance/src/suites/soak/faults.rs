@@ -1,10 +1,11 @@
-//! Kills, stops and pauses nodes at random, and detects nodes that exit on their own.
+//! Kills, stops and pauses nodes at random, changes the voters, and detects nodes that exit on
+//! their own.
 
 use std::time::{Duration, Instant};
 
-use super::{Context, NODES, Random};
+use super::{Context, NODES, Random, TIMEOUT};
 use crate::Failure;
-use crate::harness::cluster::{Cluster, check_repeatedly};
+use crate::harness::cluster::{Cluster, check_repeatedly, until};
 
 #[derive(Clone, Copy, Debug)]
 enum Fault {
@@ -56,6 +57,14 @@ pub(super) fn inject(
             started.elapsed().as_secs(),
             outage.as_millis()
         );
+        // A stopped controller also leaves the quorum, and joins it again afterwards.
+        let leaves_quorum = matches!(fault, Fault::Kill | Fault::Stop)
+            && cluster.zookeeper().is_err()
+            && cluster.kind().is_highwater()
+            && random.next().is_multiple_of(2);
+        if leaves_quorum {
+            set_voter(cluster, nodes[0], false)?;
+        }
         for id in &nodes {
             let node = cluster.node(*id)?;
             match fault {
@@ -74,8 +83,27 @@ pub(super) fn inject(
         for id in &nodes {
             cluster.node(*id)?.wait_until_up()?;
         }
+        if leaves_quorum {
+            set_voter(cluster, nodes[0], true)?;
+            context.increment_counter("voter replacements");
+        }
         context.increment_counter("faults");
     }
+}
+
+/// Adds or removes a voter, after making the quorum dynamic if necessary.
+fn set_voter(cluster: &Cluster, id: i32, is_voter: bool) -> Result<(), Failure> {
+    let (verb, node) = (if is_voter { "add" } else { "remove" }, id.to_string());
+    until(TIMEOUT, &format!("controller {verb} {id} succeeds"), || {
+        if cluster.admin().quorum()?.voters.iter().any(|it| it.0 == id) != is_voter {
+            let upgrade = ["cluster", "features", "upgrade", "kraft.version=1"];
+            cluster.run_command(&upgrade)?.require_success()?;
+            cluster
+                .run_command(&["cluster", "controller", verb, &node])?
+                .require_success()?;
+        }
+        Ok(Some(()))
+    })
 }
 
 fn monitor_nodes(

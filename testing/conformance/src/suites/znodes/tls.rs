@@ -33,6 +33,10 @@ impl Certificates {
         certificates.create_signed("server", "subjectAltName=IP:127.0.0.1")?;
         certificates.create_signed("elsewhere", "subjectAltName=DNS:elsewhere.example")?;
         certificates.create_signed("kafka", "extendedKeyUsage=clientAuth")?;
+        certificates.openssl("pkcs12 -export -in kafka.pem -passout pass:keys -out kafka.p12")?;
+        certificates.openssl(
+            "pkcs12 -export -nokeys -in authority.pem -passout pass:trust -out authority.p12",
+        )?;
         std::fs::copy(
             certificates.path("server.pem"),
             certificates.path("in-use.pem"),
@@ -104,10 +108,15 @@ pub(super) fn run(ours: &BrokerKind, shell: &Java) -> Result<Vec<Outcome>, Failu
     let authority = certificates.path("authority.pem");
     let mut layout = Layout::in_zookeeper(1, 1)
         .with_setting("zookeeper.ssl.client.enable=true")
-        .with_setting(&path_setting(TRUSTSTORE_SETTING, &authority))
+        .with_setting(&path_setting(
+            TRUSTSTORE_SETTING,
+            &certificates.path("authority.p12"),
+        ))
+        .with_setting("zookeeper.ssl.truststore.password=trust")
+        .with_setting("zookeeper.ssl.keystore.password=keys")
         .with_setting(&path_setting(
             "zookeeper.ssl.keystore.location",
-            &certificates.path("kafka.pem"),
+            &certificates.path("kafka.p12"),
         ))
         .with_setting("zookeeper.set.acl=true");
     layout.zookeeper_options = ServerOptions {
@@ -184,7 +193,11 @@ impl Fixture<'_> {
         self.set_truststore("missing.pem")?;
         expect_startup_failure(
             &mut self.cluster,
-            &["missing.pem", TRUSTSTORE_SETTING, "Name a PEM file"],
+            &[
+                "missing.pem",
+                TRUSTSTORE_SETTING,
+                "Name a PKCS12, JKS or PEM file",
+            ],
         )?;
         self.set_truststore("authority.pem")?;
         let (from, to) = ("elsewhere.pem", "in-use.pem");

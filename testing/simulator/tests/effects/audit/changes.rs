@@ -449,6 +449,47 @@ fn audit_line_of_unregistration_includes_node_id() {
     );
 }
 
+#[test]
+fn audit_line_of_voter_change_includes_node_id() {
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
+    let upgrade = update_features::UpdateFeaturesRequest {
+        feature_updates: vec![update_features::FeatureUpdateKey {
+            feature: "kraft.version".into(),
+            max_version_level: 1,
+            upgrade_type: 1,
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    assert_audit_lines(fixture, 2, &upgrade, &["set_feature FEATURE kraft.version"]);
+    let directory = fixture
+        .cluster
+        .broker(2)
+        .unwrap()
+        .image()
+        .broker(types::BrokerId(3))
+        .unwrap()
+        .log_dirs[0];
+    let remove = remove_raft_voter::RemoveRaftVoterRequest {
+        cluster_id: None,
+        voter_id: 3,
+        voter_directory_id: directory,
+    };
+    assert_audit_lines(fixture, 0, &remove, &["remove_voter CONTROLLER 3"]);
+    let add = add_raft_voter::AddRaftVoterRequest {
+        cluster_id: None,
+        voter_id: 3,
+        voter_directory_id: directory,
+        listeners: vec![add_raft_voter::Listener {
+            name: "CONTROLLER".into(),
+            host: "n3".into(),
+            port: 9093,
+        }],
+        ..Default::default()
+    };
+    assert_audit_lines(fixture, 1, &add, &["add_voter CONTROLLER 3"]);
+}
+
 fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
     use ApiKey::*;
     match api {
@@ -486,6 +527,8 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | ExpireDelegationToken
         | UnregisterBroker
         | UnregisterController
+        | AddRaftVoter
+        | RemoveRaftVoter
         | UpdateFeatures => {}
         // Regular traffic of producers, consumers and nodes, which is not audited.
         Produce

@@ -226,6 +226,8 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | UpdateFeatures
         | UnregisterBroker
         | UnregisterController
+        | AddRaftVoter
+        | RemoveRaftVoter
         | AlterUserScramCredentials => cluster("ALTER"),
         DescribeClientQuotas | ListConfigResources => cluster("DESCRIBE_CONFIGS"),
         AlterClientQuotas => cluster("ALTER_CONFIGS"),
@@ -266,6 +268,7 @@ fn send_node_request(fixture: &mut Fixture, port: u16, api: ApiKey) -> bool {
         broker_heartbeat::BrokerHeartbeatRequest,
         allocate_producer_ids::AllocateProducerIdsRequest,
         controller_registration::ControllerRegistrationRequest,
+        update_raft_voter::UpdateRaftVoterRequest,
         assign_replicas_to_dirs::AssignReplicasToDirsRequest
     );
     if api == ApiKey::AlterPartition {

@@ -29,13 +29,11 @@ pub(super) struct FetchPosition {
     pub(super) leader_epoch: ControllerEpoch,
 }
 
-/// Returns the replica ID for metadata fetches. If this node is also a voter, the broker fetches as
+/// Returns the replica ID for metadata fetches. If this node is also a controller, the broker fetches as
 /// a client: the local controller already uses the node ID, and the broker's fetch offset must not
 /// count towards the quorum.
 fn metadata_replica_id(shared: &Shared) -> i32 {
-    let mut voters = shared.config.quorum.voters.iter();
-    let is_voter = voters.any(|voter| voter.id == shared.id);
-    if is_voter && shared.config.zookeeper.is_none() {
+    if shared.config.roles.controller && shared.config.zookeeper.is_none() {
         BrokerId::NONE.0
     } else {
         shared.id.0
@@ -55,6 +53,7 @@ pub(super) fn metadata_fetch_request(
         last_fetched_epoch: position.last_epoch.0.max(0),
         log_start_offset: 0,
         partition_max_bytes: max_bytes,
+        replica_directory_id: shared.directory_id,
         ..FetchPartition::default()
     };
     let topic = FetchTopic {

@@ -40,6 +40,7 @@ pub(crate) fn settings() -> ClusterSettings {
         node: BrokerId(100),
         topic_bytes_max: None,
         reassignment_waits_for_all: false,
+        kraft_version: 0,
         voters: Default::default(),
         formatted_features: Default::default(),
         formatted_users: Default::default(),

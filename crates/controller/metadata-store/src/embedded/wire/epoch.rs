@@ -4,7 +4,7 @@ use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch};
 use quorum_core::{
-    BeginQuorumEpochRequest, EndQuorumEpochRequest, QuorumEpochResponse, QuorumError,
+    BeginQuorumEpochRequest, EndQuorumEpochRequest, QuorumEpochResponse, QuorumError, ReplicaKey,
 };
 use types::{BrokerId, LeaderEpoch};
 
@@ -12,24 +12,24 @@ use super::{
     Voters, decode_node_id, encode_node_id, error_codes, from_error_code, leader_endpoint,
     to_owned_string, to_text,
 };
+use crate::embedded::VoterListener;
 
 pub(super) fn begin_request(
     request: &BeginQuorumEpochRequest,
     to: BrokerId,
-    voters: &Voters,
+    listeners: &[VoterListener],
 ) -> begin_quorum_epoch::BeginQuorumEpochRequest {
     use begin_quorum_epoch::request::{LeaderEndpoint, PartitionData, TopicData};
     let partition = PartitionData {
         partition_index: 0,
         leader_id: request.leader.0,
         leader_epoch: request.epoch.0,
-        ..PartitionData::default()
+        voter_directory_id: request.voter_directory,
     };
-    let endpoint = leader_endpoint(Some(request.leader), voters);
-    let endpoint = endpoint.map(|(_, host, port)| LeaderEndpoint {
-        name: "CONTROLLER".into(),
-        host,
-        port,
+    let endpoints = listeners.iter().map(|it| LeaderEndpoint {
+        name: it.name.as_str().into(),
+        host: it.endpoint.host.as_str().into(),
+        port: it.endpoint.port,
     });
     begin_quorum_epoch::BeginQuorumEpochRequest {
         cluster_id: to_text(&request.cluster_id),
@@ -38,7 +38,7 @@ pub(super) fn begin_request(
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
-        leader_endpoints: endpoint.into_iter().collect(),
+        leader_endpoints: endpoints.collect(),
     }
 }
 
@@ -55,6 +55,7 @@ pub(crate) fn read_begin_request(
         topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
     is_metadata_log.then(|| BeginQuorumEpochRequest {
         cluster_id: to_owned_string(&request.cluster_id),
+        voter_directory: partition.voter_directory_id,
         leader: BrokerId(partition.leader_id),
         epoch: LeaderEpoch(partition.leader_epoch),
     })
@@ -128,12 +129,12 @@ pub(super) fn read_epoch_response(
 
 pub(super) fn end_request(
     request: &EndQuorumEpochRequest,
-    voters: &Voters,
+    listeners: &[VoterListener],
 ) -> end_quorum_epoch::EndQuorumEpochRequest {
     use end_quorum_epoch::request::{LeaderEndpoint, PartitionData, ReplicaInfo, TopicData};
-    let candidate = |voter: &BrokerId| ReplicaInfo {
-        candidate_id: voter.0,
-        ..ReplicaInfo::default()
+    let candidate = |voter: &ReplicaKey| ReplicaInfo {
+        candidate_id: voter.id.0,
+        candidate_directory_id: voter.directory,
     };
     let partition = PartitionData {
         partition_index: 0,
@@ -142,11 +143,10 @@ pub(super) fn end_request(
         preferred_successors: Vec::new(),
         preferred_candidates: request.preferred_successors.iter().map(candidate).collect(),
     };
-    let endpoint = leader_endpoint(Some(request.leader), voters);
-    let endpoint = endpoint.map(|(_, host, port)| LeaderEndpoint {
-        name: "CONTROLLER".into(),
-        host,
-        port,
+    let endpoints = listeners.iter().map(|it| LeaderEndpoint {
+        name: it.name.as_str().into(),
+        host: it.endpoint.host.as_str().into(),
+        port: it.endpoint.port,
     });
     end_quorum_epoch::EndQuorumEpochRequest {
         cluster_id: to_text(&request.cluster_id),
@@ -154,7 +154,7 @@ pub(super) fn end_request(
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],
         }],
-        leader_endpoints: endpoint.into_iter().collect(),
+        leader_endpoints: endpoints.collect(),
     }
 }
 
@@ -169,11 +169,12 @@ pub(crate) fn read_end_request(
     };
     let is_metadata_log =
         topic.topic_name.as_str() == CLUSTER_METADATA && partition.partition_index == 0;
-    let successors = partition
-        .preferred_candidates
-        .iter()
-        .map(|it| BrokerId(it.candidate_id));
-    let successors = successors.chain(partition.preferred_successors.iter().copied().map(BrokerId));
+    let successors = partition.preferred_candidates.iter().map(|it| ReplicaKey {
+        id: BrokerId(it.candidate_id),
+        directory: it.candidate_directory_id,
+    });
+    let by_id = partition.preferred_successors.iter();
+    let successors = successors.chain(by_id.map(|id| ReplicaKey::without_directory(BrokerId(*id))));
     is_metadata_log.then(|| EndQuorumEpochRequest {
         cluster_id: to_owned_string(&request.cluster_id),
         leader: BrokerId(partition.leader_id),

@@ -8,7 +8,7 @@ use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use protocol::ErrorCode;
 use protocol::messages::{fetch, fetch_snapshot};
 use quorum_core::{
-    FetchPlan, FetchRequest, FetchResponse, LogPosition, QuorumError, SnapshotChunk,
+    FetchPlan, FetchRequest, FetchResponse, LogPosition, QuorumError, ReplicaKey, SnapshotChunk,
     SnapshotRequest,
 };
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, Uuid};
@@ -36,6 +36,7 @@ pub(super) fn fetch_request(
         last_fetched_epoch: request.log_end.epoch.0,
         log_start_offset: 0,
         partition_max_bytes: max_bytes,
+        replica_directory_id: request.replica.map_or(Uuid::ZERO, |it| it.directory),
         ..fetch::request::FetchPartition::default()
     };
     let topic = fetch::request::FetchTopic {
@@ -46,7 +47,7 @@ pub(super) fn fetch_request(
     fetch::FetchRequest {
         cluster_id: to_text(&request.cluster_id),
         replica_state: fetch::request::ReplicaState {
-            replica_id: encode_node_id(request.replica),
+            replica_id: encode_node_id(request.replica.map(|it| it.id)),
             replica_epoch: -1,
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
@@ -118,11 +119,11 @@ pub(super) fn snapshot_request(
             epoch: request.snapshot.epoch.0,
         },
         position: i64::try_from(request.position).unwrap_or(i64::MAX),
-        ..PartitionSnapshot::default()
+        replica_directory_id: request.replica.directory,
     };
     fetch_snapshot::FetchSnapshotRequest {
         cluster_id: to_text(&request.cluster_id),
-        replica_id: request.replica.0,
+        replica_id: request.replica.id.0,
         max_bytes,
         topics: vec![TopicSnapshot {
             name: CLUSTER_METADATA.into(),
@@ -150,7 +151,10 @@ pub fn read_snapshot_request(
     is_metadata_log.then(|| {
         let parsed = SnapshotRequest {
             cluster_id: to_owned_string(&request.cluster_id),
-            replica: BrokerId(request.replica_id),
+            replica: ReplicaKey {
+                id: BrokerId(request.replica_id),
+                directory: partition.replica_directory_id,
+            },
             leader_epoch: LeaderEpoch(partition.current_leader_epoch),
             snapshot: LogPosition {
                 epoch: LeaderEpoch(snapshot.epoch),
@@ -230,9 +234,10 @@ pub fn read_fetch_request(
         .max_bytes
         .min(partition.partition_max_bytes)
         .clamp(1, RESPONSE_BYTES_MAX);
+    let directory = partition.replica_directory_id;
     let parsed = FetchRequest {
         cluster_id: to_owned_string(&request.cluster_id),
-        replica: decode_node_id(replica),
+        replica: decode_node_id(replica).map(|id| ReplicaKey { id, directory }),
         leader_epoch: LeaderEpoch(partition.current_leader_epoch),
         log_end: LogPosition {
             epoch: LeaderEpoch(partition.last_fetched_epoch),

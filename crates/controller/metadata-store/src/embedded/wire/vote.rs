@@ -3,7 +3,7 @@
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::vote;
-use quorum_core::{LogPosition, QuorumError, VoteRequest, VoteResponse};
+use quorum_core::{LogPosition, QuorumError, ReplicaKey, VoteRequest, VoteResponse};
 use types::{BrokerId, LeaderEpoch, Offset};
 
 use super::{
@@ -15,11 +15,12 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
     let partition = vote::request::PartitionData {
         partition_index: 0,
         replica_epoch: request.epoch.0,
-        replica_id: request.candidate.0,
+        replica_id: request.candidate.id.0,
+        replica_directory_id: request.candidate.directory,
+        voter_directory_id: request.voter_directory,
         last_offset_epoch: request.log_end.epoch.0,
         last_offset: request.log_end.offset.0,
         pre_vote: request.pre_vote,
-        ..vote::request::PartitionData::default()
     };
     let topic = vote::request::TopicData {
         topic_name: CLUSTER_METADATA.into(),
@@ -55,7 +56,11 @@ pub(crate) fn read_vote_request(
     let is_valid = partition.last_offset >= 0 && partition.last_offset_epoch >= 0;
     is_valid.then(|| VoteRequest {
         cluster_id: to_owned_string(&request.cluster_id),
-        candidate: BrokerId(partition.replica_id),
+        candidate: ReplicaKey {
+            id: BrokerId(partition.replica_id),
+            directory: partition.replica_directory_id,
+        },
+        voter_directory: partition.voter_directory_id,
         epoch: LeaderEpoch(partition.replica_epoch),
         log_end: LogPosition {
             epoch: LeaderEpoch(partition.last_offset_epoch),
@@ -134,7 +139,8 @@ mod tests {
     fn vote_request_for_another_voter_is_rejected() {
         let request = VoteRequest {
             cluster_id: None,
-            candidate: BrokerId(1),
+            candidate: ReplicaKey::without_directory(BrokerId(1)),
+            voter_directory: types::DirectoryId::ZERO,
             epoch: LeaderEpoch(4),
             log_end: LogPosition {
                 epoch: LeaderEpoch(3),

@@ -111,7 +111,13 @@ impl Session {
     }
 
     pub(super) async fn run(mut self) {
-        match self.settings.tls.as_ref().map(build_connector).transpose() {
+        match self
+            .settings
+            .tls
+            .as_deref()
+            .map(build_connector)
+            .transpose()
+        {
             Ok(connector) => self.tls = connector,
             Err(reason) => {
                 self.report_state(SessionState::Failed(reason));

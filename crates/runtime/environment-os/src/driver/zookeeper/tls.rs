@@ -1,11 +1,10 @@
-//! TLS for ZooKeeper connections, configured from PEM files.
+//! TLS for ZooKeeper connections.
 
 use std::io;
-use std::path::Path;
 
-use environment::ZookeeperClientTls;
-use tls::rustls::pki_types::{CertificateDer, ServerName};
-use tls::{ClientTls, EnabledProtocols, client_config};
+use environment::{ZookeeperClientTls, ZookeeperStoreFile};
+use tls::rustls::pki_types::ServerName;
+use tls::{ClientTls, EnabledProtocols, StoreError, client_config};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
@@ -19,17 +18,14 @@ const KEYSTORE_SETTING: &str = "zookeeper.ssl.keystore.location";
 /// Loads the files once for all connections of a session. An error names the setting and the
 /// remedy.
 pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, String> {
-    let trusted = load_certificates(TRUSTSTORE_SETTING, &tls.truststore_path)?;
-    let identity = match &tls.keystore_path {
-        Some(path) => {
-            let text = read_pem(KEYSTORE_SETTING, path)?;
-            let read = tls::identity(text.as_bytes(), None, None);
-            Some(read.map_err(|reason| {
-                describe_unusable_file(KEYSTORE_SETTING, path, &reason.to_string())
-            })?)
-        }
-        None => None,
-    };
+    let trusted = load(TRUSTSTORE_SETTING, &tls.truststore, tls::trusted)?;
+    let read_identity =
+        |bytes: &[u8], password: Option<&str>| tls::identity(bytes, password, password);
+    let identity = tls
+        .keystore
+        .as_ref()
+        .map(|it| load(KEYSTORE_SETTING, it, read_identity));
+    let identity = identity.transpose()?;
     let config = client_config(ClientTls {
         trusted,
         revocation_lists: None,
@@ -46,23 +42,27 @@ pub(super) fn build_connector(tls: &ZookeeperClientTls) -> Result<TlsConnector, 
     })
 }
 
-fn describe_unusable_file(setting: &str, path: &Path, reason: &str) -> String {
-    format!(
-        "{setting}={} cannot be used: {reason}. Name a PEM file: {TRUSTSTORE_SETTING} needs the CA \
-         certificates of the servers, and {KEYSTORE_SETTING} needs this node's certificate chain \
-         and its unencrypted private key",
-        path.display()
-    )
-}
-
-fn read_pem(setting: &str, path: &Path) -> Result<String, String> {
-    read_text(path).map_err(|error| describe_unusable_file(setting, path, &error.to_string()))
-}
-
-fn load_certificates(setting: &str, path: &Path) -> Result<Vec<CertificateDer<'static>>, String> {
-    let text = read_pem(setting, path)?;
-    tls::trusted(text.as_bytes(), None)
-        .map_err(|reason| describe_unusable_file(setting, path, &reason.to_string()))
+fn load<T>(
+    setting: &str,
+    file: &ZookeeperStoreFile,
+    parse: impl Fn(&[u8], Option<&str>) -> Result<T, StoreError>,
+) -> Result<T, String> {
+    // An editor may have saved a PEM file in another encoding.
+    let pem = read_text(&file.path)
+        .ok()
+        .filter(|it| it.contains("-----BEGIN "));
+    let bytes = pem.map_or_else(|| std::fs::read(&file.path), |it| Ok(it.into_bytes()));
+    let parsed = bytes.map_err(|error| error.to_string()).and_then(|bytes| {
+        parse(&bytes, file.password.as_deref()).map_err(|error| error.to_string())
+    });
+    parsed.map_err(|reason| {
+        format!(
+            "{setting}={} cannot be used: {reason}. Name a PKCS12, JKS or PEM file, and set {} if \
+             it has a password",
+            file.path.display(),
+            setting.replace(".location", ".password")
+        )
+    })
 }
 
 pub(super) async fn connect_tls(
@@ -94,14 +94,20 @@ fn classify_error(error: io::Error) -> ConnectError {
 
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     const CERTIFICATE: &str = include_str!("../../../../../security/tls/tests/data/ca.pem");
 
     fn settings(trust: &Path, identity: Option<&Path>) -> ZookeeperClientTls {
+        let store = |path: &Path| ZookeeperStoreFile {
+            path: path.to_owned(),
+            password: Some("secret".to_owned()),
+        };
         ZookeeperClientTls {
-            truststore_path: trust.to_owned(),
-            keystore_path: identity.map(Path::to_owned),
+            truststore: store(trust),
+            keystore: identity.map(store),
             verifies_host: true,
             allows_tls_1_2: true,
             allows_tls_1_3: true,
@@ -129,12 +135,32 @@ mod tests {
             let parts = [
                 TRUSTSTORE_SETTING,
                 path.to_str().expect("text"),
-                "Name a PEM file",
+                "Name a PKCS12, JKS or PEM file",
             ];
             assert!(parts.iter().all(|part| reason.contains(part)), "{reason}");
         }
         let reason = build_connector(&settings(&empty, Some(&missing))).err();
         assert!(reason.is_some());
+    }
+
+    #[test]
+    fn java_stores_are_read_with_their_password() {
+        let data = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../security/tls/tests/data");
+        for (trust, keys) in [
+            ("java-trust.jks", "java.jks"),
+            ("java-trust.p12", "java.p12"),
+            ("ca.pem", "node-encrypted.pem"),
+        ] {
+            let mut settings = settings(&data.join(trust), Some(&data.join(keys)));
+            assert_eq!(build_connector(&settings).err(), None);
+            assert!(!format!("{settings:?}").contains("\"secret"));
+            settings.keystore.as_mut().expect("a key store").password = Some("wrong".to_owned());
+            let reason = build_connector(&settings).err().expect("an error");
+            assert!(
+                reason.contains("zookeeper.ssl.keystore.password"),
+                "{reason}"
+            );
+        }
     }
 
     #[test]
@@ -146,7 +172,12 @@ mod tests {
         let utf16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
         for bytes in [text.into_bytes(), marked.into_bytes(), utf16] {
             std::fs::write(&path, &bytes).expect("a file");
-            let loaded = load_certificates(TRUSTSTORE_SETTING, &path).map(|loaded| loaded.len());
+            let loaded = load(
+                TRUSTSTORE_SETTING,
+                &settings(&path, None).truststore,
+                tls::trusted,
+            )
+            .map(|loaded| loaded.len());
             assert_eq!(loaded, Ok(2), "{:x?}", &bytes[..4]);
         }
     }

@@ -1,0 +1,140 @@
+//! Rebuilds a quorum whose majority is lost, from the log of one stopped controller.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use environment::Disk;
+use metadata::Record;
+use metadata::records::ProducerIdsRecord;
+use partition_log::PartitionLog;
+use quorum_core::{ElectionState, LogPosition, LogView as _, Membership};
+use types::{BrokerId, LeaderEpoch, Now, Timestamp};
+
+use super::log::{MetadataLog, leader_change_record};
+use super::state::{StateFiles, VoterOverrides};
+use super::voter_records::{version_record, voters_record};
+use super::{EmbeddedError, Voter};
+
+/// Epochs to skip, because the lost majority may have held elections that no survivor saw.
+const EPOCH_GAP: i32 = 1_000;
+/// Producer IDs to skip, because the lost majority may have allocated some. A reused ID would make
+/// a broker discard new records as duplicates.
+const PRODUCER_ID_GAP: i64 = 1_000_000_000;
+
+/// The metadata log of a stopped controller.
+#[derive(Debug)]
+pub struct StoppedLog {
+    log: MetadataLog,
+    files: StateFiles,
+    election: ElectionState,
+    next_producer_id: i64,
+}
+
+impl StoppedLog {
+    pub fn open(
+        disk: Arc<dyn Disk>,
+        log: PartitionLog,
+        directory: PathBuf,
+        now: Now,
+    ) -> Result<Self, EmbeddedError> {
+        let files = StateFiles::new(directory.clone());
+        let election = files.load_election(&*disk)?.unwrap_or_default();
+        let overrides = files.load_membership(&*disk)?.and_then(|it| it.overrides);
+        let (mut log, snapshot) = MetadataLog::load(disk, log, directory, now)?;
+        if let Some(start) = overrides.and_then(|it| it.ignores_voters_before) {
+            log.ignore_voters_before(start);
+        }
+        let in_snapshot = snapshot.iter().flat_map(|(_, records)| records);
+        let in_log = log.unreported().flat_map(|batch| &batch.records);
+        let producer_ids = in_snapshot.chain(in_log).filter_map(|record| match record {
+            Record::ProducerIds(record) => Some(record.next_producer_id),
+            _ => None,
+        });
+        Ok(Self {
+            next_producer_id: producer_ids.max().unwrap_or(0),
+            log,
+            files,
+            election,
+        })
+    }
+
+    /// Returns the end of the log. Of several logs, the one with the highest end is the most
+    /// complete.
+    #[must_use]
+    pub fn end(&self) -> LogPosition {
+        self.log.end()
+    }
+
+    /// Returns the highest epoch that the controller has seen.
+    #[must_use]
+    pub fn epoch(&self) -> LeaderEpoch {
+        self.election.epoch.max(self.end().epoch)
+    }
+
+    /// Returns when the last record was written, unless it is in the snapshot.
+    #[must_use]
+    pub fn last_written_at(&self) -> Option<Timestamp> {
+        self.log.unreported().last().map(|batch| batch.written_at)
+    }
+
+    /// Returns the recorded voters, which are empty in a static quorum.
+    #[must_use]
+    pub fn voters(&self) -> Vec<BrokerId> {
+        Vec::from_iter(self.log.voters.latest().iter().map(|it| it.key.id))
+    }
+
+    /// Makes `survivor` the only voter, in an epoch above `highest_epoch`. Can be repeated after a
+    /// crash.
+    pub fn make_sole_voter(
+        mut self,
+        survivor: &Voter,
+        cluster_id: &str,
+        highest_epoch: LeaderEpoch,
+        now: Now,
+    ) -> Result<(), EmbeddedError> {
+        let (id, epoch) = (
+            survivor.key.id,
+            LeaderEpoch(highest_epoch.0.saturating_add(EPOCH_GAP)),
+        );
+        let disk = Arc::clone(&self.log.disk);
+        let election = ElectionState {
+            epoch,
+            leader: Some(id),
+            voted: Some(survivor.key),
+        };
+        self.files.store_election(&*disk, election, None)?;
+        self.log
+            .append_control(epoch, &[leader_change_record(id, &[id], &[id])], now)?;
+        let skipped_ids = ProducerIdsRecord {
+            broker_id: id.0,
+            next_producer_id: self.next_producer_id.saturating_add(PRODUCER_ID_GAP),
+            ..ProducerIdsRecord::default()
+        };
+        self.log.append(epoch, vec![skipped_ids.into()], now)?;
+        // Kafka rejects a log in which several voters change in one record.
+        let mut voters = vec![survivor.clone()];
+        voters.extend(
+            self.log
+                .voters
+                .latest()
+                .iter()
+                .filter(|it| it.key.id != id)
+                .cloned(),
+        );
+        let shrinking = (1..=voters.len())
+            .rev()
+            .map(|count| voters_record(&voters[..count]));
+        let records = Vec::from_iter([version_record()].into_iter().chain(shrinking));
+        self.log.append_control(epoch, &records, now)?;
+        self.log.close()?;
+        let membership = Membership {
+            cluster_id: Some(cluster_id.to_owned()),
+            is_cluster_id_committed: true,
+            has_voting_rights: true,
+        };
+        let overrides = VoterOverrides::default();
+        Ok(self
+            .files
+            .store_membership(&*disk, &membership, overrides)?)
+    }
+}

@@ -1,0 +1,69 @@
+//! `highwater storage`: formats a node's directories without starting it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use environment_os::{OsDisk, OsEntropy};
+use node::{FormatError, InitialVoters};
+use partition_log::LogDirectory;
+use serde_json::json;
+
+use super::arguments::{FormatCommand, StorageCommand};
+use super::output::Output;
+use super::{Failure, failure, server};
+use crate::server::wiring::offline_environment;
+
+pub(crate) fn run(command: &StorageCommand, output: &Output) -> Result<(), Failure> {
+    match command {
+        StorageCommand::Format(command) => format(command, output),
+        StorageCommand::RandomUuid => {
+            let id = LogDirectory::random_id(&OsEntropy).to_string();
+            output.print_result(&id, &json!({"id": id}))
+        }
+    }
+}
+
+fn format(command: &FormatCommand, output: &Output) -> Result<(), Failure> {
+    let listed = &command.initial_controllers;
+    let ids = BTreeSet::from_iter(listed.iter().map(|it| it.id));
+    let directories = BTreeSet::from_iter(listed.iter().map(|it| it.directory));
+    if ids.len() < listed.len() || directories.len() < listed.len() {
+        let message = "each initial controller needs its own ID and its own directory ID";
+        return Err(Failure::usage(message));
+    }
+    let voters = match (command.standalone, listed.is_empty()) {
+        (true, _) => InitialVoters::Standalone,
+        (false, true) => InitialVoters::None,
+        (false, false) => InitialVoters::Listed(listed.clone()),
+    };
+    let config = server::read_config(&command.config)?;
+    if config.zookeeper.is_some() {
+        return Err(Failure::usage("a node on ZooKeeper needs no formatting"));
+    }
+    let (environment, id) = (
+        offline_environment(Arc::new(OsDisk)),
+        command.cluster_id.to_string(),
+    );
+    let formatted = node::format_storage(
+        &config,
+        &environment,
+        &id,
+        &voters,
+        command.ignore_formatted,
+    );
+    let formatted = formatted.map_err(|error| {
+        let (code, remedy) = match &error {
+            FormatError::Formatted(_) => (failure::FAILED, "Use --ignore-formatted to skip it."),
+            FormatError::NotEmpty(_) => (failure::FAILED, "Use an empty directory."),
+            FormatError::Voters(_) => (failure::USAGE, "Correct the file or the option."),
+            FormatError::Log(_) | FormatError::Io { .. } => (failure::FAILED, ""),
+        };
+        Failure::new(code, error.to_string(), remedy)
+    })?;
+    let paths = Vec::from_iter(formatted.iter().map(|it| it.display().to_string()));
+    let text = match paths.is_empty() {
+        true => "all directories are already formatted".to_owned(),
+        false => format!("formatted {}", paths.join(", ")),
+    };
+    output.print_result(&text, &json!({"formatted": paths}))
+}

@@ -1,0 +1,305 @@
+//! The voters of a running quorum are added, removed and replaced.
+
+mod earlier_release;
+mod fixture;
+
+use environment_sim::Crash;
+use protocol::ErrorCode;
+use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+
+use crate::test_client::{start_request, try_create_topic};
+use fixture::{Fixture, Rejection, TIMEOUT, joining_properties, node_id};
+
+const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots=1000\n";
+const AUTO_JOIN: &str = "controller.quorum.auto.join.enable=true\n";
+
+#[track_caller]
+fn assert_rejected(result: Result<(), Rejection>, code: ErrorCode, text: &str) {
+    let (actual, message) = result.expect_err(text);
+    assert!(
+        actual == code && message.contains(text),
+        "{actual}: {message}"
+    );
+}
+
+#[test]
+fn quorum_grows_from_one_voter_and_replaces_it() {
+    for (seed, properties) in [(1, ""), (2, SNAPSHOTS)] {
+        let mut fixture = Fixture::start(seed, 4, 1, properties);
+        assert_rejected(
+            fixture.add(1),
+            ErrorCode::UnsupportedVersion,
+            "kraft.version",
+        );
+        assert_eq!(fixture.set_kraft_version(1), Ok(()));
+        assert_rejected(fixture.remove(0), ErrorCode::InvalidRequest, "last voter");
+        for member in 1..4 {
+            assert_eq!(fixture.add(member), Ok(()));
+        }
+        assert_eq!(fixture.remove(0), Ok(()));
+        assert_ne!(fixture.active(), 0);
+        for member in 0..4 {
+            fixture.cluster.crash(member, Crash::Machine);
+        }
+        // The first node's file still names it as the only voter.
+        for member in 0..4 {
+            fixture.cluster.start(member).expect("the node starts");
+        }
+        assert_ne!(fixture.active(), 0);
+        assert_eq!(fixture.voters(), [2, 3, 4]);
+        assert_eq!(try_create_topic(&mut fixture.cluster, 0, "later"), 0);
+        fixture.assert_no_records_lost();
+    }
+}
+
+#[test]
+fn upgrade_needs_every_voter_and_cannot_be_reverted() {
+    let mut fixture = Fixture::start(3, 3, 3, "");
+    let standby = (fixture.active() + 1) % 3;
+    fixture.cluster.crash(standby, Crash::Process);
+    let text = format!("changes of the voters: {}.", node_id(standby));
+    assert_rejected(
+        fixture.set_kraft_version(1),
+        ErrorCode::InvalidUpdateVersion,
+        &text,
+    );
+    fixture.cluster.start(standby).expect("the node starts");
+    fixture.run_for_ms(2_000);
+    assert_eq!(fixture.set_kraft_version(1), Ok(()));
+    assert_rejected(
+        fixture.set_kraft_version(0),
+        ErrorCode::InvalidUpdateVersion,
+        "static again",
+    );
+}
+
+#[test]
+fn invalid_changes_are_rejected_without_effect() {
+    let mut fixture = Fixture::dynamic(4, 5, 3, "");
+    assert_rejected(fixture.add(1), ErrorCode::DuplicateVoter, "already a voter");
+    assert_rejected(fixture.remove(3), ErrorCode::VoterNotFound, "not a voter");
+    let valid = fixture.add_request(3);
+    let mut check =
+        |change: fn(&mut protocol::messages::add_raft_voter::AddRaftVoterRequest), code, text| {
+            let mut request = valid.clone();
+            change(&mut request);
+            assert_rejected(fixture.send_add(&request), code, text);
+        };
+    check(
+        |it| it.cluster_id = Some("x".into()),
+        ErrorCode::InconsistentClusterId,
+        "another cluster",
+    );
+    check(
+        |it| it.voter_id = -1,
+        ErrorCode::InvalidRequest,
+        "not a valid voter",
+    );
+    check(
+        |it| it.listeners.clear(),
+        ErrorCode::InvalidRequest,
+        "no listener named CONTROLLER",
+    );
+    check(
+        |it| it.listeners[0].host = "a\nb".into(),
+        ErrorCode::InvalidRequest,
+        "printable",
+    );
+    check(
+        |it| it.listeners[0].port = 1,
+        ErrorCode::RequestTimedOut,
+        "n4:1 refuses connections",
+    );
+    check(
+        |it| it.listeners[0].host = "n5".into(),
+        ErrorCode::RequestTimedOut,
+        "is another node",
+    );
+
+    let active = fixture.active();
+    let (dead, live) = ((active + 1) % 3, (active + 2) % 3);
+    fixture.cluster.crash(dead, Crash::Process);
+    let removal = fixture.remove_request(live);
+    let first = start_request(&mut fixture.cluster, (active, 9093), 0, &removal);
+    fixture.run_for_ms(100);
+    assert_rejected(fixture.add(3), ErrorCode::RequestTimedOut, "in progress");
+    fixture.run_until("the first request fails", |_| first.is_finished());
+    assert_rejected(
+        fixture.remove(live),
+        ErrorCode::RequestTimedOut,
+        "lose its majority",
+    );
+    assert_eq!(fixture.voters(), [1, 2, 3]);
+    assert_eq!(fixture.remove(dead), Ok(()));
+}
+
+#[test]
+fn replaced_disk_votes_only_after_a_membership_change() {
+    for removes_first in [false, true] {
+        let mut fixture = Fixture::dynamic(5, 3, 3, "");
+        let standby = (fixture.active() + 1) % 3;
+        let old = fixture.remove_request(standby);
+        if removes_first {
+            assert_eq!(fixture.send_remove(&old), Ok(()));
+        }
+        fixture.replace_disk(standby);
+        fixture.run_for_ms(5_000);
+        if !removes_first {
+            assert_rejected(
+                fixture.add(standby),
+                ErrorCode::DuplicateVoter,
+                "remove it first",
+            );
+            let live = 3 - fixture.active() - standby;
+            assert_rejected(
+                fixture.remove(live),
+                ErrorCode::RequestTimedOut,
+                "lose its majority",
+            );
+            assert_eq!(fixture.send_remove(&old), Ok(()));
+        }
+        assert_eq!(fixture.add(standby), Ok(()));
+        let active = fixture.active();
+        fixture.cluster.crash(active, Crash::Process);
+        assert_ne!(fixture.active(), active);
+        fixture.assert_no_records_lost();
+    }
+}
+
+#[test]
+fn controllers_join_automatically_but_not_after_their_removal() {
+    let mut fixture = Fixture::dynamic(6, 3, 1, AUTO_JOIN);
+    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    fixture.run_for_ms(1_000);
+    fixture.replace_disk(2);
+    fixture.run_for_ms(10_000);
+    assert_eq!(fixture.remove(2), Ok(()), "the new disk is the voter");
+    fixture.run_for_ms(10_000);
+    assert_eq!(fixture.voters(), [1, 2]);
+}
+
+#[test]
+fn voter_updates_its_outdated_address() {
+    let mut fixture = Fixture::dynamic(7, 3, 3, "");
+    for member in 0..3 {
+        let listener = format!(
+            "advertised.listeners=PLAINTEXT://n{}:9092,CONTROLLER://moved:1",
+            member + 1
+        );
+        let is_moved = |it: &Fixture, observer: usize| {
+            let voters = it.cluster.controller(observer).expect("it runs").voters();
+            voters
+                .values()
+                .nth(member)
+                .is_some_and(|it| it.host == "moved")
+        };
+        assert!(fixture.cluster.stop(member, TIMEOUT));
+        fixture.cluster.configure(member, &listener);
+        fixture.cluster.start(member).expect("the node starts");
+        fixture.run_until("the new address", |it| is_moved(it, (member + 1) % 3));
+    }
+    // All recorded addresses are now wrong, and those in `controller.quorum.voters` take over.
+    let active = fixture.active();
+    fixture.cluster.crash(active, Crash::Process);
+    assert_ne!(fixture.active(), active);
+}
+
+/// Requests a topic and a change of the voters from `member`, without waiting. Returns the topic's
+/// request.
+fn request_changes(
+    fixture: &mut Fixture,
+    via: usize,
+    subject: usize,
+    topic: &str,
+) -> crate::test_client::PendingRequest {
+    if fixture.voters().contains(&node_id(subject)) {
+        let request = fixture.remove_request(subject);
+        start_request(&mut fixture.cluster, (via, 9092), 0, &request);
+    } else {
+        let request = fixture.add_request(subject);
+        start_request(&mut fixture.cluster, (via, 9092), 1, &request);
+    }
+    let request = CreateTopicsRequest {
+        topics: vec![CreatableTopic {
+            name: topic.into(),
+            num_partitions: 1,
+            replication_factor: 1,
+            ..CreatableTopic::default()
+        }],
+        timeout_ms: 2_000,
+        ..CreateTopicsRequest::default()
+    };
+    start_request(&mut fixture.cluster, (via, 9092), 7, &request)
+}
+
+fn run_history(seed: u64) -> usize {
+    const NODES: usize = 5;
+    let properties = if seed.is_multiple_of(2) {
+        SNAPSHOTS
+    } else {
+        ""
+    };
+    let mut fixture = Fixture::dynamic(seed, NODES, 3, properties);
+    fixture.run_for_ms(1_000);
+    for member in 0..NODES {
+        let properties = joining_properties(member, NODES) + properties;
+        fixture.cluster.replace_properties(member, &properties);
+    }
+    let mut random = fixture.cluster.simulation.random().fork(1);
+    let (mut topics, mut voter_sets) = (Vec::new(), vec![fixture.voters()]);
+    for round in 0..25 {
+        let [via, subject, victim] =
+            [(); 3].map(|()| usize::try_from(random.below(5)).expect("small"));
+        let name = format!("topic-{round}");
+        topics.push((request_changes(&mut fixture, via, subject, &name), name));
+        fixture.run_for_ms(random.below(600));
+        let process = fixture.cluster.process(victim);
+        match random.below(4) {
+            0 if fixture.cluster.controller(victim).is_some() => {
+                fixture.cluster.crash(victim, Crash::Machine)
+            }
+            1 => {
+                for other in (0..NODES).filter(|it| *it != victim) {
+                    let other = fixture.cluster.process(other);
+                    fixture.cluster.simulation.partition_one_way(process, other);
+                }
+            }
+            _ => repair(&mut fixture),
+        }
+        fixture.run_for_ms(random.below(2_000));
+        voter_sets.extend(Some(fixture.voters()).filter(|it| !it.is_empty()));
+    }
+    repair(&mut fixture);
+    fixture.run_for_ms(10_000);
+    for (request, name) in topics {
+        let response = request.response::<CreateTopicsRequest>();
+        if response.is_some_and(|it| it.topics[0].error_code == 0) {
+            for member in 0..NODES {
+                let image = fixture.cluster.controller(member).expect("it runs").image();
+                let has_topic = image.topics().iter().any(|it| it.name.as_str() == name);
+                assert!(has_topic, "seed {seed}: node {member} lacks {name}");
+            }
+        }
+    }
+    fixture.assert_no_records_lost();
+    voter_sets.dedup();
+    voter_sets.len() - 1
+}
+
+fn repair(fixture: &mut Fixture) {
+    fixture.cluster.simulation.heal();
+    for member in 0..fixture.cluster.len() {
+        if fixture.cluster.controller(member).is_none() {
+            fixture.cluster.start(member).expect("the node starts");
+        }
+    }
+}
+
+#[test]
+fn voters_change_amid_crashes_and_partitions() {
+    let changes: usize = (0..8)
+        .inspect(|seed| println!("seed {seed}"))
+        .map(run_history)
+        .sum();
+    assert!(changes > 30, "only {changes} changes");
+}

@@ -1,0 +1,74 @@
+//! Bugs in changing the voters. The quorum's own simulation must find them.
+
+use super::table::{Mutant, edit};
+
+const CHANGES: &str = "controller/quorum-core/src/reconfiguration.rs";
+const LEADER: &str = "controller/quorum-core/src/leader.rs";
+
+pub(super) const VOTERS: &[Mutant] = &[
+    Mutant {
+        name: "voters: a change starts before the previous one is committed",
+        edits: &[edit(
+            CHANGES,
+            "if !self.are_voters_committed() {",
+            "if !self.are_voters_committed() && !MUTATED {",
+        )],
+    },
+    Mutant {
+        name: "voters: a truncated voter set stays in effect",
+        edits: &[edit(
+            CHANGES,
+            "if offset == self.voters_offset &&",
+            "if MUTATED && offset < self.voters_offset || offset == self.voters_offset &&",
+        )],
+    },
+    Mutant {
+        name: "voters: a removed leader counts itself towards the majority",
+        edits: &[edit(
+            LEADER,
+            "if self.is_voter() {",
+            "if self.is_voter() || MUTATED {",
+        )],
+    },
+    Mutant {
+        name: "voters: a removed leader never runs for election",
+        edits: &[edit(
+            CHANGES,
+            "self.is_voter() || self.was_voter",
+            "self.is_voter() || !MUTATED && self.was_voter",
+        )],
+    },
+    Mutant {
+        name: "voters: a removed candidate counts its own vote",
+        edits: &[edit(
+            "controller/quorum-core/src/election.rs",
+            "self.is_voter().then_some(",
+            "(self.is_voter() || MUTATED).then_some(",
+        )],
+    },
+    Mutant {
+        name: "voters: a new disk counts as the old voter",
+        edits: &[edit(
+            "controller/quorum-core/src/voter_set.rs",
+            "(!are_both_known ||",
+            "(MUTATED || !are_both_known ||",
+        )],
+    },
+    Mutant {
+        name: "voters: a member votes only for the voters that it knows",
+        edits: &[edit(
+            "controller/quorum-core/src/vote.rs",
+            "self.is_voter();\n        if !is_known &&",
+            "self.is_voter();\n        if !is_known && MUTATED || !is_known &&",
+        )],
+    },
+    Mutant {
+        name: "voters: a leader keeps counting a removed voter",
+        edits: &[edit(
+            LEADER,
+            "let mut previous = std::mem::take(&mut self.progress);",
+            "let mut previous = if MUTATED { self.progress.clone() } else { \
+             std::mem::take(&mut self.progress) };",
+        )],
+    },
+];
