@@ -175,9 +175,7 @@ fn remedy_for_code(code: ErrorCode) -> Option<&'static str> {
         ErrorCode::DelegationTokenRequestNotAllowed => {
             "Authenticate with a password or a certificate to manage tokens."
         }
-        ErrorCode::DelegationTokenAuthDisabled => {
-            "Set delegation.token.secret.key on all nodes. ZooKeeper mode has no tokens."
-        }
+        ErrorCode::DelegationTokenAuthDisabled => "Set delegation.token.secret.key on all nodes.",
         ErrorCode::PolicyViolation => "A broker policy does not allow this request.",
         _ => return None,
     })

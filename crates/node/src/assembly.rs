@@ -42,6 +42,11 @@ pub enum AssemblyError {
     Controller(#[from] ControllerError),
     #[error(transparent)]
     Broker(#[from] StartError),
+    #[error(
+        "a controller for a migration needs the cluster ID from ZooKeeper: run `highwater storage \
+         format` with the ID that `highwater cluster describe` shows"
+    )]
+    NotFormatted,
 }
 
 /// Opens the log directories and creates the components that the node's roles require.
@@ -49,6 +54,7 @@ pub fn assemble(
     config: BrokerConfig,
     environment: &NodeEnvironment,
 ) -> Result<NodeComponents, AssemblyError> {
+    check_formatted(&config, environment)?;
     let directories = Directories::open(&config, environment)?;
     directories.log_recovery();
     let (summaries, warnings) = (directories.summaries(), directories.warnings());
@@ -117,7 +123,20 @@ pub fn open_directories(
     config: &BrokerConfig,
     environment: &NodeEnvironment,
 ) -> Result<Vec<String>, AssemblyError> {
+    check_formatted(config, environment)?;
     Ok(Directories::open(config, environment)?.warnings())
+}
+
+/// Fails if a controller for a migration would generate a cluster ID of its own.
+fn check_formatted(
+    config: &BrokerConfig,
+    environment: &NodeEnvironment,
+) -> Result<(), AssemblyError> {
+    let cluster_id = || LogDirectory::cluster_id_at(&*environment.disk, &config.metadata_log_dir);
+    match config.migration_source.is_some() && cluster_id().is_none() {
+        true => Err(AssemblyError::NotFormatted),
+        false => Ok(()),
+    }
 }
 
 /// Returns a random UUID that is not one of the reserved values.

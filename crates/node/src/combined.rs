@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Mutex, PoisonError};
 
-use broker::{Broker, Voter};
+use broker::{Broker, FollowedQuorum, Voter};
 use bytes::Bytes;
 use controller::{Controller, creates_topics, is_for_controller};
 use environment::{
@@ -10,6 +10,7 @@ use environment::{
     Response,
 };
 use metadata::Image;
+use metadata_store::QuorumClaim;
 use types::{BrokerId, ControllerEpoch, Now};
 
 /// Routes requests and events to a broker or a controller and merges their outputs. The broker
@@ -24,6 +25,8 @@ pub struct CombinedNode {
     /// The active controller that was last reported to the broker. No other lock is acquired while
     /// this mutex is held.
     reported_controller: Mutex<(ControllerEpoch, Option<BrokerId>)>,
+    /// The quorum that the broker follows. This mutex is acquired before any other lock.
+    followed_quorum: Mutex<Option<QuorumClaim>>,
 }
 
 impl CombinedNode {
@@ -32,7 +35,43 @@ impl CombinedNode {
             broker,
             controller,
             reported_controller: Mutex::new((ControllerEpoch::NONE, None)),
+            followed_quorum: Mutex::new(None),
         }
+    }
+
+    /// Makes the broker follow the quorum that has claimed the metadata, or else ZooKeeper.
+    fn update_metadata_source(&self, now: Now, out: &mut Vec<Output>) {
+        let mut followed = self
+            .followed_quorum
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner);
+        let claim = self.controller.quorum_claim();
+        if *followed == claim {
+            return;
+        }
+        let voters = |claim: &QuorumClaim| {
+            let controllers = claim.quorum.controllers.clone().into_iter();
+            Vec::from_iter(controllers.map(|(id, endpoint)| Voter { id, endpoint }))
+        };
+        match (&*followed, &claim) {
+            (Some(old), Some(new)) if old.quorum.id == new.quorum.id => {
+                self.broker.add_controllers(voters(new));
+            }
+            (_, Some(new)) => {
+                tracing::info!("the metadata is moving to a controller quorum: following it");
+                let quorum = FollowedQuorum {
+                    migration_id: new.quorum.id,
+                    voters: voters(new),
+                    zookeeper_epoch: new.epoch,
+                };
+                self.broker.follow_quorum(now, Some(quorum), out);
+            }
+            (_, None) => {
+                tracing::info!("the migration was rolled back: following ZooKeeper again");
+                self.broker.follow_quorum(now, None, out);
+            }
+        }
+        *followed = claim;
     }
 
     /// Calls the broker, and stops the controller once the broker has stopped.
@@ -182,7 +221,10 @@ impl Node for CombinedNode {
         match event {
             Event::CallCompleted(call, result) => self.on_call_completed(now, call, result, out),
             Event::Zookeeper(_) => {
-                self.with_controller(now, out, |controller, out| controller.on(now, event, out));
+                self.with_controller(now, out, |controller, out| {
+                    controller.on(now, event, out);
+                    self.update_metadata_source(now, out);
+                });
             }
             Event::JobCompleted(job, _) if Controller::owns_job(job) => {
                 self.with_controller(now, out, |controller, out| controller.on(now, event, out));

@@ -9,7 +9,7 @@ use broker::{Broker, BrokerParts, StartError, Voter, directory_failure};
 use controller::{Controller, ControllerSettings};
 use environment::{Endpoint, Output};
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
-use metadata_store::{BrokerAddress, ZookeeperSettings};
+use metadata_store::{BrokerAddress, MigrationSettings, ZookeeperSettings};
 use partition_log::{LogConfig, LogDirectory, LogError, OpenedDirectories, PartitionLog};
 use settings::{BrokerConfig, Listener, SecurityProtocol, ZookeeperConfig};
 use timeline::Timeline;
@@ -72,10 +72,19 @@ pub(crate) fn make_controller(
         ..LogConfig::default()
     };
     let log = open_metadata_log(directory, log_config, environment.now)?;
+    let migration = config.migration_source.as_ref().zip(cluster_id.clone());
+    let migration = migration.map(|(source, cluster_id)| MigrationSettings {
+        connection: zookeeper_client_settings(source),
+        chroot: source.chroot.clone(),
+        cluster_id,
+        proposed_id: random_id(&*environment.entropy),
+        cluster_settings: config.cluster_wide_settings(),
+    });
     let proposed = cluster_id.clone();
     let proposed = proposed.unwrap_or_else(|| random_id(&*environment.entropy).to_string());
     let settings = ControllerSettings {
         cluster_id,
+        migration,
         directory_id: directory.id(),
         bootstrap_servers: bootstrap_servers(config),
         listeners: voter_listeners(config),

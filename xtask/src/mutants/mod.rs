@@ -11,6 +11,7 @@ mod consistency;
 mod disks;
 mod groups;
 mod many_logs;
+mod migration;
 mod permissions;
 mod table;
 mod timeline;
@@ -33,6 +34,7 @@ use consistency::CONSISTENCY;
 use disks::DISKS;
 use groups::GROUPS;
 use many_logs::MANY_LOGS;
+use migration::MIGRATION;
 use permissions::PERMISSIONS;
 use table::{MUTANTS, Mutant};
 use timeline::TIMELINE;
@@ -83,6 +85,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         TIMELINE,
         MANY_LOGS,
         VOTERS,
+        MIGRATION,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
@@ -93,7 +96,7 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
     let tree = root().join("target/mutants");
     reuse_build_artifacts(&tree)?;
     plant_bugs(&tree)?;
-    // The bugs in changing the voters need only the quorum's own simulation.
+    // Bugs with histories of their own do not need the simulator's binary.
     let simulator = LazyCell::new(|| build(&tree));
     let simulator = || simulator.as_ref().map_err(String::clone);
     let is_selected = |number: usize, mutant: &Mutant| {
@@ -123,9 +126,9 @@ pub(crate) fn run(filters: &[String]) -> Result<(), String> {
             continue;
         }
         let bug = (number, mutant.name);
-        let (found, line) = match VOTERS.iter().any(|it| it.name == mutant.name) {
-            true => run_quorum_histories(&tree, bug)?,
-            false => run_histories(simulator()?, bug, edition_for(mutant), HISTORIES_MAX)?,
+        let (found, line) = match own_histories(mutant) {
+            Some(test) => run_test_histories(&tree, bug, test)?,
+            None => run_histories(simulator()?, bug, edition_for(mutant), HISTORIES_MAX)?,
         };
         println!("{line}");
         if !found {
@@ -370,25 +373,54 @@ fn run_histories(
     Ok((broken.is_some(), line))
 }
 
-/// Like [`run_histories`], for the random histories of `quorum-core`.
-fn run_quorum_histories(
+/// Returns the package, target and name of the test that must find a bug, unless the simulator's
+/// binary must.
+fn own_histories(mutant: &Mutant) -> Option<[&'static str; 3]> {
+    let tests = [
+        (
+            VOTERS,
+            [
+                "highwater-quorum-core",
+                "quorum",
+                "voters_change_amid_random_faults",
+            ],
+        ),
+        (
+            MIGRATION,
+            [
+                "highwater-simulator",
+                "clusters",
+                "cluster_migrates_amid_random_faults",
+            ],
+        ),
+    ];
+    let is_in = |table: &[Mutant]| table.iter().any(|it| it.name == mutant.name);
+    tests
+        .into_iter()
+        .find(|(table, _)| is_in(table))
+        .map(|(_, test)| test)
+}
+
+/// Like [`run_histories`], for a test that runs random histories.
+fn run_test_histories(
     tree: &Path,
     (number, name): (usize, &str),
+    [package, target, test]: [&str; 3],
 ) -> Result<(bool, String), String> {
     let started = Instant::now();
     let output = devtools::build::cargo()
         .current_dir(tree)
         .env("CARGO_TARGET_DIR", tree.join("target"))
         .env(SWITCH_VARIABLE, number.to_string())
-        .args(["test", "--quiet", "--locked", "-p", "highwater-quorum-core"])
-        .args(["--test", "quorum", "voters_change_amid_random_faults"])
+        .args(["test", "--quiet", "--locked", "-p", package])
+        .args(["--test", target, test])
         .stdin(Stdio::null())
         .output()
         .map_err(|error| format!("cargo: {error}"))?;
     let printed = String::from_utf8_lossy(&output.stdout);
     if !printed.contains("running 1 test") {
         let stderr = String::from_utf8_lossy(&output.stderr);
-        return Err(format!("the quorum's histories did not run:\n{stderr}"));
+        return Err(format!("{test} did not run:\n{stderr}"));
     }
     let histories = printed.lines().filter(|it| it.starts_with("seed ")).count();
     let mut failure = printed.lines().skip_while(|it| !it.contains("panicked at"));

@@ -79,6 +79,8 @@ pub struct BrokerConfig {
     pub console: Option<ConsoleConfig>,
     /// `None` in KRaft mode.
     pub zookeeper: Option<ZookeeperConfig>,
+    /// The ZooKeeper cluster that this controller takes over.
+    pub migration_source: Option<ZookeeperConfig>,
     pub quorum: QuorumConfig,
     pub network: NetworkConfig,
     pub log: LogConfig,
@@ -390,7 +392,9 @@ impl BrokerConfig {
         let listeners = node_listeners(&read, roles, host_name, errors)
             .map_err(|error| errors.push(error))
             .ok();
-        let zookeeper = zookeeper::read_zookeeper_config(&read, errors);
+        let is_migrating = crate::migration::is_enabled(&read, roles, errors);
+        let mut zookeeper = zookeeper::read_zookeeper_config(&read, is_migrating, errors);
+        let migration_source = zookeeper.take_if(|_| is_migrating);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
         let voters = read.static_text("controller.quorum.voters");
         let servers = read.static_text("controller.quorum.bootstrap.servers");
@@ -422,7 +426,7 @@ impl BrokerConfig {
             log_dirs,
             metadata_log_dir,
             authorizer: read_authorizer(&read, zookeeper.is_some(), errors),
-            delegation_tokens: read_delegation_tokens(&read, zookeeper.is_some(), warnings),
+            delegation_tokens: read_delegation_tokens(&read),
             heartbeat_interval,
             session_timeout,
             initial_registration_timeout: read.duration("initial.broker.registration.timeout.ms"),
@@ -432,6 +436,7 @@ impl BrokerConfig {
             metrics_listener: read_address(&read, "highwater.metrics.listener", 9464, errors),
             console: read_console_config(&read, errors),
             zookeeper,
+            migration_source,
             quorum,
             network: read_network_config(&read),
             log: read_log_config(&read),

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use authentication::Secret;
 
-use crate::error::Warning;
 use crate::read::SettingsReader;
 
 const SECRET: &str = "delegation.token.secret.key";
@@ -21,19 +20,11 @@ pub struct DelegationTokensConfig {
     pub expiry_check_interval: Duration,
 }
 
-/// Returns `None` if there is no secret key, or in ZooKeeper mode, which does not support tokens.
+/// Returns `None` if there is no secret key.
 pub(crate) fn read_delegation_tokens(
     read: &SettingsReader<'_, '_>,
-    is_zookeeper_mode: bool,
-    warnings: &mut Vec<Warning>,
 ) -> Option<DelegationTokensConfig> {
     let secret = read.static_text(SECRET)?;
-    if is_zookeeper_mode {
-        let reason = "a cluster that is kept in ZooKeeper has no delegation tokens. Requests for \
-                   them are refused";
-        warnings.push(Warning::no_effect(SECRET, reason));
-        return None;
-    }
     Some(DelegationTokensConfig {
         secret: Secret(secret.to_owned()),
         lifetime_ms_max: read.number("delegation.token.max.lifetime.ms"),
@@ -47,7 +38,7 @@ mod tests {
     use crate::{BrokerConfig, Properties};
 
     #[test]
-    fn secret_key_enables_tokens_except_in_zookeeper_mode() {
+    fn secret_key_enables_tokens_with_either_store() {
         let read = |text: &str| {
             let properties = Properties::parse(text).expect("well formed");
             let (config, warnings) =
@@ -62,7 +53,6 @@ mod tests {
         assert!(warnings.is_empty() && !format!("{tokens:?}").contains("hunter2"));
         let (tokens, warnings) =
             read("delegation.token.secret.key=hunter2\nbroker.id=1\nzookeeper.connect=box:2181");
-        assert_eq!(tokens, None);
-        assert!(warnings.contains("ZooKeeper") && !warnings.contains("hunter2"));
+        assert!(tokens.is_some() && warnings.is_empty(), "{warnings}");
     }
 }

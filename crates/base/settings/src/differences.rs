@@ -40,7 +40,9 @@ pub fn non_kafka_defaults(config: &BrokerConfig) -> Vec<Difference> {
     let difference = |setting: &'static Setting| {
         let default = setting.kafka_default?;
         let value = default_value(config, setting.name)?;
-        let is_used = config.zookeeper.is_some() || !setting.name.starts_with("zookeeper.");
+        let is_used = config.zookeeper.is_some()
+            || config.migration_source.is_some()
+            || !setting.name.starts_with("zookeeper.");
         let applies = is_used && config.static_value(setting.name).is_none() && value != default;
         applies.then(|| Difference {
             key: setting.name.to_owned(),

@@ -29,6 +29,7 @@ mod listener_prefix;
 mod listener_reader;
 mod listeners;
 mod markdown;
+mod migration;
 mod node_listeners;
 mod properties;
 mod providers;

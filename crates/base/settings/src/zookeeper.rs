@@ -107,10 +107,11 @@ fn read_set_acl(
 /// Reads the ZooKeeper settings. Returns `None` if `zookeeper.connect` is not set.
 pub(crate) fn read_zookeeper_config(
     read: &SettingsReader<'_, '_>,
+    is_migrating: bool,
     errors: &mut Vec<ConfigError>,
 ) -> Option<ZookeeperConfig> {
     let connect = read.static_text(CONNECT_KEY)?;
-    for key in KRAFT_ONLY_KEYS {
+    for key in KRAFT_ONLY_KEYS.into_iter().filter(|_| !is_migrating) {
         if let Some(value) = read.static_text(key) {
             let reason = "It belongs to a quorum of controllers, and zookeeper.connect keeps the \
                           cluster in ZooKeeper";

@@ -20,7 +20,7 @@ use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
 use replicas::runtime::calls::CallIds;
 use replicas::runtime::context::Context;
-use replicas::runtime::controllers::{Controllers, Voter};
+use replicas::runtime::controllers::{Controllers, FollowedQuorum, Voter};
 use replicas::runtime::deadlines::{Deadlines, Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Swap;
@@ -392,6 +392,24 @@ impl Broker {
         let mut cx = Context::new(now, out);
         self.lifecycle.note_active_controller(self, &mut cx, active);
         self.run_effects(&mut cx);
+    }
+
+    /// Makes a broker in ZooKeeper mode follow a quorum, or with `None` ZooKeeper again.
+    pub fn follow_quorum(&self, now: Now, quorum: Option<FollowedQuorum>, out: &mut Vec<Output>) {
+        let mut cx = Context::new(now, out);
+        if let Some(quorum) = &quorum {
+            self.replicas.write_controller_epoch(quorum.zookeeper_epoch);
+        }
+        self.shared.controllers.change_source(quorum);
+        self.lifecycle.on_controller_changed(self, &mut cx);
+        self.run_effects(&mut cx);
+    }
+
+    /// Adds controllers to those of the quorum that this broker follows.
+    pub fn add_controllers(&self, voters: Vec<Voter>) {
+        voters
+            .into_iter()
+            .for_each(|it| self.shared.controllers.add_voter(it));
     }
 
     /// Returns the TLS and SASL settings that are in effect.

@@ -50,7 +50,7 @@ mod transactions;
 pub use admin::diagnostics::{Diagnostics, LogLevelChanges};
 pub use broker::{Broker, BrokerParts, StartError};
 pub use replicas::monitoring::events::directory_failure;
-pub use replicas::{Loss, ReplicaView, Voter};
+pub use replicas::{FollowedQuorum, Loss, ReplicaView, Voter};
 pub use security::listeners::{
     ListenerSecurity, NoSecurityPlatform, SecurityPlatform, StoreReload, stored_listener_settings,
 };

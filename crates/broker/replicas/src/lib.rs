@@ -31,7 +31,7 @@ use crate::runtime::sync::{Mutex, MutexGuard};
 pub use monitoring::losses::Loss;
 pub use monitoring::replica_views::ReplicaView;
 pub use replicas::Replicas;
-pub use runtime::controllers::Voter;
+pub use runtime::controllers::{FollowedQuorum, Voter};
 
 /// Acquires a mutex, ignoring poisoning. A panic under a lock is a failed assertion, which the
 /// process reports separately, so other threads continue with the existing state.

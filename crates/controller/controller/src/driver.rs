@@ -93,6 +93,10 @@ impl StoreDriver {
         !self.queue.is_empty() && self.in_flight.is_none()
     }
 
+    pub(crate) fn is_committing(&self) -> bool {
+        self.in_flight.is_some()
+    }
+
     /// Returns whether the commit in flight may add events to the timeline.
     pub(crate) fn has_events_in_flight(&self) -> bool {
         let mut entries = self.in_flight.iter().flat_map(|(_, entries)| entries);

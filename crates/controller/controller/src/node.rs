@@ -8,7 +8,9 @@ use bytes::Bytes;
 use environment::{
     CallId, ConnectionInfo, Disk, Endpoint, Entropy, Event, JobId, Node, Output, Reply, RequestId,
 };
-use metadata_store::{Effects, Embedded, EmbeddedSettings, Memory, Zookeeper, ZookeeperSettings};
+use metadata_store::{
+    Effects, Embedded, EmbeddedSettings, Memory, QuorumClaim, Zookeeper, ZookeeperSettings,
+};
 use partition_log::PartitionLog;
 use types::{BrokerId, ControllerEpoch, Now};
 
@@ -164,6 +166,18 @@ impl Controller {
             ControllerStore::Embedded(store) => store.voters(),
             ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => BTreeMap::new(),
         }
+    }
+
+    /// Returns the finalized `kraft.version`, which is 1 in a dynamic quorum.
+    #[must_use]
+    pub fn kraft_version(&self) -> i16 {
+        self.lock().kraft_version()
+    }
+
+    /// Returns the quorum that has taken the metadata from this node's ZooKeeper store, if any.
+    #[must_use]
+    pub fn quorum_claim(&self) -> Option<QuorumClaim> {
+        self.lock().store.zookeeper()?.quorum_claim().cloned()
     }
 
     /// Returns whether a broker with a session uses `listener` as its inter-broker listener.

@@ -8,7 +8,9 @@ use std::time::Duration;
 use ::settings::BrokerConfig;
 use environment::Endpoint;
 use metadata::SecurityProtocol;
-use metadata_store::{Embedded, EmbeddedError, Memory, Store, VoterListener, Zookeeper};
+use metadata_store::{
+    Embedded, EmbeddedError, Memory, MigrationSettings, Store, VoterListener, Zookeeper,
+};
 use timeline::Timeline;
 use types::{BrokerId, DirectoryId, IncarnationId};
 
@@ -82,6 +84,8 @@ pub struct ControllerSettings {
     pub node: Option<Arc<BrokerConfig>>,
     /// The journal of cluster events, shared with the broker of a combined node.
     pub timeline: Arc<Timeline>,
+    /// The ZooKeeper cluster that this quorum takes over, if any.
+    pub migration: Option<MigrationSettings>,
     /// Seed for the random election timeouts.
     pub seed: u64,
 }
@@ -130,6 +134,7 @@ impl ControllerSettings {
             unclean_leader_election_enabled: false,
             delete_topics: true,
             node: None,
+            migration: None,
             timeline: Arc::new(Timeline::new(node_id, incarnation_id)),
             seed: u64::from_be_bytes(first_eight_bytes(incarnation_id)),
         }

@@ -37,4 +37,9 @@ pub use zookeeper::{
     BrokerAddress, ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, Zookeeper,
     ZookeeperSettings, plan_import, secure_access,
 };
+pub use zookeeper::{
+    ExportPlan, Migration, MigrationCommand, MigrationDriver, MigrationPhase, MigrationPlan,
+    MigrationSettings, MigrationSummary, QuorumClaim, QuorumOffer, QuorumView, TargetQuorum,
+    migration_id, plan_export, plan_migration_command,
+};
 pub use zookeeper::{GROUP_ID_BYTES_MAX, TOPIC_BYTES_MAX};

@@ -290,8 +290,6 @@ impl Quorum {
         }
         self.reload_voters(now, log);
         self.advance_high_watermark(now, log, out);
-        // A snapshot needs no flush, and the next fetch lets the leader make this member a voter.
-        self.check_caught_up(now, log, out);
         self.fetch_when_idle(now, log, out);
     }
 
@@ -326,6 +324,8 @@ impl Quorum {
             // A snapshot contains only committed records.
             self.raise_high_watermark(log.start(), out);
         }
+        // A snapshot needs no flush, and the next fetch lets the leader make this member a voter.
+        self.check_caught_up(now, log, out);
         self.fetch_when_idle(now, log, out);
     }
 

@@ -40,6 +40,7 @@ pub use image::brokers::{
 };
 pub use image::configs::{Config, ConfigResource, ConfigResourceType};
 pub use image::hosts::{AddressRange, HostPattern, ParseRangeError};
+pub use image::migration::MigrationState;
 pub use image::security::{QuotaEntity, SecurityAndQuotas};
 pub use image::topics::{LeaderRecoveryState, PartitionRegistration, Topic, Topics};
 pub use image::{ELIGIBLE_LEADER_REPLICAS_VERSION, Image, METADATA_VERSION, Position};

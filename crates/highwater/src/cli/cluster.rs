@@ -47,8 +47,11 @@ pub(crate) fn run(
         ClusterCommand::LogLevel(command) => log_level::run(command, cluster, output),
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
         ClusterCommand::Controller(command) => controller::run(command, cluster, output),
-        ClusterCommand::ImportZookeeper(_) | ClusterCommand::RecoverQuorum(_) => {
-            unreachable!("`dispatch` runs the commands for stopped nodes without connecting")
+        ClusterCommand::ImportZookeeper(_)
+        | ClusterCommand::ExportZookeeper(_)
+        | ClusterCommand::MigrateToQuorum(_)
+        | ClusterCommand::RecoverQuorum(_) => {
+            unreachable!("`dispatch` runs these commands without connecting to a broker")
         }
     }
 }

@@ -4,40 +4,25 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 use metadata::Topic;
 use metadata_store::{ImportBlocker, ImportPlan, plan_import};
 use serde_json::{Value, json};
-use settings::{BrokerConfig, Properties};
+use settings::Properties;
 use types::BrokerId;
 
 use super::arguments::ImportCommand;
-use super::failure::{FAILED, REJECTED, USAGE};
+use super::failure::FAILED;
 use super::output::{self, Output};
-use super::zookeeper_client::ZookeeperClient;
-use super::{Failure, humanize, server};
-
-/// Timeout for ZooKeeper requests.
-const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(30);
+use super::zookeeper_tree::{ClusterZnodes, blocked};
+use super::{Failure, humanize};
 
 pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failure> {
-    let configs = command.files.iter().map(|file| {
-        let origin = file.display().to_string();
-        server::parse_config(
-            &server::resolve_if_possible(&server::read(file)?, &origin)?,
-            &origin,
-        )
-    });
-    let configs: Vec<BrokerConfig> = configs.collect::<Result<_, Failure>>()?;
-    let zookeeper = common_zookeeper_config(&configs)?;
-    let unreachable = |reason: String| {
-        let remedy =
-            "Check zookeeper.connect, and that ZooKeeper is running: stop only the brokers.";
-        Failure::new(FAILED, reason, remedy)
-    };
-    let mut client = ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(unreachable)?;
-    let tree = client.read_tree().map_err(unreachable)?;
+    let ClusterZnodes {
+        configs,
+        mut client,
+        tree,
+    } = ClusterZnodes::read(&command.files)?;
     let mut blockers = Vec::new();
     let maybe_plan = plan_import(&tree)
         .map_err(|maybe_plan| blockers.extend(maybe_plan))
@@ -56,7 +41,7 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
             .flat_map(|directory| directory.blockers.clone()),
     );
     let Some(plan) = maybe_plan.filter(|_| blockers.is_empty()) else {
-        return Err(import_blocked_error(&blockers));
+        return Err(blocked("the cluster cannot be imported", &blockers));
     };
     if !command.dry_run {
         for writes in plan.writes.clone() {
@@ -74,45 +59,6 @@ pub(crate) fn run(command: &ImportCommand, output: &Output) -> Result<(), Failur
     let has_authorizer = configs.iter().all(|config| config.authorizer.is_some());
     let notes = collect_notes(&plan, &inspected, has_authorizer);
     print_report(command.dry_run, &plan, &inspected, notes, output)
-}
-
-fn common_zookeeper_config(
-    configs: &[BrokerConfig],
-) -> Result<&settings::ZookeeperConfig, Failure> {
-    let mut zookeeper_configs = configs
-        .iter()
-        .filter_map(|config| config.zookeeper.as_ref());
-    let first = zookeeper_configs
-        .next()
-        .filter(|_| configs.iter().all(|config| config.zookeeper.is_some()));
-    let Some(first) = first else {
-        let remedy = "Specify the unchanged properties files of the stopped brokers.";
-        return Err(Failure::new(
-            USAGE,
-            "a file has no zookeeper.connect",
-            remedy,
-        ));
-    };
-    if zookeeper_configs
-        .any(|other| (&other.servers, &other.chroot) != (&first.servers, &first.chroot))
-    {
-        let message = "the files have different values of zookeeper.connect";
-        return Err(Failure::new(
-            USAGE,
-            message,
-            "Specify the files of a single cluster.",
-        ));
-    }
-    Ok(first)
-}
-
-fn import_blocked_error(blockers: &[ImportBlocker]) -> Failure {
-    let lines: Vec<String> = blockers.iter().map(ToString::to_string).collect();
-    let message = format!(
-        "the cluster cannot be imported, and nothing was changed:\n       {}",
-        lines.join("\n       ")
-    );
-    Failure::new(REJECTED, message, "Correct this and run the command again.")
 }
 
 /// The result of inspecting a stopped broker's log directory.
@@ -496,7 +442,8 @@ fn print_report(
         }
         (false, false) => {
             "The cluster is imported: start the brokers with `highwater server` and the same \
-             properties files. Do not start Kafka on it.\n"
+             properties files. To return to Kafka, run `highwater cluster export-zookeeper` \
+             first.\n"
         }
     });
     output::print_text(&text)

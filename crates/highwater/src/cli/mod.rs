@@ -14,12 +14,14 @@ mod dev;
 mod docs;
 mod environment;
 mod explain;
+mod export;
 mod failure;
 mod group;
 mod import;
 mod log;
 mod log_filter;
 mod log_format;
+mod migrate;
 mod output;
 mod produce;
 mod progress;
@@ -34,6 +36,7 @@ mod topic;
 mod transaction;
 mod user;
 mod zookeeper_client;
+mod zookeeper_tree;
 
 use clap::Parser as _;
 #[cfg(test)]
@@ -88,6 +91,10 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         }
         Command::Explain(command) => explain::run(command, &mut connect(arguments)?, &output),
         Command::Cluster(ClusterCommand::ImportZookeeper(command)) => import::run(command, &output),
+        Command::Cluster(ClusterCommand::ExportZookeeper(command)) => export::run(command, &output),
+        Command::Cluster(ClusterCommand::MigrateToQuorum(command)) => {
+            migrate::run(command, &output)
+        }
         Command::Cluster(ClusterCommand::RecoverQuorum(command)) => {
             cluster::recover_quorum::run(command, &output)
         }

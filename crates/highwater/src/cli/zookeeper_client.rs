@@ -7,10 +7,11 @@ use std::time::{Duration, Instant};
 use bytes::Bytes;
 use environment::{
     ConnectionInfo, Event, Node, Operation, OperationId, OperationResponse, Output, Reply,
-    RequestId, SessionNumber, SessionState, Stat, Write, ZookeeperError, ZookeeperEvent,
+    RequestId, SessionNumber, SessionState, Write, ZookeeperError, ZookeeperEvent,
     ZookeeperRequest,
 };
 use environment_os::{Driver, DriverSettings, HostedNodeSpec, OsClock};
+use metadata_store::ZnodeTree;
 use types::Now;
 
 const IN_FLIGHT_MAX: usize = 500;
@@ -191,7 +192,7 @@ impl ZookeeperClient {
     }
 
     /// Reads all znodes below the chroot. The returned paths are relative to it.
-    pub(crate) fn read_tree(&mut self) -> Result<BTreeMap<String, (Bytes, Stat)>, String> {
+    pub(crate) fn read_tree(&mut self) -> Result<ZnodeTree, String> {
         self.execute(vec![Operation::Sync])?;
         let mut tree = BTreeMap::new();
         let mut level = vec![String::new()];
@@ -241,6 +242,18 @@ impl ZookeeperClient {
         }
         tree.remove("");
         Ok(tree)
+    }
+
+    /// Reads one znode into a tree, which is empty if the znode does not exist.
+    pub(crate) fn read_znode(&mut self, path: &str) -> Result<ZnodeTree, String> {
+        let read = Operation::Get(format!("{}{path}", self.chroot));
+        match self.execute(vec![Operation::Sync, read])?.pop() {
+            Some(Ok(OperationResponse::Node(data, stat))) => {
+                Ok([(path.to_owned(), (data, stat))].into())
+            }
+            Some(Err(ZookeeperError::NoNode)) => Ok(ZnodeTree::new()),
+            other => Err(error_message(other.and_then(Result::err).as_ref())),
+        }
     }
 
     /// Applies the writes in one transaction.

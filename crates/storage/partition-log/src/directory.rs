@@ -5,6 +5,7 @@ mod checkpointing;
 mod controller_epoch;
 pub(crate) mod departures;
 mod expected_ends;
+mod export;
 mod handle;
 pub(crate) mod identity;
 mod losses;
@@ -25,6 +26,7 @@ use types::{
 };
 
 pub use checkpointing::CheckpointJob;
+pub use export::DirectoryExport;
 pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};

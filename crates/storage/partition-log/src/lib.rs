@@ -61,8 +61,8 @@ pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::{
-    CheckpointJob, ClusterIdentity, DirectoryHandle, ListedDirectory, LogDirectory,
-    OfflineDirectory, OpenedDirectories, Restart,
+    CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, ListedDirectory,
+    LogDirectory, OfflineDirectory, OpenedDirectories, Restart,
 };
 pub use error::LogError;
 pub use extent::RangeStats;

@@ -5,6 +5,7 @@ mod compare;
 mod differential;
 mod interop;
 mod lag;
+mod migration;
 mod package;
 mod programs;
 mod side_by_side;
@@ -131,6 +132,8 @@ enum Command {
     Upgrade(upgrade::Options),
     /// Compare Highwater's znodes with those of Kafka 3.9
     Zookeeper(zookeeper::Options),
+    /// Move a Kafka 3.9 cluster to Highwater and back, and through the quorum to Kafka 4.4
+    Migration,
     /// Add, replace and remove controllers under load, and recover a lost quorum
     Voters {
         /// Run the checks with Kafka's tool and with a mixed quorum instead
@@ -146,6 +149,7 @@ impl Cli {
         };
         match command {
             Command::Balancer(options) => balancer::run(&options),
+            Command::Migration => migration::run(),
             Command::Voters { with_kafka } => voters::run(with_kafka),
             Command::Budgets => print_outcomes(budgets::check(&highwater()?)),
             Command::Chart => print_outcomes(chart::check()),

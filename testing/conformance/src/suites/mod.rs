@@ -10,6 +10,7 @@ pub mod faults;
 pub mod interop;
 pub mod kubernetes;
 pub mod lag;
+pub mod migration;
 pub mod packages;
 pub mod permissions;
 pub mod procedures;

@@ -26,6 +26,7 @@ mod log_directories;
 mod lost_files;
 mod lost_metadata;
 mod maintenance;
+mod migration;
 mod move_completion;
 mod node_user;
 mod old_formats;

@@ -47,7 +47,6 @@ pub(super) const TWO_PHASE: &str = "producers cannot ask for two-phase commit ye
 pub(super) const UNSTABLE: &str = "versions in development are never offered";
 pub(super) const PURGATORY: &str = "a request stops waiting at once and leaves nothing to tidy";
 pub(super) const ZOOKEEPER_IN_FLIGHT: &str = "a session asks without waiting for answers";
-pub(super) const ZOOKEEPER_MIGRATION: &str = "a cluster that is kept in ZooKeeper stays there";
 pub(super) const ZOOKEEPER_REVOCATION: &str = "whether a certificate was revoked is not looked up";
 pub(super) const ZOOKEEPER_SOCKET: &str =
     "one client speaks to ZooKeeper, plain or encrypted as zookeeper.ssl.client.enable says";

@@ -70,7 +70,7 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ("quota.producer.default", QUOTAS_REASON),
     (
         "zookeeper.metadata.migration.min.batch.size",
-        "Kafka 4 removed it: a cluster that is kept in ZooKeeper stays there",
+        "Kafka 4 removed it: a migration chooses its own batch size",
     ),
 ];
 

@@ -81,8 +81,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Boolean,
         Some("false"),
     )
-    .rejected(reasons::ZOOKEEPER_MIGRATION)
-    .doc("Whether the cluster is migrating from ZooKeeper to KRaft."),
+    .doc(
+        "Whether this controller waits to take over the cluster at zookeeper.connect, instead of \
+         starting a new one. Brokers must not set it.",
+    ),
     Setting::broker("zookeeper.max.in.flight.requests", Kind::Int, Some("10"))
         .at_least(1)
         .ignored(reasons::ZOOKEEPER_IN_FLIGHT)

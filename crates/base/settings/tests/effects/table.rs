@@ -379,6 +379,12 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &["controller.quorum.auto.join.enable"],
     ),
     static_settings(
+        &[
+            "testing/simulator/tests/clusters/migration/mod.rs::migration_needs_a_matching_quorum_that_every_broker_reaches",
+        ],
+        &["zookeeper.metadata.migration.enable"],
+    ),
+    static_settings(
         &["testing/simulator/tests/effects/identity.rs::quorum_consists_of_configured_voters"],
         &[
             "controller.listener.names",

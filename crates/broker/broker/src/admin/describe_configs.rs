@@ -275,7 +275,7 @@ fn requested_node_features(
     if resource.resource_type != BROKER || !keys.any(|key| key.as_str() == NODE_FEATURES_KEY) {
         return Vec::new();
     }
-    let nodes = image.node_features(shared.config.zookeeper.is_none());
+    let nodes = image.node_features(!shared.controllers.source().is_zookeeper);
     let nodes = nodes.iter();
     let entries = nodes.map(|node| diagnostic_entry(NODE_FEATURES_KEY, node.encode()));
     entries.collect()

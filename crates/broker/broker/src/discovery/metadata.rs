@@ -182,7 +182,7 @@ fn add_authorized_operations(access: Access<'_>, topics: &mut [MetadataResponseT
 /// controller, so any active broker will do (Kafka picks one at random). In ZooKeeper mode the
 /// controller is a broker and is reported as such.
 pub(crate) fn advertised_controller(shared: &Shared, image: &Image) -> BrokerId {
-    if shared.config.zookeeper.is_some() {
+    if shared.controllers.source().is_zookeeper {
         return shared.controllers.active().0;
     }
     if image.is_active(shared.id) {

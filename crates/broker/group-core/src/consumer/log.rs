@@ -74,8 +74,10 @@ impl Groups {
             id.is_some() && id != self.cluster.topic_id(topic)
         };
         let has_new_topics = changed_topics.iter().any(is_new_topic);
+        // The version decreases when the metadata moves from ZooKeeper to a quorum.
+        let is_other_log = cluster.version() < self.cluster.version();
         self.cluster = cluster;
-        if has_new_topics {
+        if has_new_topics || is_other_log {
             self.invalidate_regexes();
         }
         if changed_topics.is_empty() {

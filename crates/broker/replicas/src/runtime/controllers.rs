@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use environment::{ConnectionSelector, Endpoint, Lane, Output, Role};
 use settings::BrokerConfig;
-use types::{BrokerEpoch, BrokerId};
+use types::{BrokerEpoch, BrokerId, ControllerEpoch, Uuid};
 
 use crate::locked;
 use crate::runtime::calls::{LANE_CONTROL, Target};
@@ -31,6 +31,25 @@ const RESENT_LANES: [Lane; 2] = [Lane::Control, Lane::Forward];
 /// Backoff after every voter has been tried without finding the active controller.
 pub const RETRY_BACKOFF: Duration = Duration::from_millis(20);
 
+/// The metadata log that a broker follows. It changes only in a migration from ZooKeeper.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct MetadataSource {
+    /// The number of changes since the broker started.
+    pub generation: u32,
+    pub is_zookeeper: bool,
+    /// The ID of the quorum, if ZooKeeper has named it.
+    pub migration_id: Option<Uuid>,
+}
+
+/// A quorum that has taken the metadata from ZooKeeper.
+#[derive(Clone, Debug)]
+pub struct FollowedQuorum {
+    pub migration_id: Uuid,
+    pub voters: Vec<Voter>,
+    /// The controller epoch in which it did so.
+    pub zookeeper_epoch: ControllerEpoch,
+}
+
 /// The known controllers, and which of them is believed to be active. A leaf lock.
 #[derive(Debug)]
 pub struct Controllers {
@@ -51,6 +70,7 @@ struct State {
     broker_epoch: Option<BrokerEpoch>,
     /// Whether the metadata log has a voter set.
     is_quorum_dynamic: bool,
+    source: MetadataSource,
 }
 
 impl State {
@@ -78,6 +98,11 @@ impl Controllers {
             contacted_voters: Vec::new(),
             broker_epoch: None,
             is_quorum_dynamic: false,
+            source: MetadataSource {
+                generation: 0,
+                is_zookeeper: config.zookeeper.is_some(),
+                migration_id: None,
+            },
         };
         Self {
             short_timeout: config.session_timeout.min(config.quorum.fetch_timeout),
@@ -92,6 +117,23 @@ impl Controllers {
         let state = locked(&self.state);
         let voter = &state.voters[state.active_index % state.voters.len()];
         (voter.id, voter.endpoint.clone())
+    }
+
+    pub fn source(&self) -> MetadataSource {
+        locked(&self.state).source
+    }
+
+    /// Makes a broker in ZooKeeper mode follow `quorum`, or ZooKeeper again if that is `None`.
+    pub fn change_source(&self, quorum: Option<FollowedQuorum>) {
+        let mut state = locked(&self.state);
+        state.source = MetadataSource {
+            generation: state.source.generation + 1,
+            is_zookeeper: quorum.is_none(),
+            migration_id: quorum.as_ref().map(|it| it.migration_id),
+        };
+        state.voters = quorum.map_or_else(|| self.configured_voters.clone(), |it| it.voters);
+        (state.active_index, state.failed_attempts) = (0, 0);
+        state.is_quorum_dynamic = false;
     }
 
     /// Returns the target for a request to the active controller.
@@ -142,9 +184,13 @@ impl Controllers {
             % state.voters.len();
     }
 
-    /// Adds a controller that another controller has reported.
+    /// Adds a controller that another controller has reported. Does nothing with ZooKeeper, where
+    /// this node's own controller knows the active one.
     pub fn add_voter(&self, voter: Voter) {
         let mut state = locked(&self.state);
+        if state.source.is_zookeeper {
+            return;
+        }
         let active = state.voters[state.active_index % state.voters.len()].clone();
         let mut existing = state.voters.iter_mut();
         match existing.find(|it| it.endpoint == voter.endpoint) {
@@ -159,8 +205,16 @@ impl Controllers {
     /// controller and the configured ones are kept as fallbacks.
     pub fn set_voters(&self, mut voters: Vec<Voter>) {
         let mut state = locked(&self.state);
+        if state.source.is_zookeeper {
+            return;
+        }
         let active = state.voters[state.active_index % state.voters.len()].clone();
-        for existing in std::iter::once(&active).chain(&self.configured_voters) {
+        // In a migration, the only configured controller is this node's own for ZooKeeper.
+        let configured = self
+            .configured_voters
+            .iter()
+            .filter(|_| state.source.generation == 0);
+        for existing in std::iter::once(&active).chain(configured) {
             if !voters.iter().any(|it| it.endpoint == existing.endpoint) {
                 insert_fallback(&mut voters, existing.clone());
             }
@@ -178,6 +232,9 @@ impl Controllers {
     /// is this node's own controller.
     pub fn switch_to(&self, active: Voter) {
         let mut state = locked(&self.state);
+        if !state.source.is_zookeeper {
+            return;
+        }
         let is_own = state.voters.first().is_some_and(|own| own.id == active.id);
         state.voters.truncate(1);
         state.active_index = usize::from(!is_own);

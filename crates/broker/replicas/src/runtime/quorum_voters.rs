@@ -12,12 +12,8 @@ use crate::runtime::controllers::Voter;
 use crate::runtime::shared::Shared;
 
 impl Shared {
-    /// Adds the quorum leader's endpoint from a fetch response. Does nothing in ZooKeeper mode,
-    /// where this node's own controller knows the active one.
+    /// Adds the quorum leader's endpoint from a fetch response.
     pub fn add_leader_endpoints(&self, endpoints: &[NodeEndpoint]) {
-        if self.config.zookeeper.is_some() {
-            return;
-        }
         for leader in endpoints {
             if let Ok(port) = u16::try_from(leader.port) {
                 self.controllers.add_voter(Voter {

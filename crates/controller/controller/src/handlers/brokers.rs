@@ -151,8 +151,10 @@ fn build_registration_context(
                 true => RegisteredProcess::WithoutSession,
                 false => sessions.registered_process(request.id, context.now.instant),
             };
+            // After a migration, the previous epoch may be a much larger ZooKeeper transaction ID.
+            let epoch_min = existing.map_or(0, |it| it.epoch.0 + 1);
             Some(RegistrationContext {
-                epoch: BrokerEpoch(context.next_offset.0),
+                epoch: BrokerEpoch(context.next_offset.0.max(epoch_min)),
                 registered,
                 renews_epoch: false,
             })
@@ -193,6 +195,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
     };
     let broker = BrokerId(request.broker_id);
     let epoch = BrokerEpoch(request.broker_epoch);
+    state.note_reachable_from(broker);
     let is_registered = state
         .image()
         .broker(broker)

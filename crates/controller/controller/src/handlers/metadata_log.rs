@@ -1,11 +1,12 @@
 //! Fetch (1) and FetchSnapshot (59) of the metadata log.
 
 use environment::Reply;
-use metadata_store::{Effects, wire};
+use metadata_store::{Effects, migration_id, wire};
 use protocol::ErrorCode;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use quorum_core::FetchPlan;
+use types::Uuid;
 
 use super::{IncomingRequest, decode_body};
 use crate::publisher::ParkedFetch;
@@ -30,6 +31,14 @@ pub(super) fn fetch(
             ..FetchResponse::default()
         });
     };
+    // A broker that follows a quorum because ZooKeeper says so names that quorum as its rack.
+    let expected_id = request.rack_id.parse::<Uuid>().ok();
+    if expected_id.is_some() && expected_id != migration_id(state.image()) {
+        return to.reply(&FetchResponse {
+            error_code: ErrorCode::InconsistentClusterId.code(),
+            ..FetchResponse::default()
+        });
+    }
     let parked = ParkedFetch::new(to, parsed, now.instant);
     let fetched = state
         .store

@@ -6,11 +6,14 @@
 mod events;
 mod isolation;
 mod leading;
+mod migration;
+mod quorum_probe;
 mod recovery;
 mod refusals;
 pub(crate) mod registration;
 mod sessions;
 mod stopping;
+mod store_events;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -20,11 +23,10 @@ use authorizer_core::{Access, Authorizer, Requester};
 use bytes::Bytes;
 use controller_core::{ClusterSettings, Recoveries, RegistrationError};
 use environment::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
-use metadata::{Image, Position, replay};
-use metadata_store::{CommittedBatch, Effects, StoreEvent};
+use metadata::Image;
+use metadata_store::Effects;
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
-use timeline_core::Cause;
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
 
 use crate::balancer::Balancer;
@@ -40,6 +42,8 @@ use crate::settings::{ControllerError, ControllerSettings, ControllerStore};
 use crate::state::events::Succession;
 use crate::state::isolation::IsolationState;
 use crate::state::leading::ELECTION_WAIT_MAX;
+use crate::state::migration::MigrationState;
+use crate::state::quorum_probe::QuorumProbe;
 use crate::state::refusals::RejectionLog;
 use crate::state::registration::Registration;
 
@@ -81,6 +85,8 @@ pub(crate) struct State {
     /// When to start standing for election. `NEVER` while this node already takes part.
     campaign_at: Instant,
     isolation: IsolationState,
+    migration: MigrationState,
+    quorum_probe: QuorumProbe,
     pub(crate) succession: Succession,
     /// The wake-up time that was last requested.
     requested_wakeup: Instant,
@@ -167,6 +173,8 @@ impl State {
             next_snapshot: Instant::NEVER,
             campaign_at: Instant(0),
             isolation: IsolationState::default(),
+            migration: MigrationState::new(settings.migration.clone()),
+            quorum_probe: QuorumProbe::default(),
             succession: Succession::default(),
             requested_wakeup: Instant::NEVER,
             last_call: None,
@@ -287,6 +295,7 @@ impl State {
                     self.on_probe_result(now, call, &result, &mut effects);
                     self.on_registration_result(now, call, &result);
                     self.balancer.on_call_completed(call, &result);
+                    self.quorum_probe.on_call_completed(now, call, &result);
                 }
             }
             Event::JobCompleted(timeline::JOB_ID, _) => {}
@@ -307,11 +316,13 @@ impl State {
                     self.probe_if_disconnected(now, broker);
                 }
             }
-            Event::Zookeeper(event) => {
-                self.store
+            Event::Zookeeper(event) => match &mut self.migration.driver {
+                Some(driver) => driver.on_zookeeper_event(event, &mut effects),
+                None => self
+                    .store
                     .as_store_mut()
-                    .on_zookeeper_event(now, event, &mut effects);
-            }
+                    .on_zookeeper_event(now, event, &mut effects),
+            },
             Event::Stop => self.begin_stop(now, &mut effects),
         }
         self.run_until_idle(now, effects, out);
@@ -334,7 +345,7 @@ impl State {
             .leader
             .1
             .is_some_and(|leader| leader != self.settings.node_id);
-        if self.active_epoch.is_none() && is_other_leader {
+        if self.active_epoch.is_none() && (is_other_leader || self.is_passive()) {
             return job
                 .error_reply(ErrorCode::NotController)
                 .unwrap_or(Reply::Never);
@@ -370,9 +381,13 @@ impl State {
             }
             self.update_quorum_settings();
             self.finish_voter_change(now, &mut effects);
+            self.run_migration(now, &mut effects);
             self.run_due_tasks(now, &mut effects);
-            self.process_jobs(now, &mut effects);
-            let more = self.active_epoch.is_some() && self.driver.is_ready();
+            let may_commit = self.is_active() && !self.migration.needs_log();
+            if may_commit {
+                self.process_jobs(now, &mut effects);
+            }
+            let more = may_commit && self.driver.is_ready();
             if effects.events.is_empty() && !more {
                 self.serve_parked_fetches(now, &mut effects);
                 if effects.events.is_empty() {
@@ -381,6 +396,7 @@ impl State {
             }
         }
         self.register_with_active(now, &mut effects);
+        self.probe_waiting_quorum(now, &mut effects);
         self.succession.note_calls(&effects.outputs);
         out.append(&mut effects.outputs);
         self.settings.timeline.start_jobs(now.instant, out);
@@ -390,109 +406,6 @@ impl State {
         if deadline < Instant::NEVER {
             out.push(Output::WakeAt(deadline));
         }
-    }
-
-    fn handle_store_event(&mut self, now: Now, event: StoreEvent, effects: &mut Effects) {
-        match event {
-            StoreEvent::Batch(batch) => self.replay(now, batch, effects),
-            StoreEvent::Snapshot {
-                last_offset,
-                epoch,
-                records,
-            } => {
-                let position = Position {
-                    epoch,
-                    offset: last_offset,
-                };
-                match Image::from_snapshot(position, records) {
-                    Ok(image) => self.image = image,
-                    Err(error) => self.exit(&error, effects),
-                }
-                self.next_recovery_check = now.instant;
-            }
-            // Elected again during shutdown, so resign again.
-            StoreEvent::Elected { epoch } if self.stop_deadline.is_some() => {
-                self.store.as_store_mut().resign(now, epoch, effects);
-            }
-            StoreEvent::Elected { epoch } => self.become_active(now, epoch),
-            StoreEvent::LeadershipLost { epoch } => {
-                if self.active_epoch == Some(epoch) {
-                    self.record_resignation(now, epoch, Cause::LeadershipLost);
-                    self.become_standby(now, effects);
-                }
-            }
-            StoreEvent::Committed {
-                ticket,
-                last_offset,
-            } => {
-                let follow_ups = self.driver.on_committed(ticket, last_offset, effects);
-                self.apply_follow_ups(now, follow_ups);
-            }
-            StoreEvent::PartiallyCommitted { ticket, records } => {
-                let last_offset = self.image.position().offset;
-                let follow_ups =
-                    self.driver
-                        .on_partial_commit(ticket, records, last_offset, effects);
-                self.apply_follow_ups(now, follow_ups);
-            }
-            StoreEvent::OutcomeUnknown { ticket } => {
-                self.driver.on_unknown_outcome(ticket, effects)
-            }
-            StoreEvent::Session { broker, up } => self.on_session_changed(now, broker, up),
-            StoreEvent::LeaderChanged { epoch, leader } => {
-                self.probe_previous_leader(now, leader);
-                self.leader = (epoch, leader);
-                self.publisher.reset_high_watermarks();
-                self.registration.schedule(now.instant);
-                if leader.is_some_and(|leader| leader != self.settings.node_id) {
-                    self.driver.reject_all(ErrorCode::NotController, effects);
-                    self.note_other_leader(now, effects);
-                }
-            }
-        }
-        for event in self.driver.committed_events.drain(..) {
-            let decision = event.into_committed(now, &self.image);
-            self.settings.timeline.record_decision(decision);
-        }
-    }
-
-    fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
-        let expected = self.driver.take_expected_image(&batch);
-        let before = self.image.clone();
-        if let Some(image) = expected {
-            self.image = image;
-        } else if batch.records.is_empty() {
-            let position = Position {
-                epoch: batch.epoch,
-                offset: batch.last_offset,
-            };
-            self.image = self.image.advanced_to(position);
-        } else {
-            match replay(&self.image, batch.base_offset, batch.epoch, &batch.records) {
-                Ok((image, _)) => self.image = image,
-                Err(error) => return self.exit(&error, effects),
-            }
-        }
-        self.counters
-            .count_elections(&before, &self.image, &batch.records);
-        self.check_recoveries_after(now, &batch.records);
-        if self.is_active() {
-            self.balancer
-                .observe(&before, &self.image, &batch.records, now.instant);
-        }
-        self.written_at = batch.written_at;
-        self.write_snapshot_if_due(now, effects);
-    }
-
-    /// Stops the process because the committed metadata is inconsistent. Continuing would spread
-    /// the corruption.
-    fn exit(&mut self, error: &dyn std::fmt::Display, effects: &mut Effects) {
-        let message = format!(
-            "the cluster's committed metadata contradicts itself: {error}. This is a bug in \
-             Highwater, or the metadata log is corrupt"
-        );
-        tracing::error!("{message}");
-        effects.outputs.push(Output::Exit(message));
     }
 
     /// Responds to each parked fetch that has new data or has timed out.
@@ -554,6 +467,8 @@ impl State {
             .as_store_mut()
             .next_deadline()
             .min(self.campaign_at)
+            .min(self.migration.next_deadline())
+            .min(self.quorum_probe.next_deadline())
             .min(self.publisher.next_deadline())
             .min(self.probes.next_deadline());
         if self.active_epoch.is_some() {

@@ -23,7 +23,10 @@ impl State {
             self.settings.timeline.convert_decisions();
             self.record_resignation(now, epoch, Cause::ControlledShutdown);
             self.hand_over_events(now, None, effects);
+        } else if let Some(epoch) = self.migration.elected_epoch {
+            self.store.as_store_mut().resign(now, epoch, effects);
         }
+        self.migration.end_term(effects);
     }
 
     pub(super) fn finish_stop(&mut self, now: Now, out: &mut Vec<Output>) {

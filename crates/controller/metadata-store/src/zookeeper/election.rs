@@ -45,6 +45,7 @@ impl Zookeeper {
         self.controller_owner = None;
         self.reread_controller_at = Instant::NEVER;
         self.read_znode(epoch, paths::CONTROLLER_EPOCH, effects);
+        self.read_znode(OperationPurpose::Migration, paths::MIGRATION, effects);
         self.read_znode(OperationPurpose::Controller, paths::CONTROLLER, effects);
     }
 
@@ -198,7 +199,8 @@ impl Zookeeper {
             }
         }
         if matches!(self.role, Role::Standby) {
-            let leader = owner.map(|(broker, _)| broker).filter(|_| !is_local);
+            let is_elected = !is_local && self.quorum_claim().is_none();
+            let leader = owner.map(|(broker, _)| broker).filter(|_| is_elected);
             self.report_leader(epoch, leader, effects);
         }
         self.maybe_start_election(now, effects);
@@ -269,6 +271,7 @@ impl Zookeeper {
         let is_ready = self.campaigning && self.connected && !self.failed && self.is_registered;
         is_available
             && is_ready
+            && self.handover.allows_election()
             && self.epoch.is_some()
             && self.pending_election.is_none()
             && matches!(self.role, Role::Standby)

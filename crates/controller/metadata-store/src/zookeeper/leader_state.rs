@@ -565,6 +565,23 @@ impl PlanningState<'_> {
     }
 }
 
+/// Splits independent writes into groups that ZooKeeper accepts as one transaction each.
+pub(super) fn split_by_size(writes: Vec<Write>) -> Vec<Vec<Write>> {
+    let (mut groups, mut bytes) = (Vec::<Vec<Write>>::new(), 0);
+    for write in writes {
+        let size = estimated_size(&write);
+        bytes += size;
+        match groups.last_mut() {
+            Some(group) if bytes <= WRITE_BYTES_MAX => group.push(write),
+            _ => {
+                bytes = size;
+                groups.push(vec![write]);
+            }
+        }
+    }
+    groups
+}
+
 fn estimated_size(write: &Write) -> usize {
     let data = match write {
         Write::Create { data, .. }

@@ -11,10 +11,13 @@
 
 mod commits;
 mod election;
+mod export;
 mod external_changes;
+mod handover;
 mod id_conflict;
 mod import;
 mod leader_state;
+mod migration;
 mod notifications;
 mod operations;
 mod served_log;
@@ -34,13 +37,21 @@ use quorum_core::LogPosition;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, SessionEpoch, Store, StoreEvent, Ticket};
+pub use export::{ExportPlan, plan_export};
+use handover::Handover;
+pub use handover::QuorumClaim;
 use id_conflict::{IdOwner, SessionFiles};
 pub use import::{ImportBlocker, ImportPlan, SkippedZnodes, ZnodeTree, plan_import};
 pub use leader_state::{GROUP_ID_BYTES_MAX, TOPIC_BYTES_MAX};
 use leader_state::{LeaderState, Term};
+pub use migration::{
+    MigrationCommand, MigrationDriver, MigrationPlan, MigrationSettings, MigrationSummary,
+    QuorumView, migration_id, plan_migration_command,
+};
 use operations::OperationPurpose;
 use sessions::BrokerSession;
 use znodes::ZnodeCache;
+pub use znodes::migration::{Migration, MigrationPhase, QuorumOffer, TargetQuorum};
 pub use znodes::paths::secure_access;
 pub use znodes::registrations::BrokerAddress;
 
@@ -121,6 +132,7 @@ pub struct Zookeeper {
     /// Whether a sync after the election has completed, so that all earlier writes are visible.
     synced: bool,
     role: Role,
+    handover: Handover,
 }
 
 impl Zookeeper {
@@ -158,6 +170,7 @@ impl Zookeeper {
             read_error: None,
             synced: false,
             role: Role::Standby,
+            handover: Handover::default(),
             settings,
         }
     }

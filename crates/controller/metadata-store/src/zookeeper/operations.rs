@@ -26,6 +26,8 @@ pub(super) enum OperationPurpose {
     /// Reads the controller epoch after a sync, so that the value is up to date.
     SyncedEpoch,
     Controller,
+    Migration,
+    QuorumOffer,
     BrokerIds,
     Broker(BrokerId),
     /// Creates this node's ephemeral broker znode.
@@ -189,7 +191,10 @@ impl Zookeeper {
         if matches!(self.role, Role::Active(_)) {
             self.submit(OperationPurpose::Watch, Operation::Sync, effects);
         }
-        self.watch_znode(paths::CONTROLLER, effects);
+        for path in [paths::CONTROLLER, paths::MIGRATION, paths::QUORUM_OFFER] {
+            self.watch_znode(path, effects);
+        }
+        self.read_znode(OperationPurpose::QuorumOffer, paths::QUORUM_OFFER, effects);
         self.watch_subtree(paths::BROKER_IDS, effects);
         self.read_znode(OperationPurpose::ClusterId, paths::CLUSTER_ID, effects);
         self.refresh_controller(effects);
@@ -305,6 +310,8 @@ impl Zookeeper {
             OperationPurpose::Epoch => self.on_epoch(now, result, EpochRead::MaybeStale, effects),
             OperationPurpose::SyncedEpoch => self.on_epoch(now, result, EpochRead::Synced, effects),
             OperationPurpose::Controller => self.on_controller(now, result, effects),
+            OperationPurpose::Migration => self.on_migration(result),
+            OperationPurpose::QuorumOffer => self.on_quorum_offer(result),
             OperationPurpose::BrokerIds => self.on_broker_ids(result, effects),
             OperationPurpose::Broker(broker) => self.on_broker_znode(broker, result, effects),
             OperationPurpose::Registration => self.on_registration(now, result, effects),
@@ -360,7 +367,9 @@ impl Zookeeper {
         let Some(path) = path.strip_prefix(self.settings.chroot.as_str()) else {
             return;
         };
-        if path == paths::CONTROLLER {
+        if path == paths::QUORUM_OFFER {
+            self.read_znode(OperationPurpose::QuorumOffer, path, effects);
+        } else if path == paths::CONTROLLER || path == paths::MIGRATION {
             if change != Change::Children {
                 self.refresh_controller(effects);
             }
@@ -377,7 +386,7 @@ impl Zookeeper {
 }
 
 /// Prefixes all paths of `operation` with `chroot`.
-fn with_chroot(chroot: &str, operation: Operation) -> Operation {
+pub(super) fn with_chroot(chroot: &str, operation: Operation) -> Operation {
     let prefixed = |path: String| format!("{chroot}{path}");
     match operation {
         Operation::Get(path) => Operation::Get(prefixed(path)),

@@ -9,21 +9,6 @@ use super::znodes::{ReadScope, paths, read_scope};
 use super::{Role, Zookeeper};
 use crate::Effects;
 
-/// Paths at which the recursive read of the tree starts.
-const ROOT_PATHS: [&str; 11] = [
-    paths::TOPICS,
-    paths::TOPIC_CONFIGS,
-    paths::BROKER_CONFIGS,
-    paths::DELETIONS,
-    paths::PRODUCER_IDS,
-    paths::BROKERS,
-    paths::CONTROLLERS,
-    paths::FEATURES,
-    paths::NEXT_PRODUCER_ID,
-    paths::TOPIC_EXTRAS,
-    paths::SECURITY,
-];
-
 impl Zookeeper {
     /// Sets the watches and then reads the tree, without waiting in between.
     pub(super) fn start_caching(&mut self, effects: &mut Effects) {
@@ -31,8 +16,7 @@ impl Zookeeper {
             self.watch_subtree(path, effects);
         }
         self.watch_shared(effects);
-        let read = ROOT_PATHS.into_iter().chain(paths::SHARED_PATHS);
-        for path in read.chain(paths::config_parents()) {
+        for path in paths::metadata_roots() {
             self.load_into_cache(path, effects);
         }
     }

@@ -4,6 +4,7 @@ pub(crate) mod access;
 pub(crate) mod brokers;
 pub(crate) mod configs;
 pub(crate) mod hosts;
+pub(crate) mod migration;
 pub(crate) mod security;
 pub(crate) mod topics;
 
@@ -16,6 +17,7 @@ use crate::records::Record;
 use crate::sorted_map::SortedMap;
 use brokers::{BrokerRegistration, ControllerRegistration};
 use configs::{Config, ConfigResource};
+use migration::MigrationState;
 use security::SecurityAndQuotas;
 use topics::{PartitionRegistration, Topic, Topics};
 
@@ -54,7 +56,7 @@ pub struct Image {
     pub(crate) configs: SortedMap<ConfigResource, Arc<Config>>,
     pub(crate) next_producer_id: ProducerId,
     pub(crate) security_and_quotas: Arc<SecurityAndQuotas>,
-    /// Kafka's ZooKeeper migration state. Tracked only so that snapshots preserve it.
+    /// The code of a [`MigrationState`].
     pub(crate) zk_migration_state: i8,
     pub(crate) transaction: Option<Arc<OpenTransaction>>,
 }
@@ -194,6 +196,11 @@ impl Image {
     #[must_use]
     pub fn group_config(&self, group_id: &str) -> Option<&Config> {
         self.config(&ConfigResource::group(group_id))
+    }
+
+    #[must_use]
+    pub fn migration_state(&self) -> MigrationState {
+        MigrationState::from_code(self.zk_migration_state)
     }
 
     /// Returns the first producer ID that has not been allocated.

@@ -56,6 +56,10 @@ pub(crate) enum ClusterCommand {
     RecoverQuorum(super::RecoverQuorumCommand),
     /// Import a stopped Kafka 3 cluster whose metadata is in ZooKeeper.
     ImportZookeeper(ImportCommand),
+    /// Return a stopped cluster whose metadata is in ZooKeeper to Kafka 3.9.
+    ExportZookeeper(super::ExportCommand),
+    /// Move a running cluster's metadata from ZooKeeper to a controller quorum.
+    MigrateToQuorum(super::MigrateCommand),
 }
 
 #[derive(Args, Debug)]

@@ -9,7 +9,7 @@ use super::{LogDirectory, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
-const CONTROLLER_EPOCH_FILE: &str = ".highwater-controller";
+pub(super) const CONTROLLER_EPOCH_FILE: &str = ".highwater-controller";
 
 impl LogDirectory {
     fn controller_path(&self) -> PathBuf {

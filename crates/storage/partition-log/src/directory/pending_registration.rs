@@ -11,7 +11,7 @@ use super::restart::Restart;
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
-const PENDING_REGISTRATION: &str = ".highwater-asked";
+pub(super) const PENDING_REGISTRATION: &str = ".highwater-asked";
 
 /// Stores the registration along with the previous broker epoch. A different broker epoch at the
 /// next startup means that the registration succeeded.

@@ -12,7 +12,7 @@ use crate::files::allow_missing;
 use crate::text_files::{find_property, write_properties};
 
 const CLEAN_SHUTDOWN_MARKER: &str = ".kafka_cleanshutdown";
-const RUNNING_MARKER: &str = ".highwater-running";
+pub(super) const RUNNING_MARKER: &str = ".highwater-running";
 
 /// The kind of restart, which determines how much recovery the logs need.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

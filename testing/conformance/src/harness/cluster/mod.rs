@@ -3,6 +3,7 @@
 
 mod admin;
 mod layout;
+mod migration;
 mod names;
 mod network;
 mod node;

@@ -8,6 +8,11 @@ use crate::harness::process::{Output, Run};
 impl Cluster {
     /// Runs a `highwater` command against the running brokers.
     pub fn run_command(&self, arguments: &[&str]) -> Result<Output, Failure> {
+        self.command(arguments)?.output()
+    }
+
+    /// Like [`Self::run_command`], but does not start the command.
+    pub fn command(&self, arguments: &[&str]) -> Result<Run, Failure> {
         let program = match &self.kind {
             BrokerKind::Highwater(program) => program.clone(),
             BrokerKind::Kafka(_) => match highwater()? {
@@ -21,7 +26,7 @@ impl Cluster {
             .filter(|it| it.is_broker() && it.is_running());
         let brokers = Vec::from_iter(running.map(Node::bootstrap)).join(",");
         let bootstrap = ["-b", &brokers].into_iter().filter(|_| !brokers.is_empty());
-        Run::new(program).args(bootstrap).args(arguments).output()
+        Ok(Run::new(program).args(bootstrap).args(arguments))
     }
 
     /// Starts a dedicated controller that finds the quorum through the running controllers. It is
@@ -49,7 +54,7 @@ impl Cluster {
         self.node(id)?.start()
     }
 
-    fn cluster_id(&self) -> Option<String> {
+    pub(super) fn cluster_id(&self) -> Option<String> {
         self.nodes.iter().find_map(|node| {
             let text = std::fs::read_to_string(node.data_dir().join("meta.properties")).ok()?;
             let id = text.lines().find_map(|it| it.strip_prefix("cluster.id="))?;

@@ -1,4 +1,4 @@
-//! A producer that writes with `acks=all` while the voters change.
+//! A producer that writes with `acks=all` while the controllers change.
 
 use types::Offset;
 
@@ -12,10 +12,10 @@ const TOPIC: &str = "orders";
 const RECORD_INTERVAL_US: &str = "10000";
 
 #[derive(Debug)]
-pub(super) struct Load(PacedProducer);
+pub(in crate::suites) struct Load(PacedProducer);
 
 impl Load {
-    pub(super) fn start(cluster: &Cluster, go: &GoClient) -> Result<Self, Failure> {
+    pub(in crate::suites) fn start(cluster: &Cluster, go: &GoClient) -> Result<Self, Failure> {
         let topic = NewTopic::with_assignment(TOPIC, &[&cluster.brokers()]);
         (cluster.admin()).create_topic(&topic.with_config("min.insync.replicas", "2"))?;
         let run = go.run().args(["ride", &cluster.bootstrap(), TOPIC]);
@@ -26,7 +26,7 @@ impl Load {
     }
 
     /// Stops the producer. Checks that no write failed, and that each record is in the topic once.
-    pub(super) fn finish(mut self, cluster: &mut Cluster) -> Result<(), Failure> {
+    pub(in crate::suites) fn finish(mut self, cluster: &mut Cluster) -> Result<(), Failure> {
         self.0.wait_for_acks(5)?;
         let log = self.0.finish()?;
         log.check_no_errors()?;

@@ -1,6 +1,6 @@
 //! Changes the voters of real clusters under load, with Highwater's commands and with Kafka's.
 
-mod load;
+pub(super) mod load;
 mod stopped;
 
 use std::time::Duration;
@@ -59,7 +59,7 @@ pub fn run(highwater: &BrokerKind, go: &GoClient, java: Option<&Java>) -> Vec<Ou
 }
 
 /// Keeps the cluster's directory if `check` fails.
-fn with_cluster(
+pub(super) fn with_cluster(
     mut cluster: Cluster,
     check: impl FnOnce(&mut Cluster) -> Result<(), Failure>,
 ) -> Result<(), Failure> {

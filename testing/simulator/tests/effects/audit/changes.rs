@@ -352,7 +352,7 @@ fn check_credential_changes(fixture: &mut Fixture) {
 /// Sends a request to the active controller in an envelope, as a forwarding broker would. This is
 /// needed because simulated clients cannot authenticate here.
 fn send_forwarded<R: Request>(
-    fixture: &mut Fixture,
+    (fixture, port): (&mut Fixture, u16),
     version: i16,
     request: &R,
     expected: &str,
@@ -365,7 +365,7 @@ fn send_forwarded<R: Request>(
     };
     let mut data = None;
     let summaries = capture_audit(fixture, R::KEY, |fixture| {
-        data = send_to_port(fixture, CONTROLLER_PORT, 0, &envelope).response_data
+        data = send_to_port(fixture, port, 0, &envelope).response_data
     });
     assert_eq!(summaries, [expected]);
     decode_response::<R>(version, data.expect("a response"))
@@ -374,8 +374,13 @@ fn send_forwarded<R: Request>(
 }
 
 #[test]
-fn audit_lines_of_delegation_tokens_include_owner() {
-    let fixture = &mut start_permissive_cluster(Store::Kraft, 1);
+fn delegation_tokens_survive_a_restart_and_their_audit_lines_include_owner() {
+    check_delegation_tokens(Store::Kraft, CONTROLLER_PORT);
+    check_delegation_tokens(Store::Zookeeper, BROKER_PORT);
+}
+
+fn check_delegation_tokens(store: Store, port: u16) {
+    let fixture = &mut start_permissive_cluster(store, 1);
     let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let create = |owner: &str| create_delegation_token::CreateDelegationTokenRequest {
@@ -388,22 +393,31 @@ fn audit_lines_of_delegation_tokens_include_owner() {
         max_lifetime_ms: -1,
     };
     send_forwarded(
-        fixture,
+        (fixture, port),
         3,
         &create("root"),
         "denied CREATE_TOKENS USER User:root",
     );
-    let hmac = send_forwarded(fixture, 3, &create("erin"), "create_token USER erin").hmac;
+    let hmac = send_forwarded(
+        (fixture, port),
+        3,
+        &create("erin"),
+        "create_token USER erin",
+    )
+    .hmac;
+    assert!(fixture.cluster.stop(0, std::time::Duration::from_secs(30)));
+    fixture.cluster.start(0).expect("the node starts");
+    fixture.run_for_ms(5_000);
     let renew = renew_delegation_token::RenewDelegationTokenRequest {
         hmac: hmac.clone(),
         renew_period_ms: 60_000,
     };
-    send_forwarded(fixture, 2, &renew, "set_token_expiry USER erin");
+    send_forwarded((fixture, port), 2, &renew, "set_token_expiry USER erin");
     let expire = expire_delegation_token::ExpireDelegationTokenRequest {
         hmac,
         expiry_time_period_ms: -1,
     };
-    send_forwarded(fixture, 2, &expire, "delete_token USER erin");
+    send_forwarded((fixture, port), 2, &expire, "delete_token USER erin");
 }
 
 fn check_update_features(fixture: &mut Fixture) {
@@ -461,7 +475,12 @@ fn audit_line_of_voter_change_includes_node_id() {
         }],
         ..Default::default()
     };
-    assert_audit_lines(fixture, 2, &upgrade, &["set_feature FEATURE kraft.version"]);
+    assert_audit_lines(
+        fixture,
+        2,
+        &upgrade,
+        &["set_feature FEATURE kraft.version level=1"],
+    );
     let directory = fixture
         .cluster
         .broker(2)
@@ -470,12 +489,13 @@ fn audit_line_of_voter_change_includes_node_id() {
         .broker(types::BrokerId(3))
         .unwrap()
         .log_dirs[0];
+    let line = |action: &str| format!("{action} CONTROLLER 3 directory_id={directory}");
     let remove = remove_raft_voter::RemoveRaftVoterRequest {
         cluster_id: None,
         voter_id: 3,
         voter_directory_id: directory,
     };
-    assert_audit_lines(fixture, 0, &remove, &["remove_voter CONTROLLER 3"]);
+    assert_audit_lines(fixture, 0, &remove, &[&line("remove_voter")]);
     let add = add_raft_voter::AddRaftVoterRequest {
         cluster_id: None,
         voter_id: 3,
@@ -487,7 +507,7 @@ fn audit_line_of_voter_change_includes_node_id() {
         }],
         ..Default::default()
     };
-    assert_audit_lines(fixture, 1, &add, &["add_voter CONTROLLER 3"]);
+    assert_audit_lines(fixture, 1, &add, &[&line("add_voter")]);
 }
 
 fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {

@@ -53,11 +53,12 @@ fn start_fixture(mut cluster: Cluster) -> Fixture {
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
 pub(crate) fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
     let common = format!(
-        "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n"
+        "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n\
+         delegation.token.secret.key=secret\n"
     );
     let mut fixture = start_fixture(match store {
         Store::Kraft => {
-            let properties = format!("{common}{AUTHORIZER}delegation.token.secret.key=secret\n");
+            let properties = format!("{common}{AUTHORIZER}");
             Cluster::with_controllers(&settings(nodes, properties), 1)
         }
         Store::Zookeeper => {
@@ -123,6 +124,18 @@ fn metadata_snapshot(fixture: &Fixture) -> BTreeSet<(String, String)> {
     for (name, level) in image.features() {
         add(name, level);
     }
+    for id in fixture
+        .cluster
+        .controller(0)
+        .iter()
+        .flat_map(|it| it.voters().into_keys())
+    {
+        add(&id, &"voter");
+    }
+    add(
+        &"kraft.version",
+        &fixture.cluster.controller(0).map(|it| it.kraft_version()),
+    );
     for id in image.brokers().keys().chain(image.controllers().keys()) {
         add(
             id,

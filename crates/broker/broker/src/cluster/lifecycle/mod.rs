@@ -228,6 +228,7 @@ impl Lifecycle {
         };
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
         let unreachable = self.replicas.leader_probes.unreachable();
+        let metadata_offset = self.metadata_log.applied_offset();
         let metadata_stalled = self.metadata_log.is_stalled();
         let yields_to_elr =
             !metadata_stalled && self.replicas.elr_ages.are_all_recent(cx.now.instant);
@@ -236,11 +237,13 @@ impl Lifecycle {
             state.needs_another_heartbeat |= has_more_reports;
             state.directories_in_heartbeat = offline_log_dirs.len();
             let epoch = self.shared.controllers.broker_epoch();
+            // A running broker that only gets a new epoch keeps its leaderships.
+            let has_caught_up = state.applied_own_registration || state.was_unfenced;
             BrokerHeartbeatRequest {
                 broker_id: self.shared.id.0,
                 broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
-                current_metadata_offset: self.shared.image.load().position().offset.0,
-                want_fence: !state.applied_own_registration || self.replicas.hung_disks.is_hung(),
+                current_metadata_offset: metadata_offset.0,
+                want_fence: !has_caught_up || self.replicas.hung_disks.is_hung(),
                 want_shut_down: state.stopping,
                 offline_log_dirs,
                 cordoned_log_dirs,
@@ -441,6 +444,15 @@ impl Lifecycle {
         active: Voter,
     ) {
         self.shared.controllers.switch_to(active);
+        self.on_controller_changed(listener, cx);
+    }
+
+    /// Sends any request that is due to the controller that is now selected.
+    pub(crate) fn on_controller_changed(
+        &self,
+        listener: &dyn LifecycleListener,
+        cx: &mut Context<'_>,
+    ) {
         self.metadata_log
             .switch_controller(self.shared.controllers.active().0);
         if locked(&self.state).initialized {

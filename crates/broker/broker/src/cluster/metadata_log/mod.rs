@@ -4,29 +4,30 @@
 //! If the controller no longer has the next records, the fetcher downloads a snapshot in chunks and
 //! reports the difference from the current image.
 
+mod publishing;
 mod wire;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use bytes::{Bytes, BytesMut};
-use environment::{CallError, Output};
-use metadata::{Delta, Image, Position, RemovalCause, replay};
+use bytes::BytesMut;
+use environment::{CallError, Endpoint, Output};
+use metadata::{Delta, Image, RemovalCause};
 use protocol::ErrorCode;
 use protocol::messages::fetch::response::PartitionData;
 use protocol::messages::fetch::{FetchRequest, FetchResponse};
 use protocol::messages::fetch_snapshot::FetchSnapshotResponse;
-use records::Batch;
 use replicas::runtime::calls::{CallIds, Calls, LANE_METADATA, Target};
 use replicas::runtime::context::Context;
+use replicas::runtime::controllers::MetadataSource;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
-use self::wire::{FetchPosition, decode_records, metadata_fetch_request, snapshot_request};
+use self::wire::{FetchPosition, metadata_fetch_request, snapshot_request};
 use super::controller_address_setting;
 
 pub(crate) use self::wire::metadata_end;
@@ -60,7 +61,12 @@ pub(crate) struct MetadataFetcher {
 
 #[derive(Debug)]
 struct State {
+    /// The log that `position` refers to.
+    source: MetadataSource,
     position: FetchPosition,
+    /// The image of the quorum that takes over from ZooKeeper, while it may still be older than the
+    /// broker's image.
+    staged: Option<Image>,
     in_flight: Option<InFlightRequest>,
     /// Number of requests sent so far. Used to number each request, so that stale responses can be
     /// detected.
@@ -103,20 +109,24 @@ struct SnapshotDownload {
 }
 
 impl MetadataFetcher {
-    /// Creates a fetcher that starts at offset 0 and expects a controller epoch of at least
-    /// `epoch`.
+    /// Creates a fetcher that starts at offset 0. With ZooKeeper, it expects a controller epoch of
+    /// at least `epoch`.
     pub(crate) fn new(
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         calls: &CallIds,
         epoch: ControllerEpoch,
     ) -> Self {
+        let source = shared.controllers.source();
+        let epoch = if source.is_zookeeper {
+            epoch
+        } else {
+            ControllerEpoch::NONE
+        };
         let state = State {
-            position: FetchPosition {
-                next_offset: Offset::ZERO,
-                last_epoch: ControllerEpoch(0),
-                leader_epoch: epoch,
-            },
+            source,
+            position: FetchPosition::start(None, epoch),
+            staged: None,
             in_flight: None,
             requests_sent: 0,
             backoff_until: Instant(0),
@@ -152,7 +162,10 @@ impl MetadataFetcher {
     /// been applied, and `None` otherwise.
     fn caught_up_at(&self, high_watermark: Offset) -> Option<Instant> {
         let state = locked(&self.state);
-        let request = state.in_flight.as_ref()?;
+        let request = state
+            .in_flight
+            .as_ref()
+            .filter(|_| state.staged.is_none())?;
         (Offset::ZERO..=state.position.next_offset)
             .contains(&high_watermark)
             .then_some(request.sent_at)
@@ -187,14 +200,31 @@ impl MetadataFetcher {
             .is_some()
     }
 
+    /// Returns the active controller together with the log that it serves.
+    fn current_controller(&self) -> (MetadataSource, (BrokerId, Endpoint)) {
+        let controllers = &self.shared.controllers;
+        loop {
+            let (source, active) = (controllers.source(), controllers.active());
+            if source == controllers.source() {
+                return (source, active);
+            }
+        }
+    }
+
     /// Requests the next records or snapshot chunk, unless a request is in flight or the backoff
     /// has not expired.
     pub(crate) fn fetch_if_idle(&self, cx: &mut Context<'_>) {
-        let (controller, endpoint) = self.shared.controllers.active();
+        let (source, (controller, endpoint)) = self.current_controller();
         let (number, position, snapshot) = {
             let mut state = locked(&self.state);
-            if state.in_flight.is_some() || cx.now.instant < state.backoff_until {
+            let is_outdated = source.generation < state.source.generation;
+            if state.in_flight.is_some() || cx.now.instant < state.backoff_until || is_outdated {
                 return;
+            }
+            if source != state.source {
+                (state.source, state.snapshot) = (source, None);
+                state.position = FetchPosition::start(source.migration_id, ControllerEpoch::NONE);
+                state.staged = (!source.is_zookeeper).then(Image::empty);
             }
             state.requests_sent += 1;
             state.in_flight = Some(InFlightRequest {
@@ -308,10 +338,12 @@ impl MetadataFetcher {
         {
             return exit_with_metadata_error(&self.shared, &reason, cx.out);
         }
-
-        let caught_up_at = self.caught_up_at(Offset(partition.high_watermark));
-        if let Some(at) = caught_up_at.filter(|_| !needs_snapshot) {
-            self.replicas.note_metadata_current(at);
+        if !needs_snapshot {
+            let high_watermark = Offset(partition.high_watermark);
+            self.publish_staged(listener, cx, high_watermark);
+            if let Some(at) = self.caught_up_at(high_watermark) {
+                self.replicas.note_metadata_current(at);
+            }
         }
         self.end_fetch();
         listener.on_fetch_completed(cx);
@@ -333,9 +365,10 @@ impl MetadataFetcher {
     /// Updates the known quorum leader from a response. Returns whether its epoch is new.
     fn update_controller(&self, queried: BrokerId, partition: &PartitionData) -> bool {
         let leader = &partition.current_leader;
-        let mut is_new_epoch = false;
+        let (mut is_new_epoch, mut is_zookeeper) = (false, false);
         if leader.leader_epoch >= 0 {
             let mut state = locked(&self.state);
+            is_zookeeper = state.source.is_zookeeper;
             is_new_epoch = ControllerEpoch(leader.leader_epoch) > state.position.leader_epoch;
             state.position.leader_epoch = state
                 .position
@@ -343,7 +376,7 @@ impl MetadataFetcher {
                 .max(ControllerEpoch(leader.leader_epoch));
         }
         // Only ZooKeeper mode needs this. A KRaft quorum stores the leader epoch in its own logs.
-        if is_new_epoch && self.shared.config.zookeeper.is_some() {
+        if is_new_epoch && is_zookeeper {
             self.replicas
                 .write_controller_epoch(ControllerEpoch(leader.leader_epoch));
         }
@@ -397,78 +430,6 @@ impl MetadataFetcher {
         }
         self.end_fetch();
         listener.on_fetch_completed(cx);
-    }
-
-    fn load_snapshot(
-        &self,
-        listener: &dyn MetadataListener,
-        cx: &mut Context<'_>,
-        snapshot: SnapshotDownload,
-    ) -> Result<(), String> {
-        let SnapshotDownload {
-            end_offset,
-            epoch,
-            received,
-        } = snapshot;
-        let mut all = Vec::new();
-        for batch in Batch::split(received.freeze()) {
-            let batch = batch.map_err(|error| error.to_string())?;
-            if batch.header().is_control() {
-                self.shared.apply_voters_record(&batch);
-            }
-            all.extend(decode_records(&batch)?);
-        }
-        let position = Position {
-            epoch,
-            offset: Offset(end_offset.0 - 1),
-        };
-        tracing::info!(
-            name: "a broker loads a snapshot", %epoch, %end_offset,
-            "the controller no longer has the next records of the metadata log: loading its \
-             snapshot"
-        );
-        let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
-        let delta = Delta::between(&self.shared.image.load(), &image);
-        {
-            let mut state = locked(&self.state);
-            (state.position.next_offset, state.position.last_epoch) = (end_offset, epoch);
-        }
-        listener.on_metadata(cx, image, &delta);
-        self.shared.apply_connection_limits(&delta, cx.out);
-        Ok(())
-    }
-
-    fn apply_records(
-        &self,
-        listener: &dyn MetadataListener,
-        cx: &mut Context<'_>,
-        records: Bytes,
-    ) -> Result<(), String> {
-        for batch in Batch::split_lenient(records) {
-            let batch = batch.map_err(|error| error.to_string())?;
-            let header = *batch.header();
-            let epoch = ControllerEpoch(header.leader_epoch.0);
-            if !header.is_control() {
-                let records = decode_records(&batch)?;
-                let image = self.shared.image.load_full();
-                let (image, delta) = replay(&image, header.base_offset, epoch, &records)
-                    .map_err(|error| error.to_string())?;
-                listener.on_metadata(cx, image, &delta);
-                self.shared.apply_connection_limits(&delta, cx.out);
-            } else {
-                self.shared.apply_voters_record(&batch);
-                let position = Position {
-                    epoch,
-                    offset: header.last_offset(),
-                };
-                self.shared
-                    .image
-                    .store(Arc::new(self.shared.image.load().advanced_to(position)));
-            }
-            let mut state = locked(&self.state);
-            (state.position.next_offset, state.position.last_epoch) = (header.next_offset(), epoch);
-        }
-        Ok(())
     }
 
     /// Checks whether `image` contains this process's registration, and collects deleted topics

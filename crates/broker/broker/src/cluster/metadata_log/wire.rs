@@ -13,7 +13,7 @@ use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
 use protocol::messages::fetch_snapshot::request::{PartitionSnapshot, SnapshotId, TopicSnapshot};
 use records::Batch;
 use replicas::runtime::shared::Shared;
-use types::{BrokerId, ControllerEpoch, Offset};
+use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 /// Maximum decompressed size of a metadata batch. Highwater's controllers write small, uncompressed
 /// batches.
@@ -22,11 +22,24 @@ const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
 /// Where the next fetch starts.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FetchPosition {
+    /// The quorum whose log this is, if the broker has learned of it from ZooKeeper.
+    migration_id: Option<Uuid>,
     pub(super) next_offset: Offset,
     /// The epoch of the last applied record.
     pub(super) last_epoch: ControllerEpoch,
     /// The highest known epoch of the active controller.
     pub(super) leader_epoch: ControllerEpoch,
+}
+
+impl FetchPosition {
+    pub(super) fn start(migration_id: Option<Uuid>, leader_epoch: ControllerEpoch) -> Self {
+        Self {
+            migration_id,
+            next_offset: Offset::ZERO,
+            last_epoch: ControllerEpoch(0),
+            leader_epoch,
+        }
+    }
 }
 
 /// Returns the replica ID for metadata fetches. If this node is also a controller, the broker fetches as
@@ -71,6 +84,11 @@ pub(super) fn metadata_fetch_request(
         min_bytes: i32::from(!wait.is_zero()),
         max_bytes,
         topics: vec![topic],
+        // After a rollback, another quorum may have the same addresses. It rejects this ID.
+        rack_id: position
+            .migration_id
+            .map(|id| id.to_string().into())
+            .unwrap_or_default(),
         ..FetchRequest::default()
     }
 }

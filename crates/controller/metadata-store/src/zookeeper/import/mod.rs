@@ -4,7 +4,7 @@
 //! Highwater can start. It does no I/O and never deletes a znode.
 
 #[cfg(test)]
-mod tests;
+pub(super) mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -15,6 +15,7 @@ use metadata::{Image, PartitionRegistration, Position, Topic};
 use types::{BrokerId, ControllerEpoch, Offset, Uuid};
 
 use super::znodes::content::MalformedZnode;
+use super::znodes::migration::Migration;
 use super::znodes::{ZnodeCache, content, paths, read_records_lenient, registrations};
 
 /// Znodes keyed by their path relative to the chroot.
@@ -176,7 +177,7 @@ fn controller_epoch(tree: &ZnodeTree) -> Result<ControllerEpoch, ImportBlocker> 
     )
 }
 
-fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
+pub(super) fn child_names(tree: &ZnodeTree, parent: &str) -> Vec<String> {
     let prefix = format!("{parent}/");
     let below = tree.range(prefix.clone()..);
     let below = below.map_while(|(path, _)| path.strip_prefix(&prefix));
@@ -199,7 +200,10 @@ fn check_cluster_stopped(tree: &ZnodeTree, blockers: &mut Vec<ImportBlocker>) {
             reason,
         ));
     }
-    if let Some((data, _)) = tree.get(paths::CONTROLLER) {
+    if Migration::find(tree).is_ok_and(|it| it.is_some_and(|it| it.phase.is_claimed_by_quorum())) {
+        let reason = "the cluster's metadata has moved to a controller quorum";
+        blockers.push(ImportBlocker::new(paths::MIGRATION, reason));
+    } else if let Some((data, _)) = tree.get(paths::CONTROLLER) {
         let description = match content::read_controller(data) {
             Ok(broker) => format!("broker {broker} is the controller"),
             Err(reason) => format!("a controller is active, but {reason}"),

@@ -7,7 +7,7 @@ use types::TopicId;
 
 use super::*;
 
-fn kafka_tree() -> ZnodeTree {
+pub(in crate::zookeeper) fn kafka_tree() -> ZnodeTree {
     let line = |line: &str| {
         let mut words = line.splitn(3, ' ');
         let path = words.next().unwrap_or_default().to_owned();
@@ -22,7 +22,7 @@ fn kafka_tree() -> ZnodeTree {
     include_str!("kafka-3.9.1.txt").lines().map(line).collect()
 }
 
-fn put_znode(tree: &mut ZnodeTree, path: &str, data: &str) {
+pub(in crate::zookeeper) fn put_znode(tree: &mut ZnodeTree, path: &str, data: &str) {
     let data = Bytes::from(data.to_owned());
     tree.entry(path.to_owned()).or_default().0 = data;
 }

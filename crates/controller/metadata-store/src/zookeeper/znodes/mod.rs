@@ -7,9 +7,11 @@
 mod acls;
 pub(crate) mod content;
 mod entities;
+pub(crate) mod migration;
 pub(crate) mod paths;
 mod read;
 pub(crate) mod registrations;
+pub(crate) mod restore;
 pub(crate) mod shared;
 mod write;
 

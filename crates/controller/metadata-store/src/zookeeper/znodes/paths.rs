@@ -38,6 +38,11 @@ pub(crate) const TOPIC_EXTRAS: &str = "/highwater/topics";
 pub(crate) const OTHER_CONFIGS: &str = "/highwater/config";
 pub(crate) const SECURITY: &str = "/highwater/security";
 
+/// The state of the latest migration to a controller quorum.
+pub(crate) const MIGRATION: &str = "/highwater/migration";
+/// An ephemeral znode of the leader of a quorum that is waiting for a migration.
+pub(crate) const QUORUM_OFFER: &str = "/highwater/quorum";
+
 /// Kafka's name for a default entity, such as the cluster-wide broker configuration.
 pub(crate) const DEFAULT_ENTITY: &str = "<default>";
 
@@ -117,6 +122,27 @@ pub(crate) const SHARED_PATHS: [&str; 5] = [
 /// Parents of the change notifications that Kafka-compatible readers watch.
 pub(crate) const NOTIFICATION_PATHS: [&str; 3] =
     [ACL_CHANGES, EXTENDED_ACL_CHANGES, CONFIG_CHANGES];
+
+/// Returns the paths at which a recursive read of all metadata starts.
+pub(crate) fn metadata_roots() -> impl Iterator<Item = &'static str> {
+    let roots = [
+        TOPICS,
+        TOPIC_CONFIGS,
+        BROKER_CONFIGS,
+        DELETIONS,
+        PRODUCER_IDS,
+        BROKERS,
+        CONTROLLERS,
+        FEATURES,
+        NEXT_PRODUCER_ID,
+        TOPIC_EXTRAS,
+        SECURITY,
+    ];
+    roots
+        .into_iter()
+        .chain(SHARED_PATHS)
+        .chain(config_parents())
+}
 
 pub(crate) fn broker_id(broker: BrokerId) -> String {
     format!("{BROKER_IDS}/{broker}")

@@ -1,0 +1,181 @@
+//! Plans the return of a stopped cluster to Kafka 3.9.
+//!
+//! Highwater keeps Kafka's znodes up to date, except that a partition's ISR can be empty. Kafka
+//! elects no leader for such a partition, because it does not know about eligible leader replicas.
+
+use std::collections::BTreeMap;
+
+use environment::Write;
+use metadata::{ConfigResourceType, Image, PartitionRegistration};
+
+use super::import::{ImportBlocker, ZnodeTree, plan_import};
+use super::leader_state::split_by_size;
+use super::znodes::{content, paths};
+
+#[derive(Clone, Debug)]
+pub struct ExportPlan {
+    pub cluster_id: String,
+    pub image: Image,
+    /// The number of items of each kind that Kafka 3.9 will not have.
+    pub dropped: BTreeMap<&'static str, usize>,
+    /// Writes that perform the export; each inner list is atomic. Empty if it is complete.
+    pub writes: Vec<Vec<Write>>,
+}
+
+/// Validates `tree` and plans its export. On failure, returns all problems found.
+pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
+    // An export that has deleted the marker may have deleted any other znode of Highwater's.
+    let mut readable = tree.clone();
+    if !tree.contains_key(paths::COMMIT) {
+        readable.retain(|path, _| !is_highwater_znode(path));
+    }
+    let plan = plan_import(&readable)?;
+    let (mut writes, mut blockers) = (Vec::new(), Vec::new());
+    for topic in plan.image.topics().iter() {
+        for (index, partition) in topic.partitions.iter().filter(|it| it.1.in_sync.is_empty()) {
+            let path = paths::state(topic.name.as_str(), *index);
+            if partition.eligible_leaders.is_empty() {
+                let reason = "no replica is known to have all records: start the brokers with \
+                              Highwater until the partition has a leader, and stop them cleanly";
+                blockers.push(ImportBlocker {
+                    path,
+                    reason: reason.to_owned(),
+                });
+                continue;
+            }
+            let partition = PartitionRegistration {
+                in_sync: partition.eligible_leaders.clone(),
+                ..PartitionRegistration::clone(partition)
+            };
+            let data = content::encode_state(&partition, plan.controller_epoch);
+            writes.push(Write::Set {
+                path,
+                data,
+                version: Some(partition.partition_epoch.0),
+            });
+        }
+    }
+    if !blockers.is_empty() {
+        return Err(blockers);
+    }
+    // The marker goes first, so that no Highwater broker starts on the remains. Children sort after
+    // their parents.
+    let mut own = Vec::from_iter(tree.keys().rev().filter(|path| is_highwater_znode(path)));
+    own.sort_by_key(|path| *path != paths::COMMIT);
+    writes.extend(own.into_iter().map(|path| Write::Delete {
+        path: path.clone(),
+        version: None,
+    }));
+    Ok(ExportPlan {
+        dropped: count_dropped(&plan.image),
+        cluster_id: plan.cluster_id,
+        image: plan.image,
+        writes: split_by_size(writes),
+    })
+}
+
+fn is_highwater_znode(path: &str) -> bool {
+    let rest = path.strip_prefix(paths::HIGHWATER_ROOT);
+    rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
+}
+
+fn count_dropped(image: &Image) -> BTreeMap<&'static str, usize> {
+    let configs = |kind| {
+        image
+            .configs()
+            .keys()
+            .filter(|it| it.resource_type == kind)
+            .count()
+    };
+    let counts = [
+        (
+            "delegation token",
+            image.security_and_quotas().delegation_tokens.len(),
+        ),
+        ("group configuration", configs(ConfigResourceType::GROUP)),
+        (
+            "client metrics subscription",
+            configs(ConfigResourceType::CLIENT_METRICS),
+        ),
+    ];
+    counts.into_iter().filter(|(_, count)| *count > 0).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use types::{BrokerId, PartitionIndex};
+
+    use super::super::import::tests::{kafka_tree, put_znode};
+    use super::*;
+
+    const STATE: &str = "/brokers/topics/orders/partitions/0/state";
+
+    fn apply(tree: &mut ZnodeTree, write: &Write) {
+        match write.clone() {
+            Write::Create { path, data, .. } | Write::Set { path, data, .. } => {
+                tree.entry(path).or_default().0 = data;
+            }
+            other => assert!(tree.remove(other.path()).is_some()),
+        }
+    }
+
+    /// Returns an imported cluster in which one partition has an empty ISR and the given ELR.
+    fn stopped_cluster(eligible: &[i32]) -> ZnodeTree {
+        let mut tree = kafka_tree();
+        let plan = plan_import(&tree).expect("no blockers");
+        plan.writes
+            .concat()
+            .iter()
+            .for_each(|write| apply(&mut tree, write));
+        let topic = plan.image.topic("orders").expect("a topic");
+        let partition = PartitionRegistration {
+            leader: BrokerId::NONE,
+            in_sync: Vec::new(),
+            eligible_leaders: eligible.iter().copied().map(BrokerId).collect(),
+            last_known_eligible_leaders: vec![BrokerId(0)],
+            ..PartitionRegistration::clone(topic.partition(PartitionIndex(0)).expect("a partition"))
+        };
+        for (path, data) in [
+            (
+                STATE,
+                content::encode_state(&partition, plan.controller_epoch),
+            ),
+            (
+                "/highwater/topics/orders",
+                content::encode_topic_extras(topic.id),
+            ),
+            (
+                "/highwater/topics/orders/0",
+                content::encode_partition_extras(&partition),
+            ),
+        ] {
+            put_znode(&mut tree, path, std::str::from_utf8(&data).expect("JSON"));
+        }
+        tree
+    }
+
+    #[test]
+    fn export_fills_empty_isr_and_can_resume_after_any_write() {
+        let mut tree = stopped_cluster(&[2, 1]);
+        while let Some(write) = plan_export(&tree)
+            .expect("no blockers")
+            .writes
+            .concat()
+            .first()
+        {
+            apply(&mut tree, write);
+        }
+        let state = content::read_state(&tree[STATE].0).expect("a state");
+        assert_eq!(state.in_sync, [BrokerId(2), BrokerId(1)]);
+        assert!(tree.keys().all(|path| !path.starts_with("/highwater")));
+    }
+
+    #[test]
+    fn partition_without_complete_replica_blocks_export() {
+        let blockers = plan_export(&stopped_cluster(&[])).expect_err("records may be lost");
+        assert_eq!(
+            Vec::from_iter(blockers.iter().map(|it| it.path.as_str())),
+            [STATE]
+        );
+    }
+}
