@@ -15,7 +15,7 @@ use protocol::messages::describe_quorum::{DescribeQuorumRequest, DescribeQuorumR
 use protocol::messages::end_quorum_epoch::{EndQuorumEpochRequest, EndQuorumEpochResponse};
 use protocol::messages::vote::{VoteRequest, VoteResponse};
 use quorum_core::ReplicaProgress;
-use types::{BrokerId, Instant, Now, Offset};
+use types::{BrokerId, DirectoryId, Instant, Now, Offset};
 
 use super::{IncomingRequest, decode_body};
 use crate::settings::ControllerStore;
@@ -92,7 +92,7 @@ pub(super) fn end_epoch(
     }
 }
 
-/// First DescribeQuorum version that includes the voters' endpoints (KIP-853).
+/// First DescribeQuorum version that includes endpoints and directory IDs (KIP-853).
 const FIRST_VERSION_WITH_NODES: i16 = 2;
 
 pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
@@ -125,7 +125,7 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
             partition.leader_id = leader.map_or(-1, |leader| leader.0);
             partition.leader_epoch = description.epoch.0;
             partition.high_watermark = description.high_watermark.unwrap_or(Offset::NONE).0;
-            let replica = |progress: &ReplicaProgress| replica_state(progress, now);
+            let replica = |progress: &ReplicaProgress| replica_state(progress, to.version, now);
             partition.current_voters = description.voters.iter().map(replica).collect();
             partition.observers = description.observers.iter().map(replica).collect();
         }
@@ -206,13 +206,16 @@ fn unknown_partition_response(request: &DescribeQuorumRequest) -> DescribeQuorum
     }
 }
 
-fn replica_state(progress: &ReplicaProgress, now: Now) -> ReplicaState {
+fn replica_state(progress: &ReplicaProgress, version: i16, now: Now) -> ReplicaState {
     ReplicaState {
         replica_id: progress.replica.0,
         log_end_offset: progress.log_end_offset.unwrap_or(Offset::NONE).0,
         last_fetch_timestamp: to_unix_ms(progress.last_fetch, now),
         last_caught_up_timestamp: to_unix_ms(progress.last_caught_up, now),
-        replica_directory_id: progress.directory,
+        replica_directory_id: match version >= FIRST_VERSION_WITH_NODES {
+            true => progress.directory,
+            false => DirectoryId::ZERO,
+        },
     }
 }
 

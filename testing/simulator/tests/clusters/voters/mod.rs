@@ -303,3 +303,21 @@ fn voters_change_amid_crashes_and_partitions() {
         .sum();
     assert!(changes > 30, "only {changes} changes");
 }
+
+#[test]
+fn dynamic_quorum_is_described_in_every_version() {
+    use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
+    let mut fixture = Fixture::dynamic(9, 4, 3, "");
+    let request = protocol::messages::describe_quorum::DescribeQuorumRequest {
+        topics: vec![TopicData {
+            topic_name: "__cluster_metadata".into(),
+            partitions: vec![PartitionData::default()],
+        }],
+    };
+    for version in 0..=2 {
+        let response = crate::test_client::send_request(&mut fixture.cluster, 0, version, &request);
+        let voters = &response.topics[0].partitions[0].current_voters;
+        let has_directory = voters[0].replica_directory_id == fixture.directory_id(0);
+        assert_eq!((voters.len(), has_directory), (3, version == 2));
+    }
+}
