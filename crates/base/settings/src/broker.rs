@@ -392,17 +392,9 @@ impl BrokerConfig {
         let listeners = node_listeners(&read, roles, host_name, errors)
             .map_err(|error| errors.push(error))
             .ok();
-        let is_migrating = crate::migration::is_enabled(&read, roles, errors);
-        let mut zookeeper = zookeeper::read_zookeeper_config(&read, is_migrating, errors);
-        let migration_source = zookeeper.take_if(|_| is_migrating);
+        let (zookeeper, migration_source) = crate::migration::read_zookeeper(&read, roles, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
-        let voters = read.static_text("controller.quorum.voters");
-        let servers = read.static_text("controller.quorum.bootstrap.servers");
-        let controllers = quorum::parse_bootstrap_servers(servers).and_then(|servers| {
-            let voters =
-                quorum::resolve_voters(node_id, roles, voters, &servers, listeners.as_ref());
-            Ok((voters?, servers))
-        });
+        let controllers = quorum::read_controllers(&read, node_id, roles, listeners.as_ref());
         let controllers = controllers.map_err(|error| errors.push(error)).ok();
         let (listeners, (voters, servers)) = (listeners?, controllers?);
         let quorum = quorum_config(&read, voters, servers);

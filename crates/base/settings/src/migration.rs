@@ -6,15 +6,27 @@ use crate::broker::BrokerConfig;
 use crate::error::ConfigError;
 use crate::quorum::Roles;
 use crate::read::SettingsReader;
+use crate::zookeeper::{ZookeeperConfig, read_zookeeper_config};
 
-pub(crate) const ENABLE_KEY: &str = "zookeeper.metadata.migration.enable";
+const ENABLE_KEY: &str = "zookeeper.metadata.migration.enable";
 
-/// Returns whether the node is a controller for a migration.
-pub(crate) fn is_enabled(
+/// Reads the ZooKeeper settings. Returns them first for a broker, and second for a controller that
+/// takes a cluster over.
+pub(crate) fn read_zookeeper(
     read: &SettingsReader<'_, '_>,
     roles: Roles,
     errors: &mut Vec<ConfigError>,
-) -> bool {
+) -> (Option<ZookeeperConfig>, Option<ZookeeperConfig>) {
+    let is_migrating = is_enabled(read, roles, errors);
+    let config = read_zookeeper_config(read, is_migrating, errors);
+    if is_migrating {
+        (None, config)
+    } else {
+        (config, None)
+    }
+}
+
+fn is_enabled(read: &SettingsReader<'_, '_>, roles: Roles, errors: &mut Vec<ConfigError>) -> bool {
     if !read.boolean(ENABLE_KEY) {
         return false;
     }

@@ -6,6 +6,7 @@ use crate::broker::QuorumConfig;
 use crate::error::ConfigError;
 use crate::listeners::split_address;
 use crate::node_listeners::NodeListeners;
+use crate::read::SettingsReader;
 use crate::setting::list;
 
 /// The value of `process.roles`.
@@ -84,7 +85,7 @@ fn parse_voters(value: &str) -> Result<Vec<Voter>, ConfigError> {
 
 /// Parses the controller addresses that a node contacts first. Their IDs are unknown, so they are
 /// numbered from -2 downwards, as in Kafka.
-pub(crate) fn parse_bootstrap_servers(value: Option<&str>) -> Result<Vec<Voter>, ConfigError> {
+fn parse_bootstrap_servers(value: Option<&str>) -> Result<Vec<Voter>, ConfigError> {
     let servers = (2..)
         .zip(list(value.unwrap_or_default()))
         .map(|(number, server)| {
@@ -99,9 +100,21 @@ pub(crate) fn parse_bootstrap_servers(value: Option<&str>) -> Result<Vec<Voter>,
     servers.collect()
 }
 
+/// Returns the voters of a static quorum, and the bootstrap servers.
+pub(crate) fn read_controllers(
+    read: &SettingsReader<'_, '_>,
+    node: BrokerId,
+    roles: Roles,
+    listeners: Option<&NodeListeners>,
+) -> Result<(Vec<Voter>, Vec<Voter>), ConfigError> {
+    let servers = parse_bootstrap_servers(read.static_text(BOOTSTRAP))?;
+    let voters = resolve_voters(node, roles, read.static_text(VOTERS), &servers, listeners)?;
+    Ok((voters, servers))
+}
+
 /// Determines the voters of a static quorum. There are none if the node finds its controllers
 /// through `servers`. `listeners` are this node's listeners.
-pub(crate) fn resolve_voters(
+fn resolve_voters(
     node: BrokerId,
     roles: Roles,
     voters: Option<&str>,
@@ -120,7 +133,10 @@ pub(crate) fn resolve_voters(
                     node.0
                 ),
             )
-            .remedy("Add it, or leave controller out of process.roles. To join a running cluster, set controller.quorum.bootstrap.servers instead of this key")),
+            .remedy(
+                "Add it, or leave controller out of process.roles. To join a running cluster, set \
+                 controller.quorum.bootstrap.servers instead of this key",
+            )),
             (false, true) => Err(ConfigError::new(
                 VOTERS,
                 voters,

@@ -1,5 +1,5 @@
-//! `highwater cluster migrate-to-quorum`: asks the quorum's leader to start, roll back or finalize a
-//! migration from ZooKeeper, and waits for the result.
+//! `highwater cluster migrate-to-quorum`: asks the quorum's leader to start, roll back or finalize
+//! a migration from ZooKeeper, and waits for the result.
 
 use std::time::{Duration, Instant};
 

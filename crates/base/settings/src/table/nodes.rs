@@ -62,7 +62,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         .doc("Names of the controller listeners. Brokers connect to the first one."),
     Setting::broker("controller.quorum.voters", Kind::List, Some(""))
         .high()
-        .doc("All controllers of a static quorum, each as id@host:port. A dynamic quorum takes its voters from the metadata log instead."),
+        .doc(
+            "All controllers of a static quorum, each as id@host:port. A dynamic quorum takes its \
+             voters from the metadata log instead.",
+        ),
     Setting::broker("controller.quorum.bootstrap.servers", Kind::List, Some(""))
         .high()
         .doc(

@@ -13,8 +13,8 @@ use crate::handlers::internal::SessionEnded;
 use crate::settings::ControllerStore;
 
 impl State {
-    /// Returns the controllers' endpoints: the voters and the leader with KRaft, or all nodes that have a
-    /// ZooKeeper session.
+    /// Returns the controllers' endpoints: the voters and the leader with KRaft, or all nodes that
+    /// have a ZooKeeper session.
     pub(crate) fn controllers(&self) -> BTreeMap<BrokerId, Endpoint> {
         let store = match &self.store {
             ControllerStore::Embedded(store) => return store.controllers(),

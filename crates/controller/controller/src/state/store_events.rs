@@ -5,7 +5,7 @@ use metadata::{Image, Position, replay};
 use metadata_store::{CommittedBatch, Effects, StoreEvent};
 use protocol::ErrorCode;
 use timeline_core::Cause;
-use types::Now;
+use types::{BrokerId, ControllerEpoch, Now};
 
 use super::State;
 
@@ -67,19 +67,29 @@ impl State {
             }
             StoreEvent::Session { broker, up } => self.on_session_changed(now, broker, up),
             StoreEvent::LeaderChanged { epoch, leader } => {
-                self.probe_previous_leader(now, leader);
-                self.leader = (epoch, leader);
-                self.publisher.reset_high_watermarks();
-                self.registration.schedule(now.instant);
-                if leader.is_some_and(|leader| leader != self.settings.node_id) {
-                    self.driver.reject_all(ErrorCode::NotController, effects);
-                    self.note_other_leader(now, effects);
-                }
+                self.on_leader_changed(now, epoch, leader, effects)
             }
         }
         for event in self.driver.committed_events.drain(..) {
             let decision = event.into_committed(now, &self.image);
             self.settings.timeline.record_decision(decision);
+        }
+    }
+
+    fn on_leader_changed(
+        &mut self,
+        now: Now,
+        epoch: ControllerEpoch,
+        leader: Option<BrokerId>,
+        effects: &mut Effects,
+    ) {
+        self.probe_previous_leader(now, leader);
+        self.leader = (epoch, leader);
+        self.publisher.reset_high_watermarks();
+        self.registration.schedule(now.instant);
+        if leader.is_some_and(|leader| leader != self.settings.node_id) {
+            self.driver.reject_all(ErrorCode::NotController, effects);
+            self.note_other_leader(now, effects);
         }
     }
 

@@ -8,7 +8,7 @@ use environment::{JobId, Output};
 use metadata::{METADATA_VERSION, MetadataVersion, Record};
 use partition_log::LogError;
 use quorum_core::{Action, LogPosition};
-use types::{ControllerEpoch, Now, Offset};
+use types::{BrokerId, ControllerEpoch, LeaderEpoch, Now, Offset};
 
 use super::log::leader_change_record;
 use super::voter_records::{version_record, voters_record};
@@ -92,16 +92,7 @@ impl Embedded {
                 voters,
                 granting,
             } => {
-                // This rarely blocks, because a candidate persists its vote before it requests
-                // votes. Only a sole voter, or a cluster's first leader (which chooses the cluster
-                // ID), has unsaved changes here.
-                self.store_state_blocking()?;
-                let mut records =
-                    vec![leader_change_record(self.settings.node, &voters, &granting)];
-                if self.log.has_only_initial_voters() {
-                    records.extend([version_record(), voters_record(self.log.voters.latest())]);
-                }
-                self.log.append_control(epoch, &records, now)?;
+                self.append_leader_change(now, epoch, &voters, &granting)?;
                 return Ok(LogChange::Appended);
             }
             // No state needs persisting first: the epoch and cluster ID were durable at fetch time.
@@ -132,6 +123,24 @@ impl Embedded {
             Action::Fail(reason) => return Err(EmbeddedError::Corrupt(reason)),
         }
         Ok(LogChange::Nothing)
+    }
+
+    fn append_leader_change(
+        &mut self,
+        now: Now,
+        epoch: LeaderEpoch,
+        voters: &[BrokerId],
+        granting: &[BrokerId],
+    ) -> Result<(), EmbeddedError> {
+        // This rarely blocks, because a candidate persists its vote before it requests
+        // votes. Only a sole voter, or a cluster's first leader (which chooses the cluster
+        // ID), has unsaved changes here.
+        self.store_state_blocking()?;
+        let mut records = vec![leader_change_record(self.settings.node, voters, granting)];
+        if self.log.has_only_initial_voters() {
+            records.extend([version_record(), voters_record(self.log.voters.latest())]);
+        }
+        self.log.append_control(epoch, &records, now).map(drop)
     }
 
     fn append_fetched(&mut self, now: Now) -> Result<LogChange, EmbeddedError> {

@@ -137,8 +137,11 @@ fn remove(
     confirm::ask(cluster, confirmation.yes, |_| Ok(Some(prompt)))?;
     let result = cluster.remove_voter(voter);
     let voters = voters_after(cluster, result, |voters| !voters.contains(&id))?;
-    // This fails at older metadata versions, where a registration stays for good.
-    let _ = cluster.unregister_controller(id);
+    // If the node is running with a new disk, the registration is its own and has its address.
+    if !quorum.observers.iter().any(|it| it.id == id) {
+        // This fails at older metadata versions, where a registration stays for good.
+        let _ = cluster.unregister_controller(id);
+    }
     let text = format!(
         "removed controller {id}; the voters are {}",
         humanize::list(&voters)

@@ -42,9 +42,9 @@ impl FetchPosition {
     }
 }
 
-/// Returns the replica ID for metadata fetches. If this node is also a controller, the broker fetches as
-/// a client: the local controller already uses the node ID, and the broker's fetch offset must not
-/// count towards the quorum.
+/// Returns the replica ID for metadata fetches. If this node is also a controller, the broker
+/// fetches as a client: the local controller already uses the node ID, and the broker's fetch
+/// offset must not count towards the quorum.
 fn metadata_replica_id(shared: &Shared) -> i32 {
     if shared.config.roles.controller && shared.config.zookeeper.is_none() {
         BrokerId::NONE.0

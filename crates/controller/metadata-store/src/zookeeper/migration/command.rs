@@ -75,14 +75,7 @@ pub fn plan_migration_command(
         return reject("zookeeper.connect does not name a Highwater cluster");
     };
     let current = Migration::find(tree).map_err(|it| vec![it])?;
-    // A request is void if its quorum was replaced before it could act.
-    let offered = parse(tree, paths::QUORUM_OFFER, QuorumOffer::read)
-        .ok()
-        .flatten();
-    let current = current.filter(|it| {
-        let is_replaced = offered.is_some_and(|offer| offer.quorum.id != it.quorum.id);
-        !(is_replaced && it.phase == Phase::Requested && command == Migrate)
-    });
+    let current = current.filter(|it| command != Migrate || !is_void(it, tree));
     let (quorum, phase, summary) = match (command, current.clone().map(|it| (it.quorum, it.phase)))
     {
         (Migrate, None | Some((_, Phase::RolledBack))) => {
@@ -132,6 +125,13 @@ pub fn plan_migration_command(
         summary,
         write,
     })
+}
+
+/// Returns whether a request is for a quorum that was replaced before it could act.
+fn is_void(migration: &Migration, tree: &ZnodeTree) -> bool {
+    let offer = parse(tree, paths::QUORUM_OFFER, QuorumOffer::read).unwrap_or_default();
+    migration.phase == Phase::Requested
+        && offer.is_some_and(|it| it.quorum.id != migration.quorum.id)
 }
 
 fn check_readiness(

@@ -81,7 +81,7 @@ impl Status {
     }
 }
 
-/// Parses the next result, which is the content of `path`. Returns `None` if there is no such znode.
+/// Parses the next result, which is the content of `path`. Returns `None` if it does not exist.
 fn parse_next<T>(
     results: &mut <Results as IntoIterator>::IntoIter,
     path: &str,

@@ -84,12 +84,7 @@ impl MigrationDriver {
         effects: &mut Effects,
     ) -> Next {
         use MigrationState::{Abandoned, Finalized, Migrated, Prepared};
-        if status.cluster_id != self.settings.cluster_id {
-            return Err(format!(
-                "zookeeper.connect names cluster {}, but this controller was formatted for {}",
-                status.cluster_id, self.settings.cluster_id
-            ));
-        }
+        self.check_cluster_id(&status)?;
         let state = view.image.migration_state();
         let is_own =
             (status.migration.as_ref()).is_some_and(|(it, _)| it.quorum.id == view.target().id);
@@ -146,6 +141,16 @@ impl MigrationDriver {
                 paths::MIGRATION
             )),
         }
+    }
+
+    fn check_cluster_id(&self, status: &Status) -> Result<(), String> {
+        if status.cluster_id != self.settings.cluster_id {
+            return Err(format!(
+                "zookeeper.connect names cluster {}, but this controller was formatted for {}",
+                status.cluster_id, self.settings.cluster_id
+            ));
+        }
+        Ok(())
     }
 
     fn commit(&mut self, batches: Vec<Vec<Record>>, status: &Status) -> Step {
