@@ -27,7 +27,9 @@ pub struct LogSummary {
     /// When the last record was written, unless it is in a snapshot.
     pub last_written_at: Option<Timestamp>,
     /// The recorded voters, which are empty in a static quorum.
-    pub voters: Vec<BrokerId>,
+    pub voters: Vec<ReplicaKey>,
+    /// The identity with which this controller votes.
+    pub key: ReplicaKey,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -90,6 +92,10 @@ pub fn inspect_metadata_log(
         epoch: log.epoch(),
         last_written_at: log.last_written_at(),
         voters: log.voters(),
+        key: ReplicaKey {
+            id: node_id,
+            directory: log.voting_directory(opened.directory.id()),
+        },
         cluster_id: opened.cluster_id,
     })
 }

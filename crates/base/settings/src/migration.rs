@@ -77,7 +77,11 @@ impl BrokerConfig {
             ),
             ("num.partitions", replica.partitions.to_string()),
         ];
-        values.map(|(key, value)| (key.to_owned(), value)).into()
+        let mut values = BTreeMap::from(values.map(|(key, value)| (key.to_owned(), value)));
+        // One entry for each, because the controllers may have more super users than a broker.
+        let super_users = authorizer.iter().flat_map(|it| &it.super_users);
+        values.extend(super_users.map(|it| (format!("{it} in super.users"), presence(true))));
+        values
     }
 }
 

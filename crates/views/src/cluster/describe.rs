@@ -75,6 +75,7 @@ impl ClusterDescription {
         let describable = status.describable_brokers();
         let zookeeper = describable
             .first()
+            .filter(|_| !status.quorum.has_fetching_voters())
             .and_then(|&id| ZookeeperInfo::query(id, cluster, probe));
         let mut versions = cluster.broker_versions(&describable);
         let draining = match describable.is_empty() {

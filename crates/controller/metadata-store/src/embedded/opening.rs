@@ -121,6 +121,10 @@ fn handle_lost_log(settings: &EmbeddedSettings) -> Result<(), EmbeddedError> {
             partition,
         });
     }
+    if settings.voters.is_empty() {
+        tracing::info!("the metadata log is empty: copying it from the other controllers");
+        return Ok(());
+    }
     tracing::error!(
         directory = %directory.display(), partition = %partition.display(),
         "the metadata log is empty, but log.dirs has partitions: the log was lost, and this \

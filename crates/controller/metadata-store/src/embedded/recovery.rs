@@ -4,11 +4,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use environment::Disk;
-use metadata::Record;
-use metadata::records::ProducerIdsRecord;
+use metadata::records::{AbortTransactionRecord, ProducerIdsRecord};
+use metadata::{Image, Position, Record, replay};
 use partition_log::PartitionLog;
-use quorum_core::{ElectionState, LogPosition, LogView as _, Membership};
-use types::{BrokerId, LeaderEpoch, Now, Timestamp};
+use quorum_core::{ElectionState, LogPosition, LogView as _, Membership, ReplicaKey};
+use types::{BrokerId, DirectoryId, LeaderEpoch, Now, Timestamp};
 
 use super::log::{MetadataLog, leader_change_record};
 use super::state::{StateFiles, VoterOverrides};
@@ -20,6 +20,10 @@ const EPOCH_GAP: i32 = 1_000;
 /// Producer IDs to skip, because the lost majority may have allocated some. A reused ID would make
 /// a broker discard new records as duplicates.
 const PRODUCER_ID_GAP: i64 = 1_000_000_000;
+/// Leader epochs to skip in each partition. Replicas have records of the elections that the lost
+/// majority held, and a leader's epoch must be higher than theirs.
+const LEADER_EPOCH_GAP: i32 = 1_000_000;
+const RECORDS_PER_BATCH: usize = 5_000;
 
 /// The metadata log of a stopped controller.
 #[derive(Debug)]
@@ -27,7 +31,9 @@ pub struct StoppedLog {
     log: MetadataLog,
     files: StateFiles,
     election: ElectionState,
-    next_producer_id: i64,
+    overrides: VoterOverrides,
+    /// The result of all records, whether or not they are known to be committed.
+    image: Image,
 }
 
 impl StoppedLog {
@@ -40,18 +46,20 @@ impl StoppedLog {
         let files = StateFiles::new(directory.clone());
         let election = files.load_election(&*disk)?.unwrap_or_default();
         let overrides = files.load_membership(&*disk)?.and_then(|it| it.overrides);
+        let overrides = overrides.unwrap_or_default();
         let (mut log, snapshot) = MetadataLog::load(disk, log, directory, now)?;
-        if let Some(start) = overrides.and_then(|it| it.ignores_voters_before) {
+        if let Some(start) = overrides.ignores_voters_before {
             log.ignore_voters_before(start);
         }
-        let in_snapshot = snapshot.iter().flat_map(|(_, records)| records);
-        let in_log = log.unreported().flat_map(|batch| &batch.records);
-        let producer_ids = in_snapshot.chain(in_log).filter_map(|record| match record {
-            Record::ProducerIds(record) => Some(record.next_producer_id),
-            _ => None,
+        let records = snapshot.into_iter().flat_map(|(_, records)| records);
+        let image = Image::from_snapshot(Position::default(), records).and_then(|image| {
+            log.unreported().try_fold(image, |image, batch| {
+                Ok(replay(&image, batch.base_offset, batch.epoch, &batch.records)?.0)
+            })
         });
         Ok(Self {
-            next_producer_id: producer_ids.max().unwrap_or(0),
+            image: image.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?,
+            overrides,
             log,
             files,
             election,
@@ -79,8 +87,43 @@ impl StoppedLog {
 
     /// Returns the recorded voters, which are empty in a static quorum.
     #[must_use]
-    pub fn voters(&self) -> Vec<BrokerId> {
-        Vec::from_iter(self.log.voters.latest().iter().map(|it| it.key.id))
+    pub fn voters(&self) -> Vec<ReplicaKey> {
+        Vec::from_iter(self.log.voters.latest().iter().map(|it| it.key))
+    }
+
+    /// Returns the directory ID with which the controller votes, given that of its directory.
+    #[must_use]
+    pub fn voting_directory(&self, actual: DirectoryId) -> DirectoryId {
+        self.overrides.directory_id.unwrap_or(actual)
+    }
+
+    /// Returns the records that skip the producer IDs and leader epochs that may have been used.
+    fn skipping_records(&self, survivor: BrokerId) -> Vec<Record> {
+        let reason = Some("Quorum recovery".into());
+        let abort = self
+            .image
+            .open_transaction()
+            .map(|_| AbortTransactionRecord { reason }.into());
+        let mut records = Vec::from_iter(abort);
+        let skipped_ids = ProducerIdsRecord {
+            broker_id: survivor.0,
+            next_producer_id: self
+                .image
+                .next_producer_id()
+                .0
+                .saturating_add(PRODUCER_ID_GAP),
+            ..ProducerIdsRecord::default()
+        };
+        records.push(skipped_ids.into());
+        for topic in self.image.topics().iter() {
+            for (index, partition) in topic.partitions.iter() {
+                let mut record = partition.to_record(topic.id, *index);
+                record.leader_epoch = record.leader_epoch.saturating_add(LEADER_EPOCH_GAP);
+                record.partition_epoch += 1;
+                records.push(record.into());
+            }
+        }
+        self.image.level().restrict_all(records)
     }
 
     /// Makes `survivor` the only voter, in an epoch above `highest_epoch`. Can be repeated after a
@@ -105,12 +148,9 @@ impl StoppedLog {
         self.files.store_election(&*disk, election, None)?;
         self.log
             .append_control(epoch, &[leader_change_record(id, &[id], &[id])], now)?;
-        let skipped_ids = ProducerIdsRecord {
-            broker_id: id.0,
-            next_producer_id: self.next_producer_id.saturating_add(PRODUCER_ID_GAP),
-            ..ProducerIdsRecord::default()
-        };
-        self.log.append(epoch, vec![skipped_ids.into()], now)?;
+        for batch in self.skipping_records(id).chunks(RECORDS_PER_BATCH) {
+            self.log.append(epoch, batch.to_vec(), now)?;
+        }
         // Kafka rejects a log in which several voters change in one record.
         let mut voters = vec![survivor.clone()];
         voters.extend(

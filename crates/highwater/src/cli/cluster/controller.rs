@@ -14,6 +14,8 @@ use crate::cli::{Failure, failure, humanize};
 
 /// How long `add` waits for a controller that has just started to fetch and register.
 const STARTUP_WAIT: Duration = Duration::from_secs(5);
+/// A controller that has not fetched for this long counts as stopped.
+const FETCH_AGE_MS_MAX: i64 = 3_000;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 pub(super) fn run(
@@ -137,8 +139,8 @@ fn remove(
     confirm::ask(cluster, confirmation.yes, |_| Ok(Some(prompt)))?;
     let result = cluster.remove_voter(voter);
     let voters = voters_after(cluster, result, |voters| !voters.contains(&id))?;
-    // If the node is running with a new disk, the registration is its own and has its address.
-    if !quorum.observers.iter().any(|it| it.id == id) {
+    // A running node keeps its registration, which has the address for adding it again.
+    if !is_running(id, quorum) {
         // This fails at older metadata versions, where a registration stays for good.
         let _ = cluster.unregister_controller(id);
     }
@@ -147,6 +149,12 @@ fn remove(
         humanize::list(&voters)
     );
     output.print_result(&text, &json!({"removed": id, "voters": voters}))
+}
+
+fn is_running(id: i32, quorum: &Quorum) -> bool {
+    let replicas = || quorum.voters.iter().chain(&quorum.observers);
+    let now = replicas().map(|it| it.last_fetch).max().unwrap_or_default();
+    replicas().any(|it| it.id == id && now - it.last_fetch <= FETCH_AGE_MS_MAX)
 }
 
 /// Returns the voters after a change. A request that a broker repeats after an election fails

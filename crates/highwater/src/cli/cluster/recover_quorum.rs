@@ -117,20 +117,25 @@ fn choose(survivors: &[Survivor]) -> Result<&Survivor, Failure> {
 
 /// Returns the voters that are not among the survivors. Fails if the survivors are a majority.
 fn lost_voters(best: &Survivor, survivors: &[Survivor]) -> Result<Vec<i32>, Failure> {
-    let mut voters = best.log.voters.clone();
+    // A node whose disk was replaced is not the voter that has its ID.
+    let recorded = best.log.voters.iter();
+    let mut voters = Vec::from_iter(
+        recorded.map(|key| (key.id, survivors.iter().any(|it| it.log.key.matches(*key)))),
+    );
     if voters.is_empty() {
         let config = survivors.iter().find_map(|it| it.config.as_ref());
-        voters.extend(
-            config
-                .iter()
-                .flat_map(|it| &it.quorum.voters)
-                .map(|it| it.id),
-        );
+        let ids = config
+            .iter()
+            .flat_map(|it| &it.quorum.voters)
+            .map(|it| it.id);
+        voters.extend(ids.map(|id| (id, survivors.iter().any(|it| it.id == id))));
     }
-    let lost = voters
-        .iter()
-        .filter(|id| !survivors.iter().any(|it| it.id == **id));
-    let lost = Vec::from_iter(lost.map(|id| id.0));
+    let lost = Vec::from_iter(
+        voters
+            .iter()
+            .filter(|(_, survives)| !survives)
+            .map(|(id, _)| id.0),
+    );
     if voters.len() - lost.len() > voters.len() / 2 {
         return Err(Failure::new(
             failure::REJECTED,

@@ -8,7 +8,7 @@ use super::LogDirectory;
 use super::controller_epoch::CONTROLLER_EPOCH_FILE;
 use super::identity::{ClusterIdentity, META_PROPERTIES_FILE};
 use super::pending_registration::PENDING_REGISTRATION;
-use super::restart::RUNNING_MARKER;
+use super::restart::{RUNNING_MARKER, forget_broker_epoch};
 use crate::error::{IoContext, LogError};
 use crate::names::{INCOMPLETE_MARKER, LOST_FILES_MARKER};
 use crate::text_files::{find_property, write_properties};
@@ -43,7 +43,8 @@ impl DirectoryExport {
         if disk.exists(&path.join(RUNNING_MARKER)) {
             return reject(
                 path,
-                "was not shut down cleanly: start and stop the broker once",
+                "was not shut down cleanly: start and stop the broker once, after another \
+                 import if the export has already run elsewhere",
             );
         }
         let entries = disk
@@ -77,6 +78,7 @@ impl DirectoryExport {
                     .context(|| format!("deleting {}", path.display()))?;
             }
         }
+        forget_broker_epoch(disk, &self.path)?;
         let path = self.path.join(META_PROPERTIES_FILE);
         let stored = disk
             .read(&path)

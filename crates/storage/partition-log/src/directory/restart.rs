@@ -164,6 +164,15 @@ pub(super) fn write_clean_shutdown_marker(
     allow_missing(disk.remove_file(&running)).context(|| format!("removing {}", running.display()))
 }
 
+/// Removes the broker epoch from the clean shutdown marker, as Kafka writes it in ZooKeeper mode.
+pub(super) fn forget_broker_epoch(disk: &dyn Disk, path: &Path) -> Result<(), LogError> {
+    let marker = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))?;
+    match marker.map(|it| parse_clean_shutdown_marker(&it)) {
+        None | Some(BrokerEpoch::NONE) => Ok(()),
+        Some(_) => write_clean_shutdown_marker(disk, path, BrokerEpoch::UNRECORDED),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -36,7 +36,7 @@ pub fn run(programs: &Programs) -> Vec<Outcome> {
         let kafka = BrokerKind::Kafka(programs.kafka_3.clone());
         with_cluster(Cluster::start(&kafka, &layout)?, |cluster| {
             let mut contents = Contents::create(cluster)?;
-            switch_product(cluster, "import-zookeeper", &programs.highwater)?;
+            switch_product(cluster, &["import-zookeeper"], &programs.highwater)?;
             contents.check_and_extend(cluster)?;
             steps(programs, cluster, &mut contents)
         })
@@ -59,12 +59,14 @@ fn return_to_kafka_3(
     contents: &mut Contents,
 ) -> Result<(), Failure> {
     let kafka = BrokerKind::Kafka(programs.kafka_3.clone());
-    for (command, kind) in [
-        ("export-zookeeper", &kafka),
-        ("import-zookeeper", &programs.highwater),
-        ("export-zookeeper", &kafka),
+    let (export, import) = ("export-zookeeper", "import-zookeeper");
+    for (commands, kind) in [
+        (&[export, import][..], &programs.highwater),
+        (&[export], &kafka),
+        (&[import], &programs.highwater),
+        (&[export], &kafka),
     ] {
-        switch_product(cluster, command, kind)?;
+        switch_product(cluster, commands, kind)?;
         contents.check_and_extend(cluster)?;
     }
     Ok(())
@@ -84,6 +86,7 @@ fn continue_to_kafka_4(
         })?;
         for arguments in [&[][..], &[conclusion]] {
             migrate(cluster, arguments)?;
+            check_store(cluster, arguments == ["--rollback"])?;
             contents.check_and_extend(cluster)?;
         }
     }
@@ -104,22 +107,38 @@ fn continue_to_kafka_4(
     contents.check_and_extend(cluster)
 }
 
+fn check_store(cluster: &Cluster, is_zookeeper: bool) -> Result<(), Failure> {
+    until(TIMEOUT, "`cluster describe` names the store", || {
+        let text = cluster
+            .run_command(&["cluster", "describe"])?
+            .require_success()?
+            .text();
+        Ok((text.contains("ZooKeeper") == is_zookeeper).then_some(()))
+    })
+}
+
 fn migrate(cluster: &mut Cluster, more: &[&str]) -> Result<(), Failure> {
     let file = cluster.node(0)?.properties_path().display().to_string();
     let arguments = [&["cluster", "migrate-to-quorum", &file], more].concat();
     cluster.run_command(&arguments)?.require_success().map(drop)
 }
 
-/// Stops all brokers, runs `command` for each of them as if on its own machine, and starts `kind`.
-fn switch_product(cluster: &mut Cluster, command: &str, kind: &BrokerKind) -> Result<(), Failure> {
+/// Stops all brokers, runs `commands` for each of them as if on its own machine, and starts `kind`.
+fn switch_product(
+    cluster: &mut Cluster,
+    commands: &[&str],
+    kind: &BrokerKind,
+) -> Result<(), Failure> {
     for id in cluster.brokers() {
         cluster.node(id)?.stop()?;
     }
-    for id in cluster.brokers() {
-        let file = cluster.node(id)?.properties_path().display().to_string();
-        cluster
-            .run_command(&["cluster", command, &file])?
-            .require_success()?;
+    for command in commands {
+        for id in cluster.brokers() {
+            let file = cluster.node(id)?.properties_path().display().to_string();
+            cluster
+                .run_command(&["cluster", command, &file])?
+                .require_success()?;
+        }
     }
     cluster.set_kind(kind);
     cluster.launch()

@@ -82,16 +82,39 @@ pub(super) fn format_and_replace_disk(kind: &BrokerKind) -> Result<(), Failure> 
         check_quorum(cluster, &NODES)?;
         wipe(cluster, 2)?;
         cluster.node(2)?.start()?;
+        check_replaced_disk_is_no_survivor(cluster)?;
         check_rejected(
             cluster,
             &["cluster", "controller", "add", "2"],
             "disk was replaced",
         )?;
-        highwater_command(cluster, &["cluster", "controller", "remove", "2"])?;
-        highwater_command(cluster, &["cluster", "controller", "add", "2"])?;
+        // The second time, the removed voter is the running process itself.
+        for command in ["remove", "add", "remove", "add"] {
+            highwater_command(cluster, &["cluster", "controller", command, "2"])?;
+        }
         cluster.node(0)?.kill();
         create_topic(cluster, "after-replacement")
     })
+}
+
+/// Checks that node 0 and the new disk of node 2 do not count as a majority.
+fn check_replaced_disk_is_no_survivor(cluster: &mut Cluster) -> Result<(), Failure> {
+    cluster.wait_until_formed()?;
+    let files = [properties_file(cluster, 0)?, properties_file(cluster, 2)?];
+    NODES
+        .iter()
+        .try_for_each(|id| cluster.node(*id).map(|it| it.kill()))?;
+    highwater_command(
+        cluster,
+        &[
+            "cluster",
+            "recover-quorum",
+            &files[0],
+            &files[1],
+            "--dry-run",
+        ],
+    )?;
+    cluster.launch()
 }
 
 /// Loses three of five voters. One of the two survivors lacks the latest topic.
@@ -154,6 +177,9 @@ pub(super) fn recover(kind: &BrokerKind, go: &GoClient) -> Result<(), Failure> {
         highwater_command(cluster, &["cluster", "controller", "add", "100"])?;
         check_quorum(cluster, &[stale, current])?;
         cluster.admin().topic("latest")?;
+        if cluster.admin().partition("orders")?.leader_epoch < 1_000 {
+            return Err("the recovery may reuse leader epochs of the lost majority".to_owned());
+        }
         super::until(super::TIMEOUT, "all records are readable", || {
             Ok((cluster.high_watermark("orders", 0)? == written).then_some(()))
         })

@@ -246,3 +246,24 @@ fn deleting_the_controller_znode_does_not_reactivate_zookeeper() {
     assert_eq!(try_create_topic(&mut fixture.cluster, 0, "after"), 0);
     fixture.assert_no_records_lost();
 }
+
+#[test]
+fn waiting_quorum_follows_acls_and_needs_the_brokers_super_users() {
+    let properties = "allow.everyone.if.no.acl.found=true\nsuper.users=User:admin\n";
+    let mut fixture = Fixture::start(6, &format!("{ZOOKEEPER_AUTHORIZER}{properties}"));
+    fixture.start_quorum(fixture::QUORUM_AUTHORIZER);
+    fixture.run_for_ms(5_000);
+    let error = fixture
+        .request(Migrate)
+        .expect_err("a super user is missing");
+    assert!(error.contains("User:admin in super.users"), "{error}");
+    assert_eq!(create_acl(&mut fixture, "late"), 0);
+    fixture.run_until("the quorum has the ACL", |it| {
+        let image = it
+            .cluster
+            .controller(CONTROLLERS.start)
+            .expect("it runs")
+            .image();
+        image.security_and_quotas().access_control_entries.len() == 1
+    });
+}

@@ -168,7 +168,7 @@ fn check_readiness(
         ));
     }
     for (key, value) in settings {
-        let theirs = offer.settings.get(key).map_or("", String::as_str);
+        let theirs = offer.settings.get(key).map_or("not set", String::as_str);
         if theirs != value {
             blockers.push(format!(
                 "{key} is {value:?} on the broker, but {theirs:?} on the controllers: copy it to \

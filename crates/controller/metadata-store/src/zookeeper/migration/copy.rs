@@ -49,16 +49,24 @@ pub(super) fn read_image(cache: &ZnodeCache, epoch: ControllerEpoch) -> Result<I
 }
 
 /// Returns the batch that gives the quorum an ID, and the users and ACLs of `source`. It needs them
-/// to authenticate and authorize brokers before the migration.
-pub(super) fn preparation(current: &Image, source: &Image, id: Uuid) -> Vec<Record> {
-    let mut records = start_over(current);
-    records.extend(source.records().filter(|record| match record {
+/// to authenticate and authorize brokers before the migration. Returns `None` if it has them.
+pub(super) fn preparation(current: &Image, source: &Image, id: Uuid) -> Option<Vec<Record>> {
+    let is_needed = |record: &Record| match record {
         Record::FeatureLevel(feature) => feature.name.as_str() == METADATA_VERSION,
         Record::AccessControlEntry(_) | Record::UserScramCredential(_) => true,
         _ => false,
-    }));
+    };
+    if current
+        .records()
+        .filter(is_needed)
+        .eq(source.records().filter(is_needed))
+    {
+        return None;
+    }
+    let mut records = start_over(current);
+    records.extend(source.records().filter(is_needed));
     records.extend([id_record(Some(id)), MigrationState::Prepared.to_record()]);
-    records
+    Some(records)
 }
 
 /// Returns the batches of a transaction that copies `source` and activates the quorum.

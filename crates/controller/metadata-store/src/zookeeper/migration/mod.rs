@@ -89,8 +89,8 @@ pub struct MigrationDriver {
     /// The version of the migration znode that was read before this leader's last commit. That
     /// commit proves that no other leader existed at the time of the read.
     confirmed_version: Option<i32>,
-    /// Whether this leader has committed anything.
-    has_committed: bool,
+    /// When a waiting quorum next compares its users and ACLs with those in ZooKeeper.
+    next_preparation: Instant,
     reached_by: BTreeSet<BrokerId>,
     pending_batches: Vec<Vec<Record>>,
     last_error: Option<String>,
@@ -104,7 +104,7 @@ impl MigrationDriver {
             settings,
             step: Step::Finished,
             confirmed_version: None,
-            has_committed: false,
+            next_preparation: Instant(0),
             reached_by: BTreeSet::new(),
             pending_batches: Vec::new(),
             last_error: None,
@@ -121,7 +121,7 @@ impl MigrationDriver {
     pub fn stop(&mut self, effects: &mut Effects) {
         self.client.close(effects);
         self.step = Step::Finished;
-        (self.confirmed_version, self.has_committed) = (None, false);
+        (self.confirmed_version, self.next_preparation) = (None, Instant(0));
         self.reached_by.clear();
         self.pending_batches.clear();
     }
@@ -138,7 +138,7 @@ impl MigrationDriver {
     /// Must be called when all batches that [`Self::poll`] returned are committed and replayed.
     pub fn on_committed(&mut self, now: Now) {
         if let Step::Committing(version) = self.step {
-            (self.confirmed_version, self.has_committed) = (version, true);
+            self.confirmed_version = version;
             self.step = Step::Sleeping { until: now.instant };
         }
     }
@@ -229,7 +229,14 @@ impl MigrationDriver {
             Step::Loading(purpose, status, mut loader) => {
                 let reads = loader.next_reads(results)?;
                 if reads.is_empty() {
-                    return self.on_loaded(purpose, status, &loader.into_cache(), view, effects);
+                    return self.on_loaded(
+                        purpose,
+                        status,
+                        &loader.into_cache(),
+                        now,
+                        view,
+                        effects,
+                    );
                 }
                 self.client.submit(reads, effects);
                 Ok(Step::Loading(purpose, status, loader))

@@ -1,6 +1,8 @@
 //! Chooses and starts the next step of a migration. Where the quorum's log and the migration znode
 //! disagree, the log decides.
 
+use std::time::Duration;
+
 use environment::{Operation, Write};
 use metadata::{MigrationState, Record};
 use types::{BrokerId, Now};
@@ -15,6 +17,8 @@ use super::loader::TreeLoader;
 use super::status::Status;
 use super::{LoadPurpose, MigrationDriver, POLL_INTERVAL, QuorumView, Step, copy};
 use crate::Effects;
+
+const PREPARATION_INTERVAL: Duration = Duration::from_secs(5);
 
 type Next = Result<Step, String>;
 
@@ -194,7 +198,7 @@ impl MigrationDriver {
         if status.phase().is_some_and(Phase::is_claimed_by_quorum) {
             return Err("the cluster is migrating, or has migrated, to another quorum".to_owned());
         }
-        if !self.has_committed {
+        if self.next_preparation <= now.instant {
             return Ok(self.load(LoadPurpose::Prepare, status, effects));
         }
         let offer = QuorumOffer {
@@ -262,6 +266,7 @@ impl MigrationDriver {
         purpose: LoadPurpose,
         status: Status,
         cache: &ZnodeCache,
+        now: Now,
         view: QuorumView<'_>,
         effects: &mut Effects,
     ) -> Next {
@@ -270,7 +275,8 @@ impl MigrationDriver {
             LoadPurpose::Prepare => {
                 let id = copy::migration_id(current).unwrap_or(self.settings.proposed_id);
                 let records = copy::preparation(current, &copy::read_image(cache, epoch)?, id);
-                Ok(self.commit(vec![records], &status))
+                self.next_preparation = now.instant + PREPARATION_INTERVAL;
+                Ok(records.map_or(sleep(now), |records| self.commit(vec![records], &status)))
             }
             LoadPurpose::Copy => Ok(match copy::read_image(cache, epoch) {
                 Ok(source) => self.commit(copy::copy(current, &source), &status),
