@@ -78,6 +78,17 @@ impl BrokerConfig {
             ("num.partitions", replica.partitions.to_string()),
         ];
         let mut values = BTreeMap::from(values.map(|(key, value)| (key.to_owned(), value)));
+        let audit_log = self
+            .static_value("highwater.audit.log")
+            .is_some_and(|it| !it.is_empty());
+        values.insert("highwater.audit.log".to_owned(), presence(audit_log));
+        if let Some(tokens) = &self.delegation_tokens {
+            let times = [
+                ("delegation.token.max.lifetime.ms", tokens.lifetime_ms_max),
+                ("delegation.token.expiry.time.ms", tokens.expiry_time_ms),
+            ];
+            values.extend(times.map(|(key, ms)| (key.to_owned(), ms.to_string())));
+        }
         // One entry for each, because the controllers may have more super users than a broker.
         let super_users = authorizer.iter().flat_map(|it| &it.super_users);
         values.extend(super_users.map(|it| (format!("{it} in super.users"), presence(true))));
@@ -99,6 +110,16 @@ mod tests {
         parsed
             .map(|(config, _)| config)
             .map_err(|errors| errors[0].to_string())
+    }
+
+    #[test]
+    fn security_settings_are_compared_without_their_secrets() {
+        let text = "highwater.audit.log=/audit\ndelegation.token.secret.key=hunter2\n\
+                    delegation.token.max.lifetime.ms=5000";
+        let settings = parse(text).expect("accepted").cluster_wide_settings();
+        assert_eq!(settings["highwater.audit.log"], "set");
+        assert_eq!(settings["delegation.token.max.lifetime.ms"], "5000");
+        assert!(!format!("{settings:?}").contains("hunter2"));
     }
 
     #[test]

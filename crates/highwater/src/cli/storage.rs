@@ -40,6 +40,15 @@ fn format(command: &FormatCommand, output: &Output) -> Result<(), Failure> {
     if config.zookeeper.is_some() {
         return Err(Failure::usage("a node on ZooKeeper needs no formatting"));
     }
+    if command.no_initial_controllers && config.roles.controller && config.quorum.voters.len() == 1
+    {
+        return Err(Failure::new(
+            failure::USAGE,
+            "the file names only this controller, so it would start a cluster instead of \
+             joining one",
+            "List the running controllers in controller.quorum.bootstrap.servers.",
+        ));
+    }
     let (environment, id) = (
         offline_environment(Arc::new(OsDisk)),
         command.cluster_id.to_string(),

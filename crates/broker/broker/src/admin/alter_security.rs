@@ -38,7 +38,10 @@ pub(super) fn validate_change(
         validate_broker_dynamic(key, value, DynamicScope::OneBroker)
             .map_err(|error| error.to_string())?;
         check_listener_name(&shared.config, key)?;
-        *value = security.encode_value(key, value, &*shared.entropy)?;
+        // After a finalized migration, the broker restarts without the means to decrypt.
+        if shared.image.load().migration_state() != metadata::MigrationState::Finalized {
+            *value = security.encode_value(key, value, &*shared.entropy)?;
+        }
         if value.len() > VALUE_BYTES_MAX {
             return Err(AlterConfigError::ValueTooLong(key.clone()).to_string());
         }

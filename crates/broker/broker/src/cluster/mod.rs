@@ -10,6 +10,7 @@ use settings::BrokerConfig;
 fn controller_address_setting(config: &BrokerConfig) -> &'static str {
     match config.zookeeper {
         Some(_) => "zookeeper.connect",
+        None if config.quorum.voters.is_empty() => "controller.quorum.bootstrap.servers",
         None => "controller.quorum.voters",
     }
 }

@@ -43,7 +43,9 @@ impl QuorumProbe {
             .map(peers::parse_response::<BrokerHeartbeatRequest>);
         let reason = match parsed {
             Ok(Ok(it)) if it.error_code != ErrorCode::ClusterAuthorizationFailed.code() => return,
-            Ok(Ok(_)) => "this broker's principal needs ClusterAction or must be in super.users",
+            Ok(Ok(_)) => {
+                "this broker's principal must be a super user, or have ClusterAction and Create"
+            }
             _ => "it must be running, and accept the inter-broker protocol and credentials",
         };
         if self.failures.should_log(controller, &reason, now.instant) {

@@ -222,6 +222,9 @@ impl Embedded {
     }
 
     fn report_committed(&mut self, high_watermark: Offset, effects: &mut Effects) {
+        if self.quorum.established_epoch().is_some() {
+            self.note_own_membership();
+        }
         for batch in self.log.take_committed(high_watermark) {
             let last_offset = batch.last_offset;
             self.update_metadata_version(&batch.records);

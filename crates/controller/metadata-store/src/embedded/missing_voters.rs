@@ -103,8 +103,9 @@ fn dynamic_quorum_warning(status: QuorumStatus, missing: &[String]) -> String {
     let advice = match (status.is_voter, status.is_log_empty) {
         (true, true) => "The first election of a new cluster needs all initial controllers",
         (true, false) => {
-            "An election needs a majority of the voters. If it is lost for good, see `highwater \
-             cluster recover-quorum --help`"
+            "An election needs a majority of the voters. If their addresses have changed, list the \
+             new ones in controller.quorum.voters. If it is lost for good, see `highwater cluster \
+             recover-quorum --help`"
         }
         (false, true) => {
             "This controller waits to join the cluster at controller.quorum.bootstrap.servers. To \

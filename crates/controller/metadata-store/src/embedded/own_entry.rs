@@ -40,9 +40,7 @@ impl Embedded {
         else {
             return;
         };
-        self.own_entry.has_been_voter |= self.quorum.is_voter()
-            && self.quorum.is_dynamic()
-            && self.quorum.are_voters_committed();
+        self.note_own_membership();
         let is_due = self.own_entry.next_request_at <= now.instant;
         if leader == self.settings.node || self.own_entry.in_flight.is_some() || !is_due {
             return;
@@ -54,6 +52,13 @@ impl Embedded {
         let deadline = now.instant + REQUEST_TIMEOUT;
         let call = self.call((leader, endpoint), Lane::Voters, request, deadline, effects);
         self.own_entry.in_flight = Some((call, api, self.quorum.epoch()));
+    }
+
+    /// Remembers that this process has been a voter. The log must be up to date.
+    pub(super) fn note_own_membership(&mut self) {
+        let quorum = &self.quorum;
+        self.own_entry.has_been_voter |=
+            quorum.is_voter() && quorum.is_dynamic() && quorum.are_voters_committed();
     }
 
     fn next_request(&self) -> Option<(VoterApi, Arc<dyn OutgoingRequest>)> {

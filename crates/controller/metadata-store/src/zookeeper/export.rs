@@ -12,6 +12,9 @@ use super::import::{ImportBlocker, ZnodeTree, plan_import};
 use super::leader_state::split_by_size;
 use super::znodes::{content, paths};
 
+/// Kafka's code for the permission type that denies.
+const DENY: i8 = 2;
+
 #[derive(Clone, Debug)]
 pub struct ExportPlan {
     pub cluster_id: String,
@@ -30,7 +33,7 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
         readable.retain(|path, _| !is_highwater_znode(path));
     }
     let plan = plan_import(&readable)?;
-    let (mut writes, mut blockers) = (Vec::new(), Vec::new());
+    let (mut writes, mut blockers) = (Vec::new(), ignored_denials(&plan.image));
     for topic in plan.image.topics().iter() {
         for (index, partition) in topic.partitions.iter().filter(|it| it.1.in_sync.is_empty()) {
             let path = paths::state(topic.name.as_str(), *index);
@@ -72,6 +75,22 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
         image: plan.image,
         writes: split_by_size(writes),
     })
+}
+
+/// Returns a blocker for each ACL that denies an address range, which Kafka 3.9 never matches.
+fn ignored_denials(image: &Image) -> Vec<ImportBlocker> {
+    let entries = image.security_and_quotas().access_control_entries.values();
+    let denials = entries.filter(|it| it.permission_type == DENY && it.host.contains('/'));
+    let blockers = denials.map(|it| ImportBlocker {
+        path: paths::ACLS.to_owned(),
+        reason: format!(
+            "Kafka 3.9 would ignore the denial of {:?} for the address range {:?}: replace \
+             that ACL",
+            it.resource_name.as_str(),
+            it.host.as_str()
+        ),
+    });
+    blockers.collect()
 }
 
 fn is_highwater_znode(path: &str) -> bool {
@@ -168,6 +187,16 @@ mod tests {
         let state = content::read_state(&tree[STATE].0).expect("a state");
         assert_eq!(state.in_sync, [BrokerId(2), BrokerId(1)]);
         assert!(tree.keys().all(|path| !path.starts_with("/highwater")));
+    }
+
+    #[test]
+    fn denied_address_range_blocks_export() {
+        let mut tree = stopped_cluster(&[1]);
+        let acls = r#"{"version":1,"acls":[{"principal":"User:*",
+            "permissionType":"Deny","operation":"Read","host":"10.9.0.0/16"}]}"#;
+        put_znode(&mut tree, "/kafka-acl/Topic/orders", acls);
+        let blockers = plan_export(&tree).expect_err("the denial would not apply");
+        assert!(blockers[0].reason.contains("10.9.0.0/16"), "{blockers:?}");
     }
 
     #[test]

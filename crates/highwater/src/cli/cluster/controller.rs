@@ -132,6 +132,15 @@ fn remove(
         (others.len() - 1) / 2
     );
     if confirmation.dry_run {
+        let is_lost = |it: &&QuorumReplica| it.id != id && !is_fetching(it, quorum);
+        let lost = Vec::from_iter(quorum.voters.iter().filter(is_lost).map(|it| it.id));
+        if others.len() - lost.len() <= others.len() / 2 {
+            let reason = format!("the running voters would not be a majority without {id}");
+            return Err(rejected(
+                reason,
+                &format!("Start or remove {} first.", humanize::list(&lost)),
+            ));
+        }
         let value = json!({"removed": id, "voters": others, "dry_run": true});
         return output.print_result(&format!("would remove controller {id}: {outcome}"), &value);
     }
@@ -152,9 +161,18 @@ fn remove(
 }
 
 fn is_running(id: i32, quorum: &Quorum) -> bool {
-    let replicas = || quorum.voters.iter().chain(&quorum.observers);
-    let now = replicas().map(|it| it.last_fetch).max().unwrap_or_default();
-    replicas().any(|it| it.id == id && now - it.last_fetch <= FETCH_AGE_MS_MAX)
+    let mut replicas = quorum.voters.iter().chain(&quorum.observers);
+    replicas.any(|it| it.id == id && is_fetching(it, quorum))
+}
+
+fn is_fetching(replica: &QuorumReplica, quorum: &Quorum) -> bool {
+    let now = quorum
+        .voters
+        .iter()
+        .map(|it| it.last_fetch)
+        .max()
+        .unwrap_or_default();
+    now - replica.last_fetch <= FETCH_AGE_MS_MAX
 }
 
 /// Returns the voters after a change. A request that a broker repeats after an election fails

@@ -27,8 +27,9 @@ impl Cluster {
         let mut running = Vec::from_iter(running);
         if self.zookeeper.is_some() && !self.kind.is_highwater() {
             // Kafka 3 with ZooKeeper does not forward administrative requests.
-            let controller = self.admin().controller().ok();
-            running.sort_by_key(|it| Some(it.id()) != controller);
+            if let Ok(controller) = self.admin().controller() {
+                running.retain(|it| it.id() == controller);
+            }
         }
         let brokers = Vec::from_iter(running.into_iter().map(Node::bootstrap)).join(",");
         let bootstrap = ["-b", &brokers].into_iter().filter(|_| !brokers.is_empty());

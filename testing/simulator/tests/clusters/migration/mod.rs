@@ -16,6 +16,10 @@ use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialUpsertion,
 };
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
+use protocol::messages::incremental_alter_configs::request::{
+    AlterConfigsResource, AlterableConfig,
+};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 
 use crate::test_client::{delete_topic_request, send_request, try_create_topic};
@@ -266,4 +270,50 @@ fn waiting_quorum_follows_acls_and_needs_the_brokers_super_users() {
             .image();
         image.security_and_quotas().access_control_entries.len() == 1
     });
+}
+
+#[test]
+fn no_encrypted_password_outlives_the_migration() {
+    const KEY: &str = "listener.name.users.plain.sasl.jaas.config";
+    const LOGIN: &str =
+        "org.apache.kafka.common.security.plain.PlainLoginModule required user_a=\"b\";";
+    let set_login = |fixture: &mut Fixture, value: Option<&str>| {
+        let config = AlterableConfig {
+            name: KEY.into(),
+            config_operation: i8::from(value.is_none()),
+            value: value.map(Into::into),
+        };
+        let resource = AlterConfigsResource {
+            resource_type: 4,
+            resource_name: "1".into(),
+            configs: vec![config],
+        };
+        let request = IncrementalAlterConfigsRequest {
+            resources: vec![resource],
+            validate_only: false,
+        };
+        let response = send_request(&mut fixture.cluster, 0, 1, &request);
+        assert_eq!(response.responses[0].error_code, 0, "{response:?}");
+    };
+    let mut fixture = Fixture::start(7, "");
+    let listener = format!(
+        "listeners=PLAINTEXT://n1:9092,USERS://n1:9094\ninter.broker.listener.name=PLAINTEXT\n\
+         listener.security.protocol.map=PLAINTEXT:PLAINTEXT,USERS:SASL_PLAINTEXT\n\
+         sasl.enabled.mechanisms=PLAIN\npassword.encoder.secret=secret\n{KEY}={LOGIN}"
+    );
+    fixture.cluster.configure(0, &listener);
+    fixture.restart(0);
+    fixture.start_quorum("");
+    fixture.reach(Migrate, Phase::OnQuorum);
+    set_login(&mut fixture, Some(LOGIN));
+    fixture.request(Finalize).expect("submitted");
+    fixture.run_until("a rejection", |it| it.phase() == Some(Phase::OnQuorum));
+    set_login(&mut fixture, None);
+    fixture.reach(Finalize, Phase::Finalized);
+    set_login(&mut fixture, Some(LOGIN));
+    assert!(
+        !describe(&fixture.image(0))
+            .concat()
+            .contains("encryptedPassword")
+    );
 }

@@ -321,3 +321,38 @@ fn dynamic_quorum_is_described_in_every_version() {
         assert_eq!((voters.len(), has_directory), (3, version == 2));
     }
 }
+
+#[test]
+fn removed_leader_does_not_join_again() {
+    let mut fixture = Fixture::dynamic(10, 3, 1, AUTO_JOIN);
+    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    fixture.run_for_ms(1_000);
+    assert_eq!((fixture.active(), fixture.remove(0)), (0, Ok(())));
+    fixture.run_for_ms(10_000);
+    assert_eq!(fixture.voters(), [2, 3]);
+}
+
+#[test]
+fn new_disk_that_has_led_its_own_quorum_does_not_follow_the_real_one() {
+    let mut fixture = Fixture::dynamic(11, 3, 1, AUTO_JOIN);
+    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    fixture.run_for_ms(1_000);
+    let identity = partition_log::ClusterIdentity {
+        cluster_id: fixture.cluster.controller(0).and_then(|it| it.cluster_id()),
+        node_id: types::BrokerId(1),
+    };
+    let process = fixture.cluster.process(0);
+    fixture.cluster.crash(0, Crash::Machine);
+    fixture.cluster.simulation.lose_disk(process);
+    let directory = types::Uuid::from_u128(1_000);
+    partition_log::LogDirectory::format(fixture.disk(0), "/data".as_ref(), &identity, directory)
+        .expect("an empty disk");
+    // Its file still names it as the only voter.
+    fixture.cluster.start(0).expect("the node starts");
+    fixture
+        .cluster
+        .simulation
+        .run_for(std::time::Duration::from_secs(10));
+    let reason = fixture.cluster.reap_exited_node(0).expect("the node exits");
+    assert!(reason.contains("started a quorum of its own"), "{reason}");
+}

@@ -146,6 +146,10 @@ fn describe_missing_controller(shared: &Shared) -> String {
             "Check that ZooKeeper (zookeeper.connect) is running, and that this broker can connect \
              to the controller"
         }
+        (None, _) if shared.config.quorum.voters.is_empty() => {
+            "Check that a majority of the controllers is running, and that \
+             controller.quorum.bootstrap.servers lists one that this broker can connect to"
+        }
         (None, Some(_)) => {
             "Check that a majority of controller.quorum.voters is running, and that this broker \
              can connect to it. The first election of a new cluster needs all of them"
