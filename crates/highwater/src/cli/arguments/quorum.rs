@@ -64,12 +64,10 @@ pub(crate) enum StorageCommand {
 
 #[derive(Args, Debug)]
 #[command(
-    after_help = "Formatting is needed only to start a cluster with a dynamic quorum. \
-    Other nodes\nformat their directories at their first start.\n\n\
-    Examples:\n  highwater storage format -c server.properties -t q1Sh-9_ISia_zwGINzRvyQ \\\n    \
-    --standalone\n  highwater storage format -c server.properties -t q1Sh-9_ISia_zwGINzRvyQ \
-    \\\n    --initial-controllers \\\n    \
-    1@a:9093:JEXY6aqzQY-32P5TStzaFg,2@b:9093:MvDxzVmcRsaTz33bUuRU6A"
+    after_help = "Formatting is needed only to start a dynamic quorum, and for the controllers \
+    of a\nmigration. Other nodes format their directories at their first start.\n\n\
+    Examples:\n  highwater storage format -c server.properties -t q1Sh-9_ISia_zwGINzRvyQ \
+    --standalone\n  highwater storage format -c controller.properties -t q1Sh-9_ISia_zwGINzRvyQ"
 )]
 pub(crate) struct FormatCommand {
     /// The node's properties file.

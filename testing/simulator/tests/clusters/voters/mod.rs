@@ -347,6 +347,7 @@ fn new_disk_that_has_led_its_own_quorum_does_not_follow_the_real_one() {
     let directory = types::Uuid::from_u128(1_000);
     partition_log::LogDirectory::format(fixture.disk(0), "/data".as_ref(), &identity, directory)
         .expect("an empty disk");
+    fixture.run_until("another leader", |it| !it.voters().is_empty());
     // Its file still names it as the only voter.
     fixture.cluster.start(0).expect("the node starts");
     fixture
