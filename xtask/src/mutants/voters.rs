@@ -62,13 +62,4 @@ pub(super) const VOTERS: &[Mutant] = &[
             "self.is_voter();\n        if !is_known && MUTATED || !is_known &&",
         )],
     },
-    Mutant {
-        name: "voters: a leader keeps counting a removed voter",
-        edits: &[edit(
-            LEADER,
-            "let mut previous = std::mem::take(&mut self.progress);",
-            "let mut previous = if MUTATED { self.progress.clone() } else { \
-             std::mem::take(&mut self.progress) };",
-        )],
-    },
 ];

@@ -515,7 +515,13 @@ impl Simulation {
         }
         if truncated {
             self.call_member(id, |quorum, log, now, out| {
-                quorum.on_truncated(now, log, out)
+                quorum.on_truncated(now, log, out);
+                if let Some((_, latest)) = log.voter_sets.last() {
+                    assert!(
+                        quorum.voters() == latest,
+                        "a truncated voter set is in effect"
+                    );
+                }
             });
         }
         if appended {

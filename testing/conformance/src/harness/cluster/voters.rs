@@ -24,14 +24,7 @@ impl Cluster {
             .nodes
             .iter()
             .filter(|it| it.is_broker() && it.is_running());
-        let mut running = Vec::from_iter(running);
-        if self.zookeeper.is_some() && !self.kind.is_highwater() {
-            // Kafka 3 with ZooKeeper does not forward administrative requests.
-            if let Ok(controller) = self.admin().controller() {
-                running.retain(|it| it.id() == controller);
-            }
-        }
-        let brokers = Vec::from_iter(running.into_iter().map(Node::bootstrap)).join(",");
+        let brokers = Vec::from_iter(running.map(Node::bootstrap)).join(",");
         let bootstrap = ["-b", &brokers].into_iter().filter(|_| !brokers.is_empty());
         Ok(Run::new(program).args(bootstrap).args(arguments))
     }

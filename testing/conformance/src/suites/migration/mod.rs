@@ -34,7 +34,8 @@ pub fn run(programs: &Programs) -> Vec<Outcome> {
         let mut layout = Layout::in_zookeeper(3, 1);
         layout.settings.extend(SETTINGS.map(str::to_owned));
         let kafka = BrokerKind::Kafka(programs.kafka_3.clone());
-        with_cluster(Cluster::start(&kafka, &layout)?, |cluster| {
+        with_cluster(Cluster::prepare(&kafka, &layout)?, |cluster| {
+            launch_on_zookeeper(cluster)?;
             let mut contents = Contents::create(cluster)?;
             switch_product(cluster, &["import-zookeeper"], &programs.highwater)?;
             contents.check_and_extend(cluster)?;
@@ -141,5 +142,18 @@ fn switch_product(
         }
     }
     cluster.set_kind(kind);
-    cluster.launch()
+    launch_on_zookeeper(cluster)
+}
+
+/// Starts the brokers so that the first is the controller. Highwater's commands prefer that broker,
+/// and Kafka 3 does not forward their requests.
+fn launch_on_zookeeper(cluster: &mut Cluster) -> Result<(), Failure> {
+    cluster.node(0)?.start()?;
+    until(TIMEOUT, "a controller is elected", || {
+        cluster.admin().controller().map(Some)
+    })?;
+    for id in [1, 2] {
+        cluster.node(id)?.spawn()?;
+    }
+    cluster.wait_until_formed()
 }
