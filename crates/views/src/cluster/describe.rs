@@ -73,9 +73,10 @@ impl ClusterDescription {
     /// Adds the broker versions, the metadata store and the draining brokers to `status`.
     pub fn query(cluster: &mut Cluster, status: &ClusterStatus, probe: SessionProbe) -> Self {
         let describable = status.describable_brokers();
+        // After a migration to a quorum, brokers may still have ZooKeeper settings.
         let zookeeper = describable
             .first()
-            .filter(|_| !status.quorum.has_fetching_voters())
+            .filter(|_| !status.quorum.has_fetch_times())
             .and_then(|&id| ZookeeperInfo::query(id, cluster, probe));
         let mut versions = cluster.broker_versions(&describable);
         let draining = match describable.is_empty() {

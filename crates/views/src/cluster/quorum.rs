@@ -68,11 +68,6 @@ impl QuorumStatus {
         }
     }
 
-    /// Returns whether the metadata is in a quorum. Brokers may still have ZooKeeper settings then.
-    pub(super) fn has_fetching_voters(&self) -> bool {
-        self.description().and_then(leader_time).is_some()
-    }
-
     pub(super) fn description(&self) -> Option<&Quorum> {
         match self {
             Self::Active(quorum) => Some(quorum),
