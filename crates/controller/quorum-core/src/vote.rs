@@ -296,6 +296,8 @@ impl Quorum {
         if let Role::Follower(follower) = &mut self.role {
             follower.election_at = Some(start_at);
             follower.retry_at = follower.retry_at.max(start_at);
+            // A response that the leader sent before it resigned would cancel the election.
+            self.in_flight.retain(|_, (_, kind)| !kind.is_replication());
         }
         self.tick(now, log, out);
         self.epoch_response(None)

@@ -599,3 +599,50 @@ fn unsupported_pre_vote_counts_as_granted() {
     assert!(!requests_vote(Failure::Refused));
     assert!(requests_vote(Failure::Unsupported));
 }
+
+#[test]
+fn late_fetch_response_does_not_cancel_the_election_after_a_resignation() {
+    let (now, log, epoch) = (Instant(1), &SingleRecordLog, LeaderEpoch(1));
+    let mut quorum = standalone_voter(now, ms(1_000), ms(20));
+    let mut actions = Vec::new();
+    let begin = quorum_core::BeginQuorumEpochRequest {
+        cluster_id: Some("cluster".to_owned()),
+        voter_directory: types::DirectoryId::ZERO,
+        leader: A,
+        epoch,
+    };
+    quorum.on_begin_quorum_epoch(now, &begin, log, &mut actions);
+    let fetch = actions.iter().find_map(|action| match action {
+        Action::Send {
+            tag,
+            request: Request::Fetch(_),
+            ..
+        } => Some(*tag),
+        _ => None,
+    });
+    let end = quorum_core::EndQuorumEpochRequest {
+        cluster_id: None,
+        leader: A,
+        epoch,
+        preferred_successors: vec![quorum.settings().key()],
+    };
+    quorum.on_end_quorum_epoch(now, &end, log, &mut Vec::new());
+    assert_eq!(quorum.state(), State::Prospective);
+    let response = Response::Fetch(quorum_core::FetchResponse {
+        epoch,
+        leader: Some(A),
+        error: None,
+        high_watermark: None,
+        diverging: None,
+        snapshot: None,
+        has_records: false,
+    });
+    quorum.on_response(
+        now,
+        fetch.expect("a fetch"),
+        &response,
+        log,
+        &mut Vec::new(),
+    );
+    assert_eq!(quorum.state(), State::Prospective);
+}
