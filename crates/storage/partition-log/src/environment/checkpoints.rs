@@ -120,6 +120,8 @@ impl Checkpoints {
             let is_unopened = known.state == LogState::Unopened && known.recovery_point.is_some();
             let offset = match kind {
                 CheckpointKind::HighWatermarks if is_unopened => stored.get(partition).copied(),
+                // A log that was reset before its first checkpoint has no recovery point yet.
+                CheckpointKind::LogStarts if known.state == LogState::Unopened => known.log_start,
                 _ => kind.offset(known),
             };
             Some((partition.clone(), offset?))

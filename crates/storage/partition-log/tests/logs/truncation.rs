@@ -364,3 +364,18 @@ fn truncation_removes_whole_batches_and_their_epochs() {
         assert_eq!(fixture.values().len() as i64, end + 1);
     }
 }
+
+/// A controller may write the checkpoints of a shared directory before the broker opens its logs.
+#[test]
+fn checkpoint_keeps_start_of_unopened_log_without_recovery_point() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 3);
+    let now = fixture.now;
+    let result = fixture.log().truncate_fully_and_start_at(Offset(50), now);
+    result.unwrap();
+    fixture.crash_machine(&mut Rng::new(3));
+    drop(fixture.disk.remove_file(&segment_path(50, "log")));
+    fixture.open_directory().write_checkpoints().unwrap();
+    fixture.open();
+    assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
+}
