@@ -35,6 +35,7 @@ const LAYERS: [&[&str]; 12] = [
         "quorum-core",
         "controller-core",
         "group-core",
+        "share-core",
         "transaction-core",
         "authorizer-core",
         "quota-core",

@@ -41,6 +41,7 @@ const PURE_CRATES: [&str; 18] = [
     "coordinator-core",
     "assignor-core",
     "group-core",
+    "share-core",
     "transaction-core",
     "authorizer-core",
     "quota-core",

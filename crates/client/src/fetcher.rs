@@ -18,7 +18,7 @@ const FETCH_VERSION: i16 = 12;
 const FETCH_BYTES_MAX: i32 = 16 << 20;
 const PARTITION_BYTES_MAX: i32 = 1 << 20;
 /// Maximum decompressed size of one batch.
-const DECOMPRESSED_BYTES_MAX: u64 = 1 << 30;
+pub(crate) const DECOMPRESSED_BYTES_MAX: u64 = 1 << 30;
 /// A poll stops decoding batches once their records occupy this much memory. The remaining batches
 /// are fetched again.
 const POLL_BYTES_MAX: usize = 32 << 20;

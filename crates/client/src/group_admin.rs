@@ -13,13 +13,15 @@ use protocol::messages::offset_fetch::{
 use crate::admin::{check_error_code, empty_response_error};
 use crate::cluster::AutoCreate;
 use crate::group::{COMMIT_VERSION, commit_request};
-use crate::{Broker, ClientError, Cluster};
+use crate::{Broker, ClientError, Cluster, GroupType};
 
 /// The last OffsetFetch version that identifies topics by name.
 const OFFSET_FETCH_VERSION: i16 = 9;
 
 /// The next offsets that a group reads, by topic and partition.
 pub(crate) type CommittedOffsets = BTreeMap<String, BTreeMap<i32, i64>>;
+
+pub(crate) type OffsetsByGroup = BTreeMap<String, Result<CommittedOffsets, ClientError>>;
 
 /// One entry of a ListGroups response.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -28,6 +30,15 @@ pub struct ListedGroup {
     pub state: String,
     pub kind: String,
     pub coordinator: i32,
+}
+
+impl ListedGroup {
+    pub(crate) fn group_type(&self) -> GroupType {
+        let mut types = [GroupType::Consumer, GroupType::Share, GroupType::Streams].into_iter();
+        types
+            .find(|it| self.kind.eq_ignore_ascii_case(it.name()))
+            .unwrap_or_default()
+    }
 }
 
 /// The groups of the coordinators that responded.
@@ -121,7 +132,7 @@ impl Cluster {
         &mut self,
         coordinator: i32,
         groups: &[&str],
-    ) -> Result<BTreeMap<String, Result<CommittedOffsets, ClientError>>, ClientError> {
+    ) -> Result<OffsetsByGroup, ClientError> {
         let groups = groups.iter().map(|&group| OffsetFetchRequestGroup {
             group_id: group.into(),
             topics: None,

@@ -1,4 +1,4 @@
-//! Describes groups of the classic protocol and of the consumer protocol (KIP-848) in one form.
+//! Describes groups of all types in one form.
 
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{self, ConsumerGroupDescribeRequest};
@@ -15,14 +15,18 @@ pub enum GroupType {
     #[default]
     Classic,
     Consumer,
+    Share,
+    Streams,
 }
 
 impl GroupType {
-    /// Returns the value of the client setting `group.protocol` that selects this type.
+    /// Returns the name of the type, as in a ListGroups response.
     pub fn name(self) -> &'static str {
         match self {
             Self::Classic => "classic",
             Self::Consumer => "consumer",
+            Self::Share => "share",
+            Self::Streams => "streams",
         }
     }
 }
@@ -56,7 +60,7 @@ pub struct GroupMember {
     /// `None` in a classic group.
     pub epoch: Option<i32>,
     pub assigned: Vec<PartitionName>,
-    /// The assignment that the member converges to, or `None` in a classic group.
+    /// The assignment that the member converges to, or `None` in a classic or share group.
     pub target: Option<Vec<PartitionName>>,
 }
 
@@ -79,17 +83,19 @@ impl Cluster {
             match error.code() {
                 // The coordinator reports a classic group as not found. Only a classic group can
                 // have the empty ID, which ConsumerGroupDescribe rejects.
-                Some(ErrorCode::GroupIdNotFound | ErrorCode::InvalidGroupId) => {
-                    cluster.describe_classic_group(coordinator, group)
-                }
-                Some(ErrorCode::UnsupportedVersion) => {
-                    cluster.describe_with_disabled_protocol(coordinator, group)
-                }
-                None if error.is_unsupported() => {
-                    cluster.describe_with_disabled_protocol(coordinator, group)
-                }
+                Some(
+                    ErrorCode::GroupIdNotFound
+                    | ErrorCode::InvalidGroupId
+                    | ErrorCode::UnsupportedVersion,
+                ) => cluster.describe_other_type(coordinator, group),
+                None if error.is_unsupported() => cluster.describe_other_type(coordinator, group),
                 Some(ErrorCode::TopicAuthorizationFailed) => {
-                    cluster.describe_without_members(coordinator, group)
+                    let listed = cluster.describe_from_listing(coordinator, group)?;
+                    let listed = listed.ok_or_else(|| group_not_found_error(group))?;
+                    Ok(GroupState {
+                        are_members_hidden: true,
+                        ..listed
+                    })
                 }
                 _ => Err(error),
             }
@@ -149,9 +155,8 @@ impl Cluster {
         })
     }
 
-    /// Describes a group without ConsumerGroupDescribe. Empty consumer groups remain after their
-    /// protocol is disabled, and DescribeGroups reports them as not found.
-    fn describe_with_disabled_protocol(
+    /// Describes a group that ConsumerGroupDescribe does not describe.
+    fn describe_other_type(
         &mut self,
         coordinator: i32,
         group: &str,
@@ -160,35 +165,42 @@ impl Cluster {
             Err(error) if error.code() == Some(ErrorCode::GroupIdNotFound) => error,
             result => return result,
         };
-        let mut groups = self.list_groups_of_broker(coordinator)?.into_iter();
-        let listed = groups.find(|listed| {
-            let is_consumer_group = listed.kind.eq_ignore_ascii_case(GroupType::Consumer.name());
-            listed.name == group && is_consumer_group && listed.state == "Empty"
-        });
-        Ok(GroupState {
-            group_type: GroupType::Consumer,
-            state: listed.ok_or(not_found)?.state,
-            coordinator,
-            ..GroupState::default()
-        })
+        let Some(listed) = self.describe_from_listing(coordinator, group)? else {
+            return Err(not_found);
+        };
+        let described = match listed.group_type {
+            GroupType::Share => self.describe_share_group(coordinator, group),
+            GroupType::Streams => self.describe_streams_group(coordinator, group),
+            GroupType::Consumer if listed.state == "Empty" => return Ok(listed),
+            GroupType::Consumer | GroupType::Classic => Err(not_found),
+        };
+        match described.as_ref().err().and_then(ClientError::code) {
+            // Empty groups remain after their protocol is disabled.
+            Some(ErrorCode::UnsupportedVersion) if listed.state == "Empty" => Ok(listed),
+            Some(ErrorCode::TopicAuthorizationFailed) => Ok(GroupState {
+                are_members_hidden: true,
+                ..listed
+            }),
+            _ => described,
+        }
     }
 
-    /// Reads the group's state from ListGroups. ConsumerGroupDescribe rejects the whole group if
-    /// the user may not describe one assigned topic, but the other topics' lag is still of use.
-    fn describe_without_members(
+    /// Reads the group's type and state from ListGroups. The other requests reject the whole group if
+    /// the user may not describe one of its topics, but the other topics' lag is still of use.
+    fn describe_from_listing(
         &mut self,
         coordinator: i32,
         group: &str,
-    ) -> Result<GroupState, ClientError> {
-        let groups = self.list_groups_of_broker(coordinator)?;
-        let listed = groups.into_iter().find(|listed| listed.name == group);
-        Ok(GroupState {
-            group_type: GroupType::Consumer,
-            state: listed.ok_or_else(|| group_not_found_error(group))?.state,
-            coordinator,
-            are_members_hidden: true,
-            ..GroupState::default()
-        })
+    ) -> Result<Option<GroupState>, ClientError> {
+        let mut groups = self.list_groups_of_broker(coordinator)?.into_iter();
+        Ok(groups
+            .find(|listed| listed.name == group)
+            .map(|listed| GroupState {
+                group_type: listed.group_type(),
+                state: listed.state,
+                coordinator,
+                ..GroupState::default()
+            }))
     }
 }
 
@@ -199,7 +211,7 @@ fn group_not_found_error(group: &str) -> ClientError {
 }
 
 /// Orders members by client, so that their position does not depend on the coordinator.
-fn sort_members(members: impl Iterator<Item = GroupMember>) -> Vec<GroupMember> {
+pub(crate) fn sort_members(members: impl Iterator<Item = GroupMember>) -> Vec<GroupMember> {
     let mut members: Vec<GroupMember> = members.collect();
     members.sort_by(|a, b| (&a.client_id, &a.id).cmp(&(&b.client_id, &b.id)));
     members
@@ -243,7 +255,9 @@ fn convert_classic_member(member: &describe_groups::DescribedGroupMember) -> Gro
     }
 }
 
-fn flatten_topics<'a>(topics: impl Iterator<Item = (&'a str, &'a [i32])>) -> Vec<PartitionName> {
+pub(crate) fn flatten_topics<'a>(
+    topics: impl Iterator<Item = (&'a str, &'a [i32])>,
+) -> Vec<PartitionName> {
     let mut partitions = Vec::new();
     for (topic, indexes) in topics {
         partitions.extend(indexes.iter().map(|&index| PartitionName {

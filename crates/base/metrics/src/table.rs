@@ -218,6 +218,19 @@ metrics! {
         "Number of groups without members (Empty)", "";
     GROUPS_DEAD: Gauge "kafka_coordinator_group_groupmetadatamanager_numgroupsdead" []
         "Number of groups that are being deleted (Dead)", "";
+    GROUPS_BY_PROTOCOL: Gauge "kafka_server_group_coordinator_metrics_group_count" ["protocol"]
+        "Number of classic, consumer, share or streams groups that this broker coordinates", "";
+    SHARE_SESSIONS: Gauge "kafka_server_sharesessioncache_sharesessionscount" []
+        "Number of share sessions", "close to group.share.max.share.sessions";
+    SHARE_DELIVERED: Counter "highwater_share_delivered_records_total" []
+        "Records delivered to share groups, including repeated deliveries", "";
+    SHARE_ACKNOWLEDGEMENTS: Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total"
+        ["ackType"] "Records that members of share groups have accepted, released or rejected", "";
+    SHARE_DEAD_LETTERS: Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total" []
+        "Records written to dead-letter topics", "";
+    SHARE_DROPPED_DEAD_LETTERS: Counter "highwater_share_dropped_dead_letters_total" []
+        "Records archived without a dead letter, because the dead-letter topic was unusable",
+        "increasing: the broker's log gives the reason";
     GROUP_LAG_RECORDS: Gauge "highwater_group_lag_records" ["group", "topic"]
         "Offsets between the group's committed offsets and the high watermarks", "";
     GROUP_LAG_SECONDS: Gauge "highwater_group_lag_seconds" ["group", "topic"]

@@ -32,6 +32,8 @@ use crate::sections::{
     read_replica_config,
 };
 use crate::setting::{Setting, Treatment, UpdateMode, list};
+use crate::share_groups::ShareGroupConfig;
+use crate::streams_groups::StreamsGroupConfig;
 use crate::table::broker_setting;
 use crate::tls::TlsConfig;
 use crate::transactions::{TransactionsConfig, read_transactions_config};
@@ -88,6 +90,8 @@ pub struct BrokerConfig {
     pub replica: ReplicaConfig,
     pub group: GroupConfig,
     pub consumer_group: ConsumerGroupConfig,
+    pub share_group: ShareGroupConfig,
+    pub streams_group: StreamsGroupConfig,
     pub offsets: OffsetsConfig,
     pub transactions: TransactionsConfig,
     pub quotas: QuotaConfig,
@@ -344,6 +348,8 @@ impl BrokerConfig {
         changed.replica = read_replica_config(&read);
         changed.group = read_group_config(&read);
         changed.consumer_group = read_consumer_group_config(&read, &mut Vec::new());
+        changed.share_group = ShareGroupConfig::read(&read);
+        changed.streams_group = StreamsGroupConfig::read(&read);
         changed.offsets = read_offsets_config(&read);
         changed.transactions = read_transactions_config(&read);
         changed
@@ -436,6 +442,8 @@ impl BrokerConfig {
             replica: read_replica_config(&read),
             group: read_group_config(&read),
             consumer_group: read_consumer_group_config(&read, warnings),
+            share_group: ShareGroupConfig::read(&read),
+            streams_group: StreamsGroupConfig::read(&read),
             offsets: read_offsets_config(&read),
             transactions: read_transactions_config(&read),
             quotas: read_quota_config(&read),

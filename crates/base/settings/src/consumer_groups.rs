@@ -11,7 +11,7 @@ use crate::error::Warning;
 use crate::read::SettingsReader;
 use crate::setting::list;
 
-const PROTOCOLS: &str = "group.coordinator.rebalance.protocols";
+pub(crate) const PROTOCOLS: &str = "group.coordinator.rebalance.protocols";
 const ASSIGNORS: &str = "group.consumer.assignors";
 const MIGRATION_POLICY: &str = "group.consumer.migration.policy";
 

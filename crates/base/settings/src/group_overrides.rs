@@ -1,15 +1,14 @@
 //! Validates changes to a group's dynamic configuration against the node's limits.
-//!
-//! The settings of share and streams groups have no effect here. They are validated all the same,
-//! because a Kafka broker in the same cluster parses every stored value.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::broker::BrokerConfig;
 use crate::error::ConfigError;
+use crate::group_values::limit_key;
 use crate::read::SettingsReader;
 use crate::setting::list;
-use crate::table::{broker_setting, group_setting};
+use crate::share_groups::OffsetReset;
+use crate::table::group_setting;
 
 /// The prefixes of the settings of each group protocol.
 const PROTOCOLS: [&str; 3] = ["consumer", "share", "streams"];
@@ -21,7 +20,7 @@ pub struct GroupLimits(BTreeMap<String, String>);
 /// One end of a setting's allowed range, and the broker setting that defines it.
 struct Limit {
     value: i64,
-    broker_key: String,
+    broker_key: &'static str,
 }
 
 impl GroupLimits {
@@ -90,13 +89,11 @@ impl GroupLimits {
         }
     }
 
-    /// Returns the minimum and maximum of a group setting, if the broker defines them. The limits
-    /// of `PROTOCOL.NAME` are named `group.PROTOCOL.min.NAME` and `group.PROTOCOL.max.NAME`.
+    /// Returns the minimum and maximum of a group setting, if the broker defines them.
     fn limits(&self, group_key: &str) -> [Option<Limit>; 2] {
         let [min, mut max] = ["min", "max"].map(|end| {
-            let (protocol, name) = group_key.split_once('.')?;
-            let broker_key = format!("group.{protocol}.{end}.{}", name.trim_start_matches("num."));
-            let value = self.reader().number(broker_setting(&broker_key)?.name);
+            let broker_key = limit_key(group_key, end)?;
+            let value = self.reader().number(broker_key);
             Some(Limit { value, broker_key })
         });
         if let (Some(min), Some(max)) = (&min, &mut max) {
@@ -141,7 +138,7 @@ impl GroupLimits {
     /// Returns why a value is invalid, for the settings whose syntax the table cannot express.
     fn invalid_text_reason(&self, key: &str, value: &str) -> Option<String> {
         match key {
-            "share.auto.offset.reset" if !is_offset_reset_strategy(value) => Some(
+            "share.auto.offset.reset" if OffsetReset::parse(value).is_none() => Some(
                 "Expected earliest, latest, or by_duration: followed by an ISO 8601 duration"
                     .to_owned(),
             ),
@@ -161,34 +158,6 @@ impl GroupLimits {
             _ => None,
         }
     }
-}
-
-fn is_offset_reset_strategy(value: &str) -> bool {
-    match value.strip_prefix("by_duration:") {
-        Some(duration) => is_iso_duration(&duration.to_ascii_uppercase()),
-        None => matches!(value, "earliest" | "latest"),
-    }
-}
-
-/// Returns whether `text` has the form `PnDTnHnMn.nS`, with at least one of the components.
-fn is_iso_duration(text: &str) -> bool {
-    let is_number = |digits: &str| digits.parse::<u32>().is_ok();
-    let Some(components) = text.strip_prefix('P') else {
-        return false;
-    };
-    let (days, mut time) = components.split_once('T').unwrap_or((components, ""));
-    for unit in ['H', 'M'] {
-        if let Some((_, rest)) = time.split_once(unit).filter(|(count, _)| is_number(count)) {
-            time = rest;
-        }
-    }
-    let has_valid_seconds = time.strip_suffix('S').is_some_and(|seconds| {
-        let (whole, fraction) = seconds.split_once('.').unwrap_or((seconds, "0"));
-        is_number(whole) && fraction.len() <= 9 && is_number(fraction)
-    });
-    !text.ends_with(['P', 'T'])
-        && (days.is_empty() || days.strip_suffix('D').is_some_and(is_number))
-        && (time.is_empty() || has_valid_seconds)
 }
 
 #[cfg(test)]
@@ -260,17 +229,5 @@ mod tests {
         assert_eq!(validate(key, "15000"), Ok(()));
         assert!(validate(key, "15001").is_err());
         assert_eq!(validate("log.retention.ms", "15001"), Ok(()));
-    }
-
-    #[test]
-    fn iso_durations_are_recognized() {
-        for valid in ["P2D", "PT1H", "PT5M", "PT0.5S", "P1DT2H3M4.5S"] {
-            assert!(is_iso_duration(valid), "{valid}");
-        }
-        for invalid in [
-            "", "P", "PT", "P1DT", "1D", "P1H", "PT-1H", "PT1M1H", "PT.S",
-        ] {
-            assert!(!is_iso_duration(invalid), "{invalid}");
-        }
     }
 }

@@ -23,6 +23,7 @@ mod differences;
 mod empty;
 mod error;
 mod group_overrides;
+mod group_values;
 mod jaas;
 mod jvm;
 mod listener_prefix;
@@ -40,7 +41,9 @@ mod read;
 mod sasl;
 mod sections;
 mod setting;
+mod share_groups;
 mod state_topics;
+mod streams_groups;
 mod table;
 mod tls;
 mod tokens;
@@ -83,7 +86,9 @@ pub use quorum::{Roles, Voter};
 pub use quotas::{QuotaConfig, QuotaWindows};
 pub use sasl::{SaslConfig, SaslUses};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
+pub use share_groups::{DeliveryConfig, OffsetReset, ShareGroupConfig};
 pub use state_topics::StateTopicConfig;
+pub use streams_groups::{EffectiveStreamsConfig, StreamsGroupConfig};
 pub use table::{
     broker_setting, broker_settings, group_setting, group_settings, topic_setting, topic_settings,
 };

@@ -15,24 +15,23 @@ use environment::{
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use replica_core::AckOutcome;
+use replicas::Replicas;
 use replicas::disks::jobs::DiskJob;
 use replicas::monitoring::counters::Counters;
 use replicas::partitions::HostedPartition;
 use replicas::runtime::calls::CallIds;
 use replicas::runtime::context::Context;
-use replicas::runtime::controllers::{Controllers, FollowedQuorum, Voter};
+use replicas::runtime::controllers::{Controllers, Voter};
 use replicas::runtime::deadlines::{Deadlines, Task, TimerEvent};
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Swap;
 use replicas::waiting::Waiter;
-use replicas::{Loss, ReplicaView, Replicas};
 use settings::BrokerConfig;
 use timeline::Timeline;
 use types::{BrokerEpoch, ControllerEpoch, IncarnationId, Now, Offset};
 
 use crate::admin::diagnostics::OptionalDiagnostics;
 use crate::admin::forwarding::Forwarding;
-use crate::api::access;
 use crate::api::quotas::ClientQuotas;
 use crate::background::{self, Background};
 use crate::cluster::lifecycle::{Lifecycle, LifecycleListener, Registration};
@@ -48,6 +47,8 @@ use crate::records::fetch::FetchHandler;
 use crate::records::{delete_records, produce};
 use crate::security::listeners::stored::ListenerSettingsUpdater;
 use crate::security::listeners::{ListenerSecurity, SecurityPlatform};
+use crate::share::state::ShareCoordinator;
+use crate::share::{self, Shares};
 use crate::timeline_sync::TimelineSync;
 use crate::transactions::availability::RejectedTransactions;
 use crate::transactions::hanging::HangingTransactions;
@@ -100,12 +101,14 @@ pub struct Broker {
     pub(crate) security: Arc<ListenerSecurity>,
     pub(crate) listener_settings: ListenerSettingsUpdater,
     pub(crate) forwarding: Arc<Forwarding>,
-    pub(crate) discovery: Discovery,
+    pub(crate) discovery: Arc<Discovery>,
     pub(crate) fetches: FetchHandler,
 
     pub(crate) coordinators: Coordinators,
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
     pub(crate) group_jobs: GroupJobs,
+    pub(crate) share_coordinator: Arc<ShareCoordinator>,
+    pub(crate) shares: Arc<Shares>,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
     pub(crate) rejected_transactions: RejectedTransactions,
@@ -196,14 +199,17 @@ impl Broker {
             let ids = Arc::clone(&ids);
             move |config| transactions::storage::new(config, Box::new(Arc::clone(&ids).source()))
         });
+        let discovery = Arc::new(Discovery::new(&shared, &replicas, &calls));
+        let shares = Shares::new((&shared, &replicas), &quotas, &discovery, &groups, &calls);
         Ok(Self {
+            share_coordinator: coordinators.register(share::state::new),
             background: Background::new(),
             diagnostics: parts.diagnostics,
             gate: RequestGate::default(),
             lifecycle: Lifecycle::new(&shared, &replicas, &metadata_log, &calls, registration),
             listener_settings: ListenerSettingsUpdater::new(&shared, &security, &calls),
             forwarding: Arc::new(Forwarding::new(&shared, &metadata_log, &calls)),
-            discovery: Discovery::new(&shared, &replicas, &calls),
+            discovery,
             fetches: FetchHandler::new(&shared, &replicas, &quotas),
             producer_ids: ProducerIdAllocator::new(&shared, &ids, &transactions, &calls),
             rejected_transactions: RejectedTransactions::default(),
@@ -212,7 +218,8 @@ impl Broker {
             hanging_transactions: HangingTransactions::new(&shared, &replicas, &groups, &calls),
             leader_lag: Arc::default(),
             timeline_sync: TimelineSync::new(&shared, &replicas, &calls),
-            lag_exporter: LagExporter::new(&shared, &replicas, &groups, &calls),
+            lag_exporter: LagExporter::new(&shared, &replicas, &groups, &shares, &calls),
+            shares,
             group_jobs: GroupJobs::new(&shared, &groups),
             group_coordinator: groups,
             txn_coordinator: transactions,
@@ -235,6 +242,10 @@ impl Broker {
             }
             for session in effects.woken_sessions {
                 self.fetches.resume(cx, &session);
+            }
+            for (group, topic, partition) in effects.woken_share_groups {
+                self.shares
+                    .on_partition_changed(cx, &group, (topic, partition));
             }
             for (partition, proposal) in effects.proposals {
                 self.replicas.propose_isr(cx, &partition, &proposal);
@@ -263,6 +274,8 @@ impl Broker {
             if effects.coordinators_have_work {
                 self.markers.send(cx);
                 self.group_jobs.start_new(&self.replicas, cx);
+                self.shares.start_state_jobs(cx);
+                share::state::prune(&self.shared, &self.replicas, &self.share_coordinator, cx);
             }
             if effects.leader_became_reachable {
                 leader_queries::recheck(&self.discovery, cx);
@@ -314,6 +327,7 @@ impl Broker {
             TimerEvent::Delete(pending) => delete_records::expire(&pending, cx.out),
             TimerEvent::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
             TimerEvent::Verification(number) => self.verifications.retry_verification(cx, number),
+            TimerEvent::Share(number) => self.shares.on_timer(cx, number),
             TimerEvent::FetcherBackoff(session) => self.replicas.on_fetch_timer(cx, session),
             TimerEvent::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
             TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
@@ -367,79 +381,6 @@ impl Broker {
     }
 }
 
-/// Accessors and hooks for the process or simulator that hosts the broker.
-impl Broker {
-    /// Returns the incarnation ID that this process registers with.
-    #[must_use]
-    pub fn incarnation(&self) -> types::IncarnationId {
-        self.lifecycle.incarnation()
-    }
-
-    /// Returns whether a controller has accepted the registration of this process.
-    #[must_use]
-    pub fn is_registered(&self) -> bool {
-        self.shared.controllers.broker_epoch().is_some()
-    }
-
-    /// Returns whether the connection uses the inter-broker listener of this or any other broker.
-    pub fn is_inter_broker_connection(&self, from: &ConnectionInfo) -> bool {
-        access::is_inter_broker_connection(&self.shared, from)
-    }
-
-    /// Sends further controller requests to `active`. This node's own controller calls it as soon
-    /// as it learns the result of an election.
-    pub fn note_active_controller(&self, now: Now, active: Voter, out: &mut Vec<Output>) {
-        let mut cx = Context::new(now, out);
-        self.lifecycle.note_active_controller(self, &mut cx, active);
-        self.run_effects(&mut cx);
-    }
-
-    /// Makes a broker in ZooKeeper mode follow a quorum, or with `None` ZooKeeper again.
-    pub fn follow_quorum(&self, now: Now, quorum: Option<FollowedQuorum>, out: &mut Vec<Output>) {
-        let mut cx = Context::new(now, out);
-        if let Some(quorum) = &quorum {
-            self.replicas.write_controller_epoch(quorum.zookeeper_epoch);
-        }
-        self.shared.controllers.change_source(quorum);
-        self.lifecycle.on_controller_changed(self, &mut cx);
-        self.run_effects(&mut cx);
-    }
-
-    /// Adds controllers to those of the quorum that this broker follows.
-    pub fn add_controllers(&self, voters: Vec<Voter>) {
-        voters
-            .into_iter()
-            .for_each(|it| self.shared.controllers.add_voter(it));
-    }
-
-    /// Returns the TLS and SASL settings that are in effect.
-    #[must_use]
-    pub fn listener_security(&self) -> Arc<ListenerSecurity> {
-        Arc::clone(&self.security)
-    }
-
-    /// Returns a snapshot of every replica that this broker hosts.
-    #[must_use]
-    pub fn replica_views(&self) -> Vec<ReplicaView> {
-        self.replicas.views()
-    }
-
-    /// Returns the most recent data losses since the process started, oldest first.
-    pub fn losses(&self) -> Vec<Loss> {
-        self.replicas.losses()
-    }
-
-    /// Returns the cluster events that this node knows.
-    pub fn timeline(&self) -> &Timeline {
-        &self.shared.timeline
-    }
-
-    /// Returns the number of records lost since the process started.
-    pub fn lost_records(&self) -> u64 {
-        self.replicas.lost_records()
-    }
-}
-
 pub(crate) fn fire_deadline(broker: &Broker, cx: &mut Context<'_>, event: TimerEvent) {
     if event.is_background() {
         broker
@@ -475,6 +416,7 @@ fn complete_call(
     deliver!(replicas);
     deliver!(verifications);
     deliver!(markers);
+    deliver!(shares);
     deliver!(metadata_log, |listener| listener);
     deliver!(lifecycle, |listener| listener);
     deliver!(forwarding);
@@ -565,6 +507,7 @@ impl Node for Broker {
                 self.discovery.remove_connection(connection);
                 self.producer_ids.remove_connection(connection);
                 self.fetches.end_follower_sessions(connection);
+                self.shares.remove_connection(&mut cx, connection);
             }
             // Only the controller uses ZooKeeper.
             Event::Zookeeper(_) => {}

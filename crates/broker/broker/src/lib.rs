@@ -11,12 +11,14 @@
 //! | Modules | Purpose |
 //! |---|---|
 //! | `broker`, `dispatch`, `metadata_applier`, `metrics` | Own all features and route events to them |
-//! | `maintenance` | Also in the top row: reports the state that probes need |
-//! | `records`, `discovery`, `lag` | Produce and Fetch; Metadata and FindCoordinator; group lag |
+//! | `maintenance`, `host` | Also in the top row: the state that probes and the process need |
+//! | `lag` | The lag of groups |
+//! | `share` | The delivery and the state of share groups |
+//! | `records`, `discovery` | Produce and Fetch; Metadata and FindCoordinator |
 //! | `transactions`, `admin` | Transactions and producer IDs; configurations and forwarding |
-//! | `groups`, `security`, `cluster` | Consumer groups; TLS, SASL and ACLs; cluster membership |
+//! | `groups`, `security`, `cluster` | Groups; TLS, SASL and ACLs; cluster membership |
 //! | `timeline_sync` | Exchanges cluster events with the controller, and serves them |
-//! | `coordinator` | The runtime of the group and transaction coordinators |
+//! | `coordinator` | The runtime of the group, transaction and share coordinators |
 //! | `api`, `background` | Request context and authorization; task ordering |
 //!
 //! Partitions, disks and the shared runtime are in the `replicas` crate, below all of these.
@@ -36,6 +38,7 @@ mod coordinator;
 mod discovery;
 mod dispatch;
 mod groups;
+mod host;
 mod lag;
 mod maintenance;
 mod metadata_applier;
@@ -44,6 +47,7 @@ mod records;
 #[cfg(all(test, feature = "schedules"))]
 mod schedules;
 mod security;
+mod share;
 mod timeline_sync;
 mod transactions;
 

@@ -21,6 +21,7 @@ impl Broker {
         text.value(&metric::FETCH_SESSION_EVICTIONS, sessions.evictions());
         self.quotas.expose(text);
         expose_groups(self, text);
+        self.shares.expose(text);
         self.lag_exporter.expose(text);
         expose_transactions(self, text);
     }
@@ -45,6 +46,13 @@ fn expose_groups(broker: &Broker, text: &mut Exposition) {
         .group_coordinator
         .read_all(|groups| states.extend(groups.list().map(|it| it.state)));
     text.value(&metric::GROUPS, states.len());
+    for protocol in ["classic", "consumer", "share", "streams"] {
+        let count = states
+            .iter()
+            .filter(|it| it.group_type() == protocol)
+            .count();
+        text.labelled(&metric::GROUPS_BY_PROTOCOL, &[protocol], count);
+    }
     for (metric, state) in [
         (&metric::GROUPS_PREPARING, GroupState::PreparingRebalance),
         (&metric::GROUPS_COMPLETING, GroupState::CompletingRebalance),

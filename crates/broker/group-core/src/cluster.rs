@@ -5,6 +5,8 @@ use std::fmt::Debug;
 use assignor_core::TopicSpec;
 use types::{TopicId, TopicName};
 
+use crate::share::ShareSettings;
+use crate::streams::StreamsSettings;
 use crate::{GroupId, GroupTiming};
 
 /// An immutable snapshot of the cluster's topics, group settings and features. Every method except
@@ -18,6 +20,10 @@ pub trait ClusterView: Debug + Send + Sync {
 
     /// Returns the group's own settings, or else the broker's defaults.
     fn group_timing(&self, group: &GroupId) -> GroupTiming;
+
+    fn share_settings(&self, group: &GroupId) -> ShareSettings;
+
+    fn streams_settings(&self, group: &GroupId) -> StreamsSettings;
 
     fn topic_id(&self, name: &TopicName) -> Option<TopicId>;
 
@@ -49,6 +55,14 @@ impl ClusterView for EmptyCluster {
 
     fn group_timing(&self, _group: &GroupId) -> GroupTiming {
         GroupTiming::default()
+    }
+
+    fn share_settings(&self, _group: &GroupId) -> ShareSettings {
+        ShareSettings::default()
+    }
+
+    fn streams_settings(&self, _group: &GroupId) -> StreamsSettings {
+        StreamsSettings::default()
     }
 
     fn topic_id(&self, _name: &TopicName) -> Option<TopicId> {

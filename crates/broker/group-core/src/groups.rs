@@ -1,21 +1,23 @@
-//! The groups of one coordinator partition: request entry points and commit callbacks.
+//! The groups of one coordinator partition, and the entry points of classic requests.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
-use coordinator_core::{Shard, Step, Ticket, WriteFailure};
-use types::{Instant, ProducerId, Timestamp};
+use coordinator_core::{Step, Ticket};
+use types::{Instant, Timestamp};
 
-use crate::classic::{Group, GroupStep, Timer, Timers, reject_join, unknown_group_outcomes};
+use crate::classic::{Group, GroupStep, Timers, reject_join, unknown_group_outcomes};
 use crate::cluster::EmptyCluster;
 use crate::consumer::ConsumerGroups;
-use crate::offsets::{Offsets, RecordOrigin, tombstones};
+use crate::managed::ManagedGroups;
+use crate::offsets::{Offsets, tombstones};
 use crate::records::append_in_batches;
 use crate::settings::milliseconds;
+use crate::share::{ShareProtocol, StateJobs};
+use crate::streams::{LocalState, StreamsProtocol};
 use crate::{
-    ClusterView, DescribedGroup, DescribedMember, Generation, GroupError, GroupId, GroupRecord,
-    GroupResponse, GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, ListedState,
-    Sync,
+    ClusterView, DescribedGroup, DescribedMember, GroupError, GroupId, GroupRecord, GroupResponse,
+    GroupSettings, GroupState, Heartbeat, Join, Leave, ListedGroup, ListedState, Sync,
 };
 
 /// The groups of one coordinator partition that this broker leads.
@@ -29,9 +31,13 @@ pub struct Groups {
     /// tombstone is committed, and is restored if the tombstone cannot be appended.
     pub(crate) replaced_groups: BTreeMap<GroupId, VecDeque<Group>>,
     pub(crate) consumer: ConsumerGroups,
+    /// Each with the time before which it does not retry initializing partitions.
+    pub(crate) share: ManagedGroups<ShareProtocol, Instant>,
+    pub(crate) state_jobs: StateJobs,
+    pub(crate) streams: ManagedGroups<StreamsProtocol, LocalState>,
     pub(crate) offsets: Offsets,
-    timers: Timers,
-    next_expiry_check: Instant,
+    pub(crate) timers: Timers,
+    pub(crate) next_expiry_check: Instant,
 }
 
 impl Groups {
@@ -44,6 +50,9 @@ impl Groups {
             groups: BTreeMap::new(),
             replaced_groups: BTreeMap::new(),
             consumer: ConsumerGroups::default(),
+            share: ManagedGroups::default(),
+            state_jobs: StateJobs::default(),
+            streams: ManagedGroups::default(),
             offsets: Offsets::default(),
             timers: Timers::default(),
             next_expiry_check: Instant::NEVER,
@@ -61,6 +70,20 @@ impl Groups {
             timers: &mut self.timers,
             step,
         })
+    }
+
+    /// Returns the type of a group, including changes that are not committed yet.
+    #[must_use]
+    pub fn group_type(&self, id: &GroupId) -> Option<&'static str> {
+        if self.share.get(id).is_some() {
+            Some("share")
+        } else if self.streams.get(id).is_some() {
+            Some("streams")
+        } else if self.consumer.get(id).is_some() {
+            Some("consumer")
+        } else {
+            self.groups.contains_key(id).then_some("classic")
+        }
     }
 
     /// Handles a JoinGroup request, creating the group if necessary.
@@ -106,6 +129,13 @@ impl Groups {
             });
         }
         let id = &request.group;
+        let has_streams_members = self
+            .streams
+            .state(id)
+            .is_some_and(|it| !it.members.is_empty());
+        if self.share.get(id).is_some() || has_streams_members {
+            return Err(GroupError::InconsistentProtocol);
+        }
         let may_have_members = self.groups.contains_key(id) || self.consumer.has_members(id);
         if !request.member.is_empty() && !may_have_members {
             return Err(GroupError::UnknownMember);
@@ -160,12 +190,17 @@ impl Groups {
 
     /// Deletes an empty group and its offsets.
     pub fn delete_group(&mut self, ticket: Ticket, group: &GroupId, step: &mut Step<'_, Self>) {
+        if self.share.get(group).is_some() {
+            return self.delete_share_group(ticket, group, step);
+        }
         if let Err(error) = self.check_delete_group(group) {
             return step.respond_now(ticket, GroupResponse::DeleteGroup(Err(error)));
         }
         let mut records = tombstones(group, self.offsets.group_offsets(group));
         if self.consumer.get(group).is_some() {
             self.delete_consumer_group(group, records, step);
+        } else if self.streams.get(group).is_some() {
+            self.delete_streams_group(group, records, step);
         } else {
             records.extend(self.delete_classic_group(group, step.now.wall));
             append_in_batches(records, step);
@@ -175,8 +210,10 @@ impl Groups {
 
     fn check_delete_group(&self, id: &GroupId) -> Result<(), GroupError> {
         let classic_state = self.groups.get(id).map(|group| group.state);
-        let is_empty = match (self.consumer.get(id), classic_state) {
-            (Some(group), _) => !group.has_members(),
+        let is_streams_empty = self.streams.state(id).map(|it| it.members.is_empty());
+        let is_consumer_empty = self.consumer.get(id).map(|it| !it.has_members());
+        let is_empty = match (is_consumer_empty.or(is_streams_empty), classic_state) {
+            (Some(is_empty), _) => is_empty,
             (None, None | Some(GroupState::Dead)) => return Err(GroupError::GroupNotFound),
             (None, Some(state)) => state == GroupState::Empty,
         };
@@ -204,7 +241,7 @@ impl Groups {
         records
     }
 
-    /// Lists the classic groups and then the consumer groups, each sorted by ID.
+    /// Lists the classic, consumer, share and streams groups, each sorted by ID.
     pub fn list(&self) -> impl Iterator<Item = ListedGroup> {
         let ids: BTreeSet<&GroupId> = self
             .groups
@@ -219,7 +256,20 @@ impl Groups {
             protocol_type: group.protocol_type.clone().unwrap_or_default(),
             state: ListedState::Classic(visible_state(group.state)),
         });
-        classic.chain(self.consumer.list())
+        let listed = |id: &GroupId, state: ListedState| ListedGroup {
+            group: id.clone(),
+            protocol_type: state.group_type().into(),
+            state,
+        };
+        let (share, streams) = (self.share.iter(), self.streams.iter());
+        let share =
+            share.map(move |(id, it)| listed(id, ListedState::Share(it.state.state_name())));
+        let streams =
+            streams.map(move |(id, it)| listed(id, ListedState::Streams(it.state.state_name())));
+        classic
+            .chain(self.consumer.list())
+            .chain(share)
+            .chain(streams)
     }
 
     /// Returns the classic group that read-only requests see. A group changes its type for them
@@ -227,7 +277,8 @@ impl Groups {
     pub(crate) fn visible_classic_group(&self, id: &GroupId) -> Option<&Group> {
         let replaced = self.replaced_groups.get(id).and_then(VecDeque::front);
         let group = replaced.or_else(|| self.groups.get(id))?;
-        (group.is_durable && !self.consumer.is_committed(id)).then_some(group)
+        let is_replaced = self.consumer.is_committed(id) || self.streams.get(id).is_some();
+        (group.is_durable && !is_replaced).then_some(group)
     }
 
     /// Describes a classic group and its members, or returns `None` if there is no such group.
@@ -256,246 +307,6 @@ impl Groups {
             protocol: protocol.unwrap_or_default(),
             members,
         })
-    }
-
-    /// Returns the group if it is being deleted.
-    fn dead_group(&mut self, group: &GroupId) -> Option<&mut Group> {
-        let group = self.groups.get_mut(group);
-        group.filter(|group| group.state == GroupState::Dead)
-    }
-
-    /// Creates the group of an offset commit record if it does not exist yet.
-    fn ensure_group_exists(&mut self, record: &GroupRecord, now: Option<Timestamp>) {
-        if let GroupRecord::Offset {
-            group,
-            value: Some(_),
-            ..
-        } = record
-            && !self.consumer.contains(group)
-        {
-            let entry = self.groups.entry(group.clone());
-            entry
-                .or_insert_with(|| Group::new(group.clone(), now))
-                .is_durable = true;
-        }
-    }
-
-    /// Removes the oldest or newest replaced group with this ID, as chosen by `take`.
-    fn take_replaced_group(
-        &mut self,
-        id: &GroupId,
-        take: fn(&mut VecDeque<Group>) -> Option<Group>,
-    ) -> Option<Group> {
-        let replaced = self.replaced_groups.get_mut(id)?;
-        let group = take(replaced);
-        if replaced.is_empty() {
-            self.replaced_groups.remove(id);
-        }
-        group
-    }
-
-    /// Applies a record during loading. If a group ID has records of both types, the last value
-    /// decides, because the tombstones between them may be missing.
-    fn replay_committed(&mut self, record: &GroupRecord) {
-        match record {
-            GroupRecord::Offset { .. } => {
-                self.ensure_group_exists(record, None);
-                self.offsets.replay(record, RecordOrigin::Log);
-            }
-            GroupRecord::Group {
-                group,
-                value: Some(value),
-            } => {
-                let loaded = Group::from_record(group.clone(), value.clone());
-                self.groups.insert(group.clone(), loaded);
-                self.consumer.discard_superseded(group);
-            }
-            GroupRecord::Group { group, value: None } => {
-                self.groups.remove(group);
-            }
-            GroupRecord::Consumer { group, record } => {
-                if !record.is_tombstone() {
-                    self.groups.remove(group);
-                }
-                self.consumer.replay(group, record);
-            }
-        }
-    }
-}
-
-impl Shard for Groups {
-    type Record = GroupRecord;
-    type Response = GroupResponse;
-
-    fn replay(&mut self, record: &GroupRecord, transaction: Option<ProducerId>) {
-        match transaction {
-            Some(producer) => {
-                self.ensure_group_exists(record, None);
-                self.offsets
-                    .add_transactional(producer, record, RecordOrigin::Log);
-            }
-            None => self.replay_committed(record),
-        }
-    }
-
-    fn on_transaction_end(&mut self, producer: ProducerId, is_committed: bool) {
-        self.offsets.complete_transaction(producer, is_committed);
-    }
-
-    fn on_written_in_transaction(&mut self, records: &[GroupRecord]) {
-        self.offsets.mark_pending(records);
-    }
-
-    fn on_committed_in_transaction(
-        &mut self,
-        producer: ProducerId,
-        records: &[GroupRecord],
-        step: &mut Step<'_, Self>,
-    ) {
-        for record in records {
-            self.ensure_group_exists(record, Some(step.now.wall));
-            self.offsets
-                .add_transactional(producer, record, RecordOrigin::PendingWrite);
-        }
-    }
-
-    /// Restarts all sessions and rebalances classic groups that exceed `group.max.size` or were
-    /// downgraded without a complete assignment.
-    fn on_loaded(&mut self, step: &mut Step<'_, Self>) {
-        self.next_expiry_check = step.now.instant + self.settings.offsets_retention_check_interval;
-        let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
-        for id in ids {
-            let Some(mut group) = self.group_step(&id, step) else {
-                continue;
-            };
-            group.restart_all_sessions();
-            let is_too_large = group.group.members.len() > group.settings.members_max;
-            if is_too_large || group.group.was_loaded_without_leader {
-                group.force_rebalance();
-            }
-        }
-        self.resume_consumer_groups(step);
-    }
-
-    fn next_deadline(&self) -> Instant {
-        let timers = self
-            .timers
-            .next_deadline()
-            .min(self.consumer.next_deadline());
-        timers.min(self.next_expiry_check)
-    }
-
-    /// Runs expired session and rebalance timers, and expires offsets.
-    fn tick(&mut self, step: &mut Step<'_, Self>) {
-        let now = step.now.instant;
-        while let Some((at, timer)) = self.timers.pop_expired(now) {
-            let (Timer::Session(id, _) | Timer::Join(id) | Timer::Sync(id)) = &timer;
-            let id = id.clone();
-            if let Some(mut group) = self.group_step(&id, step) {
-                group.on_timer(at, timer);
-            }
-        }
-        self.expire_consumers(step);
-        if self.next_expiry_check <= now {
-            self.next_expiry_check = now + self.settings.offsets_retention_check_interval;
-            self.expire_offsets(step);
-        }
-    }
-
-    /// Marks the offsets as pending without applying them, because readers must see only committed
-    /// state.
-    fn on_written(&mut self, records: &[GroupRecord]) {
-        self.offsets.mark_pending(records);
-        for record in records {
-            if let GroupRecord::Consumer { group, record } = record {
-                self.consumer.on_written(group, record);
-            }
-        }
-    }
-
-    fn on_committed(&mut self, records: &[GroupRecord], step: &mut Step<'_, Self>) {
-        for record in records {
-            match record {
-                GroupRecord::Offset { .. } => self.ensure_group_exists(record, Some(step.now.wall)),
-                GroupRecord::Group {
-                    group,
-                    value: Some(value),
-                } => {
-                    // A record that precedes a pending tombstone belongs to the replaced group.
-                    let replaced = self.replaced_groups.get_mut(group);
-                    if let Some(replaced) = replaced.and_then(VecDeque::front_mut) {
-                        replaced.is_durable = true;
-                    } else if let Some(mut group) = self.group_step(group, step) {
-                        group.group.is_durable = true;
-                        group.on_committed(value);
-                    }
-                }
-                GroupRecord::Group { group, value: None } => {
-                    let replaced = self.take_replaced_group(group, VecDeque::pop_front);
-                    if replaced.is_none() && self.dead_group(group).is_some() {
-                        self.groups.remove(group);
-                    }
-                }
-                GroupRecord::Consumer { group, record } => {
-                    self.consumer.on_committed(group, record)
-                }
-            }
-            self.offsets.replay(record, RecordOrigin::PendingWrite);
-        }
-    }
-
-    fn on_write_failed(
-        &mut self,
-        records: &[GroupRecord],
-        failure: WriteFailure,
-        step: &mut Step<'_, Self>,
-    ) {
-        let is_rejected = failure != WriteFailure::TimedOut;
-        for record in records {
-            let GroupRecord::Group { group: id, value } = record else {
-                continue;
-            };
-            match value {
-                // The deletion or upgrade failed, so the group still exists.
-                None if is_rejected => {
-                    if let Some(group) = self.dead_group(id) {
-                        group.state = GroupState::Empty;
-                    } else if let Some(group) = self.take_replaced_group(id, VecDeque::pop_back) {
-                        self.groups.insert(id.clone(), group);
-                    }
-                }
-                // The group's first record failed, so undo its creation.
-                Some(value) if value.generation == Generation(0) && is_rejected => {
-                    if let Some(mut group) = self.group_step(id, step) {
-                        group.fail_all_members(failure.into());
-                    }
-                    self.groups.remove(id);
-                }
-                Some(value) if value.generation > Generation(0) => {
-                    if let Some(mut group) = self.group_step(id, step) {
-                        group.on_write_failed(value, failure.into());
-                    }
-                }
-                // A write that timed out may still be committed.
-                None | Some(_) => {}
-            }
-        }
-        if is_rejected {
-            self.undo_consumer_records(records, failure, step.now.instant);
-        }
-    }
-
-    fn resign(&mut self, step: &mut Step<'_, Self>) {
-        let ids: Vec<GroupId> = self.groups.keys().cloned().collect();
-        for id in ids {
-            if let Some(mut group) = self.group_step(&id, step) {
-                group.fail_all_members(GroupError::NotCoordinator);
-            }
-        }
-    }
-
-    fn error_response(response: &GroupResponse, failure: WriteFailure) -> GroupResponse {
-        response.with_error(failure.into())
     }
 }
 

@@ -5,25 +5,29 @@
 //! and responses that depend on a record wait for that commit. Pending joins and sessions are soft
 //! state: they change immediately, and a new coordinator rebuilds them from the members' requests.
 //!
-//! A group is either a *classic group*, whose members compute the assignment, or a *consumer group*
-//! (KIP-848), for which the coordinator does. Consumer groups need the cluster's topics as a
-//! [`ClusterView`], and hand expensive work to the caller as a [`GroupJob`].
+//! In a *classic group*, the members compute the assignment. In a *consumer group* (KIP-848), a
+//! *share group* (KIP-932) and a *streams group* (KIP-1071), the coordinator does. These need the
+//! cluster's topics as a [`ClusterView`], and hand work to the caller as a [`GroupJob`] or a
+//! [`share::StateJob`].
 //!
 //! This crate contains no record serialization, clock access or randomness; member IDs are derived
-//! from a [`types::Uuid`] that the caller supplies. Share groups and streams groups are not
-//! implemented, so the caller must skip their records.
+//! from a [`types::Uuid`] that the caller supplies.
 
 mod classic;
 mod cluster;
 mod consumer;
 mod groups;
 mod ids;
+mod managed;
 mod offsets;
 mod rebalances;
 mod records;
 mod requests;
 mod responses;
 mod settings;
+mod shard;
+pub mod share;
+pub mod streams;
 
 #[cfg(test)]
 mod tests;
@@ -39,6 +43,7 @@ pub use consumer::{
 };
 pub use groups::Groups;
 pub use ids::{Generation, GroupEpoch, GroupId, InstanceId, MemberId};
+pub use managed::{GroupProtocol, ManagedRecord, MemberError, StoredState};
 pub use records::{CommittedOffset, GroupMetadata, GroupRecord, MemberMetadata};
 pub use requests::{
     Commit, DeleteOffsets, FetchOffsets, Heartbeat, Join, JoinProtocol, Leave, LeavingMember,

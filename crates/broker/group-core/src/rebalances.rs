@@ -14,7 +14,10 @@ impl Groups {
     #[must_use]
     pub fn rebalances(&self, id: &GroupId, now: Timestamp) -> Vec<Rebalance> {
         let consumer = self.consumer.get(id).map(|group| &group.rebalances);
-        let history = consumer.or_else(|| Some(&self.groups.get(id)?.rebalances));
+        let streams = self.streams.get(id).map(|group| &group.rebalances);
+        let history = consumer
+            .or(streams)
+            .or_else(|| Some(&self.groups.get(id)?.rebalances));
         history.map_or_else(Vec::new, |history| history.report(now))
     }
 }

@@ -6,7 +6,9 @@ use bytes::Bytes;
 use coordinator_core::Step;
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicName};
 
-use crate::{ConsumerRecord, Generation, GroupId, Groups, InstanceId, MemberId};
+use crate::share::{ShareProtocol, ShareRecord};
+use crate::streams::{StreamsProtocol, StreamsRecord};
+use crate::{ConsumerRecord, Generation, GroupId, GroupProtocol, Groups, InstanceId, MemberId};
 
 /// Maximum size of a batch whose records can be split, well below any reasonable
 /// `max.message.bytes`.
@@ -79,6 +81,13 @@ pub enum GroupRecord {
         group: GroupId,
         record: ConsumerRecord,
     },
+    /// A part of a share group's state has changed.
+    Share { group: GroupId, record: ShareRecord },
+    /// A part of a streams group's state has changed.
+    Streams {
+        group: GroupId,
+        record: StreamsRecord,
+    },
 }
 
 impl GroupRecord {
@@ -106,6 +115,12 @@ impl GroupRecord {
             }
             Self::Consumer { group, record } => {
                 OVERHEAD_BYTES + group.as_str().len() + record.size_estimate()
+            }
+            Self::Share { group, record } => {
+                2 * OVERHEAD_BYTES + group.as_str().len() + ShareProtocol::size_estimate(record)
+            }
+            Self::Streams { group, record } => {
+                2 * OVERHEAD_BYTES + group.as_str().len() + StreamsProtocol::size_estimate(record)
             }
         }
     }

@@ -6,9 +6,11 @@ use bytes::Bytes;
 use coordinator_core::WriteFailure;
 use types::{PartitionIndex, TopicName};
 
+use crate::share::{PartitionErrors, ShareHeartbeatSuccess};
+use crate::streams::StreamsHeartbeatSuccess;
 use crate::{
     CommittedOffset, ConsumerGroupState, ConsumerHeartbeatError, ConsumerHeartbeatSuccess,
-    Generation, GroupEpoch, GroupId, GroupState, InstanceId, MemberId,
+    Generation, GroupEpoch, GroupId, GroupState, InstanceId, MemberError, MemberId,
 };
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
@@ -81,7 +83,7 @@ pub enum GroupError {
     )]
     ConsumerProtocolDisabled,
     /// Reported to clients as `GROUP_ID_NOT_FOUND`.
-    #[error("The group is a classic group, not a consumer group")]
+    #[error("The group is not a consumer group")]
     NotConsumerGroup,
     /// Reported to clients as `GROUP_ID_NOT_FOUND`.
     #[error("The classic group cannot be converted to a consumer group: {0}")]
@@ -119,6 +121,12 @@ pub enum GroupError {
     /// Reported to clients as `UNSUPPORTED_VERSION`.
     #[error("Members of a consumer group must use OffsetCommit version 9 or later")]
     CommitVersionTooOld,
+    /// Names the type that the request is for. Reported to clients as `GROUP_ID_NOT_FOUND`.
+    #[error("A group with this ID exists, but is not a {0} group; choose another ID or delete it")]
+    WrongGroupType(&'static str),
+    /// Names the limit of a share group or streams group, and its value.
+    #[error("The group has reached {0} ({1} members); raise it on the broker")]
+    GroupSizeReached(&'static str, usize),
 }
 
 /// The reason why a classic group with members cannot become a consumer group.
@@ -228,6 +236,9 @@ pub enum GroupResponse {
     Sync(Result<SyncSuccess, GroupError>),
     Heartbeat(Result<(), GroupError>),
     ConsumerHeartbeat(Result<ConsumerHeartbeatSuccess, ConsumerHeartbeatError>),
+    ShareHeartbeat(Result<ShareHeartbeatSuccess, MemberError>),
+    ShareOffsets(Result<PartitionErrors, GroupError>),
+    StreamsHeartbeat(Result<Box<StreamsHeartbeatSuccess>, MemberError>),
     Leave(Result<Vec<LeaveOutcome>, GroupError>),
     /// Lists the partitions in request order.
     Commit(Result<Vec<PartitionOutcome>, GroupError>),
@@ -249,6 +260,9 @@ impl GroupResponse {
             Self::Sync(_) => Self::Sync(Err(error)),
             Self::Heartbeat(_) => Self::Heartbeat(Err(error)),
             Self::ConsumerHeartbeat(_) => Self::ConsumerHeartbeat(Err(error.into())),
+            Self::ShareHeartbeat(_) => Self::ShareHeartbeat(Err(error.into())),
+            Self::ShareOffsets(_) => Self::ShareOffsets(Err(error)),
+            Self::StreamsHeartbeat(_) => Self::StreamsHeartbeat(Err(error.into())),
             Self::Leave(_) => Self::Leave(Err(error)),
             Self::Commit(_) => Self::Commit(Err(error)),
             Self::Fetch(_) => Self::Fetch(Err(error)),
@@ -272,6 +286,10 @@ pub struct ListedGroup {
 pub enum ListedState {
     Classic(GroupState),
     Consumer(ConsumerGroupState),
+    /// The name of a share group's state.
+    Share(&'static str),
+    /// The name of a streams group's state.
+    Streams(&'static str),
 }
 
 impl ListedState {
@@ -281,6 +299,7 @@ impl ListedState {
         match self {
             Self::Classic(state) => state.name(),
             Self::Consumer(state) => state.name(),
+            Self::Share(name) | Self::Streams(name) => name,
         }
     }
 
@@ -290,6 +309,8 @@ impl ListedState {
         match self {
             Self::Classic(_) => "classic",
             Self::Consumer(_) => "consumer",
+            Self::Share(_) => "share",
+            Self::Streams(_) => "streams",
         }
     }
 }

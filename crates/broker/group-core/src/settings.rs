@@ -79,7 +79,8 @@ impl MigrationPolicy {
     }
 }
 
-/// The settings that each consumer group can override.
+/// The settings that each consumer, share or streams group can override. The keys of the latter two
+/// start with `share.` and `streams.`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct GroupTiming {
     /// `consumer.session.timeout.ms`.

@@ -13,7 +13,9 @@ use super::queries::ResourceType;
 use crate::admin::empty_response_error;
 use crate::cluster::AutoCreate;
 use crate::group_admin::CommittedOffsets;
-use crate::{ClientError, Cluster, GroupListing, GroupState, ListedGroup, PartitionName};
+use crate::{
+    ClientError, Cluster, GroupListing, GroupState, GroupType, ListedGroup, PartitionName,
+};
 
 /// Maximum number of groups in one request, which bounds the size of the response.
 const GROUPS_PER_REQUEST: usize = 500;
@@ -28,7 +30,10 @@ impl Cluster {
     /// Returns the lag of one group on its assigned partitions, and on all partitions of the topics
     /// for which it has committed offsets.
     pub fn group_lag(&mut self, name: &str, group: &GroupState) -> Result<GroupLag, ClientError> {
-        let committed = self.committed_offsets(name)?;
+        let committed = match group.group_type {
+            GroupType::Share => self.share_offsets(name)?,
+            _ => self.committed_offsets(name)?,
+        };
         let topics: Vec<String> = committed.keys().cloned().collect();
         let mut offsets = flatten_offsets(committed);
         // Some clients commit only the partitions from which they have received records.
@@ -51,7 +56,7 @@ impl Cluster {
     pub fn lag_of_groups(&mut self, groups: &[ListedGroup]) -> Result<LagByGroup, ClientError> {
         let offsets: Vec<(i32, OffsetsByGroup)> = group_by_coordinator(groups)
             .into_iter()
-            .map(|(broker, names)| (broker, self.fetch_offsets_in_batches(broker, &names)))
+            .map(|(broker, groups)| (broker, self.fetch_offsets_in_batches(broker, &groups)))
             .collect();
         let readable = offsets
             .iter()
@@ -77,9 +82,9 @@ impl Cluster {
     /// read are removed too, and one error per coordinator is added to the listing's failures.
     pub fn retain_groups_of_topic(&mut self, listing: &mut GroupListing, topic: &str) {
         let mut consumers = BTreeSet::new();
-        for (coordinator, names) in group_by_coordinator(&listing.groups) {
+        for (coordinator, groups) in group_by_coordinator(&listing.groups) {
             let mut failure = None;
-            for (name, result) in self.fetch_offsets_in_batches(coordinator, &names) {
+            for (name, result) in self.fetch_offsets_in_batches(coordinator, &groups) {
                 match result {
                     Ok(offsets) if offsets.keys().any(|it| it.topic == topic) => {
                         consumers.insert(name);
@@ -111,11 +116,25 @@ impl Cluster {
         Ok(partitions.collect())
     }
 
-    fn fetch_offsets_in_batches(&mut self, coordinator: i32, names: &[&str]) -> OffsetsByGroup {
+    fn fetch_offsets_in_batches(
+        &mut self,
+        coordinator: i32,
+        groups: &[&ListedGroup],
+    ) -> OffsetsByGroup {
         let mut offsets = OffsetsByGroup::new();
         let mut failure = empty_response_error("OffsetFetch");
-        for batch in names.chunks(GROUPS_PER_REQUEST) {
-            match self.fetch_committed_offsets(coordinator, batch) {
+        let is_share = |group: &&ListedGroup| group.group_type() == GroupType::Share;
+        let (share, others): (Vec<_>, Vec<_>) = groups.iter().copied().partition(is_share);
+        for batch in others
+            .chunks(GROUPS_PER_REQUEST)
+            .chain(share.chunks(GROUPS_PER_REQUEST))
+        {
+            let names: Vec<&str> = batch.iter().map(|it| it.name.as_str()).collect();
+            let fetched = match is_share(&batch[0]) {
+                true => self.fetch_share_offsets(coordinator, &names),
+                false => self.fetch_committed_offsets(coordinator, &names),
+            };
+            match fetched {
                 Ok(results) => {
                     let results = results.into_iter();
                     offsets
@@ -128,9 +147,9 @@ impl Cluster {
                 }
             }
         }
-        for &name in names {
+        for group in groups {
             offsets
-                .entry(name.to_owned())
+                .entry(group.name.clone())
                 .or_insert_with(|| Err(failure.clone()));
         }
         offsets
@@ -158,13 +177,13 @@ impl Cluster {
     }
 }
 
-fn group_by_coordinator(groups: &[ListedGroup]) -> BTreeMap<i32, Vec<&str>> {
-    let mut by_coordinator: BTreeMap<i32, Vec<&str>> = BTreeMap::new();
+fn group_by_coordinator(groups: &[ListedGroup]) -> BTreeMap<i32, Vec<&ListedGroup>> {
+    let mut by_coordinator: BTreeMap<i32, Vec<&ListedGroup>> = BTreeMap::new();
     for group in groups {
         by_coordinator
             .entry(group.coordinator)
             .or_default()
-            .push(&group.name);
+            .push(group);
     }
     by_coordinator
 }

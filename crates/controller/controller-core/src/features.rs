@@ -11,7 +11,7 @@ use metadata::records::{
 use metadata::{
     ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION, FeatureRange,
     GROUP_VERSION, KRAFT_VERSION, METADATA_VERSION, MetadataVersion, NodeRole, Record,
-    TRANSACTION_VERSION,
+    SHARE_VERSION, STREAMS_VERSION, TRANSACTION_VERSION,
 };
 
 use crate::decision::Decision;
@@ -36,6 +36,8 @@ fn initial_levels(settings: &ClusterSettings) -> Vec<(&str, i16)> {
             (METADATA_VERSION, MetadataVersion::LATEST.0),
             (ELIGIBLE_LEADER_REPLICAS_VERSION, 1),
             (GROUP_VERSION, 1),
+            (SHARE_VERSION, 2),
+            (STREAMS_VERSION, 1),
             (TRANSACTION_VERSION, 2),
         ];
     };

@@ -12,6 +12,12 @@ use crate::level::MetadataVersion;
 /// The feature that enables the consumer group protocol (KIP-848).
 pub const GROUP_VERSION: &str = "group.version";
 
+/// The feature that enables share groups (KIP-932), and at level 2 their dead-letter topics.
+pub const SHARE_VERSION: &str = "share.version";
+
+/// The feature that enables streams groups (KIP-1071).
+pub const STREAMS_VERSION: &str = "streams.version";
+
 /// The feature that enables dynamic quorum membership.
 pub const KRAFT_VERSION: &str = "kraft.version";
 
@@ -20,8 +26,7 @@ pub const KRAFT_VERSION: &str = "kraft.version";
 pub const TRANSACTION_VERSION: &str = "transaction.version";
 
 /// Returns each feature's name and supported levels, which a broker registers and advertises to
-/// clients. A feature that supports only level 0 is known but disabled, so clients do not try to
-/// use it.
+/// clients.
 pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)> {
     [
         (ELIGIBLE_LEADER_REPLICAS_VERSION, 0, 1),
@@ -32,8 +37,8 @@ pub fn supported_features() -> impl Iterator<Item = (&'static str, FeatureRange)
             MetadataVersion::OLDEST.0,
             MetadataVersion::LATEST.0,
         ),
-        ("share.version", 0, 0),
-        ("streams.version", 0, 0),
+        (SHARE_VERSION, 0, 2),
+        (STREAMS_VERSION, 0, 1),
         (TRANSACTION_VERSION, 0, 2),
     ]
     .into_iter()
@@ -60,6 +65,29 @@ impl Image {
         }
         match self.feature_level(GROUP_VERSION) {
             0 => Err(ConsumerProtocolUnavailable::Disabled),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails with a message for the client unless share groups are enabled.
+    pub fn check_share_groups(&self) -> Result<(), &'static str> {
+        match self.feature_level(SHARE_VERSION) {
+            0 => Err(
+                "Share groups are disabled on this cluster. Enable them with `highwater \
+                      cluster features upgrade share.version=2`.",
+            ),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails with a message for the client unless streams groups are enabled.
+    pub fn check_streams_groups(&self) -> Result<(), &'static str> {
+        match self.feature_level(STREAMS_VERSION) {
+            0 => Err(
+                "Streams groups are disabled on this cluster. Enable them with `highwater \
+                      cluster features upgrade streams.version=1`, or set \
+                      group.protocol=classic in the application.",
+            ),
             _ => Ok(()),
         }
     }

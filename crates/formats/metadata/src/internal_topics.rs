@@ -11,6 +11,9 @@ pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 /// Topic in which transaction coordinators store transaction state.
 pub const TRANSACTION_STATE: &str = "__transaction_state";
 
+/// Topic in which share coordinators store the delivery state of share groups.
+pub const SHARE_GROUP_STATE: &str = "__share_group_state";
+
 /// Internal topics that only brokers may write to.
 pub const BROKER_WRITTEN_TOPICS: [&str; 3] =
-    [CONSUMER_OFFSETS, TRANSACTION_STATE, "__share_group_state"];
+    [CONSUMER_OFFSETS, TRANSACTION_STATE, SHARE_GROUP_STATE];

@@ -30,8 +30,8 @@ mod unsupported;
 
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
 pub use features::{
-    ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, TRANSACTION_VERSION,
-    supported_features,
+    ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, SHARE_VERSION, STREAMS_VERSION,
+    TRANSACTION_VERSION, supported_features,
 };
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{

@@ -6,6 +6,7 @@
 mod format;
 mod printer;
 mod range;
+mod share;
 
 use std::io;
 use std::thread;
@@ -58,9 +59,10 @@ pub(crate) fn run(
         last_success: Instant::now(),
         pending_error: None,
     };
-    let outcome = match &command.group {
-        Some(group) => consumer.run_in_group(cluster, group),
-        None => consumer.run_standalone(cluster, &partitions),
+    let outcome = match (&command.group, &command.share_group) {
+        (Some(group), _) => consumer.run_in_group(cluster, group),
+        (_, Some(group)) => consumer.run_in_share_group(cluster, group, &partitions),
+        (None, None) => consumer.run_standalone(cluster, &partitions),
     };
     consumer
         .progress

@@ -27,6 +27,10 @@ pub enum Lane {
     Markers,
     /// Requests from a partition leader to a transaction coordinator.
     Transactions,
+    /// Requests to a share coordinator, which wait for replication.
+    ShareState,
+    /// Requests of share groups to partition leaders: dead letters, and end offsets for lag.
+    ShareRecords,
     /// Queries from a group coordinator to a partition leader, which may wait for its disk.
     ConsumerLag,
     /// The balancer's DescribeLogDirs requests, which may wait for the broker's disks.
@@ -63,6 +67,8 @@ impl Lane {
             | Self::CatchUp
             | Self::Repair
             | Self::Markers
+            | Self::ShareState
+            | Self::ShareRecords
             | Self::Transactions
             | Self::ConsumerLag
             | Self::LogDirs

@@ -14,7 +14,7 @@ use super::LagFigures;
 pub struct GroupDescription {
     pub group: String,
     pub state: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer`, `share` or `streams`.
     #[serde(rename = "type")]
     pub kind: &'static str,
     /// The assignor's name. Empty if unknown.
@@ -47,13 +47,13 @@ pub struct GroupMemberView {
     pub instance_id: Option<String>,
     pub client_id: String,
     pub host: String,
-    /// `classic` or `consumer`.
+    /// `classic`, `consumer`, `share` or `streams`.
     #[serde(rename = "type")]
     pub kind: Option<&'static str>,
     pub epoch: Option<i32>,
     /// The assigned partitions, by topic.
     pub assigned: BTreeMap<String, Vec<i32>>,
-    /// The assignment that the member converges to. Null in a classic group.
+    /// The assignment that the member converges to. Null in a classic or share group.
     pub target: Option<BTreeMap<String, Vec<i32>>>,
 }
 
@@ -62,11 +62,11 @@ pub struct GroupMemberView {
 pub struct GroupPartition {
     pub topic: String,
     pub partition: i32,
-    /// The next offset to read.
+    /// The next offset to read, or in a share group that of the oldest unfinished record.
     pub committed: Option<i64>,
     /// The high watermark.
     pub end: Option<i64>,
-    /// The ID of the member that the partition is assigned to.
+    /// The ID of the member that the partition is assigned to. A share group may have others too.
     pub member: Option<String>,
     /// The reason why the lag is unknown.
     pub error: Option<String>,

@@ -4,7 +4,10 @@
 
 use std::collections::BTreeMap;
 
-use client::{ChangeMode, Cluster, IsolationLevel, OffsetSpec, TopicOffsets, TopicPartitions};
+use client::{
+    ChangeMode, Cluster, GroupState, GroupType, IsolationLevel, OffsetSpec, TopicOffsets,
+    TopicPartitions,
+};
 use protocol::ErrorCode;
 use schemars::JsonSchema;
 use serde::Serialize;
@@ -72,6 +75,7 @@ pub struct ResetPlan {
     group: String,
     before: TopicOffsets,
     after: TopicOffsets,
+    is_share_group: bool,
     pub is_new_group: bool,
     /// The failure that applying the plan would cause because the group has members.
     pub blocker: Option<Failure>,
@@ -85,9 +89,14 @@ pub fn plan_reset(
     mode: ChangeMode,
 ) -> Result<ResetPlan, Failure> {
     let group = request.group;
-    let before = cluster.committed_offsets(group)?;
+    let state = describe_group(cluster, request);
+    let is_share_group = matches!(&state, Ok(Some(it)) if it.group_type == GroupType::Share);
+    let before = match is_share_group {
+        true => cluster.share_offsets(group)?,
+        false => cluster.committed_offsets(group)?,
+    };
     let partitions = select_partitions(cluster, request.scope, &before)?;
-    let members = count_members(cluster, request)?;
+    let members = state?.map(|it| it.members.len());
     let blocker = members
         .filter(|count| *count > 0)
         .map(|count| super::active_group_error(group, count, "its offsets cannot be reset"));
@@ -115,6 +124,7 @@ pub fn plan_reset(
         group: group.to_owned(),
         before,
         after,
+        is_share_group,
         is_new_group: members.is_none(),
         blocker,
     })
@@ -130,7 +140,10 @@ impl ResetPlan {
     pub fn apply(mut self, cluster: &mut Cluster) -> (Vec<OffsetChange>, Vec<Failure>) {
         let mut failures = Vec::new();
         self.after.retain(|topic, offsets| {
-            let outcome = cluster.reset_offsets(&self.group, topic, offsets);
+            let outcome = match self.is_share_group {
+                true => cluster.reset_share_offsets(&self.group, topic, offsets),
+                false => cluster.reset_offsets(&self.group, topic, offsets),
+            };
             outcome.map_err(|error| failures.push(error.into())).is_ok()
         });
         (self.list_changes(NewOffset::Now), failures)
@@ -172,20 +185,20 @@ fn select_partitions(
 }
 
 /// Returns `None` if the group does not exist and may be created.
-fn count_members(
+fn describe_group(
     cluster: &mut Cluster,
     request: ResetRequest<'_>,
-) -> Result<Option<usize>, Failure> {
+) -> Result<Option<GroupState>, Failure> {
     let group = request.group;
     let may_create = request.may_create
         && matches!(request.scope, ResetScope::Topics { .. })
         && matches!(request.target, ResetTarget::Position(_));
     match cluster.describe_group(group) {
-        Ok(state) => Ok(Some(state.members.len())),
+        Ok(state) => Ok(Some(state)),
         Err(error) if may_create && error.code() == Some(ErrorCode::GroupIdNotFound) => Ok(None),
         // A group with an empty ID has no members, even if the broker cannot describe it.
         Err(error) if group.is_empty() && error.code() == Some(ErrorCode::InvalidGroupId) => {
-            Ok(Some(0))
+            Ok(Some(GroupState::default()))
         }
         Err(error) => Err(error.into()),
     }

@@ -11,9 +11,8 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .each_of(&["consumer", "classic", "share", "streams"])
     .doc(
-        "Enabled group protocols. Omit `consumer` to reject clients with \
-         `group.protocol=consumer`. `classic` is always enabled; `share` and `streams` have no \
-         effect.",
+        "Enabled group protocols. Omit `consumer` or `streams` to reject clients with that \
+         `group.protocol`. `classic` is always enabled, and `share` has no effect.",
     ),
     Setting::broker(
         "group.consumer.session.timeout.ms",

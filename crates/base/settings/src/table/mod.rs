@@ -13,6 +13,8 @@ mod reasons;
 mod removed;
 mod replication;
 mod security;
+mod share_groups;
+mod streams_groups;
 mod tiered;
 mod topic;
 mod zookeeper;
@@ -33,7 +35,7 @@ pub fn broker_settings() -> impl Iterator<Item = &'static Setting> {
 }
 
 /// Returns the broker settings grouped by section of the manual.
-pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 12] {
+pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 14] {
     [
         ("Highwater-specific settings", highwater::SETTINGS),
         ("Balancer", balancer::SETTINGS),
@@ -44,10 +46,9 @@ pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 12] {
         ("Topics, replicas and leadership", replication::SETTINGS),
         ("Groups and offsets", groups::SETTINGS),
         ("Consumer group protocol", consumer_groups::SETTINGS),
-        (
-            "Producers, transactions and share groups",
-            producers::SETTINGS,
-        ),
+        ("Share groups", share_groups::SETTINGS),
+        ("Streams groups", streams_groups::SETTINGS),
+        ("Producers and transactions", producers::SETTINGS),
         (
             "Encryption, authentication and authorization",
             security::SETTINGS,

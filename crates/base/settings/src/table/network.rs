@@ -148,7 +148,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Int,
         Some("1000"),
     )
-    .ignored(reasons::SHARE)
+    .ignored(reasons::PURGATORY)
     .doc("Purge interval of the share fetch purgatory, in requests."),
     Setting::broker("quota.window.num", Kind::Int, Some("11"))
         .at_least(1)

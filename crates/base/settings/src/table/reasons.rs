@@ -34,8 +34,8 @@ pub(super) const DIRECTORIES: &str =
     "moves between log directories are paced step by step, without samples";
 pub(super) const SASL: &str =
     "it is for Kerberos, or for ways to get and renew tokens that are not supported";
-pub(super) const SHARE: &str = "share groups are not supported yet";
-pub(super) const STREAMS: &str = "streams groups are not supported yet";
+pub(super) const INLINE_ASSIGNOR: &str = "these assignments are always computed immediately";
+pub(super) const ONE_ASSIGNOR: &str = "Java classes cannot be loaded, and one assignor is built in";
 pub(super) const SNAPSHOTS: &str =
     "a new snapshot of the metadata replaces older snapshots and the records that it contains";
 pub(super) const TELEMETRY: &str = "client metrics are not supported yet";

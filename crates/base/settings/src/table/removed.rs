@@ -39,11 +39,11 @@ pub(crate) const REMOVED: &[(&str, &str)] = &[
     ),
     (
         "group.share.enable",
-        "Kafka 4 removed it: share groups are not supported yet",
+        "Kafka 4 removed it: the feature share.version enables share groups",
     ),
     (
         "group.share.max.groups",
-        "Kafka 4 removed it: share groups are not supported yet",
+        "Kafka 4 removed it: the number of share groups is not limited",
     ),
     ("host.name", ADDRESS_REASON),
     (

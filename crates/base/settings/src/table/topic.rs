@@ -40,8 +40,7 @@ pub(super) const SETTINGS: &[Setting] = &[
         Kind::Boolean,
         Some("false"),
     )
-    .ignored(reasons::SHARE)
-    .doc("Whether share groups may write here what they cannot deliver."),
+    .doc("Whether share groups may write their dead letters to this topic."),
     Setting::topic("file.delete.delay.ms", Kind::Long, Some("60000"))
         .at_least(0)
         .synonyms(&[("log.segment.delete.delay.ms", 1)])

@@ -1,6 +1,6 @@
 //! Maps internal errors to Kafka error codes.
 
-use group_core::{ConsumerHeartbeatError, GroupError};
+use group_core::{ConsumerHeartbeatError, GroupError, MemberError};
 use log_state::SequenceError;
 use partition_log::LogError;
 use protocol::ErrorCode;
@@ -142,11 +142,12 @@ pub(crate) fn group_error(error: GroupError) -> ErrorCode {
         }
         GroupError::RebalanceInProgress => ErrorCode::RebalanceInProgress,
         GroupError::MemberIdRequired => ErrorCode::MemberIdRequired,
-        GroupError::GroupFull { .. } | GroupError::ConsumerGroupFull { .. } => {
-            ErrorCode::GroupMaxSizeReached
-        }
+        GroupError::GroupFull { .. }
+        | GroupError::ConsumerGroupFull { .. }
+        | GroupError::GroupSizeReached(..) => ErrorCode::GroupMaxSizeReached,
         GroupError::GroupNotFound
         | GroupError::NotConsumerGroup
+        | GroupError::WrongGroupType(_)
         | GroupError::UpgradeRejected(_) => ErrorCode::GroupIdNotFound,
         GroupError::NonEmptyGroup => ErrorCode::NonEmptyGroup,
         GroupError::SubscribedToTopic => ErrorCode::GroupSubscribedToTopic,
@@ -172,6 +173,14 @@ pub(crate) fn consumer_heartbeat_error(error: &ConsumerHeartbeatError) -> ErrorC
         ConsumerHeartbeatError::InvalidRequest(_) => ErrorCode::InvalidRequest,
         ConsumerHeartbeatError::UnsupportedAssignor { .. } => ErrorCode::UnsupportedAssignor,
         ConsumerHeartbeatError::InvalidRegex(_) => ErrorCode::InvalidRegularExpression,
+    }
+}
+
+pub(crate) fn member_error(error: &MemberError) -> ErrorCode {
+    match error {
+        MemberError::Group(error) => group_error(*error),
+        MemberError::InvalidRequest(_) => ErrorCode::InvalidRequest,
+        MemberError::InvalidTopology(_) => ErrorCode::StreamsInvalidTopology,
     }
 }
 

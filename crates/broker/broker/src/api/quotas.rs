@@ -172,6 +172,17 @@ impl ClientQuotas {
         time
     }
 
+    /// Records the size of a ShareFetch response, which is sent in full, and returns the throttle time.
+    pub(crate) fn record_share_fetch(
+        &self,
+        client: ClientName<'_>,
+        bytes: u64,
+        now: Instant,
+    ) -> Duration {
+        self.fetch
+            .with_quota(|quota| quota.record(client, bytes_to_f64(bytes), now))
+    }
+
     /// Returns the consumers whose fetches were throttled recently.
     pub(crate) fn throttled_consumers(&self, now: Instant) -> Vec<ThrottledClient> {
         locked(&self.throttled_consumers).recent(now)

@@ -1,5 +1,5 @@
-//! The runtime shared by the group and transaction coordinators, whose state is stored in internal
-//! topics.
+//! The runtime shared by the group, transaction and share coordinators, whose state is stored in
+//! internal topics.
 //!
 //! A [`CoordinatorRuntime`] has one coordinator for each partition of its topic that this broker
 //! leads, valid for one leader epoch. The coordinator first loads the partition. It then handles

@@ -1,11 +1,11 @@
-//! Handles FindCoordinator, which returns the leader of the internal partition that stores a group
-//! or transactional ID. The internal topic is created on first use.
+//! Handles FindCoordinator, which returns the leader of the internal partition that stores a group,
+//! a transactional ID or a share partition. The internal topic is created on first use.
 
 use authorizer_core::Requester;
 use codec::Text;
 use environment::Reply;
 use metadata::Image;
-use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use protocol::ErrorCode;
 use protocol::messages::find_coordinator::{
     Coordinator, FindCoordinatorRequest, FindCoordinatorResponse,
@@ -13,7 +13,8 @@ use protocol::messages::find_coordinator::{
 use replicas::runtime::context::Context;
 use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
-use types::TopicName;
+use share_core::ShareKey;
+use types::{PartitionIndex, TopicName};
 
 use super::leader_queries::{self, LeaderQuery, WaitingRequest};
 use super::{Discovery, topic_creation};
@@ -24,6 +25,9 @@ use crate::transactions::availability::{self, RejectedTransactions};
 
 const KEY_TYPE_GROUP: i8 = 0;
 const KEY_TYPE_TRANSACTION: i8 = 1;
+const KEY_TYPE_SHARE: i8 = 2;
+/// First version with share coordinators.
+const SHARE_VERSION: i16 = 6;
 /// First version that supports multiple keys per request.
 const BATCHED_VERSION: i16 = 4;
 /// Maximum number of error messages per response. Without a limit, a request with one-byte keys
@@ -48,10 +52,13 @@ pub(crate) fn find_coordinator(
     let single_key = (request.version() < BATCHED_VERSION).then_some(&body.key);
     let keys = || single_key.into_iter().chain(&body.coordinator_keys);
     let may_find = |key: &Text| match acl_resource(body.key_type, key) {
-        Some(resource) => access.is_allowed(Operation::Describe, resource),
+        Some((operation, resource)) => access.is_allowed(operation, resource),
         None => true,
     };
     let has_coordinator = |key: &Text| {
+        if body.key_type == KEY_TYPE_SHARE {
+            return request.version() >= SHARE_VERSION && parse_share_key(key).is_some();
+        }
         body.key_type != KEY_TYPE_TRANSACTION
             || availability::check_transaction_support(
                 &discovery.shared,
@@ -85,19 +92,34 @@ pub(crate) fn find_coordinator(
     leader_queries::respond_or_park(discovery, cx, request)
 }
 
-/// Returns the resource on which the client needs DESCRIBE permission.
-fn acl_resource(key_type: i8, key: &str) -> Option<Resource<'_>> {
+/// Returns the permission that the client needs.
+fn acl_resource(key_type: i8, key: &str) -> Option<(Operation, Resource<'_>)> {
     match key_type {
-        KEY_TYPE_GROUP => Some(Resource::group(key)),
-        KEY_TYPE_TRANSACTION => Some(Resource::transactional_id(key)),
+        KEY_TYPE_GROUP => Some((Operation::Describe, Resource::group(key))),
+        KEY_TYPE_TRANSACTION => Some((Operation::Describe, Resource::transactional_id(key))),
+        KEY_TYPE_SHARE => Some((Operation::ClusterAction, Resource::CLUSTER)),
         _ => None,
     }
+}
+
+/// Parses `GROUP:TOPIC_ID:PARTITION`.
+fn parse_share_key(key: &str) -> Option<ShareKey> {
+    let mut parts = key.rsplitn(3, ':');
+    let partition = PartitionIndex(parts.next()?.parse().ok()?);
+    let topic = parts.next()?.parse().ok()?;
+    let group = parts.next().filter(|it| !it.trim().is_empty())?.into();
+    Some(ShareKey {
+        group,
+        topic,
+        partition,
+    })
 }
 
 pub(crate) fn internal_topic_for(key_type: i8) -> Option<&'static str> {
     match key_type {
         KEY_TYPE_GROUP => Some(CONSUMER_OFFSETS),
         KEY_TYPE_TRANSACTION => Some(TRANSACTION_STATE),
+        KEY_TYPE_SHARE => Some(SHARE_GROUP_STATE),
         _ => None,
     }
 }
@@ -113,9 +135,13 @@ pub(crate) fn coordinator_response(
     let image = shared.image.load();
     let access = Access::from_config(&shared.config, requester, &image);
     let find = |key: &str| {
-        if let Some(resource) = acl_resource(body.key_type, key) {
-            let allowed = access.check(Operation::Describe, resource);
-            allowed.map_err(|error| (error, Text::from("DESCRIBE is not allowed.")))?;
+        if let Some((operation, resource)) = acl_resource(body.key_type, key) {
+            let message = match operation {
+                Operation::Describe => "DESCRIBE is not allowed.",
+                _ => "CLUSTER_ACTION is not allowed.",
+            };
+            let allowed = access.check(operation, resource);
+            allowed.map_err(|error| (error, Text::from(message)))?;
         }
         find_for_key(&image, to.version, listener, body.key_type, key)
     };
@@ -184,6 +210,10 @@ fn find_for_key(
             availability::fatal_find_coordinator_error(version),
             Text::from(reason),
         ));
+    }
+    if key_type == KEY_TYPE_SHARE && (version < SHARE_VERSION || parse_share_key(key).is_none()) {
+        let message = "A share partition needs version 6 and the key GROUP:TOPIC_ID:PARTITION.";
+        return Err((ErrorCode::InvalidRequest, Text::from(message)));
     }
     let topic = internal_topic_for(key_type).ok_or(ErrorCode::InvalidRequest);
     let address = topic.and_then(|topic| locate_coordinator(image, listener, topic, key));

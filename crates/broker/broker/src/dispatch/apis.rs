@@ -21,7 +21,9 @@ use crate::broker::Broker;
 use crate::discovery::{describe_cluster, describe_topic_partitions, find_coordinator, metadata};
 use crate::groups::{
     consumer_group_describe, consumer_group_heartbeat, delete_groups, describe_groups, heartbeat,
-    join_group, leave_group, list_groups, offset_commit, offset_delete, offset_fetch, sync_group,
+    join_group, leave_group, list_groups, offset_commit, offset_delete, offset_fetch,
+    share_group_describe, share_group_heartbeat, streams_group_describe, streams_group_heartbeat,
+    sync_group,
 };
 use crate::lag;
 use crate::records::fetch::FetchHandler;
@@ -30,6 +32,7 @@ use crate::security::{
     alter_user_scram_credentials, delegation_tokens, describe_acls, describe_client_quotas,
     describe_user_scram_credentials,
 };
+use crate::share::{delivery, offsets, state};
 use crate::transactions::{
     add_offsets_to_txn, add_partitions_to_txn, describe_producers, describe_transactions, end_txn,
     init_producer_id, list_transactions, txn_offset_commit, write_txn_markers,
@@ -262,9 +265,38 @@ pub(crate) const APIS: &[Api] = &[
         here describe_topic_partitions::describe_topic_partitions,
         [shared]
     ),
-    api!(ShareGroupHeartbeat, here not_supported::share_group_heartbeat),
-    api!(StreamsGroupHeartbeat, here not_supported::streams_group_heartbeat),
+    api!(
+        ShareGroupHeartbeat,
+        here share_group_heartbeat::share_group_heartbeat,
+        [shared, group_coordinator]
+    ),
+    api!(
+        ShareGroupDescribe,
+        here share_group_describe::share_group_describe,
+        [shared, group_coordinator]
+    ),
+    api!(ShareFetch, here delivery::handlers::share_fetch, [shares]),
+    api!(ShareAcknowledge, here delivery::handlers::share_acknowledge, [shares]),
     api!(AddRaftVoter, controller unchanged),
     api!(RemoveRaftVoter, controller unchanged),
+    api!(InitializeShareGroupState, here state::handlers::initialize_state, [share_coordinator]),
+    api!(ReadShareGroupState, here state::handlers::read_state, [share_coordinator]),
+    api!(WriteShareGroupState, here state::handlers::write_state, [share_coordinator]),
+    api!(DeleteShareGroupState, here state::handlers::delete_state, [share_coordinator]),
+    api!(ReadShareGroupStateSummary, here state::handlers::read_summary, [share_coordinator]),
+    api!(
+        StreamsGroupHeartbeat,
+        here streams_group_heartbeat::streams_group_heartbeat,
+        [shared, group_coordinator, discovery]
+    ),
+    api!(
+        StreamsGroupDescribe,
+        here streams_group_describe::streams_group_describe,
+        [shared, group_coordinator]
+    ),
+    api!(DescribeShareGroupOffsets, here offsets::describe::describe_share_group_offsets, [shares]),
+    api!(AlterShareGroupOffsets, here offsets::alter::alter_share_group_offsets, [shares]),
+    api!(DeleteShareGroupOffsets, here offsets::delete::delete_share_group_offsets, [shares]),
+    api!(StreamsGroupTopologyDescriptionUpdate, here not_supported::topology_description_update),
     api!(UnregisterController, controller unchanged),
 ];

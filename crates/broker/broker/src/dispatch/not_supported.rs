@@ -5,42 +5,25 @@ use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::{SaslHandshakeRequest, SaslHandshakeResponse};
-use protocol::messages::share_group_heartbeat::{
-    ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
-};
-use protocol::messages::streams_group_heartbeat::{
-    StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
+use protocol::messages::streams_group_topology_description_update::{
+    StreamsGroupTopologyDescriptionUpdateRequest, StreamsGroupTopologyDescriptionUpdateResponse,
 };
 use replicas::runtime::context::Context;
 
 use crate::api::request::Request;
 
-/// Defines a heartbeat handler for an unsupported group type. It responds like a Kafka broker that
-/// has this type disabled.
-macro_rules! reject_group_type {
-    ($handler:ident, $request:ident, $response:ident, $why:literal) => {
-        pub(crate) fn $handler(_: &mut Context<'_>, request: &Request<'_>, _: $request) -> Reply {
-            request.reply(&$response {
-                error_code: ErrorCode::UnsupportedVersion.code(),
-                error_message: Some($why.into()),
-                ..$response::default()
-            })
-        }
-    };
+/// Responds like a Kafka broker that has no plugin to store topology descriptions (KIP-1331).
+pub(crate) fn topology_description_update(
+    _: &mut Context<'_>,
+    request: &Request<'_>,
+    _: StreamsGroupTopologyDescriptionUpdateRequest,
+) -> Reply {
+    request.reply(&StreamsGroupTopologyDescriptionUpdateResponse {
+        error_code: ErrorCode::UnsupportedVersion.code(),
+        error_message: Some("this broker does not store topology descriptions".into()),
+        ..StreamsGroupTopologyDescriptionUpdateResponse::default()
+    })
 }
-
-reject_group_type!(
-    share_group_heartbeat,
-    ShareGroupHeartbeatRequest,
-    ShareGroupHeartbeatResponse,
-    "this cluster does not support share groups"
-);
-reject_group_type!(
-    streams_group_heartbeat,
-    StreamsGroupHeartbeatRequest,
-    StreamsGroupHeartbeatResponse,
-    "this cluster does not support group.protocol=streams: set group.protocol=classic"
-);
 
 /// Rejects a SASL handshake on a listener that does not use SASL.
 pub(crate) fn sasl_handshake(

@@ -1,4 +1,4 @@
-//! The view of topics, settings and features that consumer groups work with.
+//! The view of topics, settings and features that groups work with.
 //!
 //! A group stores one hash of its subscribed topics, and rebalances when that hash changes. The
 //! hash is Kafka's, so that a group can move between the two without a rebalance. Each topic is
@@ -7,12 +7,14 @@
 use std::fmt;
 use std::sync::Arc;
 
+use group_core::share::ShareSettings;
+use group_core::streams::StreamsSettings;
 use group_core::{ClusterView, GroupId, GroupTiming, TopicSpec};
 use metadata::{
     BrokerChange, BrokerRegistration, ConfigResourceType, Delta, Image, PartitionRegistration,
     SortedMap, Topic, TopicChange,
 };
-use settings::ConsumerGroupConfig;
+use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
 use types::{TopicId, TopicName};
 
@@ -24,7 +26,7 @@ pub(crate) struct ClusterSnapshot {
     image: Arc<Image>,
     topic_hashes: SortedMap<TopicName, u64>,
     /// The broker's settings, including dynamic ones.
-    config: ConsumerGroupConfig,
+    config: Arc<BrokerConfig>,
 }
 
 impl fmt::Debug for ClusterSnapshot {
@@ -36,11 +38,11 @@ impl fmt::Debug for ClusterSnapshot {
 }
 
 impl ClusterSnapshot {
-    pub(super) fn empty(config: ConsumerGroupConfig) -> Self {
+    pub(super) fn empty(config: &Arc<BrokerConfig>) -> Self {
         Self {
             image: Arc::new(Image::empty()),
             topic_hashes: SortedMap::default(),
-            config,
+            config: Arc::clone(config),
         }
     }
 
@@ -50,7 +52,7 @@ impl ClusterSnapshot {
         &self,
         image: &Arc<Image>,
         delta: &Delta,
-        load_config: impl FnOnce() -> ConsumerGroupConfig,
+        load_config: impl FnOnce() -> BrokerConfig,
     ) -> Self {
         let mut topic_hashes = self.topic_hashes.clone();
         for removal in delta.removed_topics.values() {
@@ -72,7 +74,7 @@ impl ClusterSnapshot {
         }
         let mut resources = delta.configs.keys();
         let config = if resources.any(|it| it.resource_type == ConfigResourceType::BROKER) {
-            load_config()
+            Arc::new(load_config())
         } else {
             self.config.clone()
         };
@@ -91,6 +93,11 @@ impl ClusterSnapshot {
         changes.into_iter().map(|(name, ..)| name.clone()).collect()
     }
 
+    fn overrides<'a>(&'a self, group: &GroupId) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
+        let overrides = self.image.group_config(group.as_str());
+        move |key| overrides?.get(key).map(|value| &**value)
+    }
+
     pub(super) fn has_different_acls(&self, other: &Self) -> bool {
         let own = &self.image.security_and_quotas().access_control_entries;
         let other = &other.image.security_and_quotas().access_control_entries;
@@ -104,18 +111,32 @@ impl ClusterView for ClusterSnapshot {
     }
 
     fn is_consumer_protocol_enabled(&self) -> bool {
-        self.config.is_enabled && self.image.check_consumer_protocol().is_ok()
+        self.config.consumer_group.is_enabled && self.image.check_consumer_protocol().is_ok()
     }
 
     fn group_timing(&self, group: &GroupId) -> GroupTiming {
-        let overrides = self.image.group_config(group.as_str());
-        let config = self
-            .config
-            .for_group(|key| overrides?.get(key).map(|value| &**value));
-        GroupTiming {
-            session_timeout: config.session_timeout,
-            heartbeat_interval: config.heartbeat_interval,
-            assignment_interval: config.assignment_interval,
+        to_timing(self.config.consumer_group.for_group(self.overrides(group)))
+    }
+
+    fn share_settings(&self, group: &GroupId) -> ShareSettings {
+        let config = &self.config.share_group;
+        ShareSettings {
+            timing: to_timing(config.timing(self.overrides(group))),
+            members_max: config.members_max,
+        }
+    }
+
+    fn streams_settings(&self, group: &GroupId) -> StreamsSettings {
+        let config = self.config.streams_group.for_group(self.overrides(group));
+        StreamsSettings {
+            timing: to_timing(config.timing),
+            members_max: self.config.streams_group.members_max,
+            initial_delay: config.initial_delay,
+            standby_count: config.standby_count,
+            warmup_count: config.warmup_count,
+            acceptable_lag: config.acceptable_lag,
+            task_offset_interval: config.task_offset_interval,
+            rack_aware_tags: config.rack_aware_tags,
         }
     }
 
@@ -150,6 +171,14 @@ impl ClusterView for ClusterSnapshot {
             return 0;
         }
         XxHash3_64::oneshot(&input).cast_signed()
+    }
+}
+
+fn to_timing(config: EffectiveGroupConfig) -> GroupTiming {
+    GroupTiming {
+        session_timeout: config.session_timeout,
+        heartbeat_interval: config.heartbeat_interval,
+        assignment_interval: config.assignment_interval,
     }
 }
 
@@ -217,7 +246,6 @@ mod tests {
         PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RemoveTopicRecord,
         TopicRecord,
     };
-    use settings::BrokerConfig;
     use types::{ControllerEpoch, Uuid};
 
     use super::*;
@@ -228,7 +256,9 @@ mod tests {
         let offset = snapshot.image.position().offset + 1;
         let replayed = metadata::replay(&snapshot.image, offset, ControllerEpoch(1), records);
         let (image, delta) = replayed.unwrap();
-        snapshot.apply(&Arc::new(image), &delta, || snapshot.config.clone())
+        snapshot.apply(&Arc::new(image), &delta, || {
+            BrokerConfig::clone(&snapshot.config)
+        })
     }
 
     fn broker(broker_id: i32, rack: Option<&str>) -> Record {
@@ -271,7 +301,7 @@ mod tests {
         ];
         let properties = settings::Properties::parse("").unwrap();
         let (config, _) = BrokerConfig::from_properties(&properties, "localhost").unwrap();
-        let empty = ClusterSnapshot::empty(config.consumer_group);
+        let empty = ClusterSnapshot::empty(&Arc::new(config));
         replay(&empty, &records.concat())
     }
 

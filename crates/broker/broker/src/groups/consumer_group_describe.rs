@@ -1,10 +1,13 @@
 //! Handles ConsumerGroupDescribe, which describes only groups of the consumer protocol (KIP-848).
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 
 use codec::Text;
 use environment::Reply;
-use group_core::{Assignment, DescribedConsumer, DescribedConsumerGroup, GroupError};
+use group_core::{
+    Assignment, DescribedConsumer, DescribedConsumerGroup, GroupError, GroupId, Groups,
+};
 use protocol::ErrorCode;
 use protocol::messages::consumer_group_describe::{
     Assignment as WireAssignment, ConsumerGroupDescribeRequest, ConsumerGroupDescribeResponse,
@@ -26,7 +29,14 @@ const CLASSIC_MEMBER_TYPE: i8 = 0;
 const CONSUMER_MEMBER_TYPE: i8 = 1;
 
 /// The error code and message of one group.
-struct Rejection(ErrorCode, Option<Text>);
+pub(crate) struct Rejection(pub(super) ErrorCode, pub(super) Option<Text>);
+
+impl Rejection {
+    /// The rejection of a group whose type is disabled.
+    pub(super) fn disabled(message: impl Display) -> Self {
+        Self(ErrorCode::UnsupportedVersion, error_message(message))
+    }
+}
 
 impl From<ErrorCode> for Rejection {
     fn from(error: ErrorCode) -> Self {
@@ -52,7 +62,12 @@ pub(crate) fn consumer_group_describe(
             continue;
         }
         let found = match &availability {
-            Ok(()) => find_group(group_coordinator, access, group_id),
+            Ok(()) => find_group(
+                group_coordinator,
+                access,
+                group_id,
+                Groups::describe_consumer_group,
+            ),
             Err(message) => Err(Rejection(ErrorCode::UnsupportedVersion, message.clone())),
         };
         if found.as_ref().is_ok_and(|group| !group.members.is_empty()) {
@@ -79,25 +94,32 @@ pub(crate) fn consumer_group_describe(
     })
 }
 
-fn find_group(
+/// Skips repeated group IDs, with which a small request could exhaust the memory.
+pub(super) fn distinct_groups(ids: &[Text]) -> impl Iterator<Item = &Text> {
+    let mut seen = BTreeSet::new();
+    ids.iter().filter(move |id| seen.insert(*id))
+}
+
+/// Authorizes the client, and looks up a group with `describe`.
+pub(super) fn find_group<T>(
     group_coordinator: &GroupCoordinator,
     access: Access<'_>,
     group_id: &str,
-) -> Result<DescribedConsumerGroup, Rejection> {
+    describe: impl FnOnce(&Groups, &GroupId) -> Result<T, GroupError>,
+) -> Result<T, Rejection> {
     access.check(Operation::Describe, Resource::group(group_id))?;
     if group_id.is_empty() {
         return Err(ErrorCode::InvalidGroupId.into());
     }
     let found = group_coordinator
-        .read(group_id, |groups| {
-            groups.describe_consumer_group(&group_id.into())
-        })
+        .read(group_id, |groups| describe(groups, &group_id.into()))
         .map_err(|unavailable| unavailable.error_code())?;
     found.map_err(|error| {
         // Kafka's tools print these messages, so scripts may depend on them.
         let reason = match error {
-            GroupError::NotConsumerGroup => "is not a consumer group",
-            _ => "not found",
+            GroupError::NotConsumerGroup => "is not a consumer group".to_owned(),
+            GroupError::WrongGroupType(expected) => format!("is not a {expected} group"),
+            _ => "not found".to_owned(),
         };
         let message = error_message(format_args!("Group {group_id} {reason}."));
         Rejection(error_map::group_error(error), message)

@@ -50,8 +50,14 @@ pub(crate) fn consumer_group_heartbeat(
     if let Err(message) = check_protocol_enabled(shared, &image) {
         return request.reply(&error_response(ErrorCode::UnsupportedVersion, message));
     }
-    if let Err(response) = authorize_member(request.access(&image), &body) {
-        return request.reply(&response);
+    let topics = body
+        .subscribed_topic_names
+        .iter()
+        .flatten()
+        .map(Text::as_str);
+    if let Err((error, message)) = authorize_member(request.access(&image), &body.group_id, topics)
+    {
+        return request.reply(&error_response(error, message));
     }
     let heartbeat = to_heartbeat(shared, request, &body);
     // Kafka rejects an invalid request even if this broker is not the coordinator.
@@ -81,17 +87,19 @@ pub(super) fn check_protocol_enabled(shared: &Shared, image: &Image) -> Result<(
 }
 
 /// Checks that the client may read the group and describe every topic that it subscribes to.
-fn authorize_member(
+pub(super) fn authorize_member<'a>(
     access: Access<'_>,
-    body: &ConsumerGroupHeartbeatRequest,
-) -> Result<(), ConsumerGroupHeartbeatResponse> {
-    if let Err(error) = access.check(Operation::Read, Resource::group(&body.group_id)) {
-        let message = "The client needs the Read permission on the group";
-        return Err(error_response(error, message));
+    group: &str,
+    topics: impl Iterator<Item = &'a str>,
+) -> Result<(), (ErrorCode, String)> {
+    if let Err(error) = access.check(Operation::Read, Resource::group(group)) {
+        return Err((
+            error,
+            "The client needs the Read permission on the group".to_owned(),
+        ));
     }
-    let topics = body.subscribed_topic_names.iter().flatten();
     // Check every topic, so that each denial is recorded.
-    let denied: Vec<&Text> = topics
+    let denied: Vec<&str> = topics
         .filter(|topic| {
             access
                 .check(Operation::Describe, Resource::topic(topic))
@@ -100,12 +108,11 @@ fn authorize_member(
         .collect();
     match denied.first() {
         None => Ok(()),
-        Some(topic) => Err(error_response(
+        Some(topic) => Err((
             ErrorCode::TopicAuthorizationFailed,
-            format_args!(
+            format!(
                 "The client needs the Describe permission on every subscribed topic, and lacks it \
-                 on {:?}",
-                topic.as_str()
+                 on {topic:?}"
             ),
         )),
     }

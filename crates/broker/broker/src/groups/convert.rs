@@ -77,7 +77,7 @@ pub(super) fn client_host(request: &Request<'_>) -> Arc<str> {
 
 /// Returns the value of an `ErrorMessage` field. The message is truncated if text from the request
 /// has made it too long to encode.
-pub(super) fn error_message(message: impl Display) -> Option<Text> {
+pub(crate) fn error_message(message: impl Display) -> Option<Text> {
     let mut message = message.to_string();
     message.truncate(message.floor_char_boundary(codec::STRING_BYTES_MAX));
     Some(Text::from(message))

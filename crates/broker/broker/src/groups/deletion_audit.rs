@@ -10,13 +10,13 @@ use crate::api::request::Request;
 
 /// Tracks one deletion from the request to the coordinator's response. Clones share their state.
 #[derive(Clone, Debug)]
-pub(super) struct DeletionAudit {
+pub(crate) struct DeletionAudit {
     origin: Origin,
     is_started: Arc<AtomicBool>,
 }
 
 impl DeletionAudit {
-    pub(super) fn new(request: &Request<'_>) -> Self {
+    pub(crate) fn new(request: &Request<'_>) -> Self {
         Self {
             origin: request.origin(),
             is_started: Arc::default(),
@@ -24,13 +24,13 @@ impl DeletionAudit {
     }
 
     /// Notes that the deletion reached an active coordinator, which may write its records.
-    pub(super) fn mark_started(&self) {
+    pub(crate) fn mark_started(&self) {
         self.is_started.store(true, Ordering::Relaxed);
     }
 
     /// Records `changes` if the deletion succeeded, or as unconfirmed if the coordinator failed
     /// after it started.
-    pub(super) fn finish(&self, error: ErrorCode, changes: impl IntoIterator<Item = Change>) {
+    pub(crate) fn finish(&self, error: ErrorCode, changes: impl IntoIterator<Item = Change>) {
         match error {
             ErrorCode::None => self.origin.record_changes(changes),
             ErrorCode::NotCoordinator | ErrorCode::CoordinatorNotAvailable

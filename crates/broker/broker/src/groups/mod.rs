@@ -1,4 +1,4 @@
-//! Consumer groups: the handlers of the group and offset APIs, and the records of
+//! Groups of all types: the handlers of the group and offset APIs, and the records of
 //! `__consumer_offsets`. The group state machine is in `group-core`.
 
 mod cluster_snapshot;
@@ -6,7 +6,7 @@ pub(crate) mod consumer_group_describe;
 pub(crate) mod consumer_group_heartbeat;
 pub(crate) mod convert;
 pub(crate) mod delete_groups;
-mod deletion_audit;
+pub(crate) mod deletion_audit;
 pub(crate) mod describe_groups;
 pub(crate) mod heartbeat;
 pub(crate) mod jobs;
@@ -18,7 +18,12 @@ pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 mod pattern;
 mod regex_resolution;
+pub(crate) mod share_group_describe;
+pub(crate) mod share_group_heartbeat;
 pub(crate) mod storage;
+mod streams_convert;
+pub(crate) mod streams_group_describe;
+pub(crate) mod streams_group_heartbeat;
 pub(crate) mod sync_group;
 
 use group_core::Groups;

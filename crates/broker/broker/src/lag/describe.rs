@@ -31,6 +31,7 @@ use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
 use crate::groups::consumer_group_describe::has_denied_topic;
+use crate::groups::streams_group_describe::authorize_topics;
 
 /// The code of `DEFAULT_CONFIG` in Kafka's `DescribeConfigsResponse.ConfigSource`.
 const DEFAULT_CONFIG_SOURCE: i8 = 5;
@@ -204,9 +205,10 @@ impl<'a> Handler<'a> {
         let state = self.groups.read(name, |groups| {
             let progress: Vec<_> = groups.progress(&group, now).collect();
             let described = wants_rebalances.then(|| groups.describe_consumer_group(&group));
-            (progress, groups.rebalances(&group, now), described)
+            let streams = wants_rebalances.then(|| groups.describe_streams_group(&group));
+            (progress, groups.rebalances(&group, now), described, streams)
         });
-        let (mut progress, mut rebalances, described) = state.map_err(|unavailable| {
+        let (mut progress, mut rebalances, described, streams) = state.map_err(|unavailable| {
             let message = "This broker does not coordinate the group, or is still loading it.";
             (unavailable.error_code(), message.into())
         })?;
@@ -214,8 +216,10 @@ impl<'a> Handler<'a> {
         progress.retain(|it| {
             access.is_allowed(Operation::Describe, Resource::topic(it.topic.as_str()))
         });
-        // ConsumerGroupDescribe withholds the members from such a client too.
-        if matches!(described, Some(Ok(group)) if has_denied_topic(access, &group)) {
+        // The requests that describe a group withhold the members from such a client too.
+        if matches!(described, Some(Ok(group)) if has_denied_topic(access, &group))
+            || matches!(streams, Some(Ok(group)) if authorize_topics(access, &group).is_err())
+        {
             for rebalance in &mut rebalances {
                 rebalance.member = None;
             }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::Lane;
+use group_core::GroupId;
 use metadata::Image;
 use metrics::Exposition;
 use protocol::ErrorCode;
@@ -20,9 +21,12 @@ use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerEpoch, BrokerId, Instant};
 
-use super::refresh::{GroupProgress, Refresh};
+use super::refresh::Refresh;
+use super::share_progress::ShareProgress;
 use super::snapshot::Snapshot;
 use crate::groups::GroupCoordinator;
+use crate::share::Shares;
+use crate::share::offsets::describe::StartOffsets;
 
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(15);
 /// The interval grows with the number of queries, which bounds the CPU time of refreshes.
@@ -38,11 +42,14 @@ pub(crate) struct LagExporter {
     shared: Arc<Shared>,
     replicas: Arc<Replicas>,
     groups: Arc<GroupCoordinator>,
+    shares: Arc<Shares>,
     pub(crate) calls: Calls<Arc<Self>>,
     /// A leaf lock, held only briefly.
     state: Mutex<ExporterState>,
     /// The running refresh. A leaf lock that only offload threads take.
     running: Mutex<Option<RunningRefresh>>,
+    /// A leaf lock that only offload threads take.
+    share_progress: Mutex<ShareProgress>,
 }
 
 #[derive(Default)]
@@ -68,6 +75,7 @@ impl LagExporter {
         shared: &Arc<Shared>,
         replicas: &Arc<Replicas>,
         groups: &Arc<GroupCoordinator>,
+        shares: &Arc<Shares>,
         calls: &CallIds,
     ) -> Arc<Self> {
         Arc::new(Self {
@@ -77,6 +85,8 @@ impl LagExporter {
             calls: Calls::new(calls.clone(), Arc::clone(shared)),
             state: Mutex::default(),
             running: Mutex::default(),
+            share_progress: Mutex::default(),
+            shares: Arc::clone(shares),
         })
     }
 
@@ -102,7 +112,14 @@ impl LagExporter {
         } else if now >= state.next_refresh {
             state.next_refresh = Instant::NEVER;
             drop(state);
-            self.offload(cx, Self::start_refresh);
+            let exporter = Arc::downgrade(self);
+            self.offload(cx, |this, cx| {
+                this.shares.read_start_offsets(cx, move |cx, share_groups| {
+                    if let Some(this) = exporter.upgrade() {
+                        this.offload(cx, |this, cx| this.start_refresh(cx, share_groups));
+                    }
+                });
+            });
         }
     }
 
@@ -120,8 +137,8 @@ impl LagExporter {
         });
     }
 
-    fn start_refresh(&self, cx: &mut Context<'_>) {
-        let mut progress: Vec<GroupProgress> = Vec::new();
+    fn start_refresh(&self, cx: &mut Context<'_>, share_groups: Vec<(GroupId, StartOffsets)>) {
+        let mut progress = locked(&self.share_progress).update(share_groups, cx.now.wall);
         // The groups of a partition that is still loading appear in a later refresh.
         let _ = self.groups.read_all(|groups| {
             progress.extend(groups.groups_with_offsets().map(|group| {

@@ -8,6 +8,7 @@ mod describe;
 mod exporter;
 mod leader;
 mod refresh;
+mod share_progress;
 mod snapshot;
 
 pub(crate) use describe::{describe_lag, is_lag_query};

@@ -196,7 +196,11 @@ fn response_template(body: &DeleteRecordsRequest) -> DeleteRecordsResponse {
 }
 
 /// Advances the local log start offset. Returns `offset` with [`HIGH_WATERMARK_OFFSET`] resolved.
-fn delete_below(hosted: &mut PartitionState, now: Now, offset: i64) -> Result<Offset, ReadFailure> {
+pub(crate) fn delete_below(
+    hosted: &mut PartitionState,
+    now: Now,
+    offset: i64,
+) -> Result<Offset, ReadFailure> {
     if !matches!(hosted.replica.role(), Role::Leader(_)) {
         return Err(ReadFailure::NotLeader);
     }

@@ -29,9 +29,12 @@ impl Groups {
         id: &GroupId,
     ) -> Result<DescribedConsumerGroup, GroupError> {
         let Some(group) = self.consumer.committed(id) else {
-            return Err(match self.visible_classic_group(id) {
-                Some(_) => GroupError::NotConsumerGroup,
-                None => GroupError::GroupNotFound,
+            let has_other_type = self.visible_classic_group(id).is_some()
+                || self.share.get(id).is_some()
+                || self.streams.get(id).is_some();
+            return Err(match has_other_type {
+                true => GroupError::NotConsumerGroup,
+                false => GroupError::GroupNotFound,
             });
         };
         let members = group.members.iter().map(|(member, metadata)| {

@@ -54,6 +54,8 @@ impl Groups {
                     group.heartbeat(request)
                 }
             })
+        } else if self.share.get(id).is_some() || self.streams.get(id).is_some() {
+            Err(GroupError::NotConsumerGroup.into())
         } else if request.member_epoch == GroupEpoch::JOIN {
             self.create_consumer_group(request, step)
         } else if self.groups.contains_key(id) {

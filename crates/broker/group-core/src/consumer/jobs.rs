@@ -105,10 +105,10 @@ impl ConsumerStep<'_> {
 }
 
 impl Groups {
-    /// Returns whether [`Groups::take_jobs`] would return any jobs.
+    /// Returns whether [`Groups::take_jobs`] or [`Groups::take_state_jobs`] would return any jobs.
     #[must_use]
     pub fn has_work(&self) -> bool {
-        !self.consumer.jobs.queued.is_empty()
+        !self.consumer.jobs.queued.is_empty() || self.ready_state_jobs().next().is_some()
     }
 
     pub fn take_jobs(&mut self) -> Vec<GroupJob> {

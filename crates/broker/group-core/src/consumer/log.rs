@@ -131,7 +131,7 @@ impl Groups {
     ) {
         let ids = records.iter().filter_map(|record| match record {
             GroupRecord::Consumer { group, .. } => Some(group),
-            GroupRecord::Offset { .. } | GroupRecord::Group { .. } => None,
+            _ => None,
         });
         let is_rejected = failure == WriteFailure::Rejected;
         for id in ids.collect::<BTreeSet<&GroupId>>() {

@@ -101,9 +101,13 @@ impl Groups {
         record: GroupRecord,
         step: &mut Step<'_, Self>,
     ) {
+        let streams_tombstones = self.streams_tombstones(id);
         self.update_consumer_group(id, step, |group| {
             if group.group.exists() {
                 group.delete_group();
+            }
+            for tombstone in streams_tombstones {
+                group.add_to_batch(tombstone);
             }
             group.add_to_batch(record);
         });

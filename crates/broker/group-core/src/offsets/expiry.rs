@@ -5,8 +5,8 @@
 //! | classic, never had members | one retention period after the commit |
 //! | classic, empty, but had members | one retention period after the group became empty |
 //! | classic, stable consumers | one retention period after the commit, if not subscribed to |
-//! | consumer group with members | likewise, in every state |
-//! | consumer group, empty | one retention period after both the commit and the last leave |
+//! | consumer or streams group with members | likewise, in every state |
+//! | consumer or streams group, empty | one retention period after both the commit and the last leave |
 //! | any other | never |
 //!
 //! If the client chose an expiry time, it replaces the retention period in the first five cases.
@@ -55,6 +55,7 @@ impl Groups {
                 records.append(&mut tombstones);
             }
         }
+        self.expire_streams_offsets(step);
         append_in_batches(records, step);
         let group_tombstones = expired_classic
             .iter()
@@ -62,6 +63,22 @@ impl Groups {
         append_in_batches(group_tombstones.collect(), step);
         for (id, tombstones) in expired_consumer {
             self.delete_consumer_group(&id, tombstones, step);
+        }
+    }
+
+    fn expire_streams_offsets(&self, step: &mut Step<'_, Self>) {
+        for (id, group) in self.streams.iter().filter(|(_, it)| it.is_committed()) {
+            let is_empty = group.state.members.is_empty();
+            let emptied = group.state.target_epoch.filter(|_| is_empty);
+            let start = |committed_at: Timestamp| {
+                emptied.map_or(committed_at, |it| it.timestamp.max(committed_at))
+            };
+            let mut tombstones = Vec::new();
+            if self.collect_expired_offsets(id, start, step.now.wall, &mut tombstones) && is_empty {
+                self.delete_streams_group(id, tombstones, step);
+            } else {
+                append_in_batches(tombstones, step);
+            }
         }
     }
 

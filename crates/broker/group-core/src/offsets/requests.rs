@@ -60,6 +60,12 @@ impl Groups {
         if let Some(group) = self.consumer.get(&request.group) {
             return group.check_commit(request, kind, &*self.cluster);
         }
+        if let Some(group) = self.streams.state(&request.group) {
+            return group.check_commit(request, kind);
+        }
+        if self.share.get(&request.group).is_some() {
+            return Err(GroupError::NotConsumerGroup);
+        }
         match self.groups.get(&request.group) {
             Some(group) => check_classic_commit(group, request, kind),
             // A standalone consumer's first commit creates the group.
@@ -120,7 +126,10 @@ impl Groups {
         let read = move |groups: &Self| {
             let topics = request.topics.as_deref();
             let stable = request.require_stable;
-            let check = groups.consumer.check_fetch(&request);
+            let check = match groups.streams.state(&request.group) {
+                Some(group) => group.check_fetch(&request),
+                None => groups.consumer.check_fetch(&request),
+            };
             GroupResponse::Fetch(
                 check.map(|()| groups.offsets.fetch(&request.group, topics, stable)),
             )
@@ -164,6 +173,9 @@ impl Groups {
 
     /// Returns whether a member of the group may be consuming the topic.
     pub(super) fn is_subscribed(&self, id: &GroupId, topic: &TopicName) -> bool {
+        if let Some(group) = self.streams.state(id) {
+            return group.is_subscribed(topic);
+        }
         match self.consumer.get(id) {
             Some(group) => group.is_subscribed(topic),
             None => self
@@ -177,7 +189,8 @@ impl Groups {
         if request.group.is_empty() {
             return Err(GroupError::InvalidGroupId);
         }
-        if self.consumer.get(&request.group).is_some() {
+        if self.consumer.get(&request.group).is_some() || self.streams.get(&request.group).is_some()
+        {
             return Ok(());
         }
         let group = self
@@ -202,6 +215,7 @@ impl Groups {
             }
         }
         append_in_batches(records, step);
+        self.forget_deleted_share_topics(step);
     }
 }
 

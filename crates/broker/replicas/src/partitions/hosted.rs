@@ -80,6 +80,8 @@ pub struct PartitionState {
     pub(crate) appended_bytes: u64,
     ack_waits: Vec<AckWait>,
     watchers: Vec<(Weak<FetchSession>, SessionKey)>,
+    /// The share groups to notify once, at the next change that consumers can see.
+    pub(super) share_watchers: Vec<Arc<str>>,
 }
 
 impl HostedPartition {
@@ -108,6 +110,7 @@ impl HostedPartition {
             appended_bytes: 0,
             ack_waits: Vec::new(),
             watchers: Vec::new(),
+            share_watchers: Vec::new(),
         };
         Arc::new(Self {
             topic_id,
@@ -412,6 +415,9 @@ impl PartitionState {
                     ..after
                 };
             self.notify_watchers(effects, |it| !is_only_append || it.follower.is_some());
+            if !is_only_append {
+                self.notify_share_groups(this, effects);
+            }
         }
         self.complete_waits(this, effects);
         // An append starts a flush if none is running. Otherwise it is part of the next flush.

@@ -280,6 +280,7 @@ impl HostedPartition {
         });
         let mut hosted = self.lock();
         hosted.notify_watchers(effects, |_| true);
+        hosted.notify_share_groups(self, effects);
         end(&mut hosted.log)
     }
 }

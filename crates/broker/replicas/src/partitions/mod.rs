@@ -18,6 +18,7 @@ pub mod leader_isolation;
 mod opening;
 mod proposals;
 mod read;
+mod share_read;
 mod table;
 mod transactions;
 
@@ -30,5 +31,6 @@ pub(crate) use follow::{
 pub use hosted::{HostedPartition, PartitionSettings, PartitionState};
 pub(crate) use proposals::Proposals;
 pub use read::{ConsumerOptions, ReadFailure, ReadOutcome, ReadRequest, Reader};
+pub use share_read::{ShareRead, ShareReadRequest};
 pub use table::PartitionTable;
 pub use transactions::{Marker, OpenTransaction};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use environment::Output;
 use partition_log::{Flush, LogError};
 use replica_core::{AckOutcome, Durability, IsrProposal};
-use types::{Now, Offset};
+use types::{Now, Offset, PartitionIndex, TopicId};
 
 use crate::monitoring::losses::Loss;
 use crate::partitions::HostedPartition;
@@ -41,6 +41,8 @@ pub struct Effects {
     pub completed_waits: Vec<(Waiter, Arc<HostedPartition>, AckOutcome, Offset)>,
     /// Fetch sessions whose waiting fetch must be re-evaluated.
     pub woken_sessions: Vec<Arc<FetchSession>>,
+    /// Share groups that were waiting for a partition to change.
+    pub woken_share_groups: Vec<(Arc<str>, TopicId, PartitionIndex)>,
     /// Whether a log was created by its first append. Later partitions in the same request may need
     /// new logs too.
     pub has_new_log: bool,
@@ -64,6 +66,7 @@ impl Effects {
     pub fn is_empty(&self) -> bool {
         self.completed_waits.is_empty()
             && self.woken_sessions.is_empty()
+            && self.woken_share_groups.is_empty()
             && self.proposals.is_empty()
             && self.flushes.is_empty()
             && self.failed_directories.is_empty()

@@ -32,6 +32,8 @@ pub enum TimerEvent {
     Markers(Weak<PendingMarkers>),
     /// Retries a verification with the transaction coordinator.
     Verification(u64),
+    /// Runs a delayed task of a share group.
+    Share(u64),
     /// Resumes a follower's fetch session after a backoff.
     FetcherBackoff(SessionId),
     /// Completes a request that is waiting for metadata, using the current image.
@@ -54,6 +56,7 @@ impl TimerEvent {
             | Self::Delete(_)
             | Self::Markers(_)
             | Self::Verification(_)
+            | Self::Share(_)
             | Self::FetcherBackoff(_)
             | Self::Metadata(_)
             | Self::Task(

@@ -125,6 +125,16 @@ pub(crate) struct ConsumeCommand {
     /// printed records.
     #[arg(short, long)]
     pub(crate) group: Option<String>,
+    /// Join this share group, which divides the records among its members, and accept the printed
+    /// records. The group's settings determine the isolation level.
+    #[arg(
+        long,
+        value_name = "GROUP",
+        conflicts_with_all = [
+            "group", "partition", "offset", "until", "exit_at_end", "read_committed"
+        ]
+    )]
+    pub(crate) share_group: Option<String>,
     /// Exit after this many records.
     #[arg(short = 'n', long, value_name = "COUNT")]
     pub(crate) max: Option<u64>,

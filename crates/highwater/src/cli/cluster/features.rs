@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Write as _};
 
 use client::{ChangeMode, Cluster, ClusterFeatures, FeatureDirection, ListedGroup};
-use metadata::{GROUP_VERSION, KRAFT_VERSION, NodeFeatures, NodeRole};
+use metadata::{
+    GROUP_VERSION, KRAFT_VERSION, NodeFeatures, NodeRole, SHARE_VERSION, STREAMS_VERSION,
+};
 use serde_json::{Value, json};
 
 use crate::cli::arguments::{FeatureUpdateCommand, FeaturesCommand};
@@ -19,8 +21,8 @@ type Levels = BTreeMap<String, i16>;
 /// The features that enable a group protocol, each with the group type that ListGroups reports.
 const GROUP_PROTOCOL_FEATURES: [(&str, &str); 3] = [
     (GROUP_VERSION, "consumer"),
-    ("share.version", "share"),
-    ("streams.version", "streams"),
+    (SHARE_VERSION, "share"),
+    (STREAMS_VERSION, "streams"),
 ];
 /// Maximum number of groups that an error message names.
 const NAMED_GROUPS_MAX: usize = 5;

@@ -185,9 +185,12 @@ impl<'a> Description<'a> {
             ),
             ("host", true),
             ("type", is_consumer_group && has_classic_member),
-            ("epoch", is_consumer_group),
+            ("epoch", self.group.group_type != GroupType::Classic),
             ("assigned", true),
-            ("target", is_consumer_group),
+            (
+                "target",
+                is_consumer_group || self.group.group_type == GroupType::Streams,
+            ),
             ("id", true),
         ];
         let rows = members.iter().zip(1..).map(|(member, number): (_, usize)| {

@@ -13,7 +13,9 @@ use authorizer_core::{Change, Origin, Resource};
 use environment::{CallError, ConnectionId};
 use metadata::{Delta, Image};
 use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreateTopicsRequest, CreateTopicsResponse};
+use protocol::messages::create_topics::{
+    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
+};
 use replicas::locked;
 use replicas::runtime::calls::LANE_FORWARD;
 use replicas::runtime::context::Context;
@@ -25,6 +27,7 @@ use super::Discovery;
 use super::leader_queries::{LeaderQuery, WaitingRequest};
 use crate::admin::topics::add_local_min_isr;
 use crate::api::request::Request;
+use crate::groups::streams_group_heartbeat::TopicCreator;
 
 /// Maximum time that a request waits for its topics before the broker responds without them.
 const CREATION_TIMEOUT: Duration = Duration::from_secs(2);
@@ -48,8 +51,8 @@ pub(crate) struct TopicCreation {
 struct State {
     last_request_number: u64,
     parked: BTreeMap<u64, ParkedRequest>,
-    /// Topics whose creation is in flight, with the request that caused it.
-    in_flight: BTreeMap<TopicName, Origin>,
+    /// Topics whose creation is in flight, with the client's request that caused it, if any.
+    in_flight: BTreeMap<TopicName, Option<Origin>>,
     errors: BTreeMap<TopicName, ErrorCode>,
 }
 
@@ -85,7 +88,9 @@ pub(crate) fn create_and_park(
             .cloned()
             .collect();
         for name in &to_create {
-            state.in_flight.insert(name.clone(), parked.origin.clone());
+            state
+                .in_flight
+                .insert(name.clone(), Some(parked.origin.clone()));
             state.errors.remove(name);
         }
         state.last_request_number += 1;
@@ -110,12 +115,65 @@ fn send_create_topics(discovery: &Discovery, cx: &mut Context<'_>, to_create: &[
     // Include fenced brokers. The controller assigns replicas to them too, and excluding them
     // during an outage could permanently lower the topic's replication factor.
     let registered = image.brokers().len();
-    let mut topics: Vec<_> = to_create
+    let topics: Vec<_> = to_create
         .iter()
         .map(|name| {
             topic_spec::creatable_topic(&discovery.shared.config, name.as_str(), registered)
         })
         .collect();
+    send_request(discovery, cx, topics);
+}
+
+/// Requests the creation of a coordinator's topic, without waiting for it.
+pub(crate) fn create_internal_topic(discovery: &Discovery, cx: &mut Context<'_>, name: &str) {
+    let name = TopicName::trusted(name);
+    let is_new = locked(&discovery.topic_creation.state)
+        .in_flight
+        .insert(name.clone(), None)
+        .is_none();
+    if is_new {
+        send_create_topics(discovery, cx, &[name]);
+    }
+}
+
+/// Requests the creation of topics, without waiting for them. [`last_error`] reports failures.
+pub(crate) fn create_topics(
+    discovery: &Discovery,
+    cx: &mut Context<'_>,
+    mut topics: Vec<CreatableTopic>,
+    origin: Option<&Origin>,
+) {
+    let mut state = locked(&discovery.topic_creation.state);
+    topics.retain(|topic| {
+        let name = TopicName::trusted(&topic.name);
+        state.errors.remove(&name);
+        state.in_flight.insert(name, origin.cloned()).is_none()
+    });
+    drop(state);
+    if !topics.is_empty() {
+        send_request(discovery, cx, topics);
+    }
+}
+
+/// Returns the error of the last attempt to create a topic, unless another is in flight.
+pub(crate) fn last_error(discovery: &Discovery, name: &str) -> Option<ErrorCode> {
+    locked(&discovery.topic_creation.state)
+        .errors
+        .get(name)
+        .copied()
+}
+
+impl TopicCreator for Discovery {
+    fn last_error(&self, name: &str) -> Option<ErrorCode> {
+        last_error(self, name)
+    }
+
+    fn create(&self, cx: &mut Context<'_>, request: &Request<'_>, topics: Vec<CreatableTopic>) {
+        create_topics(self, cx, topics, Some(&request.origin()));
+    }
+}
+
+fn send_request(discovery: &Discovery, cx: &mut Context<'_>, mut topics: Vec<CreatableTopic>) {
     add_local_min_isr(&discovery.shared, &mut topics);
     let timeout_ms = i32::try_from(CREATION_TIMEOUT.as_millis()).unwrap_or(i32::MAX);
     let request = CreateTopicsRequest {
@@ -165,7 +223,7 @@ fn on_topics_created(
     let mut errors = Vec::new();
     for topic in response.topics {
         let name = TopicName::trusted(&topic.name);
-        let origin = state.in_flight.remove(&name);
+        let origin = state.in_flight.remove(&name).flatten();
         match ErrorCode::from_code(topic.error_code) {
             Some(ErrorCode::None) => {
                 // Record the change here: the controller attributes it to this broker, and does not
@@ -224,7 +282,7 @@ pub(crate) fn retry_creation(discovery: &Discovery, cx: &mut Context<'_>) {
         for parked in parked.values() {
             for name in &parked.awaited_topics {
                 if image.topic(name.as_str()).is_none() && !pending_topics.contains_key(name) {
-                    pending_topics.insert(name.clone(), parked.origin.clone());
+                    pending_topics.insert(name.clone(), Some(parked.origin.clone()));
                     to_create.push(name.clone());
                 }
             }

@@ -1,7 +1,7 @@
 //! The partition count, replication factor and configs of automatically created topics.
 
 use codec::Text;
-use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
 use settings::{BrokerConfig, StateTopicConfig};
 
@@ -94,7 +94,7 @@ fn internal_topic_spec(
                 ("unclean.leader.election.enable", "false"),
             ],
         )),
-        "__share_group_state" => Some(state_topic_spec(
+        SHARE_GROUP_STATE => Some(state_topic_spec(
             &config.share_topic(),
             replicas_max,
             "share.coordinator.state.topic.replication.factor",

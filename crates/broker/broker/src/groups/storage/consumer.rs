@@ -9,6 +9,7 @@ use group_core::{
     EpochMetadata, GroupEpoch, GroupId, GroupRecord, JoinProtocol, MemberId, MemberState,
     PartitionEpochs, ResolvedRegex, TargetMetadata,
 };
+use protocol::records::CoordinatorKey;
 use protocol::records::group::consumer_group_current_member_assignment::{
     ConsumerGroupCurrentMemberAssignmentKey as CurrentKey,
     ConsumerGroupCurrentMemberAssignmentValue as CurrentValue, TopicPartitions,
@@ -36,10 +37,9 @@ use protocol::records::group::consumer_group_target_assignment_metadata::{
     ConsumerGroupTargetAssignmentMetadataKey as TargetEpochKey,
     ConsumerGroupTargetAssignmentMetadataValue as TargetEpochValue,
 };
-use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
 use types::{PartitionIndex, Timestamp};
 
-use super::EncodedRecord;
+use super::{EncodedRecord, decode_pair, encode_pair};
 use crate::groups::convert::{
     copy_bytes, instance_text, partition_numbers, shared_str, to_assignment, to_instance_id,
     to_topic_names, topic_texts,
@@ -170,21 +170,6 @@ pub(super) fn decode(
     };
     let group = GroupId::new(&group_id);
     Ok(Some(GroupRecord::Consumer { group, record }))
-}
-
-fn encode_pair<K: CoordinatorKey>(
-    key: &K,
-    value: Option<K::Value>,
-) -> Result<EncodedRecord, EncodeError> {
-    let value = value.map(|value| encode_value(&value, 0));
-    Ok((encode_key(key)?, value.transpose()?))
-}
-
-fn decode_pair<K: CoordinatorKey>(
-    key: &mut Reader,
-    value: Option<Bytes>,
-) -> Result<(K, Option<K::Value>), DecodeError> {
-    Ok((K::decode(key, 0)?, value.map(decode_value).transpose()?))
 }
 
 fn member_value(member: &ConsumerMetadata) -> MemberValue {

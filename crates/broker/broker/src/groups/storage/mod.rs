@@ -3,6 +3,8 @@
 mod classic;
 mod consumer;
 mod offsets;
+mod share;
+mod streams;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,10 +15,10 @@ use coordinator_core::Step;
 use group_core::{Assignor, GroupRecord, GroupSettings, Groups, MigrationPolicy};
 use metadata::internal_topics::CONSUMER_OFFSETS;
 use metadata::{Delta, Image};
-use protocol::records::CoordinatorKey;
 use protocol::records::group::group_metadata::GroupMetadataKey;
 use protocol::records::group::legacy_offset_commit::LegacyOffsetCommitKey;
 use protocol::records::group::offset_commit::OffsetCommitKey;
+use protocol::records::{CoordinatorKey, decode_value, encode_key, encode_value};
 use records::Compression;
 use replicas::runtime::shared::Shared;
 use settings::BrokerConfig;
@@ -27,6 +29,21 @@ use crate::coordinator::{StorageConfig, StoredShard};
 
 /// A record's key, and its value unless it is a tombstone.
 type EncodedRecord = (Bytes, Option<Bytes>);
+
+fn encode_pair<K: CoordinatorKey>(
+    key: &K,
+    value: Option<K::Value>,
+) -> Result<EncodedRecord, EncodeError> {
+    let value = value.map(|value| encode_value(&value, 0));
+    Ok((encode_key(key)?, value.transpose()?))
+}
+
+fn decode_pair<K: CoordinatorKey>(
+    key: &mut Reader,
+    value: Option<Bytes>,
+) -> Result<(K, Option<K::Value>), DecodeError> {
+    Ok((K::decode(key, 0)?, value.map(decode_value).transpose()?))
+}
 
 pub(crate) fn new(config: &BrokerConfig) -> Groups {
     let (group, consumer, offsets) = (&config.group, &config.consumer_group, &config.offsets);
@@ -83,6 +100,8 @@ impl StoredShard for Groups {
             } => offsets::encode(group, topic, *partition, value.as_ref()),
             GroupRecord::Group { group, value } => classic::encode(group, value.as_ref()),
             GroupRecord::Consumer { group, record } => consumer::encode(group, record),
+            GroupRecord::Share { group, record } => share::encode(group, record),
+            GroupRecord::Streams { group, record } => streams::encode(group, record),
         }
     }
 
@@ -93,12 +112,14 @@ impl StoredShard for Groups {
                 offsets::decode(key, value).map(Some)
             }
             GroupMetadataKey::TYPE => classic::decode(key, value).map(Some),
+            record_type @ 10..=15 => share::decode(record_type, key, value),
+            record_type @ 17..=23 => streams::decode(record_type, key, value),
             record_type => consumer::decode(record_type, key, value),
         }
     }
 
     fn initial_metadata(shared: &Shared) -> ClusterSnapshot {
-        ClusterSnapshot::empty(shared.config.consumer_group.clone())
+        ClusterSnapshot::empty(&shared.config)
     }
 
     fn next_metadata(
@@ -107,7 +128,7 @@ impl StoredShard for Groups {
         image: &Arc<Image>,
         delta: &Delta,
     ) -> ClusterSnapshot {
-        previous.apply(image, delta, || shared.live_config(image).consumer_group)
+        previous.apply(image, delta, || shared.live_config(image))
     }
 
     fn set_metadata(&mut self, previous: &ClusterSnapshot, current: &Arc<ClusterSnapshot>) {
@@ -192,7 +213,7 @@ mod tests {
 
     #[test]
     fn unknown_record_type_is_skipped() {
-        let key = Bytes::from_static(&[0, 17, 0, 1, b'g']);
+        let key = Bytes::from_static(&[0, 99, 0, 1, b'g']);
         assert_eq!(
             Groups::decode(key, Some(Bytes::from_static(b"what"))).expect("skipped"),
             None

@@ -5,7 +5,7 @@
 //! only what has changed. A request that finds fewer than `min_bytes` is parked until a partition
 //! changes or its deadline passes. Responses refer to file ranges instead of copying the records.
 
-mod open_files;
+pub(crate) mod open_files;
 mod partition_read;
 mod read;
 mod sessions;

@@ -13,13 +13,13 @@ const OPEN_FILES_DIVISOR: u32 = 8;
 const COPIED_BYTES_MAX: u64 = 1 << 20;
 
 /// The open files and copied bytes that a response may still use.
-pub(super) struct FileBudget {
+pub(crate) struct FileBudget {
     files_left: u32,
     copy_bytes_left: u64,
 }
 
 impl FileBudget {
-    pub(super) fn new(shared: &Shared, replicas: &Replicas) -> Self {
+    pub(crate) fn new(shared: &Shared, replicas: &Replicas) -> Self {
         let share = (shared.config.log.open_files_max / OPEN_FILES_DIVISOR).max(1);
         let evicted = u32::try_from(replicas.evicted_files_in_use()).unwrap_or(u32::MAX);
         Self {
@@ -29,7 +29,7 @@ impl FileBudget {
     }
 
     /// Returns the maximum number of bytes to read from the next partition.
-    pub(super) fn bytes_max(&self) -> u64 {
+    pub(crate) fn bytes_max(&self) -> u64 {
         match self.files_left {
             0 => self.copy_bytes_left,
             _ => u64::MAX,
@@ -38,7 +38,7 @@ impl FileBudget {
 
     /// Charges one partition's records against the file budget. If the budget is used up, copies
     /// the records into memory instead.
-    pub(super) fn charge(&mut self, records: &mut Records) {
+    pub(crate) fn charge(&mut self, records: &mut Records) {
         if self.files_left > 0 {
             let files = u32::try_from(records.pieces.len()).unwrap_or(u32::MAX);
             self.files_left = self.files_left.saturating_sub(files);

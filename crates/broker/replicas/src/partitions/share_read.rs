@@ -1,0 +1,120 @@
+//! The read path for share groups, which ask for a range of offsets rather than a number of bytes.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use codec::Records;
+use log_state::AbortedTransaction;
+use partition_log::ReadRequest;
+use replica_core::{Isolation, Role};
+use types::{LeaderEpoch, Offset};
+
+use super::{HostedPartition, PartitionState, ReadFailure};
+use crate::runtime::context::Effects;
+
+#[derive(Clone, Debug)]
+pub struct ShareReadRequest<'a> {
+    /// The epoch in which this broker must be the leader.
+    pub leader_epoch: LeaderEpoch,
+    pub offsets: Range<Offset>,
+    pub isolation: Isolation,
+    pub max_bytes: u64,
+    /// Whether to return the first batch even if it exceeds `max_bytes`.
+    pub min_one_batch: bool,
+    /// The group to notify of the next change, if the read reaches the end of the partition.
+    pub watcher: Option<&'a Arc<str>>,
+}
+
+#[derive(Debug)]
+pub struct ShareRead {
+    /// The whole batches that overlap the requested offsets, as file ranges.
+    pub records: Records,
+    /// The log has no other batches from the first requested offset up to this one.
+    pub next_offset: Offset,
+    /// The aborted transactions among the records, for `read_committed`.
+    pub aborted: Vec<AbortedTransaction>,
+    /// The end of what the group may read.
+    pub readable_end: Offset,
+}
+
+impl HostedPartition {
+    pub fn read_for_share_group(
+        &self,
+        request: &ShareReadRequest<'_>,
+    ) -> Result<ShareRead, ReadFailure> {
+        let hosted = &mut *self.lock();
+        let replica = &hosted.replica;
+        // A deposed leader would deliver records that were acknowledged to its successor.
+        if hosted.is_retired
+            || !matches!(replica.role(), Role::Leader(_))
+            || replica.leader_epoch() != request.leader_epoch
+            || replica.may_be_stale()
+        {
+            return Err(ReadFailure::NotLeader);
+        }
+        let log_start = replica.offsets().log_start;
+        if request.offsets.start < log_start {
+            return Err(ReadFailure::OutOfRange { log_start });
+        }
+        let read = hosted.read_offsets(request).map_err(ReadFailure::Log)?;
+        if let Some(group) = request
+            .watcher
+            .filter(|_| read.next_offset >= read.readable_end)
+            && !hosted.share_watchers.contains(group)
+        {
+            hosted.share_watchers.push(Arc::clone(group));
+        }
+        Ok(read)
+    }
+}
+
+impl PartitionState {
+    fn read_offsets(
+        &mut self,
+        request: &ShareReadRequest<'_>,
+    ) -> Result<ShareRead, partition_log::LogError> {
+        let first_unstable = self.first_unstable();
+        let readable_end = self.replica.readable_end(request.isolation, first_unstable);
+        let from = request.offsets.start;
+        let mut outcome = ShareRead {
+            records: Records::default(),
+            next_offset: from,
+            aborted: Vec::new(),
+            readable_end,
+        };
+        if from >= readable_end {
+            return Ok(outcome);
+        }
+        let mut up_to = readable_end;
+        if request.offsets.end < readable_end {
+            // If the last batch is corrupt, the read returns those before it.
+            let last = self.log.header_at(Offset(request.offsets.end.0 - 1));
+            let end = last.ok().flatten().map(|header| header.next_offset());
+            up_to = end.map_or(readable_end, |end| end.min(readable_end));
+        }
+        let read = self.log.read(&ReadRequest {
+            from,
+            up_to,
+            bytes_max: request.max_bytes,
+            at_least_one: request.min_one_batch,
+        })?;
+        outcome.next_offset = match (read.reached_end, read.records.is_empty()) {
+            (true, _) => up_to,
+            (false, true) => from,
+            (false, false) => read.next_offset,
+        };
+        outcome.records = read.records;
+        if request.isolation == Isolation::ReadCommitted && !outcome.records.is_empty() {
+            outcome.aborted = self
+                .log
+                .aborted_transactions_in(from..outcome.next_offset)?;
+        }
+        Ok(outcome)
+    }
+
+    pub(crate) fn notify_share_groups(&mut self, this: &HostedPartition, effects: &mut Effects) {
+        let groups = self.share_watchers.drain(..);
+        let woken = groups.map(|group| (group, this.topic_id, this.name.partition));
+        effects.woken_share_groups.extend(woken);
+    }
+}

@@ -1,0 +1,2 @@
+mod partition;
+mod store;

@@ -1,0 +1,197 @@
+use std::sync::Arc;
+use std::time::Duration;
+
+use coordinator_core::{AppendedBatch, Coordinator, Log, Shard, Step, Ticket, WriteFailure};
+use types::{Instant, LeaderEpoch, Now, Offset, PartitionIndex, Timestamp, TopicId};
+
+use crate::*;
+
+const SETTINGS: StoreSettings = StoreSettings {
+    updates_per_snapshot: 3,
+    prune_interval: Duration::from_nanos(10),
+};
+const NOW: Now = Now {
+    instant: Instant(0),
+    wall: Timestamp(1),
+};
+
+struct EveryTopic(usize);
+
+impl PartitionCounts for EveryTopic {
+    fn partition_count(&self, _: TopicId) -> usize {
+        self.0
+    }
+}
+
+#[derive(Default)]
+struct MemoryLog {
+    records: Vec<StateRecord>,
+    is_stalled: bool,
+}
+
+impl Log<ShareStates> for MemoryLog {
+    fn append(&mut self, records: &[StateRecord]) -> Result<AppendedBatch, WriteFailure> {
+        self.records.extend_from_slice(records);
+        Ok(AppendedBatch {
+            end_offset: Offset(self.records.len() as i64),
+            is_committed: !self.is_stalled,
+        })
+    }
+}
+
+struct Fixture(Coordinator<ShareStates>, MemoryLog);
+
+fn key() -> ShareKey {
+    ShareKey {
+        group: "g".into(),
+        topic: TopicId::from_u128(7),
+        partition: PartitionIndex(0),
+    }
+}
+
+impl Fixture {
+    fn load(records: &[StateRecord]) -> Self {
+        let mut states = ShareStates::new(SETTINGS);
+        records
+            .iter()
+            .for_each(|record| states.replay(record, None));
+        states.set_topics(Arc::new(EveryTopic(1)));
+        let mut fixture = Self(
+            Coordinator::new(states, Duration::from_secs(5)),
+            MemoryLog::default(),
+        );
+        fixture
+            .0
+            .execute(NOW, &mut fixture.1, ShareStates::on_loaded);
+        fixture
+    }
+
+    fn initialized() -> Self {
+        let mut fixture = Self::load(&[]);
+        fixture
+            .run(|it, step| it.initialize(key(), 2, Offset::NONE, step))
+            .unwrap();
+        fixture
+    }
+
+    fn run(
+        &mut self,
+        act: impl FnOnce(&mut ShareStates, &mut Step<'_, ShareStates>) -> StateResult,
+    ) -> StateResult {
+        let mut responses = self.0.execute(NOW, &mut self.1, |states, step| {
+            let result = act(states, step);
+            step.respond(Ticket(1), result);
+        });
+        responses.remove(0).1
+    }
+
+    fn write(
+        &mut self,
+        epochs: (i32, i32),
+        start: i64,
+        batch: (i64, i64, DeliveryState, i16),
+    ) -> StateResult {
+        let (first, last, state, delivery_count) = batch;
+        let batches = vec![StateBatch {
+            first: Offset(first),
+            last: Offset(last),
+            state,
+            delivery_count,
+        }];
+        let update = StateUpdate {
+            start_offset: Offset(start),
+            complete_count: 0,
+            batches,
+        };
+        self.run(|it, step| it.write(key(), (epochs.0, LeaderEpoch(epochs.1)), update, step))
+    }
+
+    fn read(&mut self, epoch: i32) -> (i64, Vec<(i64, i64, DeliveryState)>) {
+        let state = self
+            .run(|it, step| it.read(key(), LeaderEpoch(epoch), step))
+            .unwrap()
+            .unwrap();
+        let batches = state
+            .batches
+            .iter()
+            .map(|it| (it.first.0, it.last.0, it.state));
+        (state.start_offset.0, batches.collect())
+    }
+}
+
+const ACCEPTED: (i64, i64, DeliveryState, i16) = (12, 14, DeliveryState::Acknowledged, 1);
+
+#[test]
+fn earlier_leaders_and_states_are_fenced() {
+    let mut fixture = Fixture::initialized();
+    fixture.read(4);
+    let mut fixture = Fixture::load(&fixture.1.records);
+    assert_eq!(
+        fixture.write((2, 3), 10, ACCEPTED),
+        Err(StateError::FencedLeaderEpoch)
+    );
+    fixture
+        .run(|it, step| it.initialize(key(), 3, Offset(0), step))
+        .unwrap();
+    assert_eq!(
+        fixture.write((2, 4), 10, ACCEPTED),
+        Err(StateError::FencedStateEpoch)
+    );
+    assert_eq!(fixture.read(4), (0, vec![]));
+}
+
+#[test]
+fn delayed_requests_undo_nothing() {
+    use DeliveryState::{Acknowledged, Available};
+    let mut fixture = Fixture::initialized();
+    fixture.write((2, 0), 10, ACCEPTED).unwrap();
+    fixture.write((2, 0), 5, (5, 20, Available, 3)).unwrap();
+    fixture
+        .run(|it, step| it.initialize(key(), 2, Offset::NONE, step))
+        .unwrap();
+    let expected = vec![
+        (10, 11, Available),
+        (12, 14, Acknowledged),
+        (15, 20, Available),
+    ];
+    assert_eq!(Fixture::load(&fixture.1.records).read(0), (10, expected));
+}
+
+#[test]
+fn records_are_obsolete_only_after_the_snapshots_are_committed() {
+    let mut fixture = Fixture::initialized();
+    (0..8).for_each(|start| drop(fixture.write((2, 0), start, ACCEPTED).unwrap()));
+    let Fixture(coordinator, log) = &mut fixture;
+    coordinator.tick(
+        Now {
+            instant: Instant(10),
+            ..NOW
+        },
+        log,
+    );
+    log.is_stalled = true;
+    coordinator.execute(NOW, log, |states, step| {
+        assert!(states.take_prune_request());
+        states.write_snapshots(Offset(9), step);
+    });
+    assert!(!coordinator.shard().has_work());
+    coordinator.on_high_watermark(NOW, Offset(10), log);
+    coordinator.execute(NOW, log, |it, _| {
+        assert_eq!(it.take_obsolete_end(), Some(Offset(9)))
+    });
+    let expected = (7, vec![(12, 14, DeliveryState::Acknowledged)]);
+    assert_eq!(Fixture::load(&log.records[9..]).read(0), expected);
+}
+
+#[test]
+fn state_of_deleted_topic_is_removed() {
+    let mut fixture = Fixture::initialized();
+    fixture.0.execute(NOW, &mut fixture.1, |states, step| {
+        states.set_topics(Arc::new(EveryTopic(0)));
+        states.delete_orphans(step);
+    });
+    assert_eq!(
+        fixture.1.records.last(),
+        Some(&StateRecord::Snapshot(key(), None))
+    );
+}
