@@ -25,7 +25,7 @@ const BANNED_SUFFIXES: [&str; 7] = [
 ];
 
 /// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 18] = [
+const PURE_CRATES: [&str; 19] = [
     "types",
     "lag-core",
     "timeline-core",
