@@ -11,9 +11,7 @@ use crate::member::Member;
 use crate::plan::{GroupPlan, Protocol};
 use crate::topics::{Partition, Topic, Topics};
 use crate::wire::{RequestFailure, Step};
-
-/// A function that returns a random number below its argument.
-pub type RandomBelow<'a> = &'a mut dyn FnMut(u64) -> u64;
+use crate::workload::{RandomBelow, Workload};
 
 /// A member's view of its membership.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -81,7 +79,6 @@ impl SharedState {
 }
 
 /// The members of one group and their checkers. Members are identified by their index in the plan.
-/// All times are measured from the same arbitrary origin, and must never decrease between calls.
 #[derive(Debug)]
 pub struct Group {
     members: Vec<Member>,
@@ -122,8 +119,39 @@ impl Group {
         self.shared.topics.remove(name);
     }
 
-    /// Returns a member's next step. After [`Step::Send`], call [`Self::on_response`] first.
-    pub fn next_step(&mut self, member: usize, now: Duration, random: RandomBelow<'_>) -> Step {
+    /// Returns the memberships of the running members.
+    #[must_use]
+    pub fn memberships(&self) -> Vec<Membership> {
+        let sessions = self.members.iter().filter_map(Member::session);
+        let memberships = sessions.map(|session| Membership {
+            member_id: session.member_id.to_string(),
+            epoch: session.epoch,
+            partitions: (session.owned_partitions().iter())
+                .map(|partition| (partition.topic, partition.index))
+                .collect(),
+        });
+        memberships.collect()
+    }
+
+    fn complete_report(&self) -> Report {
+        let mut report = self.shared.report.clone();
+        self.shared.ownership.check(&mut report);
+        report
+    }
+
+    fn add_group_name(&self, lines: Vec<String>) -> Vec<String> {
+        let name = self.shared.plan.name;
+        let lines = lines.into_iter();
+        lines.map(|line| format!("{line} (group {name})")).collect()
+    }
+}
+
+impl Workload for Group {
+    fn client_count(&self) -> usize {
+        self.members.len()
+    }
+
+    fn next_step(&mut self, member: usize, now: Duration, random: RandomBelow<'_>) -> Step {
         self.members[member].next_step(&mut Context {
             now,
             shared: &mut self.shared,
@@ -131,7 +159,7 @@ impl Group {
         })
     }
 
-    pub fn on_response(
+    fn on_response(
         &mut self,
         member: usize,
         response: Result<Bytes, RequestFailure>,
@@ -146,16 +174,14 @@ impl Group {
         self.members[member].on_response(response, context);
     }
 
-    /// Ends the client faults and protocol changes, so that the group can converge.
-    pub fn settle(&mut self, now: Duration) {
+    fn settle(&mut self, now: Duration) {
         self.shared.settling_since = Some(now);
     }
 
     /// Returns what still prevents convergence. The group has converged if, since [`Self::settle`],
     /// every member has been stable, and each subscribed partition has exactly one owner, who has
     /// checked its committed offset.
-    #[must_use]
-    pub fn convergence_problems(&self) -> Vec<String> {
+    fn convergence_problems(&self) -> Vec<String> {
         let shared = &self.shared;
         let since = shared.settling_since.unwrap_or(Duration::MAX);
         let mut problems = Vec::new();
@@ -195,40 +221,11 @@ impl Group {
         self.add_group_name(problems)
     }
 
-    /// Returns the memberships of the running members.
-    #[must_use]
-    pub fn memberships(&self) -> Vec<Membership> {
-        let sessions = self.members.iter().filter_map(Member::session);
-        let memberships = sessions.map(|session| Membership {
-            member_id: session.member_id.to_string(),
-            epoch: session.epoch,
-            partitions: (session.owned_partitions().iter())
-                .map(|partition| (partition.topic, partition.index))
-                .collect(),
-        });
-        memberships.collect()
-    }
-
-    #[must_use]
-    pub fn violations(&self) -> Vec<String> {
+    fn violations(&self) -> Vec<String> {
         self.add_group_name(self.complete_report().violations)
     }
 
-    /// Returns how often each check has run. Checks that never ran are omitted.
-    #[must_use]
-    pub fn check_counts(&self) -> BTreeMap<Check, u64> {
+    fn check_counts(&self) -> BTreeMap<Check, u64> {
         self.complete_report().counts
-    }
-
-    fn complete_report(&self) -> Report {
-        let mut report = self.shared.report.clone();
-        self.shared.ownership.check(&mut report);
-        report
-    }
-
-    fn add_group_name(&self, lines: Vec<String>) -> Vec<String> {
-        let name = self.shared.plan.name;
-        let lines = lines.into_iter();
-        lines.map(|line| format!("{line} (group {name})")).collect()
     }
 }

@@ -17,11 +17,35 @@ pub const BROKER_SETTINGS: [&str; 4] = [
     "group.consumer.min.heartbeat.interval.ms=1000",
 ];
 
-/// The value of a consumer's `group.protocol`.
+/// Like [`BROKER_SETTINGS`], for streams groups. They also enable standby tasks.
+pub const STREAMS_BROKER_SETTINGS: [&str; 6] = [
+    "group.streams.session.timeout.ms=6000",
+    "group.streams.min.session.timeout.ms=6000",
+    "group.streams.heartbeat.interval.ms=1000",
+    "group.streams.min.heartbeat.interval.ms=1000",
+    "group.streams.initial.rebalance.delay.ms=500",
+    "group.streams.num.standby.replicas=1",
+];
+
+/// The broker settings for share groups: short timeouts, and the limits that the checker assumes.
+pub const SHARE_BROKER_SETTINGS: [&str; 8] = [
+    "group.share.session.timeout.ms=6000",
+    "group.share.min.session.timeout.ms=6000",
+    "group.share.heartbeat.interval.ms=2000",
+    "group.share.min.heartbeat.interval.ms=2000",
+    "group.share.record.lock.duration.ms=2000",
+    "group.share.min.record.lock.duration.ms=2000",
+    "group.share.delivery.count.limit=10",
+    "group.share.partition.max.record.locks=100",
+];
+
+/// The value of a client's `group.protocol`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Protocol {
     Classic,
     Consumer,
+    /// All members of the group must use this protocol and the same list of topics.
+    Streams,
 }
 
 /// The protocol of a member over time. The member restarts whenever its protocol changes.
@@ -89,4 +113,15 @@ pub struct GroupPlan {
     /// A topic that may be deleted and recreated. Its offsets are not checked, because they are
     /// deleted with it.
     pub recreated_topic: Option<&'static str>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ShareGroupPlan {
+    pub name: &'static str,
+    /// A topic that has no other producers and never deletes records.
+    pub topic: &'static str,
+    pub partition_count: i32,
+    pub member_count: usize,
+    /// See [`GroupPlan::fault_percent`].
+    pub fault_percent: u64,
 }

@@ -59,6 +59,10 @@ impl Topics {
         self.names_by_id.get(&id).copied()
     }
 
+    pub(crate) fn id_by_name(&self, name: &str) -> Option<Uuid> {
+        self.existing.get(name).map(|topic| topic.id)
+    }
+
     /// Returns the static copy of a name, or `None` if no such topic has ever existed.
     pub(crate) fn intern_name(&self, name: &str) -> Option<&'static str> {
         self.names_by_id.values().copied().find(|it| *it == name)

@@ -3,7 +3,10 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::{ErrorCode, Frame, Request, decode_response, encode_request};
+
+const FIND_COORDINATOR_VERSION: i16 = 4;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Destination {
@@ -57,4 +60,19 @@ pub(crate) fn is_coordinator_error(error: ErrorCode) -> bool {
             | ErrorCode::CoordinatorLoadInProgress
             | ErrorCode::RequestTimedOut
     )
+}
+
+pub(crate) fn find_coordinator(group: &'static str) -> Frame {
+    let request = FindCoordinatorRequest {
+        coordinator_keys: vec![group.into()],
+        ..FindCoordinatorRequest::default()
+    };
+    encode(FIND_COORDINATOR_VERSION, &request)
+}
+
+pub(crate) fn decode_coordinator(response: Bytes) -> Result<i32, ErrorCode> {
+    let response = decode::<FindCoordinatorRequest>(FIND_COORDINATOR_VERSION, response)?;
+    let coordinator = response.coordinators.first();
+    let coordinator = coordinator.ok_or(ErrorCode::CorruptMessage)?;
+    check_error_code(coordinator.error_code).map(|()| coordinator.node_id)
 }

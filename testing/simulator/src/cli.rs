@@ -11,8 +11,8 @@ use clap::Parser;
 use group_workload::Check;
 
 use crate::histories::{
-    FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, Fault, LATEST_EDITION, LIVENESS_CHECKED,
-    LastingFault, Outcome, Plan, TopicChange, run, shrink,
+    FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, FIRST_SHARE_EDITION, Fault, LATEST_EDITION,
+    LIVENESS_CHECKED, LastingFault, Outcome, Plan, TopicChange, run, shrink,
 };
 use crate::{branches, logging};
 
@@ -275,8 +275,9 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     for (name, count) in &summary.counters {
         println!("  {count:>8} x {name}");
     }
-    let mut group_counters = Check::ALL.map(Check::name).to_vec();
+    let mut group_counters = Check::CONSUMER.map(Check::name).to_vec();
     group_counters.push(Fault::SubscribedTopic(TopicChange::Delete).class());
+    let share_counters = Check::SHARE_AND_STREAMS.map(Check::name).into_iter();
     let unreached: Vec<&'static str> = Fault::classes()
         .into_iter()
         .filter(|class| {
@@ -286,7 +287,8 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
             edition >= FIRST_BALANCER_EDITION || !Fault::balancer_edition_classes().contains(class)
         })
         .chain(branches::BRANCHES)
-        .chain(Check::ALL.map(Check::name))
+        .chain(Check::CONSUMER.map(Check::name))
+        .chain(share_counters.filter(|_| edition >= FIRST_SHARE_EDITION))
         .filter(|class| edition >= FIRST_GROUPS_EDITION || !group_counters.contains(class))
         .filter(|class| !summary.counters.contains_key(class))
         .collect();

@@ -1,10 +1,12 @@
 //! The checkers of a group, and the record of what they have checked.
 
+mod deliveries;
 mod offsets;
 mod ownership;
 
 use std::collections::BTreeMap;
 
+pub(crate) use deliveries::{Confirmation, DeliveryChecker};
 pub(crate) use offsets::{CommitOutcome, OffsetChecker};
 pub(crate) use ownership::{OwnershipChecker, TenureId};
 
@@ -18,10 +20,21 @@ pub enum Check {
     CommitWithEarlierEpoch,
     Epoch,
     CoordinatorChange,
+    TaskHandover,
+    SharedRecord,
+    Acceptance,
+    Redelivery,
 }
 
 impl Check {
-    pub const ALL: [Self; 7] = [
+    pub const SHARE_AND_STREAMS: [Self; 4] = [
+        Self::TaskHandover,
+        Self::SharedRecord,
+        Self::Acceptance,
+        Self::Redelivery,
+    ];
+
+    pub const CONSUMER: [Self; 7] = [
         Self::Handover,
         Self::HandoverBetweenProtocols,
         Self::CommittedOffset,
@@ -42,6 +55,10 @@ impl Check {
             Self::CommitWithEarlierEpoch => "group: valid commit with an earlier epoch accepted",
             Self::Epoch => "group: member epoch checked",
             Self::CoordinatorChange => "group: membership checked across a coordinator change",
+            Self::TaskHandover => "streams group: task handover checked",
+            Self::SharedRecord => "share group: record checked for loss",
+            Self::Acceptance => "share group: acceptance or rejection confirmed",
+            Self::Redelivery => "share group: redelivery checked",
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Checks that no two members own a partition at the same time.
+//! Checks that no two members own a partition, or the active task that reads it, at the same time.
 //!
 //! A member that is paused or disconnected still believes that it owns its partitions after the
 //! coordinator has removed it, so belief alone is not ownership. A *tenure* starts when the member
@@ -91,7 +91,10 @@ impl OwnershipChecker {
                 ));
             }
             if previous.member != tenure.member {
-                report.count(Check::Handover);
+                report.count(match tenure.protocol {
+                    Protocol::Streams => Check::TaskHandover,
+                    Protocol::Classic | Protocol::Consumer => Check::Handover,
+                });
             }
             if previous.protocol != tenure.protocol {
                 report.count(Check::HandoverBetweenProtocols);

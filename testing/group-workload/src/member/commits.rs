@@ -128,7 +128,7 @@ impl CommitRound {
             let commit = Commit::new(Purpose::Regular, session, session.epoch, partition);
             operations.push_back(Operation::Commit(commit));
         }
-        let uses_topic_ids = session.protocol == Protocol::Consumer && context.one_in(2);
+        let uses_topic_ids = session.protocol != Protocol::Classic && context.one_in(2);
         Self {
             version: match uses_topic_ids {
                 true => VERSION_WITH_TOPIC_IDS,
@@ -344,8 +344,8 @@ fn fetch_request(group_id: Text, session: &Session, partitions: &Partitions) -> 
         topic_id: id.unwrap_or_default(),
         partition_indexes,
     });
-    // As in the Java client, only consumer protocol members identify themselves.
-    let is_identified = session.protocol == Protocol::Consumer;
+    // As in the Java client, classic members do not identify themselves.
+    let is_identified = session.protocol != Protocol::Classic;
     OffsetFetchRequest {
         groups: vec![OffsetFetchRequestGroup {
             group_id,

@@ -1,16 +1,17 @@
-//! The client side of the consumer protocol (KIP-848).
+//! The client side of the consumer protocol (KIP-848), on which the streams protocol is based.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::messages::consumer_group_heartbeat::{
-    ConsumerGroupHeartbeatRequest, request, response,
+    ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse, request, response,
 };
 use protocol::{ErrorCode, Frame, Text};
 
 use super::session::{Exchange, Session};
+use super::streams::StreamsProtocol;
 use crate::group::Context;
-use crate::plan::{MemberPlan, REBALANCE_TIMEOUT_MS, Subscription};
+use crate::plan::{MemberPlan, Protocol, ProtocolSchedule, REBALANCE_TIMEOUT_MS, Subscription};
 use crate::topics::{Partition, Partitions, group_indexes};
 use crate::wire::{check_error_code, decode, encode};
 
@@ -22,6 +23,8 @@ const STATIC_LEAVE_EPOCH: i32 = -2;
 pub(super) struct ConsumerProtocol {
     /// The heartbeat version. With version 0, the coordinator generates the member ID.
     version: i16,
+    /// Set if the heartbeats are translated to the streams protocol.
+    streams: Option<StreamsProtocol>,
     assignor: Option<&'static str>,
     /// Whether this member or an earlier process of it may have subscribed to a regular expression.
     may_use_regex: bool,
@@ -42,8 +45,10 @@ impl ConsumerProtocol {
     pub(super) fn new(plan: &MemberPlan, context: &mut Context<'_>) -> Self {
         let mut subscriptions = plan.subscriptions.iter();
         let needs_regex = subscriptions.any(|it| matches!(it, Subscription::Prefix(_)));
+        let is_streams = plan.protocol == ProtocolSchedule::Fixed(Protocol::Streams);
         Self {
-            version: i16::from(needs_regex || !context.one_in(4)),
+            version: i16::from(is_streams || needs_regex || !context.one_in(4)),
+            streams: is_streams.then(|| StreamsProtocol::new(context)),
             assignor: plan.assignor,
             may_use_regex: needs_regex,
             assignment: Vec::new(),
@@ -91,7 +96,25 @@ impl ConsumerProtocol {
             self.sent_partitions = owned;
             self.needs_acknowledgement = false;
         }
-        encode(self.version, &request)
+        self.encode(request, context)
+    }
+
+    fn encode(&mut self, request: ConsumerGroupHeartbeatRequest, context: &Context<'_>) -> Frame {
+        match &mut self.streams {
+            Some(streams) => streams.encode(request, &context.shared.topics),
+            None => encode(self.version, &request),
+        }
+    }
+
+    fn decode(
+        &mut self,
+        response: Bytes,
+        context: &Context<'_>,
+    ) -> Result<ConsumerGroupHeartbeatResponse, ErrorCode> {
+        match &mut self.streams {
+            Some(streams) => streams.decode(response, &context.shared.topics),
+            None => decode::<ConsumerGroupHeartbeatRequest>(self.version, response),
+        }
     }
 
     pub(super) fn on_heartbeat_response(
@@ -101,7 +124,7 @@ impl ConsumerProtocol {
         session: &mut Session,
         context: &mut Context<'_>,
     ) -> Result<(), ErrorCode> {
-        let response = decode::<ConsumerGroupHeartbeatRequest>(self.version, response)?;
+        let response = self.decode(response, context)?;
         match check_error_code(response.error_code) {
             Ok(()) => {}
             Err(error @ (ErrorCode::FencedMemberEpoch | ErrorCode::UnknownMemberId)) => {
@@ -123,7 +146,11 @@ impl ConsumerProtocol {
             self.assignment = assignment.topic_partitions;
         }
         let assigned = self.resolve_assignment(context);
-        self.needs_acknowledgement = assigned != previous;
+        self.needs_acknowledgement = assigned != previous
+            || self
+                .streams
+                .as_ref()
+                .is_some_and(|it| it.has_unreported_tasks);
         let assigned_count: usize = self.assignment.iter().map(|it| it.partitions.len()).sum();
         if assigned == self.sent_partitions
             && assigned.len() == assigned_count
@@ -169,17 +196,21 @@ impl ConsumerProtocol {
         session.instance_id.is_some() && session.epoch == JOIN_EPOCH
     }
 
-    pub(super) fn build_leave(&self, session: &Session, context: &mut Context<'_>) -> Frame {
+    pub(super) fn build_leave(&mut self, session: &Session, context: &mut Context<'_>) -> Frame {
         let will_return = session.instance_id.is_some() && !context.one_in(4);
         let epoch = match will_return {
             true => STATIC_LEAVE_EPOCH,
             false => LEAVE_EPOCH,
         };
-        encode(self.version, &base_request(session, epoch, context))
+        self.encode(base_request(session, epoch, context), context)
     }
 
-    pub(super) fn decode_leave(&self, response: Bytes) -> Result<(), ErrorCode> {
-        let response = decode::<ConsumerGroupHeartbeatRequest>(self.version, response)?;
+    pub(super) fn decode_leave(
+        &mut self,
+        response: Bytes,
+        context: &Context<'_>,
+    ) -> Result<(), ErrorCode> {
+        let response = self.decode(response, context)?;
         check_error_code(response.error_code)
     }
 }

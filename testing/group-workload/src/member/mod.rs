@@ -6,6 +6,7 @@ mod commits;
 mod consumer;
 mod process;
 mod session;
+mod streams;
 
 use std::time::Duration;
 

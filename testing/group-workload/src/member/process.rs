@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::ErrorCode;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 
 use super::classic::{self, ClassicProtocol};
 use super::commits::{Commit, CommitRound};
@@ -14,10 +13,8 @@ use crate::group::Context;
 use crate::plan::{MemberPlan, Protocol};
 use crate::topics::Partitions;
 use crate::wire::{
-    Destination, RequestFailure, Step, check_error_code, decode, encode, is_coordinator_error,
+    Destination, RequestFailure, Step, decode_coordinator, find_coordinator, is_coordinator_error,
 };
-
-const FIND_COORDINATOR_VERSION: i16 = 4;
 
 /// The errors after which the Java client stops. They can follow a lost response or an expired
 /// session, so they are not violations.
@@ -77,7 +74,9 @@ impl Process {
     ) -> Self {
         let protocol = match session.protocol {
             Protocol::Classic => ProtocolState::Classic(ClassicProtocol::new(plan, context)),
-            Protocol::Consumer => ProtocolState::Consumer(ConsumerProtocol::new(plan, context)),
+            Protocol::Consumer | Protocol::Streams => {
+                ProtocolState::Consumer(ConsumerProtocol::new(plan, context))
+            }
         };
         if matches!(&protocol, ProtocolState::Consumer(it) if it.generates_member_id()) {
             session.member_id = member_id.into();
@@ -95,12 +94,8 @@ impl Process {
 
     pub(super) fn next_step(&mut self, context: &mut Context<'_>) -> Step {
         let Some(broker) = self.coordinator else {
-            let request = FindCoordinatorRequest {
-                coordinator_keys: vec![context.shared.plan.name.into()],
-                ..FindCoordinatorRequest::default()
-            };
             self.in_flight = Some(InFlight::FindCoordinator);
-            let frame = encode(FIND_COORDINATOR_VERSION, &request);
+            let frame = find_coordinator(context.shared.plan.name);
             return Step::Send(Destination::AnyBroker, frame);
         };
         let sent_at = context.now;
@@ -130,7 +125,7 @@ impl Process {
         let stale_commit = Commit::after_leaving(session);
         session.release_all(context);
         let broker = self.coordinator.filter(|_| !session.member_id.is_empty())?;
-        let frame = match &self.protocol {
+        let frame = match &mut self.protocol {
             ProtocolState::Classic(_) => classic::build_leave(session, context)?,
             ProtocolState::Consumer(consumer) => consumer.build_leave(session, context),
         };
@@ -160,11 +155,12 @@ impl Process {
             // A classic group stores a departure only with its next generation, so a failover can
             // undo it.
             Some(InFlight::Leave(Some(commit))) => {
-                return match &self.protocol {
-                    ProtocolState::Consumer(it) if it.decode_leave(response).is_ok() => {
-                        Outcome::Left(commit)
+                return match &mut self.protocol {
+                    ProtocolState::Consumer(it) => {
+                        let result = it.decode_leave(response, context);
+                        result.map_or(Outcome::Exit, |()| Outcome::Left(commit))
                     }
-                    _ => Outcome::Exit,
+                    ProtocolState::Classic(_) => Outcome::Exit,
                 };
             }
             Some(InFlight::Leave(None)) | None => return Outcome::Exit,
@@ -258,11 +254,4 @@ impl Process {
         }
         Outcome::RetryAfterBackoff
     }
-}
-
-fn decode_coordinator(response: Bytes) -> Result<i32, ErrorCode> {
-    let response = decode::<FindCoordinatorRequest>(FIND_COORDINATOR_VERSION, response)?;
-    let coordinator = response.coordinators.first();
-    let coordinator = coordinator.ok_or(ErrorCode::CorruptMessage)?;
-    check_error_code(coordinator.error_code).map(|()| coordinator.node_id)
 }

@@ -1,4 +1,4 @@
-//! The state of a running member that both protocols share: its identity, its partitions, and the
+//! The state of a running member that all protocols share: its identity, its partitions, and the
 //! evidence that it still owns them.
 
 use std::collections::BTreeMap;
@@ -82,7 +82,7 @@ impl Session {
             instance_id,
             epoch: match protocol {
                 Protocol::Classic => -1,
-                Protocol::Consumer => 0,
+                Protocol::Consumer | Protocol::Streams => 0,
             },
             protocol,
             subscription,
@@ -189,7 +189,7 @@ impl Session {
         // The revocation exceeds the rebalance timeout. If the coordinator must be waiting for it,
         // it never ends, so that the group converges only if the coordinator fences the member.
         let mut revoked = self.revoked_partitions().into_iter();
-        let is_awaited = self.protocol == Protocol::Consumer
+        let is_awaited = self.protocol != Protocol::Classic
             && !self.has_unanswered_claims()
             && revoked.all(|partition| !context.shared.is_recreated(partition));
         match is_awaited {

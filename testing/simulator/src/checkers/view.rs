@@ -13,7 +13,7 @@ use broker::ReplicaView;
 use environment::Disk;
 use environment_sim::SimDisk;
 use metadata::Image;
-use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use records::{BatchHeader, HEADER_LEN};
 use types::{
     BrokerId, ControllerEpoch, IncarnationId, Instant, Timestamp, TopicId, TopicPartition,
@@ -279,13 +279,15 @@ fn parse_changed_batches(cached: &mut Vec<(usize, BatchSummary)>, from: usize, b
 }
 
 impl ClusterView<'_> {
-    /// Returns whether time-based or size-based retention applies to a topic.
+    /// Returns whether brokers delete records of a topic without a request, because of retention or
+    /// because the share coordinator prunes it.
     #[must_use]
     pub fn has_retention(&self, topic: &str) -> bool {
         let retention = self.retention.as_ref();
-        retention.is_some_and(|it| {
-            topic == RETENTION_TOPIC || (it.applies_to_compacted && topic == COMPACTED_TOPIC)
-        })
+        topic == SHARE_GROUP_STATE
+            || retention.is_some_and(|it| {
+                topic == RETENTION_TOPIC || (it.applies_to_compacted && topic == COMPACTED_TOPIC)
+            })
     }
 
     /// Returns the active controller's image, which contains all committed metadata. Returns `None`

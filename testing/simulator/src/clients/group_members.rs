@@ -1,11 +1,11 @@
-//! Runs the members of a [`Group`] as simulated clients.
+//! Runs the clients of a [`Workload`] as simulated clients.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
 use environment::CallError;
-use group_workload::{Destination, Group, GroupPlan, RequestFailure, Step};
+use group_workload::{Destination, Group, GroupPlan, RequestFailure, Step, Workload};
 use metadata::Image;
 use types::{BrokerId, Instant};
 
@@ -15,14 +15,33 @@ use super::{ClientRequest, Clients, Context, Task, TaskAction};
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(7);
 
 /// A running group. Clones refer to the same group.
-#[derive(Clone, Debug)]
-pub struct GroupHandle(Arc<Mutex<Group>>);
+#[derive(Debug)]
+pub struct GroupHandle<W: ?Sized = Group>(Arc<Mutex<W>>);
 
-impl GroupHandle {
-    pub fn lock(&self) -> MutexGuard<'_, Group> {
+impl<W: ?Sized> Clone for GroupHandle<W> {
+    fn clone(&self) -> Self {
+        Self(Arc::clone(&self.0))
+    }
+}
+
+impl<W: Workload + ?Sized> GroupHandle<W> {
+    pub fn lock(&self) -> MutexGuard<'_, W> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    /// Ends the client faults and protocol changes.
+    pub fn settle(&self, now: Instant) {
+        self.lock().settle(elapsed_time(now));
+    }
+}
+
+impl<W: Workload + 'static> GroupHandle<W> {
+    pub(crate) fn to_workload(&self) -> GroupHandle<dyn Workload> {
+        GroupHandle(self.0.clone())
+    }
+}
+
+impl GroupHandle {
     /// Copies the state of the named topics from `image` to the members' metadata.
     pub fn update_topics(&self, image: &Image, names: &[&'static str]) {
         let mut group = self.lock();
@@ -33,20 +52,22 @@ impl GroupHandle {
             }
         }
     }
-
-    /// Ends the client faults and protocol changes.
-    pub fn settle(&self, now: Instant) {
-        self.lock().settle(elapsed_time(now));
-    }
 }
 
 impl Clients {
     /// Adds one client for each member of a group.
     pub fn start_group_members(&self, plan: GroupPlan) -> GroupHandle {
-        let member_count = plan.members.len();
-        let group = GroupHandle(Arc::new(Mutex::new(Group::new(plan))));
-        for index in 0..member_count {
-            let group = group.clone();
+        self.start_group_workload(Group::new(plan))
+    }
+
+    pub(crate) fn start_group_workload<W: Workload + 'static>(
+        &self,
+        workload: W,
+    ) -> GroupHandle<W> {
+        let client_count = workload.client_count();
+        let group = GroupHandle(Arc::new(Mutex::new(workload)));
+        for index in 0..client_count {
+            let group = group.to_workload();
             self.add_task(Box::new(MemberTask { group, index }));
         }
         group
@@ -58,7 +79,7 @@ fn elapsed_time(now: Instant) -> Duration {
 }
 
 struct MemberTask {
-    group: GroupHandle,
+    group: GroupHandle<dyn Workload>,
     index: usize,
 }
 

@@ -56,6 +56,9 @@ impl fmt::Display for Plan {
         for group in &self.groups {
             writeln!(f, "  {group:?}")?;
         }
+        if let Some(group) = &self.share_group {
+            writeln!(f, "  {group:?}")?;
+        }
         if self.revokes_with_deny_acl {
             writeln!(f, "  the permission is revoked with a deny ACL")?;
         }

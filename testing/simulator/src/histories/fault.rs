@@ -34,6 +34,10 @@ pub enum Target {
     TableFollower(i32),
     /// The leader of a partition of `__consumer_offsets`.
     Coordinator(i32),
+    /// The leader of a partition of the share group's topic.
+    QueueLeader(i32),
+    /// The leader of a partition of `__share_group_state`.
+    ShareCoordinator(i32),
 }
 
 /// A change to the topics that the groups subscribe to.

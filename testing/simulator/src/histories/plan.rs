@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use environment_sim::{Crash, DiskOperation, NetworkSettings, Random, SimZookeeperSettings};
-use group_workload::GroupPlan;
+use group_workload::{GroupPlan, ShareGroupPlan};
 use metadata_store::MemoryFaults;
 
 use super::availability::{self, AvailabilityPlan};
@@ -21,7 +21,7 @@ use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
 use super::transactions::TransactionalProducerPlan;
-use super::{groups, memory, zookeeper};
+use super::{groups, memory, share_and_streams, zookeeper};
 
 /// The durability model, which determines the faults that a plan may inject.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -70,7 +70,7 @@ pub struct RecreatedTopicPlan {
 }
 
 /// The latest version of the plan generator, which is used by default.
-pub const LATEST_EDITION: u32 = 19;
+pub const LATEST_EDITION: u32 = 20;
 
 /// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
@@ -97,8 +97,9 @@ pub struct Plan {
     pub follower_reads: bool,
     /// Whether the workload of a classic group with opaque assignments runs.
     pub has_consumer_group: bool,
-    /// The groups whose members use the consumer protocol, the classic protocol or both.
+    /// The groups whose members use the classic, consumer or streams protocol.
     pub groups: Vec<GroupPlan>,
+    pub share_group: Option<ShareGroupPlan>,
     /// The network settings in the absence of faults.
     pub network: NetworkSettings,
     /// The minimum and maximum duration of a flush.
@@ -215,12 +216,7 @@ impl Plan {
         if edition >= 17 {
             plan.add_audited_requests(random);
         }
-        if edition >= groups::FIRST_EDITION {
-            plan.add_groups(random);
-        }
-        if edition >= balancer::FIRST_EDITION {
-            plan.add_maintenance(random);
-        }
+        plan.add_groups_and_maintenance(edition, random);
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
     }
@@ -276,6 +272,7 @@ impl Plan {
             follower_reads: random.below(2) == 0,
             has_consumer_group: random.below(3) == 0 && !unclean,
             groups: Vec::new(),
+            share_group: None,
             network,
             flush_latency: flush,
             fault_duration,
@@ -362,11 +359,20 @@ impl Plan {
 }
 
 impl Plan {
-    /// Adds the balancer, moves between log directories and stop checks, each to some plans.
-    fn add_maintenance(&mut self, random: &mut Random) {
-        self.add_balancer();
-        self.add_log_directories(random);
-        self.add_stop_checks(random);
+    /// Adds the groups, the balancer, moves between log directories and stop checks, each to some
+    /// plans.
+    fn add_groups_and_maintenance(&mut self, edition: u32, random: &mut Random) {
+        if edition >= groups::FIRST_EDITION {
+            self.add_groups(random);
+        }
+        if edition >= balancer::FIRST_EDITION {
+            self.add_balancer();
+            self.add_log_directories(random);
+            self.add_stop_checks(random);
+        }
+        if edition >= share_and_streams::FIRST_EDITION {
+            self.add_share_and_streams_groups(random);
+        }
     }
 
     /// Adds very slow disks to plans in which acknowledgements wait for flushes.

@@ -28,6 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment_sim::{DiskCopy, NetworkSettings, ProcessId, Random, SimulationSettings};
+use group_workload::Workload;
 use history::Entry;
 use metadata::{Image, Position};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant};
@@ -110,6 +111,8 @@ pub struct Run {
     clients_process: ProcessId,
     pub(super) group: Option<Arc<GroupWorkload>>,
     groups: Vec<GroupHandle>,
+    /// The [`Self::groups`] and the share group.
+    group_workloads: Vec<GroupHandle<dyn Workload>>,
     /// The metadata position at which the groups' topics were last updated.
     group_topics_position: Option<Position>,
     recorder: Recorder,
@@ -200,6 +203,7 @@ impl Run {
             clients_process,
             group: None,
             groups: Vec::new(),
+            group_workloads: Vec::new(),
             group_topics_position: None,
             recorder,
             checker: ClusterChecker::default(),

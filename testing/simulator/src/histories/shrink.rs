@@ -60,6 +60,10 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
         }
     }
     let mut candidate = smallest.clone();
+    if candidate.share_group.take().is_some() && still_fails(&candidate) {
+        smallest = candidate;
+    }
+    let mut candidate = smallest.clone();
     candidate.has_consumer_group = false;
     if still_fails(&candidate) {
         smallest = candidate;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use environment_sim::{Crash, SimZookeeperSettings, SimulationSettings};
 use group_workload::{
     BROKER_SETTINGS, Check, GroupPlan, MemberPlan, Membership, Protocol, ProtocolSchedule,
-    Subscription,
+    Subscription, Workload,
 };
 use metadata::Image;
 use metadata::internal_topics::CONSUMER_OFFSETS;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use group_workload::{
-    BROKER_SETTINGS, GroupPlan, MemberPlan, Protocol, ProtocolSchedule, Subscription,
+    BROKER_SETTINGS, GroupPlan, MemberPlan, Protocol, ProtocolSchedule, Subscription, Workload,
 };
 use history::{ClientEvent, Entry};
 use metadata::Image;

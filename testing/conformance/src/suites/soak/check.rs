@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::history::{History, Outcome, Write};
 use super::reader::{Log, Record};
-use super::topics::{INTERNAL_TOPICS, RETENTION_MS};
+use super::topics::{RETENTION_MS, TRACKED_TOPICS};
 
 /// A committed offset, as returned by one node while it was the group's coordinator.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ pub(super) fn violations(
     let tracked = || {
         replicas
             .iter()
-            .filter(|log| !INTERNAL_TOPICS.contains(&log.partition.topic))
+            .filter(|log| TRACKED_TOPICS.contains(&log.partition.topic))
     };
     let mut violations = Vec::new();
     for log in live.iter().chain(tracked()) {

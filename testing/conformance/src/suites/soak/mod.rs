@@ -7,11 +7,11 @@
 mod administration;
 mod audit;
 mod check;
+mod checked_groups;
 mod client;
 mod faults;
 mod groups;
 mod history;
-mod mixed_group;
 mod producer;
 mod reader;
 mod replicas;
@@ -33,8 +33,8 @@ use crate::clients::producer::now_ms;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Store};
 use crate::suites::differential::random::Random;
+use checked_groups::CheckedGroup;
 use history::History;
-use mixed_group::MixedGroup;
 use producer::Mode;
 use reader::Log;
 use setup::Deployment;
@@ -44,7 +44,7 @@ const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
 const TIMEOUT: Duration = Duration::from_secs(240);
 /// Counters that must not be zero: a run without these operations has not tested them.
-const REQUIRED_COUNTERS: [&str; 10] = [
+const REQUIRED_COUNTERS: [&str; 13] = [
     "idempotent writes",
     "v1 transactions committed",
     "offset commits",
@@ -55,6 +55,9 @@ const REQUIRED_COUNTERS: [&str; 10] = [
     Check::Handover.name(),
     Check::CommittedOffset.name(),
     Check::StaleCommit.name(),
+    Check::TaskHandover.name(),
+    Check::SharedRecord.name(),
+    Check::Acceptance.name(),
 ];
 
 #[derive(Clone, Copy, Debug)]
@@ -193,11 +196,13 @@ fn run_load_and_checks(cluster: &mut Cluster, options: Options) -> Result<Vec<Fa
 fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> Vec<Log> {
     let mut seeds = Random::new(options.seed);
     let fault_random = Random::new(seeds.next());
-    let group = &MixedGroup::new(&context.deployment.partitions);
+    let groups = CheckedGroup::all(&context.deployment.partitions);
     std::thread::scope(|scope| {
-        for member in 0..mixed_group::MEMBER_COUNT {
-            let random = Random::new(seeds.next());
-            scope.spawn(move || group.run_member(context, member, random));
+        for group in &groups {
+            for member in 0..group.client_count() {
+                let random = Random::new(seeds.next());
+                scope.spawn(move || group.run_member(context, member, random));
+            }
         }
         // One producer per partition, so that an unavailable partition does not stall the others.
         for partition in partitions_of(
@@ -229,7 +234,8 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         if let Err(failure) = faults::inject(cluster, context, options.duration, fault_random) {
             context.fail(failure);
         }
-        group.settle_and_check(context);
+        groups.iter().for_each(CheckedGroup::settle);
+        groups.iter().for_each(|group| group.check(context));
         context.is_stopping.store(true, Ordering::Relaxed);
         consumer
             .join()

@@ -7,7 +7,7 @@ use super::client::{Client, Route};
 use super::faults::check_alive;
 use super::groups::committed_offset;
 use super::reader::Log;
-use super::topics::{INTERNAL_TOPICS, Partition, TRACKED_TOPICS, partitions_of};
+use super::topics::{INTERNAL_TOPICS, Partition, QUEUE, TRACKED_TOPICS, partitions_of};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
 use crate::harness::cluster::{Admin, Cluster, until};
@@ -91,7 +91,11 @@ fn move_leaders(admin: &Admin, context: &Context, node: i32) -> Result<(), Failu
     let mut replicas = NODES;
     replicas.sort_by_key(|id| *id != node);
     let mut result = Ok(());
-    for topic in TRACKED_TOPICS.into_iter().chain(INTERNAL_TOPICS) {
+    for topic in TRACKED_TOPICS
+        .into_iter()
+        .chain([QUEUE])
+        .chain(INTERNAL_TOPICS)
+    {
         let views = admin.topic(topic.name)?.partitions;
         for (partition, view) in partitions_of(&context.deployment.partitions, &[topic])
             .iter()

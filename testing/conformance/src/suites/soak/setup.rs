@@ -4,12 +4,15 @@
 use std::sync::Arc;
 
 use codec::Text;
+use group_workload::{BROKER_SETTINGS, SHARE_BROKER_SETTINGS, STREAMS_BROKER_SETTINGS};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use rustls::ClientConfig;
 
 use super::security::{self, CONSUMER_USER, PRODUCER_USER};
-use super::topics::{INTERNAL_TOPICS, LEDGER, OFFSETS, Partition, TRACKED_TOPICS, TRANSACTIONS};
+use super::topics::{
+    INTERNAL_TOPICS, LEDGER, OFFSETS, Partition, QUEUE, TRACKED_TOPICS, TRANSACTIONS,
+};
 use super::{NODES, Store, TIMEOUT, audit};
 use crate::Failure;
 use crate::clients::transactor;
@@ -34,7 +37,7 @@ const INTERVAL_SETTINGS: [&str; 13] = [
     "delegation.token.expiry.check.interval.ms",
 ];
 
-const SETTINGS: [&str; 15] = [
+const SETTINGS: [&str; 18] = [
     "min.insync.replicas=2",
     "auto.create.topics.enable=false",
     "log.cleaner.threads=2",
@@ -50,6 +53,9 @@ const SETTINGS: [&str; 15] = [
     "highwater.balancer.interval.ms=200",
     "highwater.balancer.settle.ms=1000",
     "highwater.balancer.repair.after.ms=3000",
+    "share.coordinator.state.topic.num.partitions=2",
+    "share.coordinator.state.topic.prune.interval.ms=500",
+    "share.coordinator.snapshot.update.records.per.snapshot=3",
 ];
 
 // Resource types, pattern types, operations and the permission type, as the protocol encodes them.
@@ -65,7 +71,7 @@ const CLUSTER_ACTION: i8 = 9;
 const ALLOW: i8 = 3;
 
 /// All ACLs. Brokers are not super users, and have only the permissions that they need.
-const ACLS: [(&str, i8, i8, i8, &str); 7] = [
+const ACLS: [(&str, i8, i8, i8, &str); 8] = [
     ("node", CLUSTER_ACTION, CLUSTER, LITERAL, "kafka-cluster"),
     (PRODUCER_USER, WRITE, TOPIC, PREFIXED, "soak-"),
     (PRODUCER_USER, WRITE, TRANSACTIONAL_ID, PREFIXED, "soak-"),
@@ -74,6 +80,8 @@ const ACLS: [(&str, i8, i8, i8, &str); 7] = [
     (PRODUCER_USER, READ, TOPIC, LITERAL, LEDGER.name),
     (CONSUMER_USER, READ, TOPIC, PREFIXED, "soak-"),
     (CONSUMER_USER, READ, GROUP, PREFIXED, "soak-"),
+    // The producers of the share group's topic use the same user as its members.
+    (CONSUMER_USER, WRITE, TOPIC, LITERAL, QUEUE.name),
 ];
 
 /// The addresses and partitions of a started cluster. Addresses are indexed by node id.
@@ -87,7 +95,7 @@ pub(super) struct Deployment {
     pub(super) admin_addresses: Vec<String>,
     /// The two log directories of each node.
     pub(super) log_directories: Vec<[String; 2]>,
-    /// The partitions of the tracked and the internal topics.
+    /// The partitions of the tracked topics, the internal topics and [`QUEUE`].
     pub(super) partitions: Vec<Partition>,
     /// Whether the cluster has finalized `transaction.version` 2.
     pub(super) has_transactions_v2: bool,
@@ -109,9 +117,15 @@ pub(super) fn prepare(kind: &BrokerKind, store: Store) -> Result<Cluster, Failur
         .settings
         .extend(INTERVAL_SETTINGS.map(|name| format!("{name}=1")));
     layout.settings.extend(SETTINGS.map(str::to_owned));
+    let group_settings = [
+        &BROKER_SETTINGS[..],
+        &SHARE_BROKER_SETTINGS,
+        &STREAMS_BROKER_SETTINGS,
+    ]
+    .concat();
     layout
         .settings
-        .extend(group_workload::BROKER_SETTINGS.map(str::to_owned));
+        .extend(group_settings.into_iter().map(str::to_owned));
     layout.settings.extend([
         format!("offsets.topic.num.partitions={}", OFFSETS.partitions),
         format!(
@@ -187,9 +201,13 @@ fn create_topics(cluster: &Cluster, address: &str) -> Result<Vec<Partition>, Fai
         Ok(transactor::find_coordinator(address, "soak")?.ok())
     })?;
     let mut partitions = Vec::new();
-    for topic in TRACKED_TOPICS.into_iter().chain(INTERNAL_TOPICS) {
+    for topic in TRACKED_TOPICS
+        .into_iter()
+        .chain([QUEUE])
+        .chain(INTERNAL_TOPICS)
+    {
         let view = until(TIMEOUT, "a topic is created", || {
-            if TRACKED_TOPICS.contains(&topic) && admin.topic(topic.name).is_err() {
+            if !INTERNAL_TOPICS.contains(&topic) && admin.topic(topic.name).is_err() {
                 admin.create_topic(&topic.definition())?;
             }
             admin.topic(topic.name).map(Some)

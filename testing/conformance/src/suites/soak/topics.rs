@@ -29,6 +29,8 @@ pub(super) const LONG_TRANSACTIONS: Topic = Topic::new("soak-long", 3);
 pub(super) const TABLE: Topic = Topic::new("soak-table", 6).compacted();
 pub(super) const EVENTS: Topic = Topic::new("soak-events", 2).with_retention();
 pub(super) const WINDOW: Topic = Topic::new("soak-window", 2).compacted().with_retention();
+/// The topic of the share group, which has its own producers and checker.
+pub(super) const QUEUE: Topic = Topic::new("soak-queue", 2);
 /// Repeatedly deleted and recreated during the run.
 pub(super) const CHURN: Topic = Topic::new("soak-churn", 1).compacted();
 pub(super) const OFFSETS: Topic = Topic::new("__consumer_offsets", 2).compacted();

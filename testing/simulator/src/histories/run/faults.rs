@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment_sim::{Crash, DiskDelay, DiskFault, DiskOperation};
-use metadata::internal_topics::CONSUMER_OFFSETS;
+use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
 use types::{BrokerId, PartitionIndex};
 
 use super::network::Direction;
@@ -15,6 +15,7 @@ use super::{Action, DataLoss, Run, Shutdown};
 use crate::clients::{AdminOperation, TABLE_TOPIC};
 use crate::histories::fault::{Fault, Target, TransientDiskFault};
 use crate::histories::plan::Durability;
+use crate::histories::share_and_streams::QUEUE_TOPIC;
 
 /// Time allowed for a graceful shutdown, after which the node is killed.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -94,15 +95,19 @@ impl Run {
         let (name, index) = match target {
             Target::TableLeader(index) | Target::TableFollower(index) => (TABLE_TOPIC, index),
             Target::Coordinator(index) => (CONSUMER_OFFSETS, index),
+            Target::QueueLeader(index) => (QUEUE_TOPIC, index),
+            Target::ShareCoordinator(index) => (SHARE_GROUP_STATE, index),
             _ => (self.plan.topics[0].name.as_str(), 0),
         };
         let topic = image.and_then(|image| image.topic(name));
         let partition = topic.and_then(|topic| topic.partition(PartitionIndex(index)));
         let broker = match target {
             Target::Node(member) => return member,
-            Target::Leader | Target::TableLeader(_) | Target::Coordinator(_) => {
-                partition.map(|it| it.leader)
-            }
+            Target::Leader
+            | Target::TableLeader(_)
+            | Target::Coordinator(_)
+            | Target::QueueLeader(_)
+            | Target::ShareCoordinator(_) => partition.map(|it| it.leader),
             Target::Follower | Target::TableFollower(_) => partition.and_then(|it| {
                 let follows = |id: &&BrokerId| **id != it.leader;
                 it.in_sync.iter().find(follows).copied()

@@ -1,7 +1,9 @@
 //! Runs the groups of a plan, and collects the results of their checkers.
 
+use group_workload::ShareGroup;
+
 use super::Run;
-use crate::clients::AdminOperation;
+use crate::clients::{AdminOperation, GroupHandle};
 use crate::histories::fault::TopicChange;
 use crate::histories::groups::{
     FIXED_TOPIC, GROWING_TOPIC, INITIAL_PARTITIONS, SUBSCRIBED_TOPICS, TEMPORARY_TOPIC,
@@ -23,6 +25,14 @@ impl Run {
             let operations = topics.map(|topic| create_topic_operation(topic, INITIAL_PARTITIONS));
             self.clients.submit_in_order(operations);
         }
+        if let Some(group) = self.plan.share_group {
+            self.clients.submit(AdminOperation::CreateTopic {
+                topic: group.topic.into(),
+                partitions: group.partition_count,
+                replication_factor: 3,
+                configs: self.plan.topic_configs_with(&[("retention.ms", "-1")]),
+            });
+        }
     }
 
     pub(super) fn start_groups(&mut self) {
@@ -30,6 +40,11 @@ impl Run {
         self.groups = plans
             .map(|plan| self.clients.start_group_members(plan))
             .collect();
+        self.group_workloads = self.groups.iter().map(GroupHandle::to_workload).collect();
+        if let Some(plan) = self.plan.share_group {
+            let group = self.clients.start_group_workload(ShareGroup::new(plan));
+            self.group_workloads.push(group.to_workload());
+        }
         self.update_group_topics();
     }
 
@@ -66,11 +81,11 @@ impl Run {
     }
 
     pub(super) fn await_group_convergence(&mut self) {
-        for group in &self.groups {
+        for group in &self.group_workloads {
             group.settle(self.now());
         }
         self.wait_until_resolved("groups converge", |run| {
-            let groups = run.groups.iter().map(|group| group.lock());
+            let groups = run.group_workloads.iter().map(|group| group.lock());
             // The violations are reported at the end, and make further waiting pointless.
             let correct = groups.filter(|group| group.violations().is_empty());
             let problems = correct.flat_map(|group| group.convergence_problems());
@@ -79,7 +94,7 @@ impl Run {
     }
 
     pub(super) fn collect_group_results(&mut self) {
-        for group in &self.groups {
+        for group in &self.group_workloads {
             let group = group.lock();
             self.outcome.violations.extend(group.violations());
             for (check, count) in group.check_counts() {
