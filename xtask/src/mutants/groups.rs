@@ -67,10 +67,10 @@ pub(super) const GROUPS: &[Mutant] = &[
     Mutant {
         name: "KIP-848: replaying a downgrade deletes the group's offsets",
         edits: &[edit(
-            "broker/group-core/src/groups.rs",
+            "broker/group-core/src/shard.rs",
             "self.consumer.replay(group, record);",
             "self.consumer.replay(group, record); if MUTATED && *record == \
-             crate::ConsumerRecord::Epoch(None) { for it in tombstones(group, \
+             crate::ConsumerRecord::Epoch(None) { for it in crate::offsets::tombstones(group, \
              self.offsets.group_offsets(group)) { self.offsets.replay(&it, RecordOrigin::Log); } }",
         )],
     },

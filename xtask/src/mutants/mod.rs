@@ -13,6 +13,7 @@ mod groups;
 mod many_logs;
 mod migration;
 mod permissions;
+mod share_and_streams;
 mod table;
 mod timeline;
 mod transactions;
@@ -36,6 +37,7 @@ use groups::GROUPS;
 use many_logs::MANY_LOGS;
 use migration::MIGRATION;
 use permissions::PERMISSIONS;
+use share_and_streams::SHARE_AND_STREAMS;
 use table::{MUTANTS, Mutant};
 use timeline::TIMELINE;
 use transactions::TRANSACTIONS;
@@ -70,6 +72,8 @@ const AVAILABILITY_EDITION: &str = "16";
 const GROUPS_EDITION: &str = "18";
 /// The first simulator edition with the balancer.
 const BALANCER_EDITION: &str = "19";
+/// The first simulator edition with share groups and streams groups.
+const SHARE_AND_STREAMS_EDITION: &str = "20";
 
 /// Returns all bugs with their numbers, starting at 1.
 fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
@@ -86,6 +90,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         MANY_LOGS,
         VOTERS,
         MIGRATION,
+        SHARE_AND_STREAMS,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
@@ -156,6 +161,9 @@ fn edition_for(mutant: &Mutant) -> &'static str {
     }
     if is_in(GROUPS) {
         return GROUPS_EDITION;
+    }
+    if is_in(SHARE_AND_STREAMS) {
+        return SHARE_AND_STREAMS_EDITION;
     }
     if is_in(BALANCER) {
         return BALANCER_EDITION;

@@ -3,7 +3,7 @@
 use super::table::{Mutant, edit};
 
 const OFFSETS: &str = "broker/group-core/src/offsets/transactions.rs";
-const GROUPS: &str = "broker/group-core/src/groups.rs";
+const GROUPS: &str = "broker/group-core/src/shard.rs";
 const COORDINATOR: &str = "broker/transaction-core/src/transactions.rs";
 
 pub(super) const TRANSACTIONS: &[Mutant] = &[
