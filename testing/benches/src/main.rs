@@ -23,6 +23,7 @@ mod report;
 mod report_file;
 mod requests;
 mod scale;
+mod share;
 mod startup;
 mod statistics;
 
@@ -45,6 +46,8 @@ enum Benchmark {
     },
     /// Measure a large consumer group, a coordinator failover and the cost of lag metrics
     Groups(groups::Options),
+    /// Compare the CPU time per record delivered to a share group with Kafka's
+    Share(share::Options),
     /// Measure the web console: page loads, its effect on producers, and how soon it shows failures
     Console(console::Options),
     /// Run all single-broker benchmarks and write a report
@@ -108,6 +111,7 @@ fn run(benchmark: Benchmark) -> Result<(), Failure> {
         Benchmark::Kafka(options) => kafka::run(&options)?,
         Benchmark::Scale { scenario } => scale::run(scenario)?,
         Benchmark::Groups(options) => groups::run(&options)?,
+        Benchmark::Share(options) => share::run(&options)?,
         Benchmark::Console(options) => console::run(&options)?,
         Benchmark::OneBroker { date } => report::run_one_broker(&date)?,
         Benchmark::Cluster { date } => cluster::run(&date)?,

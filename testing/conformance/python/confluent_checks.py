@@ -12,7 +12,7 @@ import sys
 import time
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Producer, TopicPartition
-from confluent_kafka import ConsumerGroupTopicPartitions, IsolationLevel
+from confluent_kafka import AcknowledgeType, ConsumerGroupTopicPartitions, IsolationLevel, ShareConsumer
 from confluent_kafka.admin import (
     AdminClient,
     AlterConfigOpType,
@@ -375,6 +375,57 @@ def crash(topic, group):
     os._exit(137)
 
 
+def share_consumer(group, **config):
+    reset = ConfigEntry("share.auto.offset.reset", "earliest", incremental_operation=AlterConfigOpType.SET)
+    result(admin().incremental_alter_configs([ConfigResource(ResourceType.GROUP, group, incremental_configs=[reset])]))
+    config = {name.replace("_", "."): value for name, value in config.items()}
+    member = ShareConsumer({"bootstrap.servers": BOOTSTRAP, "group.id": group, **config})
+    member.subscribe([group])
+    return member
+
+
+def poll_shared(members, count, acknowledge=None):
+    """Returns the number and delivery count of the next `count` records, sorted."""
+    deliveries, deadline = [], time.monotonic() + 90
+    while len(deliveries) < count:
+        assert time.monotonic() < deadline, f"{len(deliveries)} of {count} records"
+        for member in members:
+            for message in member.poll(0.2):
+                assert not message.error(), message.error()
+                deliveries.append((int(message.value()), message.delivery_count()))
+                if acknowledge:
+                    member.acknowledge(message, acknowledge(*deliveries[-1]))
+            errors = [error for error in member.commit_sync(30).values() if error]
+            assert not errors, errors
+    return sorted(deliveries)
+
+
+def share_implicit(topic):
+    create(topic, 3)
+    produce(topic, range(3000))
+    with share_consumer(topic) as first, share_consumer(topic) as second:
+        deliveries = poll_shared([first, second], 3000)
+    assert deliveries == [(n, 1) for n in range(3000)], deliveries[:20]
+
+
+def share_explicit(topic):
+    def acknowledge(number, delivery_count):
+        if number == 0 or (number == 1 and delivery_count == 1):
+            return AcknowledgeType.RELEASE
+        return AcknowledgeType.REJECT if number == 2 else AcknowledgeType.ACCEPT
+
+    create(topic)
+    produce(topic, range(4))
+    with share_consumer(topic, share_acknowledgement_mode="explicit") as member:
+        deliveries = poll_shared([member], 9, acknowledge)
+    # Record 0 reaches the default delivery limit.
+    assert deliveries == [(0, n) for n in range(1, 6)] + [(1, 1), (1, 2), (2, 1), (3, 1)], deliveries
+    produce(topic, [4])
+    with share_consumer(topic) as member:
+        deliveries = poll_shared([member], 1)
+    assert deliveries == [(4, 1)], deliveries
+
+
 CHECKS = {
     "produce and consume, none": round_trip("none"),
     "produce and consume, gzip": round_trip("gzip"),
@@ -397,6 +448,8 @@ CHECKS = {
     "a record above max.message.bytes is refused": too_large,
     "at least once over a consumer's crash": at_least_once,
     "consumer protocol: regex, commit, static member and rebalance": consumer_protocol,
+    "share group: two consumers accept each record once": share_implicit,
+    "share group: release, reject and the delivery limit": share_explicit,
 }
 
 if sys.argv[1] == "crash":

@@ -36,6 +36,7 @@ public final class Lines {
             for (; !isOver; sent++) {
                 int number = sent;
                 var record = new ProducerRecord<>("input", String.valueOf(number % 16), lines.get(number % lines.size()));
+                record.headers().add("number", String.valueOf(number).getBytes());
                 producer.send(record, (metadata, error) ->
                         System.out.println(error == null ? "A " + number + " " + metadata.offset() + " 0 0" : "E " + error));
                 Thread.sleep(pause);

@@ -11,7 +11,7 @@ import org.apache.kafka.streams.kstream.Materialized;
  * Counts the words in {@code input} with exactly-once semantics. Writes every updated count to
  * {@code output}, keyed by word.
  *
- * <pre>Words BOOTSTRAP FOLDER</pre>
+ * <pre>Words BOOTSTRAP FOLDER classic|streams</pre>
  */
 public final class Words {
     public static void main(String[] arguments) {
@@ -22,11 +22,15 @@ public final class Words {
         settings.put("processing.guarantee", "exactly_once_v2");
         settings.put("default.key.serde", Serdes.StringSerde.class);
         settings.put("default.value.serde", Serdes.StringSerde.class);
-        settings.put("num.standby.replicas", "1");
         settings.put("num.stream.threads", "2");
         settings.put("commit.interval.ms", "200");
-        settings.put("session.timeout.ms", "6000");
-        settings.put("heartbeat.interval.ms", "2000");
+        settings.put("group.protocol", arguments[2]);
+        // With the streams protocol, the broker has these settings.
+        if (arguments[2].equals("classic")) {
+            settings.put("num.standby.replicas", "1");
+            settings.put("session.timeout.ms", "6000");
+            settings.put("heartbeat.interval.ms", "2000");
+        }
         settings.put("producer.transaction.timeout.ms", "10000");
 
         var builder = new StreamsBuilder();

@@ -21,16 +21,27 @@ pub(super) struct Options {
     /// Run only the seeds that exercise consumer groups (KIP-848)
     #[arg(long)]
     consumer_groups: bool,
+    /// Run only the scripts for share groups and streams groups
+    #[arg(long, conflicts_with_all = ["minutes", "steps", "consumer_groups"])]
+    scripts: bool,
     /// Cluster layouts, which share the time
     #[arg(long, default_values = Topology::ALL.map(Topology::name))]
     brokers: Vec<Topology>,
 }
 
 pub(super) fn run(options: &Options) -> Result<(), String> {
-    let topologies = &options.brokers;
-    let kafka = BrokerKind::Kafka(tools::java().map_err(|missing| missing.to_string())?);
-    let ours = highwater()?;
+    let topologies: &[Topology] = match options.scripts {
+        true => &[],
+        false => &options.brokers,
+    };
+    let java = tools::java().map_err(|missing| missing.to_string())?;
+    let (kafka, ours) = (BrokerKind::Kafka(java.clone()), highwater()?);
     let mut failed = 0;
+    if options.steps.is_none() && !options.consumer_groups {
+        let summary = differential::run_scripts(&java, &ours)?;
+        print_summary("scripts", &summary);
+        failed += summary.findings.len();
+    }
     for topology in topologies {
         let time = options.minutes.map(|minutes| {
             time_for_topology(
@@ -47,7 +58,8 @@ pub(super) fn run(options: &Options) -> Result<(), String> {
             only_consumer_groups: options.consumer_groups,
         };
         let summary = differential::run(&kafka, &ours, &run_options)?;
-        print_summary(*topology, run_options.seed, &summary);
+        let title = format!("brokers {}, from seed {}", topology.name(), options.seed);
+        print_summary(&title, &summary);
         failed += summary.findings.len();
     }
     match failed {
@@ -66,11 +78,9 @@ fn time_for_topology(time: Duration, topology: Topology, topologies: usize) -> D
     }
 }
 
-fn print_summary(topology: Topology, seed: u64, summary: &Summary) {
+fn print_summary(title: &str, summary: &Summary) {
     println!(
-        "brokers {}, from seed {seed}: {} sequences, {} requests, {} kinds of unintended \
-         differences",
-        topology.name(),
+        "{title}: {} sequences, {} requests, {} kinds of unintended differences",
         summary.sequences,
         summary.requests,
         summary.findings.len()

@@ -18,10 +18,11 @@ type Experiment = fn(&BrokerKind, &BrokerKind, &Clients) -> Result<Vec<Outcome>,
 
 /// Name of the only experiment that may fail.
 const OPTIONAL_EXPERIMENT: &str = "under our controller";
-const EXPERIMENTS: [(&str, Experiment); 3] = [
+const EXPERIMENTS: [(&str, Experiment); 4] = [
     ("among Java brokers", interop::in_kafka_cluster),
     (OPTIONAL_EXPERIMENT, interop::in_highwater_cluster),
     ("live groups", interop::move_live_groups),
+    ("all group types", interop::move_all_groups),
 ];
 
 /// Runs the experiments whose names contain `filter` with the selected Kafka releases (all by
@@ -92,7 +93,7 @@ fn render_report(clients: &Clients, outcomes: &[Outcome]) -> String {
         "# Among Kafka's nodes\n\nWritten by `cargo xtask conformance interop`. First, a \
          Highwater broker joins one Java controller and two Java brokers. Then a Java broker \
          joins a Highwater controller and broker. Finally, Highwater and Kafka replace each \
-         other on one node while consumers run. Each step builds on the previous one, so a \
+         other while groups run, on one node and in a cluster. Steps build on each other, so a \
          failure skips the rest. All nodes have the same `server.properties` except for IDs and \
          ports.\n\nGenerated on {} with {}.\n\n| step | |\n|---|---|\n",
         today(),
@@ -107,16 +108,9 @@ fn render_report(clients: &Clients, outcomes: &[Outcome]) -> String {
         let status: String = status.chars().take(400).collect();
         let _ = writeln!(text, "| {} | {status} |", outcome.name);
     }
-    let _ = write!(
-        text,
-        "\n## Caveats\n\n- The Java cluster is formatted with unsupported features at level 0: \
-         `{}`. A Highwater broker registers with the levels that it supports; a cluster at a \
-         higher level rejects it.\n- Internal topics for transactions and share groups are to be \
-         kept on Java brokers: a Highwater broker that led a partition of `__transaction_state` \
-         or `__share_group_state` would hold its records and coordinate nothing.\n- \
-         `flush.messages=1` holds on our replicas; Java replicas cannot promise that what they \
-         acknowledge is flushed.\n",
-        interop::DISABLED_FEATURES.join("`, `")
+    text.push_str(
+        "\n## Caveats\n\n`flush.messages=1` holds on our replicas; Java replicas cannot promise \
+         that what they acknowledge is flushed.\n",
     );
     text
 }

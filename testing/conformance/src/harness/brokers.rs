@@ -82,7 +82,7 @@ impl Broker {
     /// Starts a broker in a new directory under the target directory. `settings` are additional
     /// lines for `server.properties`.
     pub fn start(kind: BrokerKind, settings: &[&str]) -> Result<Self, Failure> {
-        Self::start_with_features(kind, settings, &[])
+        Self::start_new(kind, settings, None)
     }
 
     /// Like [`Broker::start`], but puts the log directory on a private tmpfs of size `bytes`, which
@@ -92,23 +92,12 @@ impl Broker {
         settings: &[&str],
         bytes: u64,
     ) -> Result<Self, Failure> {
-        Self::start_new(kind, settings, &[], Some(bytes))
-    }
-
-    /// Like [`Broker::start`], but formats Kafka's storage with the given feature levels, such as
-    /// `share.version=0`.
-    pub fn start_with_features(
-        kind: BrokerKind,
-        settings: &[&str],
-        features: &[&str],
-    ) -> Result<Self, Failure> {
-        Self::start_new(kind, settings, features, None)
+        Self::start_new(kind, settings, Some(bytes))
     }
 
     fn start_new(
         kind: BrokerKind,
         settings: &[&str],
-        features: &[&str],
         disk_bytes: Option<u64>,
     ) -> Result<Self, Failure> {
         let bootstrap = free_address()?;
@@ -123,7 +112,7 @@ impl Broker {
             running: None,
             cluster: None,
         };
-        broker.configure(settings, features)?;
+        broker.configure(settings)?;
         broker.start_and_wait()?;
         Ok(broker)
     }
@@ -190,7 +179,7 @@ impl Broker {
         Ok(broker)
     }
 
-    fn configure(&mut self, settings: &[&str], features: &[&str]) -> Result<(), Failure> {
+    fn configure(&mut self, settings: &[&str]) -> Result<(), Failure> {
         let controller = free_address()?;
         std::fs::create_dir_all(&self.dir).map_err(|error| error.to_string())?;
         let mut text = format!(
@@ -230,7 +219,6 @@ impl Broker {
                     "-c",
                     &properties,
                 ])
-                .args(features.iter().flat_map(|feature| ["--feature", feature]))
                 .output()
                 .and_then(Output::require_success)?;
         }

@@ -1,6 +1,7 @@
 //! Mixed clusters. A Highwater broker registers with a Kafka controller, follows, leads and hands
 //! leadership back. A Kafka broker also runs under a Highwater controller.
 
+mod all_groups;
 mod live_groups;
 
 use std::time::Duration;
@@ -12,6 +13,7 @@ use crate::harness::cluster::{Admin, Cluster, FIRST_CONTROLLER_ID, Layout, NewTo
 use crate::harness::process::Output;
 use crate::report::Outcome;
 
+pub use all_groups::move_all_groups;
 pub use live_groups::move_live_groups;
 
 const TOPIC: &str = "shared";
@@ -81,8 +83,7 @@ pub fn in_kafka_cluster(
     kafka: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
-    let mut layout = Layout::separate(3, 1);
-    layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
+    let layout = Layout::separate(3, 1);
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     cluster.node(HIGHWATER_BROKER)?.set_kind(ours.clone());
     for id in [FIRST_CONTROLLER_ID, 0, 1] {
@@ -101,21 +102,13 @@ pub fn in_kafka_cluster(
     ))
 }
 
-/// Feature levels that disable the Kafka features that are unsupported in a mixed cluster.
-pub const DISABLED_FEATURES: [&str; 3] = [
-    "share.version=0",
-    "streams.version=0",
-    "transaction.version=0",
-];
-
 /// Tests a Kafka broker in a Highwater cluster.
 pub fn in_highwater_cluster(
     ours: &BrokerKind,
     kafka: &BrokerKind,
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
-    let mut layout = Layout::separate(2, 1);
-    layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
+    let layout = Layout::separate(2, 1);
     // Let Kafka format all directories, so that the nodes agree on the cluster ID.
     let mut cluster = Cluster::prepare(kafka, &layout)?;
     for id in [FIRST_CONTROLLER_ID, 0] {

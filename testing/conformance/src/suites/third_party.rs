@@ -186,10 +186,8 @@ mod tests {
                 && !matches_glob("s: ab", "s: abc")
                 && !matches_glob("s: *b", "s: abc")
         );
-        assert_eq!(
-            unsupported_feature("java-tools: share-consumer", 1),
-            Some("share groups")
-        );
+        assert!(unsupported_feature("rust-rdkafka: test_base_producer_timeout", 1).is_some());
+        assert_eq!(unsupported_feature("java-tools: share-consumer", 1), None);
         assert_eq!(unsupported_feature("java-tools: topic-create", 1), None);
     }
 

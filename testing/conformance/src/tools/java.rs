@@ -15,7 +15,7 @@ pub const KAFKA_4_VERSIONS: [&str; 3] = ["4.2.0", "4.3.1", KAFKA_VERSION];
 pub const KAFKA_3_VERSION: &str = "3.9.1";
 
 /// The test programs in `testing/conformance/java`.
-const PROGRAMS: [&str; 7] = [
+const PROGRAMS: [&str; 9] = [
     "Checks",
     "Ride",
     "Chaos",
@@ -23,6 +23,8 @@ const PROGRAMS: [&str; 7] = [
     "Permissions",
     "Quotas",
     "Load",
+    "ShareLoad",
+    "Script",
 ];
 
 /// A Kafka version and its logging setup.

@@ -33,8 +33,6 @@ pub struct Layout {
     pub networked: bool,
     /// Additional lines for every node's `server.properties`.
     pub settings: Vec<String>,
-    /// Feature levels used to format Kafka's storage.
-    pub features: Vec<String>,
     /// Number of ZooKeeper servers, or zero to use a Raft quorum.
     pub zookeepers: usize,
     pub zookeeper_options: ServerOptions,
@@ -52,7 +50,6 @@ impl Layout {
             controllers: Controllers::Combined,
             networked: false,
             settings: Vec::new(),
-            features: Vec::new(),
             zookeepers: 0,
             zookeeper_options: ServerOptions::default(),
             security: Security::Plaintext,

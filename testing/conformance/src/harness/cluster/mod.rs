@@ -171,9 +171,7 @@ impl Cluster {
     fn add_node(&mut self, spec: NodeSpec, store: &str) -> Result<(), Failure> {
         let node = self.configure_node(spec, store)?;
         if self.zookeeper.is_none() {
-            let features = self.layout.features.iter();
-            let options = Vec::from_iter(features.flat_map(|feature| ["--feature", feature]));
-            node.format_storage(CLUSTER_ID, &options)?;
+            node.format_storage(CLUSTER_ID, &[])?;
         }
         self.nodes.push(node);
         Ok(())

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use records::{BatchBuilder, Compression};
 use types::{Offset, Timestamp};
 
-use super::disk::{DISABLED_FEATURES, check_dump_log};
+use super::disk::check_dump_log;
 use super::{Clients, expect};
 use crate::Failure;
 use crate::clients::partition::{produce, read};
@@ -54,12 +54,7 @@ pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
         false => highwater(),
     };
     let started = other.and_then(|other| {
-        let features: &[&str] = if broker.kind().is_highwater() {
-            &[]
-        } else {
-            &DISABLED_FEATURES
-        };
-        let broker = Broker::start_with_features(broker.kind().clone(), &SETTINGS, features)?;
+        let broker = Broker::start(broker.kind().clone(), &SETTINGS)?;
         Ok((other, broker))
     });
     let (other, mut broker) = match started {

@@ -22,10 +22,6 @@ const OPEN_TRANSACTION_TIMEOUT_MS: i32 = 20_000;
 /// Maximum time to wait for the open transaction to be aborted.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(90);
 
-/// Disables the Kafka features that Highwater does not support yet, because a broker must support
-/// every feature that is enabled in its cluster.
-pub(super) const DISABLED_FEATURES: [&str; 2] = ["share.version=0", "streams.version=0"];
-
 /// Stops the broker and inspects its log directory.
 pub(super) fn suite(clients: &Clients, broker: &mut Broker) -> Vec<Outcome> {
     let (java, kcat) = match (&clients.java, &clients.kcat) {
@@ -148,10 +144,9 @@ fn check_restart(kcat: &Kcat, broker: &mut Broker) -> Result<(), Failure> {
     expect(lines == 5000, format!("{lines} of 5000 records"))
 }
 
-/// Checks that Highwater starts from the log directory of a Kafka broker that was formatted with
-/// [`DISABLED_FEATURES`].
+/// Checks that Highwater starts from the log directory of a Kafka broker.
 fn check_takeover_by_highwater(kcat: &Kcat, kafka: &BrokerKind) -> Result<(), Failure> {
-    let mut broker = Broker::start_with_features(kafka.clone(), &[], &DISABLED_FEATURES)?;
+    let mut broker = Broker::start(kafka.clone(), &[])?;
     write_test_data(kcat, &broker)?;
     broker.stop()?;
     check_takeover(kcat, highwater()?, &broker)

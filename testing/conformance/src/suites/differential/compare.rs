@@ -96,7 +96,7 @@ pub(crate) fn differences(kafka: &[Exchange], highwater: &[Exchange]) -> Vec<Dif
 }
 
 /// Returns all differences between two outcomes of `request`.
-fn compare_outcomes(
+pub(super) fn compare_outcomes(
     request: &str,
     kafka: &RequestOutcome,
     highwater: &RequestOutcome,

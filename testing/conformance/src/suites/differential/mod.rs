@@ -20,6 +20,7 @@ pub(crate) mod random;
 mod replicas;
 mod requests;
 mod response;
+mod scripts;
 mod shrink;
 mod side;
 mod spec;
@@ -32,6 +33,8 @@ use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout};
+
+pub use scripts::run_scripts;
 
 use compare::{Difference, differences};
 use intended::IntendedDifferences;
@@ -68,11 +71,8 @@ const SETTINGS: [&str; 17] = [
     "controller.quorum.fetch.timeout.ms=30000",
     "auto.leader.rebalance.enable=false",
 ];
-/// APIs that the `kafka-protocol` crate cannot encode: StreamsGroupHeartbeat and
-/// UnregisterController.
-const UNENCODABLE_APIS: [i16; 2] = [88, 94];
-/// Disables the Kafka features that Highwater does not support.
-const DISABLED_FEATURES: [&str; 2] = ["share.version=0", "streams.version=0"];
+/// UnregisterController, which the `kafka-protocol` crate cannot encode.
+const UNENCODABLE_APIS: [i16; 1] = [94];
 
 /// Topology of both clusters.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, clap::ValueEnum)]
@@ -205,9 +205,10 @@ pub fn run(
     }
 }
 
-/// Checks that the generator covers every API that Highwater supports.
+/// Checks that the generator or a script covers every API that Highwater supports.
 fn check_api_coverage(supported: &[i16]) -> Result<(), Failure> {
-    let covered = generator::covered_api_keys();
+    let mut covered = generator::covered_api_keys();
+    covered.extend(scripts::SCRIPTED_APIS);
     let is_missing = |key: &&i16| !covered.contains(key) && !UNENCODABLE_APIS.contains(key);
     let missing: Vec<&i16> = supported.iter().filter(is_missing).collect();
     match missing.is_empty() {
@@ -310,12 +311,10 @@ impl ClusterPair {
         topology: Topology,
     ) -> Result<Self, Failure> {
         let layout = topology.layout();
-        let mut with_features = layout.clone();
-        with_features.features = DISABLED_FEATURES.map(str::to_owned).into();
         let now = SystemTime::now().duration_since(UNIX_EPOCH);
         let now = now.map_or(0, |since| since.as_millis());
         Ok(Self {
-            kafka: ClusterUnderTest::new(Cluster::start(kafka, &with_features)?)?,
+            kafka: ClusterUnderTest::new(Cluster::start(kafka, &layout)?)?,
             highwater: ClusterUnderTest::new(Cluster::start(highwater, &layout)?)?,
             intended: IntendedDifferences::read()?,
             run_count: 0,

@@ -9,7 +9,7 @@ use protocol::messages::consumer_group_describe::ConsumerGroupDescribeRequest;
 use protocol::messages::delete_groups::DeleteGroupsRequest;
 use protocol::messages::describe_groups::DescribeGroupsRequest;
 
-use super::{DISABLED_FEATURES, run_steps};
+use super::run_steps;
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::clients::{Clients, Worker, require};
@@ -102,7 +102,6 @@ pub fn move_live_groups(
     clients: &Clients,
 ) -> Result<Vec<Outcome>, Failure> {
     let mut layout = Layout::combined(1);
-    layout.features = DISABLED_FEATURES.map(str::to_owned).to_vec();
     layout.settings = SETTINGS.map(str::to_owned).to_vec();
     let cluster = Cluster::start(kafka, &layout)?;
     let topic = NewTopic::auto_assigned(TOPIC, PARTITIONS, 1);

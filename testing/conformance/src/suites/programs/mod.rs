@@ -33,6 +33,7 @@ pub use count::DeliveryStats;
 pub use fixture::{Fixture, INPUT_TOPIC, OUTPUT_TOPIC};
 pub use pipeline::Pipeline;
 pub use table::render_report;
+pub(crate) use words::WordCount;
 
 /// An ecosystem program under test.
 #[derive(Clone, Copy, Debug)]
@@ -94,7 +95,12 @@ pub const PROGRAMS: &[Program] = &[
     Program {
         name: "words",
         workload: "two instances of Kafka Streams count the words of a text, exactly once",
-        find: words::find,
+        find: |_| words::find("classic"),
+    },
+    Program {
+        name: "streams-group",
+        workload: "the same word count with group.protocol=streams",
+        find: |_| words::find("streams"),
     },
     Program {
         name: "exact-connect",

@@ -1,5 +1,5 @@
 //! Kafka Streams with `exactly_once_v2`: two instances of `testing/conformance/java/streams` count
-//! the words of a text while one instance and a broker are killed. The counts must be exact.
+//! the words of a text while an instance and each broker are killed. The counts must be exact.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -9,7 +9,7 @@ use super::{Fixture, InstalledProgram, OUTPUT_TOPIC};
 use crate::clients::Clients;
 use crate::clients::producer::PacedProducer;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::until;
+use crate::harness::cluster::{Cluster, Layout, until};
 use crate::harness::process::{BackgroundProcess, Output};
 use crate::tools::{JavaProgram, KAFKA_VERSION, Missing, java_program};
 use crate::{Failure, root};
@@ -18,83 +18,153 @@ use crate::{Failure, root};
 const LINES_PER_PHASE: usize = 300;
 /// Timeout for all words to be counted. A dead instance's transaction must time out first.
 const COUNT_TIMEOUT: Duration = Duration::from_secs(600);
+/// Pause between reads of the output, so that polling does not starve the instances of CPU.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const INPUT_FILE: &str = "LICENSE";
+/// The broker's equivalents of the settings that `Words.java` uses with the classic protocol.
+const STREAMS_GROUP_SETTINGS: [&str; 5] = [
+    "group.streams.num.standby.replicas=1",
+    "group.streams.min.session.timeout.ms=6000",
+    "group.streams.session.timeout.ms=6000",
+    "group.streams.min.heartbeat.interval.ms=2000",
+    "group.streams.heartbeat.interval.ms=2000",
+];
 
 type WordCounts = BTreeMap<String, u64>;
 
-pub(super) fn find(_: &Clients) -> Result<InstalledProgram, Missing> {
-    let streams = ["org.apache.kafka", "kafka-streams", KAFKA_VERSION];
-    let program = java_program("streams", &[streams])?;
+/// Installs the word count that uses `protocol` as its `group.protocol`.
+pub(super) fn find(protocol: &'static str) -> Result<InstalledProgram, Missing> {
+    let program = WordCount::install()?;
     let version = format!("Kafka Streams {}", program.version);
     Ok(InstalledProgram::custom(version, move |kind, clients| {
-        run(kind, clients, &program)
+        run(kind, clients, &program, protocol)
     }))
 }
 
-fn run(kind: &BrokerKind, clients: &Clients, program: &JavaProgram) -> Result<String, Failure> {
-    let mut fixture = Fixture::new(kind, clients)?;
-    let text = root().join(INPUT_FILE);
-    let mut instances = Vec::new();
-    for number in 0..2 {
-        instances.push(start_instance(program, &fixture, number)?);
-    }
-    let writer = program.run("Lines").args([fixture.bootstrap()]);
-    let writer = writer.args([text.clone()]).args([fixture.pace_us()]);
-    let mut writer = PacedProducer::start(writer, &fixture.path("writer.log"))?;
-    writer.wait_for_acks(LINES_PER_PHASE)?;
-    if let Some(instance) = instances.first_mut() {
+fn run(
+    kind: &BrokerKind,
+    clients: &Clients,
+    program: &JavaProgram,
+    protocol: &'static str,
+) -> Result<String, Failure> {
+    let settings = STREAMS_GROUP_SETTINGS.into_iter();
+    let layout = settings.fold(Layout::combined(3), Layout::with_setting);
+    let fixture = Fixture::from_cluster(Cluster::start(kind, &layout)?, clients)?;
+    let mut word_count = WordCount::start(fixture, clients, program.clone(), protocol)?;
+    word_count.wait_for_progress()?;
+    if let Some(instance) = word_count.instances.first_mut() {
         instance.kill();
-        *instance = start_instance(program, &fixture, 2)?;
     }
-    writer.wait_for_acks(LINES_PER_PHASE)?;
-    let leader = fixture.leader()?;
-    fixture.cluster.node(leader)?.kill();
-    writer.wait_for_acks(LINES_PER_PHASE)?;
-    fixture.cluster.node(leader)?.start()?;
-    fixture.cluster.wait_until_formed()?;
-    let sent = writer.finish()?.sent.unwrap_or_default();
-
-    let expected = expected_counts(&text, usize::try_from(sent).unwrap_or(usize::MAX))?;
-    let counts = until(COUNT_TIMEOUT, "the words of all lines are counted", || {
-        let counts = read_counts(&fixture, clients)?;
-        let behind = expected
-            .iter()
-            .find(|(word, count)| counts.get(*word) < Some(count));
-        match behind {
-            None => Ok(Some(counts)),
-            Some((word, count)) => Err(format!(
-                "{word:?} occurs {count} times, but its count is {:?}",
-                counts.get(word)
-            )),
-        }
-    })?;
-    match counts == expected {
-        true => {
-            let words: u64 = counts.values().sum();
-            Ok(format!(
-                "all {words} words of {sent} lines are counted once"
-            ))
-        }
-        false => {
-            let wrong = counts
-                .iter()
-                .find(|(word, count)| expected.get(*word) != Some(count));
-            Err(format!("counted too often: {wrong:?}"))
-        }
+    word_count.start_instance()?;
+    word_count.wait_for_progress()?;
+    // Killing each broker in turn includes the group and transaction coordinators.
+    for id in word_count.fixture.cluster.brokers() {
+        word_count.fixture.cluster.node(id)?.kill();
+        word_count.wait_for_progress()?;
+        let cluster = &mut word_count.fixture.cluster;
+        cluster.node(id)?.start()?;
+        cluster.wait_until_formed()?;
+        let admin = cluster.admin();
+        admin.wait_until_in_sync(OUTPUT_TOPIC, COUNT_TIMEOUT)?;
     }
+    let lines = word_count.stop_producer()?;
+    word_count.verify_counts(lines)
 }
 
-fn start_instance(
-    program: &JavaProgram,
-    fixture: &Fixture<'_>,
-    number: usize,
-) -> Result<BackgroundProcess, Failure> {
-    let state = fixture.path(&format!("state-{number}"));
-    let run = program
-        .run("Words")
-        .args([fixture.bootstrap()])
-        .args([state]);
-    run.start(&fixture.path(&format!("words-{number}.log")))
+/// A producer of lines, and the instances that count their words.
+pub(crate) struct WordCount<'a> {
+    producer: Option<PacedProducer>,
+    instances: Vec<BackgroundProcess>,
+    program: JavaProgram,
+    protocol: &'static str,
+    clients: &'a Clients,
+    pub(crate) fixture: Fixture<'a>,
+}
+
+impl<'a> WordCount<'a> {
+    pub(crate) fn install() -> Result<JavaProgram, Missing> {
+        let streams = ["org.apache.kafka", "kafka-streams", KAFKA_VERSION];
+        java_program("streams", &[streams])
+    }
+
+    /// Starts the producer and two instances.
+    pub(crate) fn start(
+        fixture: Fixture<'a>,
+        clients: &'a Clients,
+        program: JavaProgram,
+        protocol: &'static str,
+    ) -> Result<Self, Failure> {
+        let run = program.run("Lines").args([fixture.bootstrap()]);
+        let run = run.args([root().join(INPUT_FILE)]);
+        let run = run.args([fixture.pace_us()]);
+        let mut word_count = Self {
+            producer: Some(PacedProducer::start(run, &fixture.path("writer.log"))?),
+            instances: Vec::new(),
+            program,
+            protocol,
+            clients,
+            fixture,
+        };
+        word_count.start_instance()?;
+        word_count.start_instance()?;
+        Ok(word_count)
+    }
+
+    fn start_instance(&mut self) -> Result<(), Failure> {
+        let (fixture, number) = (&self.fixture, self.instances.len());
+        let run = self.program.run("Words").args([fixture.bootstrap()]);
+        let run = run.args([fixture.path(&format!("state-{number}"))]);
+        let log = fixture.path(&format!("words-{number}.log"));
+        self.instances.push(run.args([self.protocol]).start(&log)?);
+        Ok(())
+    }
+
+    /// Waits until more lines have been written and counted. Returns the number of lines so far.
+    pub(crate) fn wait_for_progress(&mut self) -> Result<usize, Failure> {
+        let producer = self.producer.as_mut().ok_or("the producer has stopped")?;
+        producer.wait_for_acks(LINES_PER_PHASE)?;
+        let lines = producer.log().acks.len();
+        self.wait_for_counts(&expected_counts(&root().join(INPUT_FILE), lines)?)?;
+        Ok(lines)
+    }
+
+    /// Stops the producer and returns the number of lines that it wrote.
+    pub(crate) fn stop_producer(&mut self) -> Result<usize, Failure> {
+        let producer = self.producer.take().ok_or("the producer has stopped")?;
+        let log = producer.finish()?;
+        log.check_no_errors()?;
+        Ok(log.acks.len())
+    }
+
+    /// Checks that the final counts are those of the first `lines` lines, and returns a summary.
+    pub(crate) fn verify_counts(&self, lines: usize) -> Result<String, Failure> {
+        let expected = expected_counts(&root().join(INPUT_FILE), lines)?;
+        let counts = self.wait_for_counts(&expected)?;
+        let mut entries = counts.iter();
+        if let Some(wrong) = entries.find(|(word, count)| expected.get(*word) != Some(count)) {
+            return Err(format!("counted too often: {wrong:?}"));
+        }
+        let words: u64 = counts.values().sum();
+        Ok(format!(
+            "all {words} words of {lines} lines are counted once"
+        ))
+    }
+
+    /// Waits until no count is below its expected value.
+    fn wait_for_counts(&self, expected: &WordCounts) -> Result<WordCounts, Failure> {
+        until(COUNT_TIMEOUT, "the words of all lines are counted", || {
+            std::thread::sleep(POLL_INTERVAL);
+            let counts = read_counts(&self.fixture, self.clients)?;
+            let mut entries = expected.iter();
+            match entries.find(|(word, count)| counts.get(*word) < Some(count)) {
+                None => Ok(Some(counts)),
+                Some((word, count)) => Err(format!(
+                    "{word:?} occurs {count} times, but its count is {:?}",
+                    counts.get(word)
+                )),
+            }
+        })
+    }
 }
 
 /// Returns each word's latest count in the topic `output`.

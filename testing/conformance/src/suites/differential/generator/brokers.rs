@@ -32,9 +32,6 @@ pub(super) fn request(random: &mut Random) -> BrokerRequest {
             BrokerRequest::SaslHandshake(random.choose(&["PLAIN", "SCRAM-SHA-512", "GSSAPI"]))
         }
         14 => BrokerRequest::SaslAuthenticate,
-        _ => random.choose(&[
-            BrokerRequest::ConsumerGroupHeartbeat,
-            BrokerRequest::ShareGroupHeartbeat,
-        ]),
+        _ => BrokerRequest::ConsumerGroupHeartbeat,
     }
 }

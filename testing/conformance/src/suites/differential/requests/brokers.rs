@@ -10,8 +10,8 @@ use kafka_protocol::messages::update_features_request::FeatureUpdateKey;
 use kafka_protocol::messages::{
     AlterReplicaLogDirsRequest, ConsumerGroupHeartbeatRequest, DescribeLogDirsRequest,
     DescribeQuorumRequest, GroupId, ListConfigResourcesRequest, RequestKind,
-    SaslAuthenticateRequest, SaslHandshakeRequest, ShareGroupHeartbeatRequest, TopicName,
-    UnregisterBrokerRequest, UpdateFeaturesRequest,
+    SaslAuthenticateRequest, SaslHandshakeRequest, TopicName, UnregisterBrokerRequest,
+    UpdateFeaturesRequest,
 };
 use kafka_protocol::protocol::StrBytes;
 
@@ -82,30 +82,13 @@ pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) 
         BrokerRequest::SaslAuthenticate => RequestKind::SaslAuthenticate(
             SaslAuthenticateRequest::default().with_auth_bytes(Bytes::from_static(b"\0me\0word")),
         ),
-        BrokerRequest::ConsumerGroupHeartbeat | BrokerRequest::ShareGroupHeartbeat => {
-            group_heartbeat(spec, context)
-        }
-    }
-}
-
-/// Builds a ConsumerGroupHeartbeat or ShareGroupHeartbeat request.
-fn group_heartbeat(spec: &BrokerRequest, context: &RunContext) -> RequestKind {
-    let (group, topic) = (GroupId(context.group(0)), TopicName(context.topic(0)));
-    let id = StrBytes::from_static_str("AAAAAAAAAAAAAAAAAAAAAQ");
-    match spec {
         BrokerRequest::ConsumerGroupHeartbeat => RequestKind::ConsumerGroupHeartbeat(
             ConsumerGroupHeartbeatRequest::default()
-                .with_group_id(group)
-                .with_member_id(id)
+                .with_group_id(GroupId(context.group(0)))
+                .with_member_id(StrBytes::from_static_str("AAAAAAAAAAAAAAAAAAAAAQ"))
                 .with_rebalance_timeout_ms(60_000)
-                .with_subscribed_topic_names(Some(vec![topic]))
+                .with_subscribed_topic_names(Some(vec![TopicName(context.topic(0))]))
                 .with_topic_partitions(Some(Vec::new())),
-        ),
-        _ => RequestKind::ShareGroupHeartbeat(
-            ShareGroupHeartbeatRequest::default()
-                .with_group_id(group)
-                .with_member_id(id)
-                .with_subscribed_topic_names(Some(vec![topic])),
         ),
     }
 }

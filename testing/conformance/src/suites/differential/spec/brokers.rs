@@ -23,7 +23,6 @@ pub(crate) enum BrokerRequest {
     SaslAuthenticate,
     /// A heartbeat of the KIP-848 consumer protocol.
     ConsumerGroupHeartbeat,
-    ShareGroupHeartbeat,
 }
 
 impl BrokerRequest {
@@ -39,7 +38,6 @@ impl BrokerRequest {
             Self::SaslHandshake(_) => ApiKey::SaslHandshake,
             Self::SaslAuthenticate => ApiKey::SaslAuthenticate,
             Self::ConsumerGroupHeartbeat => ApiKey::ConsumerGroupHeartbeat,
-            Self::ShareGroupHeartbeat => ApiKey::ShareGroupHeartbeat,
         }
     }
 }
