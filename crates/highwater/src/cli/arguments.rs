@@ -357,6 +357,10 @@ pub(crate) struct CheckCommand {
     /// Override a setting of the file. May be repeated.
     #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
     pub(crate) overrides: Vec<(String, String)>,
+    /// Also check that the node could join the running cluster: its feature levels, tiered topics
+    /// and dynamic broker settings.
+    #[arg(long)]
+    pub(crate) cluster: bool,
 }
 
 #[derive(Subcommand, Debug)]

@@ -13,7 +13,7 @@ pub(crate) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     match command {
-        ConfigCommand::Check(command) => super::server::check::run(command, output),
+        ConfigCommand::Check(command) => super::server::check::run(command, Some(cluster), output),
         ConfigCommand::Describe {
             whose,
             all,

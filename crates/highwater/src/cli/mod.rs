@@ -106,7 +106,9 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
             cluster::can_stop::run(command, arguments, &output)
         }
         Command::Cluster(command) => cluster::run(command, &mut connect(arguments)?, &output),
-        Command::Config(ConfigCommand::Check(command)) => server::check::run(command, &output),
+        Command::Config(ConfigCommand::Check(command)) if !command.cluster => {
+            server::check::run(command, None, &output)
+        }
         Command::Config(command) => config::run(command, &mut connect(arguments)?, &output),
         Command::Docs(command) => docs::run(command),
     }

@@ -1,6 +1,7 @@
 //! `highwater server`: runs a node from a properties file.
 
 pub(super) mod check;
+mod takeover;
 
 use std::io::{Error, ErrorKind};
 use std::path::{Path, PathBuf};

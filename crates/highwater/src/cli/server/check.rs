@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use client::Cluster;
 use serde_json::{Value, json};
 use settings::{Difference, Properties, Warning};
 
@@ -9,18 +10,28 @@ use super::super::arguments::CheckCommand;
 use super::super::failure::USAGE;
 use super::super::output::{self, Output};
 use super::super::{Failure, broker_id, environment};
+use super::takeover;
 use crate::server::wiring;
 
-/// Prints the report for a properties file. Fails if a node would not start with it.
-pub(crate) fn run(command: &CheckCommand, output: &Output) -> Result<(), Failure> {
+/// Prints the report for a properties file. Fails if a node would not start with it, or could not
+/// join `cluster`.
+pub(crate) fn run(
+    command: &CheckCommand,
+    cluster: Option<&mut Cluster>,
+    output: &Output,
+) -> Result<(), Failure> {
     let (file, overrides) = (command.file.as_deref(), &command.overrides);
-    let report = match command.from_environment {
+    let mut report = match command.from_environment {
         true => Report::check(
             "the environment".into(),
             &environment::read(file, overrides)?,
         ),
         false => Report::check_file(super::required_file(file)?, overrides)?,
     };
+    if let Some(cluster) = cluster {
+        report.errors.extend(takeover::find_errors(cluster)?);
+        report.warnings.extend(takeover::find_warnings(cluster)?);
+    }
     match output.is_json() {
         true => output.print_json(&report.as_json())?,
         false => output::print_text(&report.as_text())?,
