@@ -48,6 +48,8 @@ pub struct ShareConsumer {
     /// The broker of the last fetch, and the records that it delivered.
     broker: i32,
     held: BTreeMap<PartitionKey, Vec<AcquiredRecords>>,
+    /// The number of fetches since the last one that returned records.
+    empty_fetches: usize,
 }
 
 impl ShareConsumer {
@@ -67,6 +69,7 @@ impl ShareConsumer {
             sessions: BTreeMap::new(),
             broker: -1,
             held: BTreeMap::new(),
+            empty_fetches: 0,
         }
     }
 
@@ -172,8 +175,7 @@ impl ShareConsumer {
         if by_leader.remove(&-1).is_some() {
             self.refresh(cluster)?;
         }
-        let wait_ms =
-            i32::try_from(wait.as_millis() / by_leader.len().max(1) as u128).unwrap_or(i32::MAX);
+        let wait_ms = fetch_wait_ms(wait, by_leader.len(), self.empty_fetches);
         let next = by_leader.range(self.broker + 1..).chain(&by_leader).next();
         let Some((&broker, partitions)) = next else {
             std::thread::sleep(wait);
@@ -222,8 +224,10 @@ impl ShareConsumer {
         }
         // The error recurs in a later fetch.
         if fetched.is_empty() {
+            self.empty_fetches += 1;
             outcome.map(|()| fetched)
         } else {
+            self.empty_fetches = 0;
             Ok(fetched)
         }
     }
@@ -394,4 +398,24 @@ fn decode(topic: &str, data: PartitionData) -> Result<Vec<Record>, ClientError> 
         }
     }
     Ok(records)
+}
+
+/// Divides `wait` among the brokers. Idle brokers must not delay one that has records, so nothing waits
+/// until a whole round has returned none.
+fn fetch_wait_ms(wait: Duration, brokers: usize, empty_fetches: usize) -> i32 {
+    match empty_fetches < brokers {
+        true => 0,
+        false => i32::try_from(wait.as_millis() / brokers.max(1) as u128).unwrap_or(i32::MAX),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn fetch_waits_only_after_a_round_without_records() {
+        let waits = [0, 2, 3].map(|it| fetch_wait_ms(Duration::from_millis(300), 3, it));
+        assert_eq!(waits, [0, 0, 100]);
+    }
 }

@@ -19,3 +19,11 @@ mod tests;
 pub use coordinator::{Coordinator, Responses};
 pub use shard::{AppendedBatch, Log, Producer, Shard, TransactionEnd, WriteFailure};
 pub use step::{Step, Ticket};
+
+/// Returns Java's `String.hashCode`, on which some decisions of Kafka's coordinators depend.
+#[must_use]
+pub fn java_hash_code(text: &str) -> i32 {
+    text.encode_utf16().fold(0, |hash: i32, unit| {
+        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
+    })
+}

@@ -60,6 +60,11 @@ impl Snapshot {
         self.batches = merge_batches(batches, self.start_offset);
     }
 
+    /// Returns whether the snapshot was written by an initialization.
+    fn is_initial(&self) -> bool {
+        self.created_at == self.written_at && self.batches.is_empty()
+    }
+
     fn successor(&self, now: Timestamp) -> Self {
         Self {
             snapshot_epoch: self.snapshot_epoch.wrapping_add(1),
@@ -99,6 +104,8 @@ pub type StateResult = Result<Option<Snapshot>, StateError>;
 struct Entry {
     state: Snapshot,
     updates_since_snapshot: u32,
+    /// The start offset with which the state was initialized, as far as the log still tells.
+    initial_offset: Offset,
 }
 
 /// The progress of deleting the records that newer snapshots have replaced.
@@ -183,7 +190,11 @@ impl ShareStates {
         }
         self.check_partition(&key)?;
         // A delayed duplicate must not erase the progress since the original request.
-        if start_offset == Offset::NONE && current.is_some_and(|it| it.state_epoch == state_epoch) {
+        let is_duplicate = |entry: &Entry| {
+            entry.state.state_epoch == state_epoch
+                && [Offset::NONE, entry.initial_offset].contains(&start_offset)
+        };
+        if self.entries.get(&key).is_some_and(is_duplicate) {
             return Ok(None);
         }
         let snapshot = Snapshot {
@@ -379,7 +390,9 @@ impl Shard for ShareStates {
         self.record_count += 1;
         match record {
             StateRecord::Snapshot(key, Some(state)) => {
+                let earlier = self.entries.get(key).filter(|_| !state.is_initial());
                 let entry = Entry {
+                    initial_offset: earlier.map_or(state.start_offset, |it| it.initial_offset),
                     state: state.clone(),
                     updates_since_snapshot: 0,
                 };

@@ -10,7 +10,7 @@ use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
-use protocol::messages::streams_group_heartbeat::StreamsGroupHeartbeatRequest;
+use protocol::messages::streams_group_topology_description_update::*;
 use simulator::{Cluster, ClusterSettings};
 use types::Uuid;
 
@@ -26,12 +26,11 @@ fn start_cluster() -> Cluster {
 }
 
 #[test]
-fn unsupported_group_protocol_and_sasl_return_errors() {
+fn topology_descriptions_and_sasl_return_errors() {
     let cluster = &mut start_cluster();
-    let response = send_request(cluster, 0, 0, &StreamsGroupHeartbeatRequest::default());
+    let request = StreamsGroupTopologyDescriptionUpdateRequest::default();
+    let response = send_request(cluster, 0, 0, &request);
     assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
-    let message = response.error_message.expect("a remedy");
-    assert!(message.contains("group.protocol=classic"), "{message}");
 
     let response = send_request(cluster, 0, 1, &SaslHandshakeRequest::default());
     assert_eq!(response.error_code, ErrorCode::IllegalSaslState.code());

@@ -22,6 +22,8 @@ mod move_throttle;
 mod permissions;
 mod quotas;
 mod replication;
+mod share;
+mod streams_groups;
 #[path = "../clusters/test_client.rs"]
 mod test_client;
 mod topic_creation;

@@ -59,14 +59,14 @@ pub(crate) enum Access {
     Denied,
 }
 
-struct ApiCheck<'a> {
+pub(crate) struct ApiCheck<'a> {
     fixture: &'a mut Fixture,
-    api: ApiKey,
+    pub(crate) api: ApiKey,
     access: Access,
 }
 
 impl ApiCheck<'_> {
-    fn send<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
+    pub(crate) fn send<R: Request>(&mut self, version: i16, request: &R, error: ErrorCode)
     where
         R::Response: Debug,
     {
@@ -511,7 +511,7 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
 }
 
 /// APIs that need no permission or are not supported yet.
-const UNCHECKED_APIS: [ApiKey; 12] = [
+const UNCHECKED_APIS: [ApiKey; 11] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -524,8 +524,7 @@ const UNCHECKED_APIS: [ApiKey; 12] = [
     ApiKey::RenewDelegationToken,
     ApiKey::ExpireDelegationToken,
     ApiKey::DescribeDelegationToken,
-    ApiKey::ShareGroupHeartbeat,
-    ApiKey::StreamsGroupHeartbeat,
+    ApiKey::StreamsGroupTopologyDescriptionUpdate,
 ];
 
 /// Sends the requests of an API and, if access is denied, checks their errors. Returns `false` if
@@ -538,6 +537,7 @@ pub(crate) fn send_requests(fixture: &mut Fixture, api: ApiKey, access: Access) 
     };
     check_topic_api(check, TOPIC) && check_topic_api(check, "missing")
         || check_group_api(check)
+        || crate::share::permissions::check_api(check)
         || check_transaction_api(check)
         || check_cluster_api(check)
         || UNCHECKED_APIS.contains(&api)

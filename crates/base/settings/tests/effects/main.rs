@@ -7,6 +7,7 @@ mod permissions;
 mod proof;
 mod quotas;
 mod security;
+mod share_and_streams_groups;
 mod table;
 mod transactions;
 
@@ -47,6 +48,7 @@ fn every_supported_setting_has_test_of_its_effect() {
         permissions::COVERAGE,
         quotas::COVERAGE,
         security::COVERAGE,
+        share_and_streams_groups::COVERAGE,
         transactions::COVERAGE,
     ]
     .concat();

@@ -87,9 +87,7 @@ struct ActiveCoordinator<S: StoredShard> {
 /// Returns the partition for a key as Kafka does: the absolute value of Java's `String.hashCode`,
 /// modulo the partition count.
 pub(crate) fn partition_for_key(key: &str, partitions: usize) -> PartitionIndex {
-    let hash = key.encode_utf16().fold(0_i32, |hash, unit| {
-        hash.wrapping_mul(31).wrapping_add(i32::from(unit))
-    });
+    let hash = coordinator_core::java_hash_code(key);
     let positive = hash.checked_abs().unwrap_or(0);
     let partitions = i32::try_from(partitions.max(1)).unwrap_or(i32::MAX);
     PartitionIndex(positive % partitions)

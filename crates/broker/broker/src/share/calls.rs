@@ -167,6 +167,10 @@ impl PartitionRequest for DeleteState {
     type Input = ();
     type Output = ();
 
+    /// The request has no epoch, so it would also delete state that a later group coordinator has
+    /// created. The client retries instead.
+    const IS_RETRIED: bool = false;
+
     fn build(_: &Image, group: &str, inputs: &Inputs<()>) -> Self {
         let partition = |partition, (): &()| delete::PartitionData { partition };
         let topic = |topic_id, partitions| delete::DeleteStateData {

@@ -41,6 +41,8 @@ pub(super) trait PartitionRequest: Request + Debug + Send + Sync + 'static {
 
     /// Whether the request goes to the share coordinator, rather than the partition's leader.
     const IS_FOR_COORDINATOR: bool = true;
+    /// Whether a late retry is harmless.
+    const IS_RETRIED: bool = true;
 
     fn build(image: &Image, group: &str, inputs: &BTreeMap<PartitionKey, Self::Input>) -> Self;
 
@@ -195,7 +197,8 @@ impl Shares {
                 true => ErrorCode::LeaderNotAvailable,
                 false => ErrorCode::UnknownTopicOrPartition,
             }));
-            let is_retried = exists
+            let is_retried = R::IS_RETRIED
+                && exists
                 && elapsed < RETRY_TIME
                 && result.as_ref().is_err_and(|it| is_temporary(*it));
             if !is_retried {

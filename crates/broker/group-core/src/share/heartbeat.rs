@@ -93,8 +93,7 @@ impl Groups {
         let settings = self.cluster.share_settings(id);
         self.check_share_member(request, settings.members_max)?;
         if request.member_epoch == GroupEpoch::LEAVE {
-            group.remove_member(member);
-            group.bump_epoch(&*self.cluster);
+            group.remove_members([member], &*self.cluster, now);
             return Ok(ShareHeartbeatSuccess {
                 member: member.clone(),
                 member_epoch: GroupEpoch::LEAVE,
@@ -178,8 +177,7 @@ impl Groups {
     pub(crate) fn expire_share_members(&mut self, step: &mut Step<'_, Self>) {
         for (id, members) in self.share.take_expired(step.now.instant, |_, _, _| true) {
             let mut group = self.share.draft(&id);
-            members.keys().for_each(|it| group.remove_member(it));
-            group.bump_epoch(&*self.cluster);
+            group.remove_members(members.keys(), &*self.cluster, step.now);
             group.append(step);
         }
     }
@@ -195,6 +193,19 @@ impl Draft<ShareProtocol> {
             epoch: self.next_epoch(),
             metadata_hash: self.metadata_hash(cluster),
         })));
+    }
+
+    fn remove_members<'a>(
+        &mut self,
+        members: impl IntoIterator<Item = &'a MemberId>,
+        cluster: &dyn ClusterView,
+        now: Now,
+    ) {
+        members.into_iter().for_each(|it| self.remove_member(it));
+        self.bump_epoch(cluster);
+        if self.members.is_empty() {
+            self.set_targets([].into(), now.wall);
+        }
     }
 
     /// Stores the member's metadata. Returns whether its subscription has changed.

@@ -132,7 +132,15 @@ impl Groups {
         let retry_at = self.share.get(&group.id).map(|it| it.local);
         if !missing.is_empty() && !self.state_jobs.has_job(&group.id) && retry_at <= Some(now) {
             group.begin_initializing(cluster, &missing);
-            let offsets = missing.iter().map(|key| (key, Offset::NONE)).collect();
+            // As in Kafka, partitions that were added to a consumed topic start at their first record.
+            let offsets =
+                missing
+                    .iter()
+                    .map(|key| match state.initialized.partitions(key.0).is_empty() {
+                        true => (key, Offset::NONE),
+                        false => (key, Offset::ZERO),
+                    });
+            let offsets = offsets.collect();
             let change = StateChange::Initialize(group.group_epoch(), offsets);
             self.state_jobs
                 .queue(&group.id, Purpose::Subscription, change);
@@ -191,7 +199,12 @@ impl Groups {
         let failed: Assignment = errors.keys().copied().collect();
         group.update_partitions(&*self.cluster, |state| match change {
             StateChange::Initialize(_, offsets) => {
-                let done = Assignment::from_iter(offsets.into_keys()).difference(&failed);
+                // A retry must not mistake the rest of a topic for added partitions.
+                let is_done = |key: &(TopicId, PartitionIndex)| match purpose {
+                    Purpose::Subscription => failed.partitions(key.0).is_empty(),
+                    _ => !errors.contains_key(key),
+                };
+                let done: Assignment = offsets.into_keys().filter(is_done).collect();
                 state.initializing = state.initializing.difference(&done);
                 state.initialized = state.initialized.union(&done);
             }

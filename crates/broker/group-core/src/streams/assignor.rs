@@ -2,7 +2,7 @@
 //!
 //! 1. Active tasks are spread evenly over members and processes. A task stays with its member, or
 //!    goes to one that has a copy of its state, as far as the balance allows.
-//! 2. A task whose new member is known to be far behind stays where it is for now. The new member
+//! 2. A task whose new member may be far behind stays where it is for now. The new member
 //!    gets a warm-up task, and the group rebalances when that has caught up.
 //! 3. Standby tasks go to other processes, preferably with other values of the rack-aware tags.
 
@@ -20,22 +20,26 @@ pub(super) struct Lags<'a> {
 }
 
 impl Lags<'_> {
-    /// Returns whether a member would have to restore more than the acceptable lag. That is assumed
-    /// only on evidence, so tasks move at once between members that report no offsets.
+    /// Returns whether a member may have to restore more than the acceptable lag. Tasks move at once
+    /// to a member that reports no offsets, because it would never be seen to catch up.
     pub(super) fn is_behind(&self, member: &MemberId, task: &TaskId) -> bool {
         let process = |id| self.group.members.get(id).map(|it| &it.process_id);
-        let known = |it: Option<&i64>| it.copied().filter(|it| (0..i64::MAX).contains(it));
-        let (mut end, mut position) = (0, 0);
+        let (mut end, mut position) = (None, 0);
         for (reporter, offsets) in self.offsets {
-            let reported = known(offsets.positions.get(task)).unwrap_or(0);
-            end = end
-                .max(reported)
-                .max(known(offsets.ends.get(task)).unwrap_or(0));
-            if process(reporter) == process(member) {
-                position = position.max(reported);
+            let reported = offsets
+                .positions
+                .get(task)
+                .copied()
+                .filter(|it| *it < i64::MAX);
+            end = end.max(offsets.ends.get(task).copied().filter(|it| *it < i64::MAX));
+            match process(reporter) == process(member) {
+                true => position = position.max(reported.unwrap_or(0)),
+                false => end = end.max(reported),
             }
         }
-        self.offsets.contains_key(member) && end - position > self.acceptable
+        // Kafka Streams reports no offsets for running tasks, so only a warm-up reveals the end.
+        let is_behind = end.is_none_or(|end| end.saturating_sub(position) > self.acceptable);
+        self.offsets.contains_key(member) && is_behind
     }
 }
 

@@ -158,7 +158,7 @@ impl Topology {
         index.ok().map(|index| &self.subtopologies[index])
     }
 
-    pub(super) fn validate(&self) -> Result<(), MemberError> {
+    pub(crate) fn validate(&self) -> Result<(), MemberError> {
         let all = &self.subtopologies;
         if all.iter().any(|it| !it.source_patterns.is_empty()) {
             return Err(MemberError::InvalidRequest(
@@ -167,7 +167,12 @@ impl Topology {
                     .to_owned(),
             ));
         }
-        let defect = if all.len() > SUBTOPOLOGIES_MAX {
+        let defect = if self.epoch < 0 {
+            Some(format!(
+                "The topology epoch must be at least 0, not {}",
+                self.epoch
+            ))
+        } else if all.len() > SUBTOPOLOGIES_MAX {
             Some(format!(
                 "The topology has {} subtopologies, but the limit is {SUBTOPOLOGIES_MAX}; split \
                  the application, or set group.protocol=classic",
@@ -181,7 +186,7 @@ impl Topology {
         defect.map_or(Ok(()), |it| Err(MemberError::InvalidTopology(it)))
     }
 
-    pub(super) fn layout(&self, cluster: &dyn ClusterView) -> Result<Layout, MemberError> {
+    pub(crate) fn layout(&self, cluster: &dyn ClusterView) -> Result<Layout, MemberError> {
         let actual = |name: &TopicName| i32::try_from(cluster.partition_count(name)).unwrap_or(0);
         let sources = self.subtopologies.iter().flat_map(|it| &it.source_topics);
         let mut counts: Counts = sources.map(|it| (it.clone(), actual(it))).collect();
@@ -249,6 +254,21 @@ impl Topology {
         Ok(layout)
     }
 
+    /// Returns the subtopologies in the order of a Java `HashMap` keyed by their IDs. The derived
+    /// partition counts depend on the order, and must equal Kafka's for an application to migrate.
+    fn in_kafka_order(&self) -> Vec<&Subtopology> {
+        let buckets = (self.subtopologies.len() * 4)
+            .div_ceil(3)
+            .next_power_of_two()
+            .max(16);
+        let mut ordered: Vec<&Subtopology> = self.subtopologies.iter().collect();
+        ordered.sort_by_cached_key(|it| {
+            let hash = coordinator_core::java_hash_code(&it.id).cast_unsigned();
+            (hash ^ (hash >> 16)) as usize % buckets
+        });
+        ordered
+    }
+
     /// Gives each repartition topic without a fixed count as many partitions as its writer has tasks.
     fn count_repartition_topics(&self, counts: &mut Counts) -> Result<(), MemberError> {
         let repartitioned = || {
@@ -258,7 +278,7 @@ impl Topology {
         };
         let fixed = repartitioned().filter(|it| it.partitions > 0);
         counts.extend(fixed.map(|it| (it.name.clone(), it.partitions)));
-        let mut pending: Vec<&Subtopology> = self.subtopologies.iter().collect();
+        let mut pending = self.in_kafka_order();
         loop {
             let pending_before = pending.len();
             pending.retain(|writer| {
@@ -288,7 +308,7 @@ impl Topology {
 
     /// Adjusts the repartition topics to the topics that they are joined with.
     fn enforce_copartitioning(&self, counts: &mut Counts) -> Result<(), String> {
-        let groups = self.subtopologies.iter().flat_map(|subtopology| {
+        let groups = self.in_kafka_order().into_iter().flat_map(|subtopology| {
             subtopology
                 .copartition_groups
                 .iter()

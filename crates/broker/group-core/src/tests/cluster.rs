@@ -33,6 +33,21 @@ impl ClusterView for TestCluster {
         self.timing
     }
 
+    fn share_settings(&self, _group: &GroupId) -> share::ShareSettings {
+        share::ShareSettings {
+            timing: self.timing,
+            ..Default::default()
+        }
+    }
+
+    fn streams_settings(&self, _group: &GroupId) -> streams::StreamsSettings {
+        streams::StreamsSettings {
+            timing: self.timing,
+            initial_delay: Default::default(),
+            ..Default::default()
+        }
+    }
+
     fn topic_id(&self, name: &TopicName) -> Option<TopicId> {
         Some(self.topics.get(name)?.0)
     }

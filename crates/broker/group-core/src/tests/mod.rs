@@ -3,6 +3,7 @@
 mod cluster;
 mod consumer;
 mod history;
+mod managed;
 mod membership;
 mod offsets;
 mod random;

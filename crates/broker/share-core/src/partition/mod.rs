@@ -203,6 +203,13 @@ impl SharePartition {
         (number > self.completed_writes).then_some(number)
     }
 
+    /// Makes a write pending even if nothing has changed.
+    pub fn request_write(&mut self) {
+        if self.pending_write().is_none() {
+            self.unwritten = Some(Vec::new());
+        }
+    }
+
     /// Returns the next update to store, unless a write is in flight.
     pub fn begin_write(&mut self) -> Option<StateUpdate> {
         if self.started_writes > self.completed_writes {

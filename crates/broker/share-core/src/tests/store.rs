@@ -195,3 +195,20 @@ fn state_of_deleted_topic_is_removed() {
         Some(&StateRecord::Snapshot(key(), None))
     );
 }
+
+#[test]
+fn repeated_initialization_keeps_the_progress() {
+    let mut fixture = Fixture::load(&[]);
+    let initialize = |fixture: &mut Fixture, offset| {
+        fixture
+            .run(|it, step| it.initialize(key(), 2, Offset(offset), step))
+            .unwrap();
+        fixture.read(0).0
+    };
+    // Kafka's group coordinator uses one epoch for consecutive resets.
+    assert_eq!([0, 7, 0].map(|it| initialize(&mut fixture, it)), [0, 7, 0]);
+    for start in 1..10 {
+        fixture.write((2, 0), start, ACCEPTED).unwrap();
+    }
+    assert_eq!(initialize(&mut fixture, 0), 9);
+}

@@ -6,9 +6,9 @@ use super::backlog::Backlog;
 use super::finding::{Cause, Finding, describe_member};
 use super::imbalance::{TypicalLoads, find_skewed_partition, find_slow_member};
 use super::workload::{Trend, Workload, split_by_owner};
-use crate::GroupMember;
 use crate::lag::figures::PartitionLag;
 use crate::lag::format::{format_count, format_duration, join_names};
+use crate::{GroupMember, GroupType};
 
 /// Adds the findings about the unexplained backlog, and returns its worst trend.
 pub(super) fn analyze_rates(
@@ -84,7 +84,14 @@ fn find_idle_members(backlog: &Backlog, overloaded: &[&Workload]) -> Option<Find
 fn describe_overload(backlog: &Backlog, overloaded: &[&Workload]) -> Finding {
     let members = &backlog.group.members;
     let partition_count: usize = members.iter().map(|member| member.assigned.len()).sum();
-    let finding = if overloaded
+    let finding = if backlog.group.group_type == GroupType::Share {
+        Finding::new(
+            Cause::InsufficientCapacity,
+            "The members of the share group cannot keep up.",
+            "Start more consumers; they can share a partition. If members are idle, raise the \
+             group's share.partition.max.record.locks.",
+        )
+    } else if overloaded
         .iter()
         .any(|workload| workload.partitions.len() > 1)
     {

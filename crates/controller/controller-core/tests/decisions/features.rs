@@ -46,6 +46,8 @@ fn new_cluster_uses_feature_levels_from_storage_format() {
                 (ELR_FEATURE, 1),
                 (GROUP_VERSION, 1),
                 ("metadata.version", MetadataVersion::LATEST.0),
+                ("share.version", 2),
+                ("streams.version", 1),
                 (TRANSACTION_FEATURE, 2),
             ][..],
         ),
@@ -63,7 +65,6 @@ fn new_cluster_uses_feature_levels_from_storage_format() {
             &[
                 ("metadata.version", 25),
                 (GROUP_VERSION, 1),
-                ("share.version", 1),
                 ("no.such.version", 3),
             ],
             &[(GROUP_VERSION, 1), ("metadata.version", 25)],
@@ -167,7 +168,7 @@ fn unsupported_feature_level_is_rejected() {
     };
     for rejected in [
         feature_update(GROUP_VERSION, 2, UpgradeType::Upgrade),
-        feature_update("share.version", 1, UpgradeType::Upgrade),
+        feature_update("share.version", 3, UpgradeType::Upgrade),
         feature_update(
             "metadata.version",
             MetadataVersion::LATEST.0 + 1,

@@ -193,6 +193,40 @@ fn check_delete_offsets(fixture: &mut Fixture) {
     );
 }
 
+fn check_delete_share_offsets(fixture: &mut Fixture) {
+    use protocol::messages::{
+        alter_share_group_offsets as alter, delete_share_group_offsets as delete,
+    };
+    // The groups of this test have one coordinator.
+    commit_at_first_broker(fixture, "shipping");
+    let topics = vec![alter::AlterShareGroupOffsetsRequestTopic {
+        topic_name: TOPIC.into(),
+        partitions: vec![Default::default()],
+    }];
+    let group_id = || "queue".into();
+    let created = fixture.send(
+        0,
+        &alter::AlterShareGroupOffsetsRequest {
+            group_id: group_id(),
+            topics,
+        },
+    );
+    assert_eq!(created.error_code, 0);
+    let topics = [TOPIC, "missing"].map(|it| delete::DeleteShareGroupOffsetsRequestTopic {
+        topic_name: it.into(),
+    });
+    let request = delete::DeleteShareGroupOffsetsRequest {
+        group_id: group_id(),
+        topics: topics.to_vec(),
+    };
+    assert_audit_lines(
+        fixture,
+        0,
+        &request,
+        &["delete_offset GROUP queue topic=orders"],
+    );
+}
+
 fn check_acl_changes(fixture: &mut Fixture) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ \
                    pattern=LITERAL permission=ALLOW";
@@ -532,6 +566,7 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         DeleteRecords => check_delete_records(fixture),
         DeleteGroups => check_delete_groups(fixture),
         OffsetDelete => check_delete_offsets(fixture),
+        DeleteShareGroupOffsets => check_delete_share_offsets(fixture),
         CreateAcls | DeleteAcls => check_acl_changes(fixture),
         AlterConfigs => check_alter_configs(fixture),
         IncrementalAlterConfigs => check_incremental_alter_configs(fixture),
@@ -566,7 +601,15 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | TxnOffsetCommit
         | ConsumerGroupHeartbeat
         | ShareGroupHeartbeat
+        | ShareFetch
+        | ShareAcknowledge
+        | AlterShareGroupOffsets
+        | InitializeShareGroupState
+        | ReadShareGroupState
+        | WriteShareGroupState
+        | DeleteShareGroupState
         | StreamsGroupHeartbeat
+        | StreamsGroupTopologyDescriptionUpdate
         | SaslHandshake
         | SaslAuthenticate
         | AlterPartition
@@ -584,6 +627,10 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | OffsetForLeaderEpoch
         | DescribeGroups
         | ConsumerGroupDescribe
+        | ShareGroupDescribe
+        | DescribeShareGroupOffsets
+        | ReadShareGroupStateSummary
+        | StreamsGroupDescribe
         | ListGroups
         | DescribeAcls
         | DescribeConfigs

@@ -255,8 +255,19 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | RenewDelegationToken
         | ExpireDelegationToken
         | DescribeDelegationToken
-        | ShareGroupHeartbeat
-        | StreamsGroupHeartbeat => Vec::new(),
+        | StreamsGroupTopologyDescriptionUpdate => Vec::new(),
+        ShareGroupHeartbeat
+        | ShareFetch
+        | ShareAcknowledge
+        | AlterShareGroupOffsets
+        | StreamsGroupHeartbeat => group("READ"),
+        ShareGroupDescribe | DescribeShareGroupOffsets | StreamsGroupDescribe => group("DESCRIBE"),
+        DeleteShareGroupOffsets => group("DELETE"),
+        InitializeShareGroupState
+        | ReadShareGroupState
+        | WriteShareGroupState
+        | DeleteShareGroupState
+        | ReadShareGroupStateSummary => cluster("CLUSTER_ACTION"),
         _ => panic!("{api} is served but missing from the table of denials"),
     }
 }

@@ -30,6 +30,7 @@ pub(super) struct Fetch {
     pub(super) partitions: Vec<PartitionKey>,
     /// The partition to read first. It varies, so that no partition is starved.
     pub(super) first_partition: usize,
+    pub(super) received_at: Instant,
     pub(super) deadline: Instant,
     pub(super) min_bytes: u64,
     pub(super) max_bytes: u64,
@@ -44,6 +45,7 @@ struct Budget {
     limits: AcquireLimits,
     bytes: u64,
     is_first: bool,
+    received_at: Instant,
 }
 
 /// One loaded share partition and its log.
@@ -76,6 +78,7 @@ impl Group {
                 limits: fetch.limits,
                 bytes: fetch.max_bytes,
                 is_first: true,
+                received_at: fetch.received_at,
             };
             let mut files = FileBudget::new(&turn.shares.shared, &turn.shares.replicas);
             let (last, first) = fetch.partitions.split_at(fetch.first_partition);
@@ -246,7 +249,7 @@ impl Source<'_> {
                 self.active.drained_from = read.readable_end;
             }
             let offsets = wanted.start..read.next_offset;
-            if offsets.is_empty() {
+            if offsets.is_empty() || !self.active.confirm(budget.received_at) {
                 return Ok(Delivery::default());
             }
             let delivery = self.acquire(member, (offsets, read), budget.limits, turn)?;

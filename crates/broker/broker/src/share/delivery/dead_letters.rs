@@ -12,7 +12,7 @@ use bytes::Bytes;
 use metadata::{Image, Topic};
 use protocol::ErrorCode;
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
-use records::{Batch, BatchBuilder, Record};
+use records::{Batch, BatchBuilder, Compression, Record};
 use replica_core::Isolation;
 use replicas::partitions::{ReadFailure, ShareReadRequest};
 use replicas::runtime::context::Context;
@@ -42,6 +42,16 @@ pub(super) struct DeadLetterJob {
     pub(super) leader_epoch: LeaderEpoch,
     pub(super) letters: Vec<DeadLetter>,
     pub(super) config: Arc<DeliveryConfig>,
+    pub(super) reduction: Reduction,
+}
+
+/// How a copied record is made to fit into the dead-letter topic. Each step includes the earlier ones.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Reduction {
+    None,
+    Compressed,
+    WithoutValue,
+    WithoutKey,
 }
 
 enum Failure {
@@ -76,6 +86,8 @@ impl DeadLetterJob {
                 None => self.finish(shares, cx, Ok(())),
                 Some(error) if is_temporary(error) => self.finish(shares, cx, Err(Failure::Temporary)),
                 Some(ErrorCode::MessageTooLarge) => self.retry_smaller(shares, cx),
+                // One record without a key makes a compacted topic reject the whole batch.
+                Some(ErrorCode::InvalidRecord) if self.letters.len() > 1 => self.retry_smaller(shares, cx),
                 Some(error) => {
                     let reason = format!("its leader responds with {}; brokers need Write on the topic, and a compacted topic needs keys", error.name());
                     self.finish(shares, cx, Err(Failure::Permanent(reason)));
@@ -84,12 +96,16 @@ impl DeadLetterJob {
         });
     }
 
-    /// Halves a batch that is too large, and finally leaves out the key and value.
+    /// Halves a rejected batch, or reduces its only letter.
     fn retry_smaller(mut self, shares: &Arc<Shares>, cx: &mut Context<'_>) {
         if self.letters.len() > 1 {
             self.letters.truncate(self.letters.len() / 2);
-        } else if self.config.copies_dead_letters {
-            Arc::make_mut(&mut self.config).copies_dead_letters = false;
+        } else if self.config.copies_dead_letters && self.reduction < Reduction::WithoutKey {
+            self.reduction = match self.reduction {
+                Reduction::None => Reduction::Compressed,
+                Reduction::Compressed => Reduction::WithoutValue,
+                Reduction::WithoutValue | Reduction::WithoutKey => Reduction::WithoutKey,
+            };
         } else {
             let reason = "a dead letter is too large; raise max.message.bytes of the topic";
             return self.finish(shares, cx, Err(Failure::Permanent(reason.to_owned())));
@@ -150,12 +166,17 @@ impl DeadLetterJob {
             false => BTreeMap::new(),
         };
         let mut builder = BatchBuilder::new(Offset::ZERO);
+        if self.reduction > Reduction::None {
+            builder = builder.compression(Compression::Lz4);
+        }
         let partition = self.key.1.0.to_string();
         let mut count = 0;
         for letter in &self.letters {
             let original = originals.get(&letter.offset);
             let key = original.and_then(|it| it.key.as_deref());
+            let key = key.filter(|_| self.reduction < Reduction::WithoutKey);
             let value = original.and_then(|it| it.value.as_deref());
+            let value = value.filter(|_| self.reduction < Reduction::WithoutValue);
             let size = key.map_or(0, <[u8]>::len) + value.map_or(0, <[u8]>::len);
             if count > 0 && builder.size_in_bytes() + size > BATCH_BYTES_MAX {
                 break;
@@ -240,7 +261,17 @@ impl DeadLetterJob {
     fn finish(self, shares: &Arc<Shares>, cx: &mut Context<'_>, result: Result<(), Failure>) {
         let count = self.letters.len() as u64;
         match result {
-            Ok(()) => shares.counters.dead_letters.add(count),
+            Ok(()) => {
+                shares.counters.dead_letters.add(count);
+                if self.reduction >= Reduction::WithoutValue {
+                    tracing::warn!(
+                        group = ?self.group, topic = %self.key.0, partition = self.key.1.0,
+                        offset = %self.letters[0].offset, reduction = ?self.reduction,
+                        "a dead letter lacks the record's value, which is too large: raise \
+                         max.message.bytes of the dead-letter topic"
+                    );
+                }
+            }
             Err(Failure::Permanent(reason)) => {
                 shares.counters.dropped_dead_letters.add(count);
                 tracing::error!(

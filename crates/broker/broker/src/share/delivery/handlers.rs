@@ -146,8 +146,13 @@ impl Group {
                 .map(|it| (topic.topic_id, PartitionIndex(*it)))
         });
         let forgotten: Vec<PartitionKey> = forgotten.collect();
+        let known = self.sessions.get(&member).map(|it| &it.partitions);
+        let added = acknowledgements
+            .keys()
+            .filter(|key| known.is_none_or(|it| !it.contains(key)));
+        let added: Vec<PartitionKey> = added.copied().collect();
         let mut partitions =
-            self.update_session(&member, acknowledgements.keys().copied(), &forgotten, turn)?;
+            self.update_session(&member, added.iter().copied(), &forgotten, turn)?;
         let mut pending = PendingRequest::new(request, Arc::clone(&member));
         if has_acknowledgements {
             self.acknowledge_all(request, &mut pending, acknowledgements, turn);
@@ -162,9 +167,7 @@ impl Group {
                     .inspect_err(|error| pending.fail_fetch(*key, *error))
                     .is_ok()
             });
-            if epoch == INITIAL_EPOCH {
-                self.refresh(&partitions);
-            }
+            self.refresh(&added);
             pending.fetch = Some(to_fetch(request, body, partitions, turn));
         }
         self.requests.push_back(pending);
@@ -190,6 +193,7 @@ fn to_fetch(
     Fetch {
         first_partition: rotation.checked_rem(partitions.len()).unwrap_or(0),
         partitions,
+        received_at: turn.cx.now.instant,
         deadline: turn.cx.now.instant + Duration::from_millis(unsigned(body.max_wait_ms)),
         min_bytes: unsigned(body.min_bytes).min(max_bytes),
         max_bytes,

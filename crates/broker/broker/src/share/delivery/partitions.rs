@@ -1,7 +1,7 @@
 //! Loads share partitions from the share coordinator, applies acknowledgements and stores changes.
 //!
-//! A share partition is valid for one leader epoch. After a failed write it is dropped, and the next
-//! fetch loads it again. Its records in flight are then delivered again.
+//! A share partition is dropped when another broker may have led the partition, and after a failed
+//! write. The next fetch loads it again, and its records in flight are then delivered again.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -14,7 +14,7 @@ use settings::OffsetReset;
 use share_core::{AcknowledgeError, AcknowledgeType, Acknowledgement, SharePartition};
 use types::{Instant, LeaderEpoch, Offset, Timestamp};
 
-use super::dead_letters::{DeadLetterJob, LETTERS_PER_JOB_MAX};
+use super::dead_letters::{DeadLetterJob, LETTERS_PER_JOB_MAX, Reduction};
 use super::group::{Group, Turn};
 use super::sessions::Rejection;
 use crate::share::PartitionKey;
@@ -23,6 +23,9 @@ use crate::share::client::is_temporary;
 
 /// Time after which a new leader checks again whether it knows the end of the partition.
 const START_OFFSET_RETRY_DELAY: Duration = Duration::from_millis(50);
+/// Time for which a successful write proves that the state is current. It is shorter than the time in
+/// which the controller replaces an unresponsive leader.
+const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(1);
 
 pub(super) struct Slot {
     /// Tells this slot from earlier ones of the same partition, whose responses may still arrive.
@@ -44,6 +47,23 @@ pub(super) struct ActivePartition {
     /// The log has nothing to read from this offset on, and will report when that changes.
     pub(super) drained_from: Offset,
     pub(super) is_writing_dead_letters: bool,
+    write_started_at: Instant,
+    /// The start of the last successful write. The coordinator knew no later leader then.
+    confirmed_at: Option<Instant>,
+}
+
+impl ActivePartition {
+    /// Returns whether the state is known to be current for a request, and otherwise requests a write
+    /// that confirms it. A deposed leader would deliver records that its successor has completed.
+    pub(super) fn confirm(&mut self, received_at: Instant) -> bool {
+        let is_confirmed = self
+            .confirmed_at
+            .is_some_and(|it| received_at <= it + CONFIRMATION_LIFETIME);
+        if !is_confirmed {
+            self.records.request_write();
+        }
+        is_confirmed
+    }
 }
 
 impl Slot {
@@ -109,19 +129,21 @@ impl Turn<'_, '_> {
 }
 
 impl Group {
-    /// Drops the slot of a partition if its leader epoch has ended, and returns the current epoch.
+    /// Drops the slot of a partition if another broker may have led it, and returns the current leader
+    /// epoch.
     pub(super) fn check_leadership(
         &mut self,
         key: PartitionKey,
         turn: &Turn<'_, '_>,
     ) -> Result<LeaderEpoch, ErrorCode> {
         let epoch = turn.leader_epoch(key);
-        if self
-            .partitions
-            .get(&key)
-            .is_some_and(|it| Ok(it.leader_epoch) != epoch)
-        {
-            self.unload(key, epoch.err().unwrap_or(ErrorCode::NotLeaderOrFollower));
+        if let Some(slot) = self.partitions.get_mut(&key) {
+            match epoch {
+                Ok(epoch) if (0..=1).contains(&(epoch.0 - slot.leader_epoch.0)) => {
+                    slot.leader_epoch = epoch
+                }
+                _ => self.unload(key, epoch.err().unwrap_or(ErrorCode::NotLeaderOrFollower)),
+            }
         }
         epoch
     }
@@ -159,8 +181,8 @@ impl Group {
         }
     }
 
-    /// Makes a new session read the state again where that loses nothing. The group's offsets may
-    /// have been reset, which the leader otherwise notices only when a write is fenced.
+    /// Reads the state again for a session's new partitions, where that loses nothing. The offsets
+    /// may have been reset, which the leader otherwise notices only when a write is fenced.
     pub(super) fn refresh(&mut self, keys: &[PartitionKey]) {
         for key in keys {
             let slot = self.partitions.get(key);
@@ -193,6 +215,8 @@ impl Group {
                 state_epoch,
                 drained_from: Offset::MAX,
                 is_writing_dead_letters: false,
+                write_started_at: Instant::NEVER,
+                confirmed_at: None,
             })
         };
         slot.phase = match result {
@@ -244,8 +268,14 @@ impl Group {
                 return ErrorCode::NotLeaderOrFollower;
             }
             ErrorCode::UnknownTopicOrPartition => return error,
-            // The group has no state for the partition, which therefore was not assigned.
-            ErrorCode::InvalidRequest => return ErrorCode::UnknownServerError,
+            ErrorCode::InvalidRequest => {
+                tracing::warn!(
+                    group = ?self.id, %topic, partition = partition.0,
+                    "a member fetches a partition for which its share group has no state; if the \
+                     partition is assigned, stop the members and reset the group's offsets"
+                );
+                return ErrorCode::UnknownServerError;
+            }
             _ if is_temporary(error) => ErrorCode::CoordinatorNotAvailable,
             _ => ErrorCode::UnknownServerError,
         };
@@ -269,6 +299,7 @@ impl Group {
         if let Err(error) = result {
             return self.unload(key, self.report_state_error(key, "write", error));
         }
+        active.confirmed_at = Some(active.write_started_at);
         let completed = active.records.complete_write();
         for request in &mut self.requests {
             if request
@@ -364,6 +395,7 @@ impl Group {
             return;
         };
         if let Some(update) = active.records.begin_write() {
+            active.write_started_at = turn.cx.now.instant;
             turn.serials.insert(key, serial);
             turn.writes
                 .insert(key, (active.state_epoch, leader_epoch, update));
@@ -379,6 +411,7 @@ impl Group {
                     leader_epoch,
                     letters,
                     config: Arc::clone(&turn.config),
+                    reduction: Reduction::None,
                 });
             }
         }

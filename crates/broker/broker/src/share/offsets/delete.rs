@@ -74,7 +74,7 @@ pub(crate) fn delete_share_group_offsets(
                         .map_or(0, |it| *it.1),
                     Err((error, _)) => error.code(),
                 };
-                let change = Change::of("delete_offsets", Resource::group(&name));
+                let change = Change::of("delete_offset", Resource::group(&name));
                 let error =
                     ErrorCode::from_code(topic.error_code).unwrap_or(ErrorCode::UnknownServerError);
                 audit.finish(error, [change.with("topic", topic.topic_name.as_str())]);

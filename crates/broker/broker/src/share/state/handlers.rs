@@ -66,16 +66,13 @@ fn state_error(error: StateError) -> (ErrorCode, Option<&'static str>) {
 
 /// Runs `act` for each partition on its coordinator, and responds when all results are committed.
 /// As in Kafka, a request without a group ID or partitions gets an empty response.
-fn run_all<I, M: Message>(
+fn run_all<I, M: Message + 'static>(
     (coordinator, request): (&ShareCoordinator, &Request<'_>),
     cx: &mut Context<'_>,
     (group, mut inputs): (&str, Vec<(PartitionKey, I)>),
     act: impl Fn(&ShareStates, ShareKey, I, &mut Step<'_, ShareStates>) -> StateResult,
     build: fn(Vec<(TopicId, Vec<Outcome>)>) -> M,
-) -> Reply
-where
-    M: 'static,
-{
+) -> Reply {
     let denial = request
         .check(Operation::ClusterAction, Resource::CLUSTER)
         .err();
@@ -133,17 +130,17 @@ macro_rules! inputs {
     }};
 }
 
-/// Builds a response. `$field: $value` sets further fields of a partition from its `$state`.
+/// Builds a response. `$field: $value` sets further fields of a partition from its `Outcome`.
 macro_rules! response {
-    ($module:ident::{$response:ident, $topic:ident} $(, |$state:ident| $($field:ident: $value:expr),+)?) => {
+    ($module:ident::{$response:ident, $topic:ident} $(, |$outcome:ident| $($field:ident: $value:expr),+)?) => {
         |topics| {
             let partition = |it: Outcome| {
-                $(let $state = it.state.as_ref();)?
+                $(let $outcome = &it;)?
                 $module::PartitionResult {
                     partition: it.partition,
                     error_code: it.error_code,
+                    $($($field: $value,)+)?
                     error_message: it.error_message,
-                    $($($field: $value),+)?
                 }
             };
             let results = topics.into_iter().map(|(topic_id, partitions)| $module::$topic {
@@ -185,9 +182,9 @@ pub(crate) fn read_state(
         |states, key, it, step| states.read(key, LeaderEpoch(it.leader_epoch), step),
         response!(
             read::{ReadShareGroupStateResponse, ReadStateResult},
-            |state| state_epoch: state.map_or(0, |it| it.state_epoch),
-            start_offset: state.map_or(0, |it| it.start_offset.0),
-            state_batches: state.map_or_else(Vec::new, |it| to_wire_batches!(read, it.batches))
+            |outcome| state_epoch: outcome.state.as_ref().map_or(0, |it| it.state_epoch),
+            start_offset: outcome.state.as_ref().map_or(0, |it| it.start_offset.0),
+            state_batches: outcome.state.as_ref().map_or_else(Vec::new, |it| to_wire_batches!(read, it.batches))
         ),
     )
 }
@@ -247,10 +244,14 @@ pub(crate) fn read_summary(
         |states, key, _, _| states.summary(&key),
         response!(
             summary::{ReadShareGroupStateSummaryResponse, ReadStateSummaryResult},
-            |state| state_epoch: state.map_or(0, |it| it.state_epoch),
-            leader_epoch: state.map_or(0, |it| it.leader_epoch.0),
-            start_offset: state.map_or(-1, |it| it.start_offset.0),
-            delivery_complete_count: state.map_or(-1, |it| it.complete_count)
+            |outcome| state_epoch: outcome.state.as_ref().map_or(0, |it| it.state_epoch),
+            leader_epoch: outcome.state.as_ref().map_or(0, |it| it.leader_epoch.0),
+            start_offset: match &outcome.state {
+                Some(state) => state.start_offset.0,
+                None if outcome.error_code == 0 => -1,
+                None => 0,
+            },
+            delivery_complete_count: outcome.state.as_ref().map_or(-1, |it| it.complete_count)
         ),
     )
 }

@@ -251,6 +251,7 @@ pub(super) fn key_and_is_tombstone(record: &GroupRecord) -> (String, bool) {
             };
             (key, record.is_tombstone())
         }
+        other => panic!("not a record of a consumer group: {other:?}"),
     }
 }
 

@@ -288,3 +288,16 @@ fn stall_is_confirmed_by_a_second_sample() {
     let departed = with_history(empty_group(&[stalled(60)]), "-a1", 30);
     assert_eq!(departed.second_sample_delay(MAX_LAG), None);
 }
+
+#[test]
+fn share_group_needs_more_members_whatever_its_partition_count() {
+    let facts = with_group(group(&[&[behind(10.0, 100.0)]]), |group| {
+        group.group_type = crate::GroupType::Share
+    });
+    let causes = diagnose(&facts, MAX_LAG).causes;
+    assert_eq!(list_causes(&causes), [InsufficientCapacity]);
+    assert!(
+        causes[0].remedy.starts_with("Start more consumers"),
+        "{causes:?}"
+    );
+}
