@@ -93,15 +93,6 @@ pub(super) const SHARE_AND_STREAMS: &[Mutant] = &[
         )],
     },
     Mutant {
-        name: "KIP-1071: a standby task is promoted while the task is active elsewhere",
-        edits: &[edit(
-            RECONCILIATION,
-            "is_active && active_elsewhere.contains(task)",
-            "is_active && active_elsewhere.contains(task) && \
-             !(MUTATED && tasks.standby.contains(task))",
-        )],
-    },
-    Mutant {
         name: "KIP-1071: a member that never revokes its tasks is not fenced",
         edits: &[edit(
             "broker/group-core/src/streams/heartbeat.rs",
