@@ -1,6 +1,6 @@
-//! Compares the responses to the scripts in `testing/conformance/scripts`, which cover share groups
-//! and streams groups. The `kafka-protocol` crate lacks several of their APIs and versions, so a
-//! Java program encodes the requests with Kafka's own classes.
+//! Compares the responses to the files in `testing/conformance/scripts`. They cover share groups,
+//! streams groups and voter changes. The `kafka-protocol` crate lacks several of their APIs and
+//! versions, so a Java program encodes the requests with Kafka's own classes.
 
 use serde_json::Value as Json;
 
@@ -16,9 +16,10 @@ use crate::tools::Java;
 use crate::{Failure, root};
 
 /// The APIs that the scripts cover.
-pub(super) const SCRIPTED_APIS: [i16; 15] =
-    [76, 77, 78, 79, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92, 93];
-const SCRIPTS: [&str; 3] = ["share-groups", "share-state", "streams-groups"];
+pub(super) const SCRIPTED_APIS: [i16; 17] = [
+    76, 77, 78, 79, 80, 81, 83, 84, 85, 86, 87, 88, 89, 90, 91, 92, 93,
+];
+const SCRIPTS: [&str; 4] = ["share-groups", "share-state", "streams-groups", "voters"];
 /// Assignments are computed immediately, members never expire, and the session limit is low.
 const SETTINGS: [&str; 14] = [
     "group.share.assignment.interval.ms=0",
