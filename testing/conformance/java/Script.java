@@ -48,7 +48,8 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class Script {
     private static final JsonMapper JSON = JsonMapper.builder().enable(JsonReadFeature.ALLOW_UNQUOTED_FIELD_NAMES).build();
     private static final Pattern REQUEST = Pattern.compile("(\\S+): (\\w+) v(\\d+) (\\{.*?\\})(?: until (.+))?");
-    private static final Duration TIMEOUT = Duration.ofSeconds(30);
+    /** Kafka takes about 30 seconds to describe the offsets of a partition that does not exist. */
+    private static final Duration TIMEOUT = Duration.ofSeconds(120);
 
     private final Map<String, String> macros = new HashMap<>();
     private final Map<String, String> topicIds = new HashMap<>();
