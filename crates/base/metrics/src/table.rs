@@ -225,7 +225,7 @@ metrics! {
     SHARE_DELIVERED: Counter "highwater_share_delivered_records_total" []
         "Records delivered to share groups, including repeated deliveries", "";
     SHARE_ACKNOWLEDGEMENTS: Counter "kafka_server_sharegroupmetrics_recordacknowledgements_total"
-        ["ackType"] "Records that members of share groups have accepted, released or rejected", "";
+        ["acktype"] "Records that members of share groups have accepted, released or rejected", "";
     SHARE_DEAD_LETTERS: Counter "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total" []
         "Records written to dead-letter topics", "";
     SHARE_DROPPED_DEAD_LETTERS: Counter "highwater_share_dropped_dead_letters_total" []

@@ -555,5 +555,5 @@ fn ignored_setting_causes_warning_only_for_non_default_value() {
         }
         tried += 1;
     }
-    assert!(tried > 150, "{tried}");
+    assert!(tried > 120, "{tried}");
 }

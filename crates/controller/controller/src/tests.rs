@@ -215,6 +215,8 @@ impl Fixture {
                     feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
                     feature("eligible.leader.replicas.version", 0, 1),
                     feature("group.version", 0, 1),
+                    feature("share.version", 0, 2),
+                    feature("streams.version", 0, 1),
                     feature("transaction.version", 0, 2),
                 ],
                 log_dirs: vec![Uuid::from_u128(9 << 64)],

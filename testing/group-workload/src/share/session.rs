@@ -1,10 +1,10 @@
 //! A share session, in which a member acquires and acknowledges records at one broker.
 //!
 //! A leader that was replaced may not know it yet, and can then deliver records whose acceptance
-//! its successor has confirmed. Such a delivery is only *suspect*. It is a violation if the broker
-//! goes on to confirm an acceptance of the record, which a replaced leader cannot store. The broker
-//! must also still report the same leader epoch: after another election, it would ignore the
-//! acceptance of a record below the start offset and report success.
+//! its successor has confirmed. For a second, such a delivery is only *suspect*. It is a violation
+//! if the broker goes on to confirm an acceptance of the record, which a replaced leader cannot
+//! store. The broker must also still report the same leader epoch: after another election, it would
+//! ignore the acceptance of a record below the start offset and report success.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -20,6 +20,9 @@ use records::Batch;
 use super::{Context, Leader, decode_leaders};
 use crate::checkers::{Check, Confirmation};
 use crate::wire::{RequestFailure, check_error_code, decode, encode};
+
+/// Time after which a replaced leader must have stopped delivering.
+const STALE_DELIVERY_MAX: Duration = Duration::from_secs(1);
 
 const VERSION: i16 = 2;
 const FINAL_EPOCH: i32 = -1;
@@ -322,7 +325,7 @@ impl Session {
                 earlier.broker, earlier.at, self.broker, self.sent_at
             );
             // A broker cannot be behind its own confirmation.
-            if earlier.broker == self.broker {
+            if earlier.broker == self.broker || self.sent_at > earlier.at + STALE_DELIVERY_MAX {
                 context.report_violation(&description);
             }
             let suspect = Suspect {

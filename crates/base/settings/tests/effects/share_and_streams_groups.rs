@@ -98,10 +98,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &[
             "testing/simulator/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
         ],
+        &["errors.deadletterqueue.group.enable"],
+    ),
+    dynamic_settings(
         &[
-            "errors.deadletterqueue.group.enable",
-            "errors.deadletterqueue.topic.name.prefix",
+            "testing/simulator/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
         ],
+        &["errors.deadletterqueue.topic.name.prefix"],
     ),
     dynamic_settings(
         &[

@@ -291,6 +291,8 @@ fn registration(id: BrokerId, incarnation_id: Uuid, cluster_id: &str) -> BrokerR
             feature("metadata.version", 7, metadata::MetadataVersion::LATEST.0),
             feature("eligible.leader.replicas.version", 0, 1),
             feature("group.version", 0, 1),
+            feature("share.version", 0, 2),
+            feature("streams.version", 0, 1),
             feature("transaction.version", 0, 2),
         ],
         log_dirs: vec![Uuid::from_u128(u128::from(id.0.unsigned_abs()) << 64)],
