@@ -10,13 +10,17 @@ const BROKER_SOURCES: &str = "crates/broker/broker/src/";
 
 /// Broker files that may look up topics directly in the metadata image. None of them is a request
 /// handler. All other files must use `access::Topics`, so a new handler is checked by default.
-const DIRECT_TOPIC_LOOKUPS: [&str; 8] = [
+const DIRECT_TOPIC_LOOKUPS: [&str; 12] = [
     "api/access.rs",
     "coordinator/runtime.rs",
     "discovery/leader_queries/mod.rs",
     "discovery/topic_creation/mod.rs",
     "groups/cluster_snapshot.rs",
     "groups/regex_resolution.rs",
+    "share/calls.rs",
+    "share/client.rs",
+    "share/delivery/dead_letters.rs",
+    "share/offsets/start_offsets.rs",
     "transactions/hanging/mod.rs",
     "transactions/markers.rs",
 ];

@@ -185,8 +185,8 @@ impl Cluster {
         }
     }
 
-    /// Reads the group's type and state from ListGroups. The other requests reject the whole group if
-    /// the user may not describe one of its topics, but the other topics' lag is still of use.
+    /// Reads the group's type and state from ListGroups. The other requests reject the whole group
+    /// if the user may not describe one of its topics, but the other topics' lag is still of use.
     fn describe_from_listing(
         &mut self,
         coordinator: i32,

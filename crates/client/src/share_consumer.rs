@@ -11,6 +11,7 @@ use protocol::messages::share_acknowledge::{
 };
 use protocol::messages::share_fetch::{
     AcquiredRecords, FetchPartition, FetchTopic, ForgottenTopic, PartitionData, ShareFetchRequest,
+    ShareFetchResponse,
 };
 use protocol::messages::share_group_heartbeat::ShareGroupHeartbeatRequest;
 use records::{Batch, Record};
@@ -204,6 +205,14 @@ impl ShareConsumer {
                 partitions: partitions.clone(),
             },
         );
+        self.hold_records(response)
+    }
+
+    /// Returns the acquired records of a response, and notes them for the next acknowledgement.
+    fn hold_records(
+        &mut self,
+        response: ShareFetchResponse,
+    ) -> Result<Vec<FetchedRecord>, ClientError> {
         let (mut fetched, mut outcome) = (Vec::new(), Ok(()));
         for topic in response.responses {
             let name = self.names.get(&topic.topic_id).cloned().unwrap_or_default();
@@ -266,8 +275,8 @@ impl ShareConsumer {
         }
     }
 
-    /// Accepts the records of the last fetch, or with `below` only those under its offsets. The others
-    /// are released when the consumer closes.
+    /// Accepts the records of the last fetch, or with `below` only those under its offsets. The
+    /// others are released when the consumer closes.
     pub fn accept(
         &mut self,
         cluster: &mut Cluster,
@@ -400,8 +409,8 @@ fn decode(topic: &str, data: PartitionData) -> Result<Vec<Record>, ClientError> 
     Ok(records)
 }
 
-/// Divides `wait` among the brokers. Idle brokers must not delay one that has records, so nothing waits
-/// until a whole round has returned none.
+/// Divides `wait` among the brokers. Idle brokers must not delay one that has records, so nothing
+/// waits until a whole round has returned none.
 fn fetch_wait_ms(wait: Duration, brokers: usize, empty_fetches: usize) -> i32 {
     match empty_fetches < brokers {
         true => 0,

@@ -1,5 +1,6 @@
 //! Describes a streams group. A member's partitions are the inputs of its active tasks.
 
+use protocol::messages::metadata::MetadataResponseTopic;
 use protocol::messages::streams_group_describe::{Assignment, StreamsGroupDescribeRequest};
 
 use crate::admin::{check_error_code, empty_response_error};
@@ -49,14 +50,7 @@ impl Cluster {
             });
             let mut partitions = flatten_topics(lists);
             // A subtopology has as many tasks as its widest input has partitions.
-            partitions.retain(|it| {
-                let topic = topics
-                    .iter()
-                    .find(|topic| topic.name.as_deref() == Some(&*it.topic));
-                topic.is_some_and(|topic| {
-                    usize::try_from(it.index).is_ok_and(|it| it < topic.partitions.len())
-                })
-            });
+            partitions.retain(|it| has_partition(&topics, &it.topic, it.index));
             partitions
         };
         let members = result.members.iter().map(|member| GroupMember {
@@ -84,4 +78,9 @@ impl Cluster {
             are_members_hidden: false,
         })
     }
+}
+
+fn has_partition(topics: &[MetadataResponseTopic], name: &str, index: i32) -> bool {
+    let topic = topics.iter().find(|it| it.name.as_deref() == Some(name));
+    topic.is_some_and(|topic| usize::try_from(index).is_ok_and(|it| it < topic.partitions.len()))
 }

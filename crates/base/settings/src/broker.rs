@@ -408,7 +408,6 @@ impl BrokerConfig {
         let log_dirs = read_log_dirs(&read, errors);
         let (heartbeat_interval, session_timeout) = heartbeat_timing(&read, roles);
         let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
-        let metadata_log_dir = metadata_log_dir.or_else(|| log_dirs.first().cloned())?;
         let config = Self {
             node_id,
             node_id_is_set,
@@ -421,8 +420,8 @@ impl BrokerConfig {
             advertised_controller_listeners: listeners.advertised_controller,
             controller_listener_names: listeners.controller_names,
             inter_broker_listener_name: listeners.inter_broker_name,
+            metadata_log_dir: metadata_log_dir.or_else(|| log_dirs.first().cloned())?,
             log_dirs,
-            metadata_log_dir,
             authorizer: read_authorizer(&read, zookeeper.is_some(), errors),
             delegation_tokens: read_delegation_tokens(&read),
             heartbeat_interval,

@@ -177,11 +177,10 @@ impl Broker {
         let controller_epoch = controller_epochs.max().unwrap_or(ControllerEpoch::NONE);
 
         let calls = CallIds::default();
-        let offline = parts.offline_directories;
         let replicas = Arc::new(Replicas::new(
             Arc::clone(&shared),
             directories,
-            offline,
+            parts.offline_directories,
             calls.clone(),
         ));
         let metadata_log = Arc::new(MetadataFetcher::new(

@@ -3,8 +3,8 @@
 //! A *share partition* is one topic partition as one share group consumes it. Its state has two
 //! owners:
 //!
-//! - The partition's leader has a [`SharePartition`], which hands out records and tracks their locks
-//!   and acknowledgements.
+//! - The partition's leader has a [`SharePartition`], which hands out records and tracks their
+//!   locks and acknowledgements.
 //! - The share coordinator has [`ShareStates`], which stores the outcomes in `__share_group_state`.
 //!   Locks are not stored, so a new leader delivers all unacknowledged records again.
 //!

@@ -172,7 +172,8 @@ impl ClientQuotas {
         time
     }
 
-    /// Records the size of a ShareFetch response, which is sent in full, and returns the throttle time.
+    /// Records the size of a ShareFetch response, which is sent in full, and returns the throttle
+    /// time.
     pub(crate) fn record_share_fetch(
         &self,
         client: ClientName<'_>,

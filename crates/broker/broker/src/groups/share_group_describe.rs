@@ -67,7 +67,8 @@ fn group_response(topics: Topics<'_>, group: &ShareGroup) -> Result<DescribedGro
                 }),
                 Err(ErrorCode::UnknownTopicId) => {}
                 Err(error) => {
-                    let message = "The client needs the Describe permission on every topic that is assigned to the group's members";
+                    let message = "The client needs the Describe permission on every topic \
+                                   that is assigned to the group's members";
                     return Err(Rejection(error, error_message(message)));
                 }
             }

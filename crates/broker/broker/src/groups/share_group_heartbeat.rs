@@ -28,7 +28,8 @@ pub(crate) fn check_member_id(member: &str) -> Result<(), String> {
     match member.chars().count() {
         1..=MEMBER_ID_LENGTH_MAX => Ok(()),
         length => Err(format!(
-            "The member ID has {length} characters, but must have 1 to {MEMBER_ID_LENGTH_MAX}; use a UUID"
+            "The member ID has {length} characters, but must have 1 to {MEMBER_ID_LENGTH_MAX}; \
+             use a UUID"
         )),
     }
 }

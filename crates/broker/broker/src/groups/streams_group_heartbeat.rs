@@ -1,5 +1,5 @@
-//! Handles StreamsGroupHeartbeat, with which a member of a Kafka Streams application joins its group
-//! and receives its tasks (KIP-1071). It also creates the application's internal topics.
+//! Handles StreamsGroupHeartbeat, with which a member of a Kafka Streams application joins its
+//! group and receives its tasks (KIP-1071). It also creates the application's internal topics.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -47,7 +47,8 @@ pub(super) fn check_protocol_enabled(shared: &Shared, image: &Image) -> Result<(
     if !shared.config.streams_group.is_enabled {
         return Err(format!(
             "Streams groups are disabled on broker {}; add streams to its \
-             group.coordinator.rebalance.protocols, or set group.protocol=classic in the application",
+             group.coordinator.rebalance.protocols, or set group.protocol=classic in the \
+             application",
             shared.id
         ));
     }

@@ -26,7 +26,7 @@ use super::share_progress::ShareProgress;
 use super::snapshot::Snapshot;
 use crate::groups::GroupCoordinator;
 use crate::share::Shares;
-use crate::share::offsets::describe::StartOffsets;
+use crate::share::offsets::start_offsets::StartOffsets;
 
 const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(15);
 /// The interval grows with the number of queries, which bounds the CPU time of refreshes.

@@ -8,7 +8,7 @@ use lag_core::CommitProgress;
 use types::{Timestamp, TopicPartition};
 
 use super::refresh::GroupProgress;
-use crate::share::offsets::describe::StartOffsets;
+use crate::share::offsets::start_offsets::StartOffsets;
 
 /// The samples of each share partition, from which its rate is derived.
 #[derive(Default)]

@@ -1,8 +1,8 @@
 //! The `simple` assignor of share groups.
 //!
 //! Each topic is divided evenly among its subscribers. If there are more partitions than
-//! subscribers, each partition has one member. Otherwise each member has one partition. Members keep
-//! their partitions as far as the balance allows.
+//! subscribers, each partition has one member. Otherwise each member has one partition. Members
+//! keep their partitions as far as the balance allows.
 
 use std::collections::BTreeMap;
 

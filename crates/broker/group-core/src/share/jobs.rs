@@ -1,7 +1,7 @@
 //! Requests from the group coordinator to the share coordinator.
 //!
-//! The group's record first notes the intent. Once that is committed, the caller runs the job, and a
-//! second record notes the result. A group has at most one job at a time.
+//! The group's record first notes the intent. Once that is committed, the caller runs the job, and
+//! a second record notes the result. A group has at most one job at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -23,7 +23,8 @@ pub type PartitionErrors = BTreeMap<(TopicId, PartitionIndex), i16>;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum StateChange {
-    /// Sets the state epoch and the start offsets. [`Offset::NONE`] leaves the choice to the leader.
+    /// Sets the state epoch and the start offsets. [`Offset::NONE`] leaves the choice to the
+    /// leader.
     Initialize(GroupEpoch, BTreeMap<(TopicId, PartitionIndex), Offset>),
     Delete(Assignment),
 }
@@ -132,7 +133,8 @@ impl Groups {
         let retry_at = self.share.get(&group.id).map(|it| it.local);
         if !missing.is_empty() && !self.state_jobs.has_job(&group.id) && retry_at <= Some(now) {
             group.begin_initializing(cluster, &missing);
-            // As in Kafka, partitions that were added to a consumed topic start at their first record.
+            // As in Kafka, partitions that were added to a consumed topic start at their first
+            // record.
             let offsets =
                 missing
                     .iter()

@@ -20,8 +20,8 @@ pub(super) struct Lags<'a> {
 }
 
 impl Lags<'_> {
-    /// Returns whether a member may have to restore more than the acceptable lag. Tasks move at once
-    /// to a member that reports no offsets, because it would never be seen to catch up.
+    /// Returns whether a member may have to restore more than the acceptable lag. Tasks move at
+    /// once to a member that reports no offsets, because it would never be seen to catch up.
     pub(super) fn is_behind(&self, member: &MemberId, task: &TaskId) -> bool {
         let process = |id| self.group.members.get(id).map(|it| &it.process_id);
         let (mut end, mut position) = (None, 0);

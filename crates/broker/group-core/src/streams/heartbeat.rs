@@ -96,20 +96,8 @@ impl Groups {
         self.update_local_state(request, &layout, was_empty.then_some(now), &settings);
 
         let epoch = group.epoch_for(metadata_hash, &layout, &settings);
-        let cause = member_change.or_else(|| {
-            let is_unchanged = |it: &StreamsEpoch| {
-                *it == StreamsEpoch {
-                    epoch: it.epoch,
-                    ..epoch.clone()
-                }
-            };
-            match group.epoch.as_ref().is_some_and(is_unchanged) {
-                true => self
-                    .has_warmed_up(group, request, &settings)
-                    .then_some(RebalanceCause::Other),
-                false => Some(RebalanceCause::MetadataChanged),
-            }
-        });
+        let cause =
+            member_change.or_else(|| self.find_group_change(group, request, &epoch, &settings));
         if let Some(cause) = cause {
             group.write(StreamsRecord::Epoch(Some(epoch)));
             self.record_streams_rebalance(group, (member, cause), now);
@@ -266,6 +254,28 @@ impl Groups {
                 .entry(request.member.clone())
                 .or_default()
                 .ends = known(ends);
+        }
+    }
+
+    /// Returns why the group needs a new epoch although the member has not changed.
+    fn find_group_change(
+        &mut self,
+        group: &StreamsDraft,
+        request: &StreamsHeartbeat,
+        next: &StreamsEpoch,
+        settings: &StreamsSettings,
+    ) -> Option<RebalanceCause> {
+        let is_unchanged = |it: &StreamsEpoch| {
+            *it == StreamsEpoch {
+                epoch: it.epoch,
+                ..next.clone()
+            }
+        };
+        match group.epoch.as_ref().is_some_and(is_unchanged) {
+            true => self
+                .has_warmed_up(group, request, settings)
+                .then_some(RebalanceCause::Other),
+            false => Some(RebalanceCause::MetadataChanged),
         }
     }
 

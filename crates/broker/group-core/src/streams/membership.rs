@@ -252,7 +252,8 @@ impl Groups {
         }
     }
 
-    /// Starts the timers of all loaded members. No epoch changes, so a failover causes no rebalance.
+    /// Starts the timers of all loaded members. No epoch changes, so a failover causes no
+    /// rebalance.
     pub(crate) fn resume_streams_groups(&mut self, now: Now) {
         let session_timeout =
             |id: &GroupId| self.cluster.streams_settings(id).timing.session_timeout;

@@ -10,8 +10,8 @@ use super::{StreamsAssignment, StreamsGroup, TaskId, TaskState, Tasks};
 use crate::{GroupEpoch, MemberId};
 
 impl StreamsGroup {
-    /// Returns the member's next assignment, or `None` if there is nothing to do. `owned` is what the
-    /// member has reported in this heartbeat.
+    /// Returns the member's next assignment, or `None` if there is nothing to do. `owned` is what
+    /// the member has reported in this heartbeat.
     pub(super) fn reconcile(
         &self,
         member: &MemberId,

@@ -269,7 +269,8 @@ impl Topology {
         ordered
     }
 
-    /// Gives each repartition topic without a fixed count as many partitions as its writer has tasks.
+    /// Gives each repartition topic without a fixed count as many partitions as its writer has
+    /// tasks.
     fn count_repartition_topics(&self, counts: &mut Counts) -> Result<(), MemberError> {
         let repartitioned = || {
             self.subtopologies

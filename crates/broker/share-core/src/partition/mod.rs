@@ -234,7 +234,8 @@ impl SharePartition {
         self.completed_writes
     }
 
-    /// Returns up to `limit` of the records that are waiting to be written to the dead-letter topic.
+    /// Returns up to `limit` of the records that are waiting to be written to the dead-letter
+    /// topic.
     pub fn dead_letters(&mut self, limit: usize) -> Vec<DeadLetter> {
         if !self.may_have_dead_letters {
             return Vec::new();

@@ -1,2 +1,4 @@
+//! Tests of share partitions and their stored state.
+
 mod partition;
 mod store;

@@ -1,3 +1,5 @@
+//! Acquiring, acknowledging and expiring records.
+
 use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;

@@ -1,3 +1,5 @@
+//! Fencing, duplicates and pruning in the share coordinator.
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -20,7 +20,8 @@ pub(crate) fn check_api(check: &mut ApiCheck<'_>) -> bool {
             check.send(check.api.versions().highest, &request, group)
         }};
         ($module:ident::$request:ident to coordinator) => {{
-            let mut request = $module::$request { group_id: group_id(), topics: vec![Default::default()] };
+            let topics = vec![Default::default()];
+            let mut request = $module::$request { group_id: group_id(), topics };
             request.topics[0].partitions.push(Default::default());
             check.send(0, &request, cluster)
         }};

@@ -271,7 +271,8 @@ impl Source<'_> {
         turn: &Turn<'_, '_>,
     ) -> Result<Delivery, ErrorCode> {
         let located = batches::locate(read.records).map_err(|error| {
-            tracing::warn!(partition = %self.hosted.name, %error, "cannot read records for a share group");
+            let partition = &self.hosted.name;
+            tracing::warn!(%partition, %error, "cannot read records for a share group");
             ErrorCode::KafkaStorageError
         })?;
         let described = located.iter().map(|(header, _)| LogBatch {

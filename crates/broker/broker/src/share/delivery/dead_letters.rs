@@ -1,8 +1,8 @@
 //! Writes undeliverable records to a group's dead-letter topic (KIP-1191).
 //!
-//! A record stays `Archiving` until its dead letter is committed, so a new leader writes it again if
-//! necessary. Temporary failures are retried without limit. If the topic is unusable, the record is
-//! archived without a dead letter, as in Kafka, because it would otherwise block its partition.
+//! A record stays `Archiving` until its dead letter is committed, so a new leader writes it again
+//! if necessary. Temporary failures are retried without limit. If the topic is unusable, the record
+//! is archived without a dead letter, as in Kafka, because it would otherwise block its partition.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -45,7 +45,8 @@ pub(super) struct DeadLetterJob {
     pub(super) reduction: Reduction,
 }
 
-/// How a copied record is made to fit into the dead-letter topic. Each step includes the earlier ones.
+/// How a copied record is made to fit into the dead-letter topic. Each step includes the earlier
+/// ones.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Reduction {
     None,
@@ -81,19 +82,28 @@ impl DeadLetterJob {
             Err(failure) => return self.finish(shares, cx, Err(failure)),
         };
         let group = Arc::clone(&self.group);
-        shares.send_all::<ProduceBatches>(cx, &group, [(destination, batch)].into(), |shares, cx, results| {
-            match results.into_values().find_map(Result::err) {
-                None => self.finish(shares, cx, Ok(())),
-                Some(error) if is_temporary(error) => self.finish(shares, cx, Err(Failure::Temporary)),
-                Some(ErrorCode::MessageTooLarge) => self.retry_smaller(shares, cx),
-                // One record without a key makes a compacted topic reject the whole batch.
-                Some(ErrorCode::InvalidRecord) if self.letters.len() > 1 => self.retry_smaller(shares, cx),
-                Some(error) => {
-                    let reason = format!("its leader responds with {}; brokers need Write on the topic, and a compacted topic needs keys", error.name());
-                    self.finish(shares, cx, Err(Failure::Permanent(reason)));
-                }
-            }
+        let batches = [(destination, batch)].into();
+        shares.send_all::<ProduceBatches>(cx, &group, batches, |shares, cx, results| {
+            self.on_produced(shares, cx, results.into_values().find_map(Result::err));
         });
+    }
+
+    fn on_produced(self, shares: &Arc<Shares>, cx: &mut Context<'_>, error: Option<ErrorCode>) {
+        let result = match error {
+            None => Ok(()),
+            Some(error) if is_temporary(error) => Err(Failure::Temporary),
+            Some(ErrorCode::MessageTooLarge) => return self.retry_smaller(shares, cx),
+            // One record without a key makes a compacted topic reject the whole batch.
+            Some(ErrorCode::InvalidRecord) if self.letters.len() > 1 => {
+                return self.retry_smaller(shares, cx);
+            }
+            Some(error) => Err(Failure::Permanent(format!(
+                "its leader responds with {}; brokers need Write on the topic, and a compacted \
+                 topic needs keys",
+                error.name()
+            ))),
+        };
+        self.finish(shares, cx, result);
     }
 
     /// Halves a rejected batch, or reduces its only letter.
@@ -140,7 +150,8 @@ impl DeadLetterJob {
             (Some(_), _) => unusable(&format!("the topic needs {ENABLE_KEY}=true")),
             (None, Err(error)) => unusable(&error.to_string()),
             (None, Ok(_)) if !config.creates_dead_letter_topics => unusable(
-                "the topic does not exist; create it, or set errors.deadletterqueue.auto.create.topics.enable=true",
+                "the topic does not exist; create it, or set \
+                 errors.deadletterqueue.auto.create.topics.enable=true",
             ),
             (None, Ok(_)) => {
                 let failure = topic_creation::last_error(&shares.discovery, name);
@@ -207,8 +218,8 @@ impl DeadLetterJob {
         Ok(builder.build())
     }
 
-    /// Reads the records of the first letters, and removes the others from the job. Records that were
-    /// deleted or cannot be decoded are missing from the result.
+    /// Reads the records of the first letters, and removes the others from the job. Records that
+    /// were deleted or cannot be decoded are missing from the result.
     fn read_originals(&mut self, shares: &Shares) -> Result<BTreeMap<Offset, Record>, Failure> {
         let hosted = shares
             .replicas
@@ -274,9 +285,10 @@ impl DeadLetterJob {
             }
             Err(Failure::Permanent(reason)) => {
                 shares.counters.dropped_dead_letters.add(count);
+                let name = self.config.dead_letter_topic.as_deref().unwrap_or_default();
                 tracing::error!(
-                    group = ?self.group, dead_letter_topic = ?self.config.dead_letter_topic.as_deref().unwrap_or_default(),
-                    topic = %self.key.0, partition = self.key.1.0, first_offset = %self.letters[0].offset, count,
+                    group = ?self.group, dead_letter_topic = ?name, topic = %self.key.0,
+                    partition = self.key.1.0, first_offset = %self.letters[0].offset, count,
                     "archiving records without writing them to the dead-letter topic: {reason}"
                 );
             }

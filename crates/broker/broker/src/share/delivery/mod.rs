@@ -2,8 +2,8 @@
 //!
 //! Each group has one lock, which covers its sessions, its share partitions and its waiting
 //! requests, and is taken before a partition's lock. Every event changes the group and then runs
-//! [`Group::advance`], which completes the requests that can be completed. Requests to other brokers
-//! are sent after the lock is released.
+//! [`Group::advance`], which completes the requests that can be completed. Requests to other
+//! brokers are sent after the lock is released.
 //!
 //! A request first waits until its acknowledgements are stored, and then for records.
 

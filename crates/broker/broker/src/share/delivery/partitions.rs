@@ -23,8 +23,8 @@ use crate::share::client::is_temporary;
 
 /// Time after which a new leader checks again whether it knows the end of the partition.
 const START_OFFSET_RETRY_DELAY: Duration = Duration::from_millis(50);
-/// Time for which a successful write proves that the state is current. It is shorter than the time in
-/// which the controller replaces an unresponsive leader.
+/// Time for which a successful write proves that the state is current. It is shorter than the time
+/// in which the controller replaces an unresponsive leader.
 const CONFIRMATION_LIFETIME: Duration = Duration::from_secs(1);
 
 pub(super) struct Slot {
@@ -53,8 +53,9 @@ pub(super) struct ActivePartition {
 }
 
 impl ActivePartition {
-    /// Returns whether the state is known to be current for a request, and otherwise requests a write
-    /// that confirms it. A deposed leader would deliver records that its successor has completed.
+    /// Returns whether the state is known to be current for a request, and otherwise requests a
+    /// write that confirms it. A deposed leader would deliver records that its successor has
+    /// completed.
     pub(super) fn confirm(&mut self, received_at: Instant) -> bool {
         let is_confirmed = self
             .confirmed_at
@@ -129,8 +130,8 @@ impl Turn<'_, '_> {
 }
 
 impl Group {
-    /// Drops the slot of a partition if another broker may have led it, and returns the current leader
-    /// epoch.
+    /// Drops the slot of a partition if another broker may have led it, and returns the current
+    /// leader epoch.
     pub(super) fn check_leadership(
         &mut self,
         key: PartitionKey,

@@ -19,8 +19,8 @@ use crate::api::quotas::{client_name, milliseconds};
 use crate::api::request::Request;
 use crate::share::{PartitionKey, by_topic};
 
-/// Maximum number of partitions whose errors have a message, which is far larger than their entry in
-/// the request.
+/// Maximum number of partitions whose errors have a message, which is far larger than their entry
+/// in the request.
 const ERROR_MESSAGES_MAX: usize = 100;
 
 pub(super) struct PendingRequest {
@@ -106,7 +106,8 @@ impl PendingRequest {
     /// Fails the acknowledgements of a partition if they are waiting for a write.
     pub(super) fn fail_acknowledgements(&mut self, key: PartitionKey, error: ErrorCode) {
         if self.awaited_writes.remove(&key).is_some() {
-            let message = "The acknowledgements may not have been stored, so the records may be delivered again";
+            let message = "The acknowledgements may not have been stored, so the records may be \
+                           delivered again";
             self.reject_acknowledgements(key, (error, message.to_owned()));
         }
     }

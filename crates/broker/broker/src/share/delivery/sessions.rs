@@ -121,7 +121,8 @@ impl Group {
         }
     }
 
-    /// Keeps a member's earlier requests from acquiring records, because it no longer waits for them.
+    /// Keeps a member's earlier requests from acquiring records, because it no longer waits for
+    /// them.
     fn cancel_fetches(&mut self, member: &Arc<str>) {
         for request in self.requests.iter_mut().filter(|it| it.member == *member) {
             request.fetch = None;

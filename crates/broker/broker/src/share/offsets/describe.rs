@@ -1,11 +1,10 @@
-//! Handles DescribeShareGroupOffsets. The start offsets come from the share coordinators, and the lag
-//! also needs the end offsets from the partition leaders.
+//! Handles DescribeShareGroupOffsets. The start offsets come from the share coordinators, and the
+//! lag also needs the end offsets from the partition leaders.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use environment::Reply;
-use group_core::GroupId;
 use metadata::Image;
 use protocol::ErrorCode;
 use protocol::messages::describe_share_group_offsets::{
@@ -16,10 +15,8 @@ use protocol::messages::describe_share_group_offsets::{
     DescribeShareGroupOffsetsResponseTopic as TopicResponse,
 };
 use protocol::messages::read_share_group_state_summary::PartitionResult as Summary;
-use replicas::locked;
 use replicas::runtime::context::Context;
-use replicas::runtime::sync::Mutex;
-use types::{Offset, PartitionIndex, TopicPartition};
+use types::{Offset, PartitionIndex};
 
 use super::{GroupRejection, authorize};
 use crate::api::access::Operation;
@@ -83,60 +80,7 @@ pub(crate) fn describe_share_group_offsets(
     Reply::Later
 }
 
-pub(crate) type StartOffsets = BTreeMap<TopicPartition, Offset>;
-
 impl Shares {
-    /// Reads the start offsets of all share groups that this broker coordinates. Those that cannot be
-    /// read are left out.
-    pub(crate) fn read_start_offsets(
-        self: &Arc<Self>,
-        cx: &mut Context<'_>,
-        then: impl FnOnce(&mut Context<'_>, Vec<(GroupId, StartOffsets)>) + Send + 'static,
-    ) {
-        let mut groups = Vec::new();
-        let _ = self
-            .groups
-            .read_all(|it| groups.extend(it.share_partitions()));
-        if groups.is_empty() {
-            return then(cx, Vec::new());
-        }
-        let parts = ResponseParts::new(
-            groups
-                .iter()
-                .map(|(id, _)| (id.clone(), StartOffsets::new()))
-                .collect(),
-        );
-        let then = Arc::new(Mutex::new(Some(then)));
-        for (index, (id, partitions)) in groups.into_iter().enumerate() {
-            let (parts, then) = (Arc::clone(&parts), Arc::clone(&then));
-            let keys = partitions.iter().map(|key| (key, ())).collect();
-            self.send_all::<ReadSummary>(
-                cx,
-                &id.as_str().into(),
-                keys,
-                move |shares, cx, summaries| {
-                    let image = shares.shared.image.load_full();
-                    let offsets =
-                        summaries
-                            .into_iter()
-                            .filter_map(|((topic, partition), summary)| {
-                                let topic = image.topics().by_id(topic)?.name.clone();
-                                let start = summary.ok().map(|it| Offset(it.start_offset));
-                                Some((
-                                    TopicPartition { topic, partition },
-                                    start.filter(|it| *it >= Offset::ZERO)?,
-                                ))
-                            });
-                    let offsets = offsets.collect();
-                    if let Some(all) = parts.complete(index, |it| it.1 = offsets) {
-                        let then = locked(&then).take();
-                        then.expect("the last part completes once")(cx, all);
-                    }
-                },
-            );
-        }
-    }
-
     /// Reads the stored state of share partitions, and the end offsets of those that have started.
     fn read_progress(
         self: &Arc<Self>,

@@ -3,6 +3,7 @@
 pub(crate) mod alter;
 pub(crate) mod delete;
 pub(crate) mod describe;
+pub(crate) mod start_offsets;
 
 use std::sync::Arc;
 

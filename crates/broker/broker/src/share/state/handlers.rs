@@ -132,7 +132,10 @@ macro_rules! inputs {
 
 /// Builds a response. `$field: $value` sets further fields of a partition from its `Outcome`.
 macro_rules! response {
-    ($module:ident::{$response:ident, $topic:ident} $(, |$outcome:ident| $($field:ident: $value:expr),+)?) => {
+    (
+        $module:ident::{$response:ident, $topic:ident}
+        $(, |$outcome:ident| $($field:ident: $value:expr),+)?
+    ) => {
         |topics| {
             let partition = |it: Outcome| {
                 $(let $outcome = &it;)?
@@ -184,7 +187,8 @@ pub(crate) fn read_state(
             read::{ReadShareGroupStateResponse, ReadStateResult},
             |outcome| state_epoch: outcome.state.as_ref().map_or(0, |it| it.state_epoch),
             start_offset: outcome.state.as_ref().map_or(0, |it| it.start_offset.0),
-            state_batches: outcome.state.as_ref().map_or_else(Vec::new, |it| to_wire_batches!(read, it.batches))
+            state_batches: outcome.state.as_ref()
+                .map_or_else(Vec::new, |it| to_wire_batches!(read, it.batches))
         ),
     )
 }

@@ -251,7 +251,8 @@ pub(crate) fn prune(
                 (deleted, ReplicaEffects::default())
             });
             if let Some(Err(failure)) = deleted {
-                tracing::debug!(partition = %partition.name, ?failure, "cannot delete obsolete share group state");
+                let partition = &partition.name;
+                tracing::debug!(%partition, ?failure, "cannot delete obsolete share group state");
             }
         });
     }

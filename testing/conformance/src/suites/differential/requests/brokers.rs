@@ -67,11 +67,7 @@ pub(super) fn request(spec: &BrokerRequest, version: i16, context: &RunContext) 
         }
         BrokerRequest::ListConfigResources(kinds) => {
             // Version 0 has no resource type field.
-            let kinds = if version == 0 {
-                Vec::new()
-            } else {
-                kinds.clone()
-            };
+            let kinds = kinds.iter().copied().filter(|_| version > 0).collect();
             RequestKind::ListConfigResources(
                 ListConfigResourcesRequest::default().with_resource_types(kinds),
             )
