@@ -290,3 +290,16 @@ fn deletion_of_state_is_not_retried_because_it_has_no_epoch() {
     assert_eq!(progress(fixture).0, 0);
     assert_eq!(fixture.send(2, &request).results[0].error_code, 0);
 }
+
+#[test]
+fn first_batch_exceeds_any_byte_limit_except_zero() {
+    let fixture = &mut start_queue("", &ConfigSource::Unset, 3);
+    let mut session = Session::new("a");
+    for (max_bytes, expected) in [(0, vec![]), (1, vec![(0, 2, 1)])] {
+        let request = ShareFetchRequest {
+            max_bytes,
+            ..session.fetch_request(fixture, 10)
+        };
+        assert_eq!(acquired(&fixture.send(2, &request)), expected);
+    }
+}

@@ -198,7 +198,11 @@ fn to_fetch(
         min_bytes: unsigned(body.min_bytes).min(max_bytes),
         max_bytes,
         limits: AcquireLimits {
-            records_max: body.max_records.into(),
+            // As in Kafka, only a positive byte limit may be exceeded by the first batch.
+            records_max: match body.max_bytes {
+                1.. => body.max_records.into(),
+                _ => 0,
+            },
             is_exact: body.share_acquire_mode == RECORD_LIMIT_MODE,
         },
         is_due: true,
