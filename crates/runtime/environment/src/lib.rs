@@ -1,5 +1,5 @@
-//! The interfaces between a node and the outside world: clock, disk, entropy, network and
-//! ZooKeeper.
+//! The interfaces between a node and the outside world: clock, disk, entropy, network, object
+//! store and ZooKeeper.
 //!
 //! A driver, real or simulated, owns sockets, threads and time, while a [`Node`] owns state and
 //! makes decisions. The driver calls the node, which returns a [`Reply`] and [`Output`]s. The
@@ -10,6 +10,7 @@ mod call;
 mod disk;
 mod lane;
 mod node;
+mod store;
 mod zookeeper;
 
 pub use call::{Call, CallError, CallId, Endpoint, OutgoingRequest, Response, Role, Versions};
@@ -21,6 +22,9 @@ pub use lane::Lane;
 pub use node::{
     AuthenticationState, ConnectionId, ConnectionInfo, ConnectionRates, ConnectionSelector, Event,
     JobId, Node, Output, Reply, RequestId,
+};
+pub use store::{
+    ObjectInfo, PUT_MEMORY_BYTES, StoreCall, StoreCallId, StoreError, StoreRequest, StoreResponse,
 };
 pub use zookeeper::{
     AclPolicy, Change, Operation, OperationId, OperationResponse, SessionNumber, SessionState,

@@ -12,7 +12,8 @@ use codec::Frame;
 use types::{BrokerId, Instant, Now, Principal};
 
 use crate::{
-    Call, CallError, CallId, File, Job, Lane, Response, Role, ZookeeperEvent, ZookeeperRequest,
+    Call, CallError, CallId, File, Job, Lane, Response, Role, StoreCall, StoreCallId, StoreError,
+    StoreResponse, ZookeeperEvent, ZookeeperRequest,
 };
 
 /// Identifies an accepted connection. IDs are never reused within a process.
@@ -180,6 +181,9 @@ pub enum Output {
     /// Completes with exactly one successful [`Event::JobCompleted`], which is delivered on that
     /// thread.
     Defer(JobId),
+    /// Send a request to the object store. Completes with exactly one [`Event::StoreCompleted`],
+    /// which is delivered on a thread that serves no connection, timer or flush.
+    Store(StoreCall),
     Zookeeper(ZookeeperRequest),
     /// Limit the number of open connections across all of the node's listeners.
     LimitConnections {
@@ -208,6 +212,8 @@ pub enum Event {
     CallCompleted(CallId, Result<Response, CallError>),
     /// A flush or another job finished.
     JobCompleted(JobId, io::Result<()>),
+    /// A request to the object store finished.
+    StoreCompleted(StoreCallId, Result<StoreResponse, StoreError>),
     /// An accepted connection closed, so its pending responses are no longer needed.
     Disconnected(ConnectionId),
     Zookeeper(ZookeeperEvent),
