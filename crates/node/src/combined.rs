@@ -229,7 +229,7 @@ impl Node for CombinedNode {
             Event::JobCompleted(job, _) if Controller::owns_job(job) => {
                 self.with_controller(now, out, |controller, out| controller.on(now, event, out));
             }
-            Event::JobCompleted(..) | Event::Stop => {
+            Event::JobCompleted(..) | Event::StoreCompleted(..) | Event::Stop => {
                 self.with_broker(now, out, |broker, out| broker.on(now, event, out));
             }
             Event::Disconnected(connection) => {

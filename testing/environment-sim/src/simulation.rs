@@ -21,7 +21,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use environment::{Clock, Event, JobId, Output, ZookeeperEvent};
+use environment::{Clock, Event, JobId, Output, StoreError, ZookeeperEvent};
 use peers::PeerKey;
 use types::{Instant, Now, Timestamp};
 
@@ -471,6 +471,7 @@ impl Simulation {
         let (thread, trigger) = match event {
             Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),
             Event::Zookeeper(_) => (Thread::Control, Trigger::Zookeeper),
+            Event::StoreCompleted(..) => (Thread::Store, Trigger::Completion),
             Event::Stop => (Thread::Main, Trigger::Stop),
             Event::CallCompleted(..) | Event::JobCompleted(..) => {
                 unreachable!("{event:?} needs a thread")
@@ -500,6 +501,12 @@ impl Simulation {
                     self.begin_disk_work(id, job_id, DiskWork::Job(job));
                 }
                 Output::Defer(job) => self.defer(id, job),
+                Output::Store(call) => {
+                    let error = StoreError::Failed("no object store is configured".into());
+                    let event = Event::StoreCompleted(call.id, Err(error));
+                    let event = SimEvent::Deliver(id, Thread::Store, Trigger::Completion, event);
+                    self.schedule(self.now, event);
+                }
                 Output::Zookeeper(request) => self.send_to_zookeeper(id, request),
                 // Connection limits and readiness are not simulated.
                 Output::LimitConnections { .. }

@@ -508,6 +508,7 @@ impl Node for Broker {
                 self.fetches.end_follower_sessions(connection);
                 self.shares.remove_connection(&mut cx, connection);
             }
+            Event::StoreCompleted(..) => {}
             // Only the controller uses ZooKeeper.
             Event::Zookeeper(_) => {}
             Event::Stop => self.lifecycle.begin_shutdown(self, &mut cx),

@@ -39,7 +39,7 @@ impl Node for ThreadReporter {
                 self.0.send(name.unwrap_or_default()).expect("a receiver");
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::Disconnected(_) | Event::Zookeeper(_) => {}
+            Event::Disconnected(_) | Event::StoreCompleted(..) | Event::Zookeeper(_) => {}
         }
     }
 

@@ -77,7 +77,10 @@ impl Node for NumberStore {
             }
             Event::JobCompleted(_, Err(error)) => out.push(Output::Exit(error.to_string())),
             Event::Stop => out.push(Output::Stopped),
-            Event::CallCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
+            Event::CallCompleted(..)
+            | Event::Disconnected(_)
+            | Event::StoreCompleted(..)
+            | Event::Zookeeper(_) => {}
         }
     }
 

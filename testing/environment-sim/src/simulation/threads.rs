@@ -37,6 +37,8 @@ pub enum Thread {
     Job,
     /// Reports the completion of a job without a file. These jobs run in parallel.
     Offload,
+    /// Reports the completion of an [`Output::Store`].
+    Store,
     /// Starts the shutdown.
     Main,
 }

@@ -538,7 +538,10 @@ impl Node for Clients {
                 }
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::JobCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
+            Event::JobCompleted(..)
+            | Event::Disconnected(_)
+            | Event::StoreCompleted(..)
+            | Event::Zookeeper(_) => {}
         }
         state.expedite_metadata_refresh(now.instant);
         if let Some(((at, _), _)) = state.due_tasks.first_key_value() {

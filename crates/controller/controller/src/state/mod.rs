@@ -323,6 +323,8 @@ impl State {
                     .as_store_mut()
                     .on_zookeeper_event(now, event, &mut effects),
             },
+            // Only brokers use the object store.
+            Event::StoreCompleted(..) => {}
             Event::Stop => self.begin_stop(now, &mut effects),
         }
         self.run_until_idle(now, effects, out);

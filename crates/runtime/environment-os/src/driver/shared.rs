@@ -10,7 +10,7 @@ use std::time::Instant as StdInstant;
 
 use authentication::SaslClient;
 use environment::{
-    Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role,
+    Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role, StoreError,
 };
 use peers::PeerKey;
 use server::Budget;
@@ -446,6 +446,13 @@ impl Shared {
                     let resume =
                         move || shared.deliver_event(node, Event::JobCompleted(id, Ok(())), None);
                     self.background_pools.run(node as u64, resume);
+                }
+                Output::Store(call) => {
+                    let error = StoreError::Failed("no object store is configured".into());
+                    let (shared, event) =
+                        (self.clone(), Event::StoreCompleted(call.id, Err(error)));
+                    let deliver = move || shared.deliver_event(node, event, None);
+                    self.background_pools.run(node as u64, deliver);
                 }
                 Output::Zookeeper(request) => super::zookeeper::handle_request(self, node, request),
                 Output::LimitConnections {

@@ -97,7 +97,7 @@ impl Node for TestNode {
                 self.report(NodeEvent::JobCompleted(job));
             }
             Event::Disconnected(id) => self.report(NodeEvent::Disconnected(id)),
-            Event::Zookeeper(_) => {}
+            Event::StoreCompleted(..) | Event::Zookeeper(_) => {}
             Event::Stop => out.push(Output::Stopped),
         }
     }

@@ -437,7 +437,10 @@ impl Node for GroupWorkload {
                 state.schedule_within(now.instant, pause, caller, out);
             }
             Event::Stop => out.push(Output::Stopped),
-            Event::JobCompleted(..) | Event::Disconnected(_) | Event::Zookeeper(_) => {}
+            Event::JobCompleted(..)
+            | Event::Disconnected(_)
+            | Event::StoreCompleted(..)
+            | Event::Zookeeper(_) => {}
         }
     }
 
