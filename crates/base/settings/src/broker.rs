@@ -35,6 +35,7 @@ use crate::setting::{Setting, Treatment, UpdateMode, list};
 use crate::share_groups::ShareGroupConfig;
 use crate::streams_groups::StreamsGroupConfig;
 use crate::table::broker_setting;
+use crate::tiering::TieringSettings;
 use crate::tls::TlsConfig;
 use crate::transactions::{TransactionsConfig, read_transactions_config};
 use crate::zookeeper::{self, ZookeeperConfig};
@@ -95,6 +96,7 @@ pub struct BrokerConfig {
     pub offsets: OffsetsConfig,
     pub transactions: TransactionsConfig,
     pub quotas: QuotaConfig,
+    pub tiering: TieringSettings,
     /// Not affected by [`BrokerConfig::with_dynamic`], because per-broker values do not apply. Pass
     /// the cluster defaults to [`BalancerConfig::with_overrides`].
     pub balancer: BalancerConfig,
@@ -352,6 +354,7 @@ impl BrokerConfig {
         changed.streams_group = StreamsGroupConfig::read(&read);
         changed.offsets = read_offsets_config(&read);
         changed.transactions = read_transactions_config(&read);
+        changed.tiering = TieringSettings::read(&read);
         changed
     }
 
@@ -446,6 +449,7 @@ impl BrokerConfig {
             offsets: read_offsets_config(&read),
             transactions: read_transactions_config(&read),
             quotas: read_quota_config(&read),
+            tiering: TieringSettings::read(&read),
             balancer: BalancerConfig::default().with_overrides(|key| read.static_text(key)),
             static_settings: RawSettings(set.clone()),
         };

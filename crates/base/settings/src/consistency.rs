@@ -35,6 +35,7 @@ pub(crate) fn check_consistency(
     if ensemble.is_none() {
         warnings.extend(password_encoder_warnings(read));
     }
+    errors.extend(crate::tiering::check_tiering(config, read));
     let cordoned = read.static_text(BrokerConfig::CORDONED_LOG_DIRS);
     errors.extend(cordoned.and_then(|value| config.validate_cordoned_log_dirs(value).err()));
     let mut require = |condition: bool, key: &str, reason: &str, remedy: &str| {

@@ -188,6 +188,7 @@ fn format_valid_values(check: Check) -> String {
         Check::BrokerIds => "broker ID, …".to_owned(),
         Check::BalancerRequest => "balance, repair:broker ID, …".to_owned(),
         Check::TopicNames => "topic, …".to_owned(),
+        Check::RestoreSource => "topic:topic ID:leader epoch".to_owned(),
         Check::Throttled => "`*`, partition:broker, …".to_owned(),
     }
 }

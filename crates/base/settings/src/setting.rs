@@ -6,6 +6,7 @@ use types::TopicName;
 
 use crate::balancer::{BalancerRequest, parse_broker_id};
 use crate::error::ConfigError;
+use crate::remote_topic::RestoreSource;
 
 /// The type of a setting's value (Kafka's `ConfigDef.Type`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -97,6 +98,8 @@ pub enum Check {
     BalancerRequest,
     /// A list of topic names.
     TopicNames,
+    /// `TOPIC:TOPIC_ID:LEADER_EPOCH`.
+    RestoreSource,
 }
 
 #[derive(Clone, Copy, PartialEq, Debug)]
@@ -433,6 +436,11 @@ impl Setting {
                 Some(invalid) => reject(invalid, "Expected topic names, not patterns".to_owned()),
                 None => Ok(()),
             },
+            Check::RestoreSource if RestoreSource::parse(value).is_none() => reject(
+                value,
+                "Expected TOPIC:TOPIC_ID:LEADER_EPOCH, as set by highwater topic restore"
+                    .to_owned(),
+            ),
             Check::Throttled if value != "*" && !list(value).all(is_throttled_replica) => reject(
                 value,
                 "Expected * or a list of replicas, each as partition:broker".to_owned(),

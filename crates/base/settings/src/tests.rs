@@ -175,10 +175,6 @@ fn unsupported_configuration_is_rejected_with_remedy() {
             "broker.id=1\nzookeeper.connect=zk\nzookeeper.ssl.enabled.protocols=TLSv1.1",
             "must be one of: TLSv1.2, TLSv1.3",
         ),
-        (
-            "remote.log.storage.system.enable=true",
-            "tiered storage is not supported yet",
-        ),
     ];
     for (text, part) in cases {
         let message = expect_errors(text);
@@ -269,9 +265,9 @@ fn invalid_topic_values_get_kafka_error_messages() {
             "Value must be between 1 and 9 or equal to -1",
         ),
         (
-            "remote.storage.enable",
-            "true",
-            "tiered storage is not supported yet",
+            "highwater.remote.restore.from",
+            "orders",
+            "Expected TOPIC:TOPIC_ID:LEADER_EPOCH",
         ),
     ];
     for (key, value, part) in cases {
@@ -555,5 +551,5 @@ fn ignored_setting_causes_warning_only_for_non_default_value() {
         }
         tried += 1;
     }
-    assert!(tried > 120, "{tried}");
+    assert!(tried > 100, "{tried}");
 }

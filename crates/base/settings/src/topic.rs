@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 
 use crate::broker::BrokerConfig;
+use crate::remote_topic::RemoteTopicSettings;
 use crate::setting::{Setting, list};
 use crate::table::{broker_setting, topic_setting};
 
@@ -73,6 +74,7 @@ pub struct TopicConfig {
     pub min_cleanable_dirty_ratio: f64,
     pub min_compaction_lag_ms: i64,
     pub unclean_leader_election_enable: bool,
+    pub remote: RemoteTopicSettings,
 }
 
 /// The only float, `min_cleanable_dirty_ratio`, is never NaN because validation rejects it.
@@ -129,6 +131,7 @@ impl TopicConfig {
             min_cleanable_dirty_ratio: sources.fraction("min.cleanable.dirty.ratio"),
             min_compaction_lag_ms: sources.long("min.compaction.lag.ms"),
             unclean_leader_election_enable: sources.boolean("unclean.leader.election.enable"),
+            remote: RemoteTopicSettings::read(&sources),
         }
     }
 }
@@ -173,14 +176,14 @@ impl<'a> TopicSources<'_, 'a> {
         }
     }
 
-    fn text(&self, name: &str) -> Cow<'a, str> {
+    pub(crate) fn text(&self, name: &str) -> Cow<'a, str> {
         let Some(setting) = topic_setting(name) else {
             panic!("{name} is not in the table of a topic's settings");
         };
         self.effective(setting).unwrap_or_default()
     }
 
-    fn long(&self, name: &str) -> i64 {
+    pub(crate) fn long(&self, name: &str) -> i64 {
         let number = self.text(name).parse();
         number.unwrap_or_else(|_| panic!("{name} has neither a value nor a default"))
     }
@@ -194,7 +197,7 @@ impl<'a> TopicSources<'_, 'a> {
         u32::try_from(self.long(name)).unwrap_or(0)
     }
 
-    fn boolean(&self, name: &str) -> bool {
+    pub(crate) fn boolean(&self, name: &str) -> bool {
         self.text(name).eq_ignore_ascii_case("true")
     }
 

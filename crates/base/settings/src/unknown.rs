@@ -3,7 +3,7 @@
 use crate::error::{ConfigError, Warning};
 use crate::properties::Properties;
 use crate::setting::Treatment;
-use crate::table::{broker_settings, listener_setting, removal_reason};
+use crate::table::{REMOTE_METADATA_CLIENT, broker_settings, listener_setting, removal_reason};
 
 /// If one of these is misspelled, the node would start a new cluster or store its data in a
 /// temporary directory.
@@ -34,6 +34,9 @@ pub(crate) fn report_unknown_key(
     // Each provider defines its own parameters.
     if key.starts_with("config.providers.") {
         return;
+    }
+    if key.starts_with("rlmm.config.") && !key.contains(".metadata.topic.") {
+        return warnings.push(Warning::no_effect(key, REMOTE_METADATA_CLIENT));
     }
     if let Some(explanation) = removal_reason(key) {
         return warnings.push(Warning::no_effect(key, explanation));

@@ -187,13 +187,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::broker("log.local.retention.bytes", Kind::Long, Some("-2"))
         .at_least(-2)
         .cluster_wide()
-        .ignored(reasons::TIERED)
-        .doc("Local size limit with tiered storage."),
+        .doc(
+            "Size of a tiered partition's local log above which uploaded segments are deleted \
+             from the local disk; -1 means no limit, and -2 means the total retention size.",
+        ),
     Setting::broker("log.local.retention.ms", Kind::Long, Some("-2"))
         .at_least(-2)
         .cluster_wide()
-        .ignored(reasons::TIERED)
-        .doc("Local age limit with tiered storage."),
+        .doc(
+            "How long uploaded segments of a tiered topic stay on the local disk; -1 means \
+             forever, and -2 means the total retention time.",
+        ),
     Setting::broker("log.cleaner.enable", Kind::Boolean, Some("true"))
         .doc("Whether log compaction is enabled."),
     Setting::broker("log.cleaner.threads", Kind::Int, Some("1"))

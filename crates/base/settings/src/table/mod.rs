@@ -23,8 +23,10 @@ use authentication::Mechanism;
 
 use crate::setting::Setting;
 
+pub(crate) use reasons::REMOTE_METADATA_CLIENT;
 pub(crate) use removed::{REMOVED, removal_reason};
 pub(crate) use replication::RACK_AWARE_SELECTOR;
+pub(crate) use tiered::METADATA_MANAGER;
 
 pub(crate) const HOUR_MS: i64 = 3_600_000;
 pub(crate) const MINUTE_MS: i64 = 60_000;

@@ -32,6 +32,21 @@ pub(super) const QUORUM_TIMEOUT: &str =
     "requests between controllers have the timeout controller.quorum.fetch.timeout.ms";
 pub(super) const DIRECTORIES: &str =
     "moves between log directories are paced step by step, without samples";
+pub(super) const REMOTE_CUSTOM_METADATA: &str = "no custom metadata is attached to new segments";
+pub(super) const REMOTE_INDEX_CACHE: &str =
+    "remote indexes are cached in memory, within highwater.remote.memory.bytes";
+pub(super) const REMOTE_JITTER: &str = "the jitter of retries is not configurable";
+pub(crate) const REMOTE_METADATA_CLIENT: &str =
+    "brokers access __remote_log_metadata over the inter-broker listener, with its settings";
+pub(super) const REMOTE_METADATA_MANAGER: &str = "segment metadata is always stored in \
+    __remote_log_metadata; with tiered storage enabled, another class is an error";
+pub(super) const REMOTE_METADATA_PREFIX: &str = "only the prefix rlmm.config. is recognized";
+pub(super) const REMOTE_METADATA_RETENTION: &str = "__remote_log_metadata has unlimited \
+    retention; with tiered storage enabled, a limit is an error";
+pub(super) const REMOTE_QUOTA_WINDOWS: &str = "remote transfers are paced without sample windows";
+pub(super) const REMOTE_READ_QUEUE: &str =
+    "remote reads wait for their turn and are never rejected because of a full queue";
+pub(super) const REMOTE_THREADS: &str = "followers track uploads without dedicated threads";
 pub(super) const SASL: &str =
     "it is for Kerberos, or for ways to get and renew tokens that are not supported";
 pub(super) const INLINE_ASSIGNOR: &str = "these assignments are always computed immediately";

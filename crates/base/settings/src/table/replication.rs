@@ -171,6 +171,8 @@ pub(super) const SETTINGS: &[Setting] = &[
         Some("false"),
     )
     .cluster_wide()
-    .ignored(reasons::TIERED)
-    .doc("Whether an empty follower starts after the tiered segments."),
+    .doc(
+        "Whether an empty follower of a tiered partition starts at the first offset that is not \
+         uploaded yet, instead of copying the leader's whole local log.",
+    ),
 ];

@@ -82,6 +82,13 @@ pub(super) const SETTINGS: &[Setting] = &[
         "Leaders that leader.replication.throttled.rate applies to, each as partition:broker, or \
          * for all.",
     ),
+    Setting::topic("highwater.remote.restore.from", Kind::Text, None)
+        .check(Check::RestoreSource)
+        .internal()
+        .doc(
+            "The deleted topic whose remote segments this topic is restored from. It is set and \
+             removed by highwater topic restore.",
+        ),
     Setting::topic("index.interval.bytes", Kind::Int, Some("4096"))
         .at_least(0)
         .synonyms(&[("log.index.interval.bytes", 1)])
@@ -92,13 +99,17 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("local.retention.bytes", Kind::Long, Some("-2"))
         .at_least(-2)
         .synonyms(&[("log.local.retention.bytes", 1)])
-        .ignored(reasons::TIERED)
-        .doc("Local size limit with tiered storage."),
+        .doc(
+            "Size of a tiered partition's local log above which uploaded segments are deleted \
+             from the local disk; -1 means no limit, and -2 means retention.bytes.",
+        ),
     Setting::topic("local.retention.ms", Kind::Long, Some("-2"))
         .at_least(-2)
         .synonyms(&[("log.local.retention.ms", 1)])
-        .ignored(reasons::TIERED)
-        .doc("Local age limit with tiered storage."),
+        .doc(
+            "How long uploaded segments of a tiered topic stay on the local disk; -1 means \
+             forever, and -2 means retention.ms.",
+        ),
     Setting::topic(
         "max.compaction.lag.ms",
         Kind::Long,
@@ -160,22 +171,29 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::topic("remote.copy.lag.bytes", Kind::Long, Some("-1"))
         .at_least(-1)
         .synonyms(&[("log.remote.copy.lag.bytes", 1)])
-        .ignored(reasons::TIERED)
-        .doc("Size of newer data after which a segment is copied to remote storage."),
+        .doc(
+            "Delays a segment's upload until this many newer bytes follow it, or until \
+             remote.copy.lag.ms has passed; 0 means no delay, and -1 means the local retention \
+             size.",
+        ),
     Setting::topic("remote.copy.lag.ms", Kind::Long, Some("0"))
         .at_least(-1)
         .synonyms(&[("log.remote.copy.lag.ms", 1)])
-        .ignored(reasons::TIERED)
-        .doc("Age at which a segment is copied to remote storage."),
+        .doc(
+            "Delays a segment's upload until its newest record is this old, or until \
+             remote.copy.lag.bytes is reached; 0 means no delay, and -1 means the local retention \
+             time.",
+        ),
     Setting::topic("remote.log.copy.disable", Kind::Boolean, Some("false"))
-        .ignored(reasons::TIERED)
-        .doc("Whether copying to remote storage stops."),
-    Setting::topic("remote.log.delete.on.disable", Kind::Boolean, Some("false"))
-        .ignored(reasons::TIERED)
-        .doc("Whether switching remote storage off deletes the remote segments."),
-    Setting::topic("remote.storage.enable", Kind::Boolean, Some("false"))
-        .rejected(reasons::TIERED)
-        .doc("Whether old segments move to remote storage."),
+        .doc("Whether uploads stop. Segments that are already in remote storage stay readable."),
+    Setting::topic("remote.log.delete.on.disable", Kind::Boolean, Some("false")).doc(
+        "Confirms that setting remote.storage.enable to false deletes the topic's remote \
+             segments. Without it, that change is rejected.",
+    ),
+    Setting::topic("remote.storage.enable", Kind::Boolean, Some("false")).doc(
+        "Whether closed segments are uploaded to remote storage. Requires \
+             remote.log.storage.system.enable, and a cleanup policy without compact.",
+    ),
     Setting::topic("retention.bytes", Kind::Long, Some("-1"))
         .synonyms(&[("log.retention.bytes", 1)])
         .doc("Partition size above which the oldest segments are deleted; -1 means no limit."),
