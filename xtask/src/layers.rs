@@ -39,6 +39,7 @@ const LAYERS: [&[&str]; 12] = [
         "transaction-core",
         "authorizer-core",
         "quota-core",
+        "remote-format",
         "partition-log",
         "server",
         "peers",

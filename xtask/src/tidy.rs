@@ -25,7 +25,7 @@ const BANNED_SUFFIXES: [&str; 7] = [
 ];
 
 /// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 19] = [
+const PURE_CRATES: [&str; 20] = [
     "types",
     "lag-core",
     "timeline-core",
@@ -33,6 +33,7 @@ const PURE_CRATES: [&str; 19] = [
     "records",
     "protocol",
     "metadata",
+    "remote-format",
     "log-state",
     "settings",
     "replica-core",

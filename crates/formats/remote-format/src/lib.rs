@@ -1,0 +1,13 @@
+//! The formats of tiered storage. This crate performs no I/O.
+//!
+//! - [`catalogue`]: the records of `__remote_log_metadata`, compatible with Kafka.
+//! - [`layout`]: the keys of a segment's objects, compatible with Aiven's plugin.
+//! - [`manifest`]: the JSON object that describes a segment's other objects, also Aiven's.
+
+pub mod catalogue;
+pub mod layout;
+pub mod manifest;
+
+pub use catalogue::{
+    Change, PartitionDeleteState, Record, RemotePartition, SegmentMetadata, SegmentState,
+};
