@@ -15,6 +15,7 @@ mod network;
 mod process;
 mod random;
 mod simulation;
+mod store;
 mod trace;
 mod zookeeper;
 
@@ -28,5 +29,6 @@ pub use network::NetworkSettings;
 pub use process::{NodeSpec, ProcessId, SimEnvironment, SimListener};
 pub use random::Random;
 pub use simulation::{BlockingFlush, DiskLatency, Simulation, SimulationSettings, Thread, Trigger};
+pub use store::{SimStore, StoreAvailability, StoreDeletion, StoreFaults, StoredObject};
 pub use trace::Trace;
 pub use zookeeper::{SimZookeeper, SimZookeeperSettings, ZookeeperClientId};

@@ -11,6 +11,7 @@ mod jobs;
 mod links;
 mod processes;
 mod repeats;
+mod store;
 mod threads;
 mod zookeeper;
 
@@ -21,7 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use environment::{Clock, Event, JobId, Output, StoreError, ZookeeperEvent};
+use environment::{Clock, Event, JobId, Output, ZookeeperEvent};
 use peers::PeerKey;
 use types::{Instant, Now, Timestamp};
 
@@ -93,6 +94,7 @@ pub(crate) enum SimEvent {
     PollZookeeper,
     /// A ZooKeeper event reaches a node.
     FromZookeeper(NodeId, ZookeeperEvent),
+    Store(Box<store::StoreEvent>),
 }
 
 struct ScheduledEvent {
@@ -144,6 +146,7 @@ pub struct Simulation {
     memory_waiters: MemoryWaiters,
     ready_connections: VecDeque<ReadyConnection>,
     zookeeper: Option<zookeeper::ZookeeperState>,
+    store: store::StoreState,
     recent_requests: VecDeque<RecordedRequest>,
     trace: Trace,
     event_count: u64,
@@ -172,6 +175,7 @@ impl Simulation {
             memory_waiters: MemoryWaiters::default(),
             ready_connections: VecDeque::new(),
             zookeeper: None,
+            store: store::StoreState::new(settings.seed),
             recent_requests: VecDeque::new(),
             trace: Trace::new(settings.keeps_trace),
             event_count: 0,
@@ -326,6 +330,7 @@ impl Simulation {
             SimEvent::Resume(_) => {}
             SimEvent::PollZookeeper => self.poll_zookeeper(),
             SimEvent::FromZookeeper(id, event) => self.deliver_event(id, Event::Zookeeper(event)),
+            SimEvent::Store(event) => self.on_store_event(*event),
         }
         self.poll_ready_connections();
         if let Some(id) = process {
@@ -386,6 +391,7 @@ impl Simulation {
                 self.links.get(link)?.server.process
             }
             SimEvent::ToClient(link, _) => self.links.get(link)?.client.process,
+            SimEvent::Store(event) => self.store_event_process(event)?,
             // The kernel accepts connections even for a paused process.
             SimEvent::DialArrived(..) | SimEvent::Resume(_) | SimEvent::PollZookeeper => {
                 return None;
@@ -471,9 +477,8 @@ impl Simulation {
         let (thread, trigger) = match event {
             Event::Disconnected(_) => (Thread::Request, Trigger::Disconnect),
             Event::Zookeeper(_) => (Thread::Control, Trigger::Zookeeper),
-            Event::StoreCompleted(..) => (Thread::Store, Trigger::Completion),
             Event::Stop => (Thread::Main, Trigger::Stop),
-            Event::CallCompleted(..) | Event::JobCompleted(..) => {
+            Event::CallCompleted(..) | Event::JobCompleted(..) | Event::StoreCompleted(..) => {
                 unreachable!("{event:?} needs a thread")
             }
         };
@@ -501,12 +506,7 @@ impl Simulation {
                     self.begin_disk_work(id, job_id, DiskWork::Job(job));
                 }
                 Output::Defer(job) => self.defer(id, job),
-                Output::Store(call) => {
-                    let error = StoreError::Failed("no object store is configured".into());
-                    let event = Event::StoreCompleted(call.id, Err(error));
-                    let event = SimEvent::Deliver(id, Thread::Store, Trigger::Completion, event);
-                    self.schedule(self.now, event);
-                }
+                Output::Store(call) => self.start_store_call(id, call),
                 Output::Zookeeper(request) => self.send_to_zookeeper(id, request),
                 // Connection limits and readiness are not simulated.
                 Output::LimitConnections { .. }
