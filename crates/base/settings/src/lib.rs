@@ -47,6 +47,7 @@ mod state_topics;
 mod streams_groups;
 mod table;
 mod tiering;
+mod tiering_rules;
 mod tls;
 mod tokens;
 mod topic;
@@ -96,6 +97,7 @@ pub use table::{
     broker_setting, broker_settings, group_setting, group_settings, topic_setting, topic_settings,
 };
 pub use tiering::TieringSettings;
+pub use tiering_rules::{local_retention_errors, validate_topic_tiering};
 pub use tls::{AllowedChanges, ClientAuth, KeySource, TlsConfig, TlsUses, TrustSource};
 pub use tokens::{KeysEndpoint, SigningKeys, TokenConfig};
 pub use topic::{CleanupPolicy, Compression, TimestampType, TopicConfig};

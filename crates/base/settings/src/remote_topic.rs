@@ -33,11 +33,21 @@ pub struct RemoteTopicSettings {
 }
 
 impl RemoteTopicSettings {
+    /// The topic setting that enables tiering. It has no broker default.
+    pub const ENABLE_KEY: &'static str = "remote.storage.enable";
+
+    /// Returns the error for a tiered topic on a node that has tiered storage disabled.
+    pub fn system_disabled_error() -> ConfigError {
+        let reason = "Tiered Storage functionality is disabled in the broker";
+        ConfigError::new(Self::ENABLE_KEY, None, reason)
+            .remedy("Set remote.log.storage.system.enable=true on all brokers and controllers")
+    }
+
     pub(crate) fn read(sources: &TopicSources<'_, '_>) -> Self {
         let (time, size) = (Limits::read(sources, "ms"), Limits::read(sources, "bytes"));
         let milliseconds = |value: i64| (value >= 0).then_some(value);
         Self {
-            enabled: sources.boolean("remote.storage.enable"),
+            enabled: sources.boolean(Self::ENABLE_KEY),
             copy_disabled: sources.boolean("remote.log.copy.disable"),
             local_retention_ms: milliseconds(time.effective_local()),
             local_retention_bytes: u64::try_from(size.effective_local()).ok(),
@@ -98,6 +108,35 @@ impl Limits {
             ConfigError::new(&key, Some(&self.local.to_string()), reason)
                 .remedy("Lower it, or set it to -2 to use the total retention"),
         )
+    }
+
+    /// Fails if the copy lag exceeds the local retention.
+    pub(crate) fn validate_copy_lag(&self) -> Result<(), ConfigError> {
+        let (unit, local) = (self.unit, self.effective_local());
+        if local < 0 || self.copy_lag <= local {
+            return Ok(());
+        }
+        let key = format!("remote.copy.lag.{unit}");
+        let reason = format!("Value must not exceed local.retention.{unit}, which is {local}");
+        Err(ConfigError::new(
+            &key,
+            Some(&self.copy_lag.to_string()),
+            reason,
+        ))
+    }
+
+    /// Fails unless local and total retention are equal, as they must be when uploads are disabled.
+    pub(crate) fn validate_read_only(&self) -> Result<(), ConfigError> {
+        let Self { unit, total, .. } = *self;
+        if self.effective_local() == total {
+            return Ok(());
+        }
+        let key = format!("local.retention.{unit}");
+        let reason = format!(
+            "With remote.log.copy.disable=true it must equal retention.{unit}, which is {total}, \
+             because no more segments are uploaded"
+        );
+        Err(ConfigError::new(&key, Some(&self.local.to_string()), reason).remedy("Set it to -2"))
     }
 }
 

@@ -5,9 +5,8 @@ use std::time::Duration;
 use crate::broker::BrokerConfig;
 use crate::error::ConfigError;
 use crate::read::SettingsReader;
-use crate::remote_topic::Limits;
 use crate::table::METADATA_MANAGER;
-use crate::topic::TopicSources;
+use crate::tiering_rules::local_retention_errors;
 
 /// Settings of uploads, remote reads and the `__remote_log_metadata` topic.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -94,15 +93,7 @@ pub(crate) fn check_tiering(
         let reason = "Remote segments become unreadable when their metadata expires";
         errors.push(ConfigError::new(key, read.text(key), reason).remedy("Set it to -1"));
     }
-    let defaults = TopicSources {
-        topic: &|_| None,
-        dynamic: &|_| None,
-        broker: config,
-    };
-    for unit in ["bytes", "ms"] {
-        let limits = Limits::read(&defaults, unit);
-        errors.extend(limits.validate_local_retention("log.").err());
-    }
+    errors.extend(local_retention_errors(&|_| None, config));
     errors
 }
 

@@ -12,6 +12,7 @@ use crate::balancer::admission::BalancerRejection;
 use crate::decision::Decision;
 use crate::partitions::change::PartitionChange;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, TopicPolicy};
+use crate::tiering::{self, TieringError};
 
 /// Maximum length of a key or value in bytes, limited by the record's string encoding.
 pub const VALUE_BYTES_MAX: usize = 32_767;
@@ -87,6 +88,7 @@ pub enum AlterConfigError {
     UnvalidatedSecurity(String),
     /// A change of the balancer's mode, drains or request was rejected.
     Balancer(BalancerRejection),
+    Tiering(TieringError),
 }
 
 impl fmt::Display for AlterConfigError {
@@ -119,6 +121,7 @@ impl fmt::Display for AlterConfigError {
             Self::NullValue(keys) => write!(f, "Null value not supported for : {keys}"),
             Self::Invalid(error) => error.fmt(f),
             Self::Balancer(rejection) => rejection.fmt(f),
+            Self::Tiering(error) => error.fmt(f),
             Self::NotAList(key) => {
                 write!(
                     f,
@@ -389,14 +392,22 @@ fn check_values(
     }
     // Like Kafka, check combinations only after all values have been validated.
     match resource.resource_type {
-        ConfigResourceType::TOPIC => check_topic_combination(current, values),
+        ConfigResourceType::TOPIC => {
+            check_topic_combination(current, values)?;
+            tiering::check_topic_change(cluster, &resource.name, current, values)
+                .map_err(AlterConfigError::Tiering)
+        }
         ConfigResourceType::GROUP => group_limits
             .validate_heartbeat_intervals(|key| match values.get(key) {
                 Some(altered) => altered.as_deref(),
                 None => current.get(key).map(|value| &**value),
             })
             .map_err(AlterConfigError::Invalid),
-        _ => check_broker_min_isr(cluster.image, scope, values),
+        _ => {
+            check_broker_min_isr(cluster.image, scope, values)?;
+            tiering::check_broker_change(cluster, resource, current, values)
+                .map_err(AlterConfigError::Tiering)
+        }
     }
 }
 

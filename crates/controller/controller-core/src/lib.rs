@@ -20,6 +20,7 @@ mod partitions;
 mod policy;
 mod producer_ids;
 mod scram;
+mod tiering;
 mod topics;
 
 pub use activation::decide_activation;
@@ -85,6 +86,7 @@ pub use scram::{
     AlterScramError, AlterScramResults, SaltedPassword, ScramAlteration,
     decide_alter_scram_credentials,
 };
+pub use tiering::TieringError;
 pub use topics::create::{
     CreateTopicError, CreateTopicResults, CreatedTopic, NewTopic, PARTITIONS_PER_REQUEST_MAX,
     decide_create_topics,
@@ -92,6 +94,6 @@ pub use topics::create::{
 pub use topics::create_partitions::{
     CreatePartitionsError, NewPartitions, decide_create_partitions,
 };
-pub use topics::delete::{UnknownTopicId, decide_delete_topics};
+pub use topics::delete::{DeleteTopicError, decide_delete_topics};
 pub use topics::place::PlacementError;
 pub use topics::{AssignmentError, random_topic_id};

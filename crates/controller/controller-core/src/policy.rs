@@ -1,10 +1,11 @@
 //! The inputs of a decision: the metadata image and the controller's static settings.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use metadata::records::UserScramCredentialRecord;
 use metadata::{ConfigResource, Image, Topic};
-use settings::GroupLimits;
+use settings::{BrokerConfig, GroupLimits};
 use types::{BrokerId, DirectoryId};
 
 pub(crate) const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
@@ -31,6 +32,9 @@ pub struct ClusterSettings {
     pub delete_topics: bool,
     /// The limits that group configurations are validated against.
     pub group_limits: GroupLimits,
+    /// The controller's configuration, which supplies the defaults that tiering settings are
+    /// validated against. If `None`, tiered storage is disabled.
+    pub node_config: Option<Arc<BrokerConfig>>,
     /// Maximum length of the ID of a group with a configuration, if the store limits it.
     pub group_id_bytes_max: Option<usize>,
     /// Maximum size of one topic's assignment as JSON, if the store writes it as a single value.
@@ -74,12 +78,17 @@ impl<'a> Cluster<'a> {
             .image
             .topic_config(topic)
             .and_then(|config| config.get(key));
+        let configured = configured.map(|value| &**value);
+        configured.or_else(|| self.dynamic_broker_config(key))
+    }
+
+    /// Looks up a dynamic broker setting: first this node's, then the cluster-wide default.
+    pub(crate) fn dynamic_broker_config(&self, key: &str) -> Option<&'a str> {
         let levels = [
             ConfigResource::broker(self.settings.node),
             ConfigResource::all_brokers(),
         ];
-        let broker_value = || levels.iter().find_map(|it| self.image.config(it)?.get(key));
-        let value = configured.or_else(broker_value);
+        let value = levels.iter().find_map(|it| self.image.config(it)?.get(key));
         value.map(|value| &**value)
     }
 

@@ -98,7 +98,9 @@ impl ToErrorCode for CreateTopicError {
                 ErrorCode::InvalidReplicationFactor
             }
             Self::TooManyPartitions(_) => ErrorCode::PolicyViolation,
-            Self::NullConfig(_) | Self::InvalidConfig(_) => ErrorCode::InvalidConfig,
+            Self::NullConfig(_) | Self::InvalidConfig(_) | Self::Tiering(_) => {
+                ErrorCode::InvalidConfig
+            }
         }
     }
 }
@@ -109,7 +111,10 @@ impl ToErrorCode for CreatePartitionsError {
             Self::UnknownTopic(_) => ErrorCode::UnknownTopicOrPartition,
             Self::DuplicateTopic(_) => ErrorCode::InvalidRequest,
             Self::NothingToAdd(_) | Self::NotAnIncrease { .. } => ErrorCode::InvalidPartitions,
-            Self::TooManyPartitions(_) | Self::TooLarge { .. } => ErrorCode::PolicyViolation,
+            Self::TooManyPartitions(_)
+            | Self::TooLarge { .. }
+            | Self::CatalogueInUse(_)
+            | Self::Restoring => ErrorCode::PolicyViolation,
             Self::AssignmentCount { .. }
             | Self::InvalidAssignment(_)
             | Self::AssignedBrokersFenced(_) => ErrorCode::InvalidReplicaAssignment,
@@ -133,6 +138,7 @@ impl ToErrorCode for AlterConfigError {
             | Self::UnvalidatedSecurity(_)
             | Self::NullValue(_) => ErrorCode::InvalidRequest,
             Self::Invalid(_)
+            | Self::Tiering(_)
             | Self::NotAList(_)
             | Self::ValueTooLong(_)
             | Self::Balancer(_)

@@ -14,6 +14,9 @@ pub const TRANSACTION_STATE: &str = "__transaction_state";
 /// Topic in which share coordinators store the delivery state of share groups.
 pub const SHARE_GROUP_STATE: &str = "__share_group_state";
 
+/// Topic in which brokers store the catalogue of remote segments.
+pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
+
 /// Internal topics that only brokers may write to.
 pub const BROKER_WRITTEN_TOPICS: [&str; 3] =
     [CONSUMER_OFFSETS, TRANSACTION_STATE, SHARE_GROUP_STATE];

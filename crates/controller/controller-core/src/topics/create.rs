@@ -14,6 +14,7 @@ use super::{
 };
 use crate::decision::Decision;
 use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
+use crate::tiering::{self, TieringError};
 
 /// Maximum number of partitions that one request may create.
 pub const PARTITIONS_PER_REQUEST_MAX: usize = 10_000;
@@ -108,6 +109,8 @@ pub enum CreateTopicError {
     /// A configuration key is unknown or has an invalid value.
     #[error("{0}")]
     InvalidConfig(settings::ConfigError),
+    #[error("{0}")]
+    Tiering(#[from] TieringError),
 }
 
 /// One result per topic, in request order.
@@ -220,11 +223,16 @@ fn create_one_topic(
     records: &mut Vec<Record>,
 ) -> Result<CreatedTopic, CreateTopicError> {
     let mut config = checked_config(topic)?;
-    let partitions = if topic.assignments.is_empty() {
+    tiering::prepare_new_topic(cluster, name.as_str(), &mut config)?;
+    let mut partitions = if topic.assignments.is_empty() {
         auto_placed_partitions(cluster, topic)?
     } else {
         manually_assigned_partitions(cluster, topic)?
     };
+    let leader_epoch = tiering::initial_leader_epoch(&config);
+    for partition in &mut partitions {
+        partition.leader_epoch = leader_epoch;
+    }
     let replication_factor = partitions
         .first()
         .map_or(0, |partition| partition.replicas.len());

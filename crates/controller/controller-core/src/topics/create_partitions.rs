@@ -1,6 +1,7 @@
 //! Adding partitions to existing topics.
 
 use metadata::{Record, Topic};
+use settings::RestoreSource;
 use types::{BrokerId, PartitionIndex};
 
 use super::create::PARTITIONS_PER_REQUEST_MAX;
@@ -10,6 +11,7 @@ use super::{
 };
 use crate::decision::Decision;
 use crate::policy::Cluster;
+use crate::tiering::dependent_topic;
 
 /// One topic of a CreatePartitions request.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -79,6 +81,14 @@ pub enum CreatePartitionsError {
         factor: usize,
         reason: PlacementError,
     },
+    /// The topic is the catalogue of remote segments, and the named topic is tiered.
+    #[error(
+        "Partitions cannot be added to __remote_log_metadata while tiered topics such as {0} \
+         exist: brokers would no longer find their remote segments."
+    )]
+    CatalogueInUse(String),
+    #[error("Partitions cannot be added until `highwater topic restore` has finished this topic.")]
+    Restoring,
 }
 
 /// Handles CreatePartitions, returning one result per topic in request order. With `validate_only`,
@@ -152,6 +162,13 @@ fn add_partitions(
 ) -> Result<(), CreatePartitionsError> {
     let topic = cluster.image.topic(&request.topic);
     let topic = topic.ok_or_else(|| CreatePartitionsError::UnknownTopic(request.topic.clone()))?;
+    if let Some(tiered) = dependent_topic(cluster.image, &request.topic) {
+        return Err(CreatePartitionsError::CatalogueInUse(tiered));
+    }
+    let config = cluster.image.topic_config(&request.topic);
+    if config.is_some_and(|config| config.contains_key(RestoreSource::KEY)) {
+        return Err(CreatePartitionsError::Restoring);
+    }
     let current = topic.partition_count();
     let count = usize::try_from(request.count).unwrap_or(0);
     if count == current {

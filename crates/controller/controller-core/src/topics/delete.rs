@@ -7,35 +7,38 @@ use types::{TopicId, TopicName};
 
 use crate::decision::Decision;
 use crate::policy::Cluster;
+use crate::tiering::dependent_topic;
 
-/// No topic has this ID.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("This server does not host this topic ID: {0}.")]
-pub struct UnknownTopicId(pub TopicId);
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+pub enum DeleteTopicError {
+    #[error("This server does not host this topic ID: {0}.")]
+    UnknownTopicId(TopicId),
+    /// The topic is the catalogue of remote segments, and the named topic is tiered.
+    #[error(
+        "__remote_log_metadata cannot be deleted while tiered topics such as {0} exist: their \
+         remote segments would become unreadable."
+    )]
+    CatalogueInUse(String),
+}
 
 /// Deletes topics by ID, returning each topic's name or an error in request order. Brokers delete a
 /// topic's data only after they see its `RemoveTopicRecord`.
 pub fn decide_delete_topics(
     cluster: Cluster<'_>,
     ids: &[TopicId],
-) -> Decision<Vec<Result<TopicName, UnknownTopicId>>> {
+) -> Decision<Vec<Result<TopicName, DeleteTopicError>>> {
     let mut records = Vec::new();
-    let mut results = Vec::with_capacity(ids.len());
     let mut removed = BTreeSet::new();
-    for &id in ids {
-        let topic = cluster
-            .image
-            .topics()
-            .by_id(id)
-            .filter(|_| removed.insert(id));
-        results.push(
-            topic
-                .map(|topic| topic.name.clone())
-                .ok_or(UnknownTopicId(id)),
-        );
-        if topic.is_some() {
-            records.push(RemoveTopicRecord { topic_id: id }.into());
+    let delete = |&id: &TopicId| {
+        let topic = cluster.image.topics().by_id(id);
+        let topic = topic.filter(|_| removed.insert(id));
+        let topic = topic.ok_or(DeleteTopicError::UnknownTopicId(id))?;
+        if let Some(tiered) = dependent_topic(cluster.image, topic.name.as_str()) {
+            return Err(DeleteTopicError::CatalogueInUse(tiered));
         }
-    }
+        records.push(RemoveTopicRecord { topic_id: id }.into());
+        Ok(topic.name.clone())
+    };
+    let results = ids.iter().map(delete).collect();
     Decision::atomic(records, results)
 }

@@ -15,4 +15,5 @@ mod registrations;
 mod replicas;
 mod scram;
 mod seeded;
+mod tiering;
 mod topics;

@@ -51,7 +51,9 @@ fn code_and_message(
         AlterConfigError::UnknownTopic(_) if TopicName::new(name).is_err() => {
             ErrorCode::InvalidTopicException
         }
-        AlterConfigError::Invalid(_) if is_broker => ErrorCode::InvalidRequest,
+        AlterConfigError::Invalid(_) | AlterConfigError::Tiering(_) if is_broker => {
+            ErrorCode::InvalidRequest
+        }
         error => error.error_code(),
     };
     (code.code(), Some(error.to_string().into()))

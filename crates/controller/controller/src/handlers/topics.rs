@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use authorizer_core::{Operation, Resource};
 use controller_core::{
-    CreatedTopic, NewPartitions, NewTopic, decide_create_partitions, decide_create_topics,
-    decide_delete_topics, random_topic_id,
+    CreatedTopic, DeleteTopicError, NewPartitions, NewTopic, decide_create_partitions,
+    decide_create_topics, decide_delete_topics, random_topic_id,
 };
 use metadata::internal_topics::CLUSTER_METADATA;
 use metadata::{Config, ConfigResource};
@@ -17,7 +17,7 @@ use protocol::messages::create_topics::{CreateTopicsRequest, CreateTopicsRespons
 use protocol::messages::delete_topics::response::DeletableTopicResult;
 use protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
 use protocol::{ErrorCode, Text};
-use settings::Source;
+use settings::{RestoreSource, Source};
 use types::{BrokerId, PartitionIndex, TopicId};
 
 use crate::error_map::ToErrorCode;
@@ -139,6 +139,34 @@ fn config_source_code(source: Source) -> i8 {
     }
 }
 
+/// Separates the topics that the requester may create from the rest, which get errors. A restore
+/// exposes the records of another topic, so it also requires Alter on the cluster.
+fn authorize_creations<'a>(
+    context: &DecisionContext<'_>,
+    topics: impl Iterator<Item = &'a CreatableTopic>,
+) -> (Vec<&'a CreatableTopic>, Vec<CreatableTopicResult>) {
+    let access = context.access;
+    let may_create_any = access.may(Operation::Create, Resource::CLUSTER);
+    let mut denied = Vec::new();
+    let allowed = topics.filter(|topic| {
+        let resource = Resource::topic(&topic.name);
+        let mut keys = topic.configs.iter().map(|config| config.name.as_str());
+        let is_restore = keys.any(|key| key == RestoreSource::KEY);
+        let (error, message) =
+            if !may_create_any && access.check(Operation::Create, resource).is_err() {
+                (ErrorCode::TopicAuthorizationFailed, "Authorization failed.")
+            } else if is_restore && access.check(Operation::Alter, Resource::CLUSTER).is_err() {
+                let message = "Restoring a topic requires the Alter permission on the cluster.";
+                (ErrorCode::ClusterAuthorizationFailed, message)
+            } else {
+                return true;
+            };
+        denied.push(creation_error(&topic.name, error, Some(message.into())));
+        false
+    });
+    (allowed.collect(), denied)
+}
+
 impl Decide for CreateTopicsRequest {
     const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::EachResource;
     const STRICT_QUOTA_VERSION: Option<i16> = Some(6);
@@ -167,10 +195,7 @@ impl Decide for CreateTopicsRequest {
         let is_not_reserved = |topic: &&CreatableTopic| topic.name.as_str() != CLUSTER_METADATA;
         let requested = self.topics.iter().filter(is_unique).filter(is_not_reserved);
         let access = context.access;
-        let may_create_any = access.may(Operation::Create, Resource::CLUSTER);
-        let check = |name: &str| access.check(Operation::Create, Resource::topic(name));
-        let (requested, denied): (Vec<_>, Vec<_>) =
-            requested.partition(|topic| may_create_any || check(&topic.name).is_ok());
+        let (requested, denied) = authorize_creations(context, requested);
         let topics: Vec<_> = requested
             .iter()
             .map(|topic| new_topic(topic, context))
@@ -206,10 +231,6 @@ impl Decide for CreateTopicsRequest {
         let rejected = counts
             .iter()
             .filter_map(|(name, count)| invalid_name_error(name, *count));
-        let denied = denied.into_iter().map(|topic| {
-            let error = ErrorCode::TopicAuthorizationFailed;
-            creation_error(&topic.name, error, Some("Authorization failed.".into()))
-        });
         let results = results.chain(rejected).chain(denied);
         let topics = results.collect();
         let response = CreateTopicsResponse {
@@ -420,6 +441,9 @@ impl Decide for DeleteTopicsRequest {
                     error_message: None,
                     ..DeletableTopicResult::default()
                 },
+                (topic_ref, _, Some(Err(error @ DeleteTopicError::CatalogueInUse(_)))) => {
+                    deletion_error(topic_ref, ErrorCode::PolicyViolation, &error.to_string())
+                }
                 ((Some(name), _), ..) => deletion_error(
                     (Some(name), TopicId::ZERO),
                     ErrorCode::UnknownTopicOrPartition,

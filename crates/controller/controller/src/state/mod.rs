@@ -145,6 +145,7 @@ impl State {
             unclean_leader_election_enabled: settings.unclean_leader_election_enabled,
             delete_topics: settings.delete_topics,
             group_limits: group_limits.unwrap_or_default(),
+            node_config: settings.node.clone(),
         };
         Self {
             sessions: BrokerSessions::new(settings.broker_session_timeout),

@@ -29,7 +29,8 @@ pub(crate) fn run(
         false => Report::check_file(super::required_file(file)?, overrides)?,
     };
     if let Some(cluster) = cluster {
-        report.errors.extend(takeover::find_errors(cluster)?);
+        let errors = takeover::find_errors(cluster, report.tiering_enabled)?;
+        report.errors.extend(errors);
         report.warnings.extend(takeover::find_warnings(cluster)?);
     }
     match output.is_json() {
@@ -55,6 +56,8 @@ struct Report {
     warnings: Vec<String>,
     /// Problems that prevent startup.
     errors: Vec<String>,
+    /// `remote.log.storage.system.enable`, or `None` if the file is invalid.
+    tiering_enabled: Option<bool>,
 }
 
 impl Report {
@@ -71,6 +74,7 @@ impl Report {
             kafka_differences: Vec::new(),
             warnings: Vec::new(),
             errors: Vec::new(),
+            tiering_enabled: None,
         };
         if properties.iter().next().is_none() {
             let empty = "the file contains no settings. With the defaults, the node starts its own \
@@ -102,6 +106,7 @@ impl Report {
             report.warnings.extend(findings.warnings);
             report.errors.extend(findings.errors);
             report.kafka_differences = settings::non_kafka_defaults(config);
+            report.tiering_enabled = Some(config.tiering.enabled);
         }
         report
     }

@@ -4,20 +4,36 @@
 use std::collections::BTreeMap;
 
 use client::{ClientError, Cluster, Resource};
-use settings::DynamicScope;
-
-const TIERING_KEY: &str = "remote.storage.enable";
+use metadata::internal_topics::REMOTE_LOG_METADATA;
+use settings::{DynamicScope, RemoteTopicSettings};
 
 /// Returns the reasons why a Highwater node could not take over from a node of the cluster.
-pub(super) fn find_errors(cluster: &mut Cluster) -> Result<Vec<String>, ClientError> {
+/// `tiering_enabled` is the node's `remote.log.storage.system.enable`, if its file is valid.
+pub(super) fn find_errors(
+    cluster: &mut Cluster,
+    tiering_enabled: Option<bool>,
+) -> Result<Vec<String>, ClientError> {
     let mut errors = unsupported_levels(&cluster.describe_features()?.finalized);
     let topics = cluster.topics(None)?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
-    let values = cluster.topic_setting(&names, TIERING_KEY)?;
-    errors.extend(values.iter().filter_map(|(topic, value)| {
-        let error = settings::validate_topic(TIERING_KEY, value).err()?;
-        Some(format!("Topic {topic:?}: {error}"))
-    }));
+    let values = cluster.topic_setting(&names, RemoteTopicSettings::ENABLE_KEY)?;
+    let tiered = values.iter().filter(|(_, value)| *value == "true");
+    let tiered: Vec<&str> = tiered.map(|(topic, _)| topic.as_str()).collect();
+    if tiering_enabled == Some(false) {
+        errors.extend(tiered.iter().map(|topic| {
+            format!(
+                "Topic {topic:?} uses tiered storage, which this file does not enable. Set \
+                 remote.log.storage.system.enable=true and configure the cluster's object store"
+            )
+        }));
+    }
+    if !tiered.is_empty() && !names.contains(&REMOTE_LOG_METADATA) {
+        // Metadata responses omit topics that the client may not describe.
+        errors.push(format!(
+            "The cluster has tiered topics, but {REMOTE_LOG_METADATA} does not exist or you may \
+             not describe it. Only Kafka's topic-based remote log metadata manager is supported"
+        ));
+    }
     Ok(errors)
 }
 

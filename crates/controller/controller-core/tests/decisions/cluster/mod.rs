@@ -52,6 +52,7 @@ pub(crate) fn settings() -> ClusterSettings {
         delete_topics: true,
         group_id_bytes_max: None,
         group_limits: Default::default(),
+        node_config: None,
     }
 }
 

@@ -11,6 +11,7 @@ use metadata::{
     ConfigResourceType, METADATA_VERSION, MetadataVersion, Record, SecurityAndQuotas,
     UNASSIGNED_DIRECTORY,
 };
+use settings::RestoreSource;
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, PartitionIndex, TopicId};
 
 use super::content::{self, Assignment, MalformedZnode, PartitionExtras, with_path};
@@ -263,7 +264,7 @@ impl TreeReader<'_> {
         let path = paths::state(name, index);
         let Some((data, stat)) = self.cache.get(&path) else {
             if !self.cache.contains_key(&paths::partition(name, index)) {
-                let state = self.initial_state(&assignment.replicas);
+                let state = self.initial_state(name, &assignment.replicas);
                 return Ok(partition_record(
                     topic_id, index, assignment, state, extras, 0,
                 ));
@@ -293,7 +294,7 @@ impl TreeReader<'_> {
 
     /// Returns the state for a partition that was assigned but never created. No broker has any
     /// records for it.
-    fn initial_state(&self, replicas: &[BrokerId]) -> content::PartitionState {
+    fn initial_state(&self, topic: &str, replicas: &[BrokerId]) -> content::PartitionState {
         let is_running = |id: &&BrokerId| self.unfenced_brokers.contains(id);
         let mut in_sync: Vec<_> = replicas.iter().filter(is_running).copied().collect();
         let leader = in_sync.first().copied().unwrap_or(BrokerId(-1));
@@ -302,11 +303,19 @@ impl TreeReader<'_> {
         }
         content::PartitionState {
             leader,
-            leader_epoch: LeaderEpoch(0),
+            leader_epoch: self
+                .restore_source(topic)
+                .map_or(LeaderEpoch(0), |it| it.leader_epoch),
             controller_epoch: self.epoch,
             in_sync,
             leader_recovery_state: 0,
         }
+    }
+
+    fn restore_source(&self, topic: &str) -> Option<RestoreSource> {
+        let path = format!("{}/{topic}", paths::TOPIC_CONFIGS);
+        let config = content::read_config(&self.cache.get(&path)?.0).ok()?;
+        RestoreSource::parse(config.get(RestoreSource::KEY)?)
     }
 
     /// Reads ACLs, users and quotas.
@@ -423,5 +432,32 @@ fn partition_record(
         directories,
         eligible_leader_replicas: unless_empty(eligible_leaders),
         last_known_elr: unless_empty(last_known),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn uncreated_partition_of_restored_topic_gets_epoch_of_restore() {
+        let znodes = [
+            (
+                "/brokers/topics/t",
+                r#"{"version":3,"topic_id":"AAAAAAAAAAAAAAAAAAAACA","partitions":{"0":[1]}}"#,
+            ),
+            (
+                "/config/topics/t",
+                r#"{"version":1,"config":
+                    {"highwater.remote.restore.from":"t:AAAAAAAAAAAAAAAAAAAABw:12"}}"#,
+            ),
+        ];
+        let znodes = znodes.map(|(path, data)| (path.into(), (data.into(), Stat::default())));
+        let records = read_records(&znodes.into(), ControllerEpoch(1)).expect("well formed");
+        let epochs = records.iter().filter_map(|record| match record {
+            Record::Partition(partition) => Some(partition.leader_epoch),
+            _ => None,
+        });
+        assert_eq!(epochs.collect::<Vec<_>>(), [12]);
     }
 }
