@@ -46,6 +46,7 @@ mod share_consumer;
 mod stop_check;
 mod stream;
 mod streams_description;
+mod tiering;
 mod timeline;
 mod tokens;
 mod topic_reader;
@@ -82,6 +83,7 @@ pub use quorum::{Quorum, QuorumReplica};
 pub use quotas::{EntityPart, Quota, QuotaChange};
 pub use share_consumer::ShareConsumer;
 pub use stop_check::{StopCheckError, StopReport};
+pub use tiering::TopicTiers;
 pub use tokens::DelegationToken;
 pub use topic_reader::{
     FetchedBatches, PartitionFetch, READER_BATCH_BYTES_MAX, READER_FETCH_BYTES_MAX,

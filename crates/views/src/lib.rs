@@ -23,6 +23,7 @@ pub mod position;
 pub mod quota;
 pub mod reassignment;
 pub mod records;
+pub mod remote;
 pub mod sizes;
 pub mod timeline;
 pub mod topics;

@@ -45,7 +45,7 @@ pub(crate) use records::{
 };
 pub(crate) use storage::{ClusterSizesCommand, DeleteRecordsCommand, TopicSizesCommand};
 pub(crate) use token::TokenCommand;
-pub(crate) use topic::{DescribeCommand, ReassignCommand, TopicCommand};
+pub(crate) use topic::{DescribeCommand, ReassignCommand, RestoreCommand, TopicCommand};
 pub(crate) use tuning::{LogLevelCommand, ThrottleChange, ThrottleCommand};
 pub(crate) use user::{ScramMechanism, UserCommand};
 

@@ -1,8 +1,9 @@
-//! `highwater topic`: creates, lists, alters and deletes topics.
+//! `highwater topic`: creates, lists, alters, deletes and restores topics.
 
 mod delete;
 mod delete_records;
 mod describe;
+mod restore;
 
 use client::{ChangeMode, Cluster, ConfigChange, NewTopic, Resource};
 use serde_json::json;
@@ -47,6 +48,7 @@ pub(crate) fn run(
             confirmation,
         } => delete::run(names, *if_exists, *confirmation, cluster, output),
         TopicCommand::DeleteRecords(command) => delete_records::run(command, cluster, output),
+        TopicCommand::Restore(command) => restore::run(command, cluster, output),
         TopicCommand::AlterPartitions {
             name,
             count,

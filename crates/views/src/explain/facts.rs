@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use client::{EpochEnd, Loss, PartitionName, PartitionState, ReplicaLog, ReplicaProblem};
 
+use crate::remote::TieredPartition;
+
 /// The collected state of a partition, from which its explanation is derived.
 #[derive(Clone, Debug)]
 pub struct PartitionSnapshot {
@@ -17,6 +19,8 @@ pub struct PartitionSnapshot {
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
     pub(crate) replicas: BTreeMap<i32, ReplicaSnapshot>,
+    /// `None` if the topic is not tiered, or the leader does not report it.
+    pub storage: Option<TieredPartition>,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]

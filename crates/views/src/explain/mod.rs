@@ -74,9 +74,13 @@ pub fn unclean_loss(
 
 /// Collects the partition's metadata, and the log state of each replica from its broker.
 fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnapshot, Failure> {
-    let topics = cluster.describe_topics(Some(std::slice::from_ref(&name.topic)))?;
+    let mut topics = cluster.describe_topics(Some(std::slice::from_ref(&name.topic)))?;
+    for topic in &mut topics {
+        topic.partitions.retain(|it| it.index == name.index);
+    }
+    let tiers = cluster.tier_statuses(&topics)?.remove(&name.topic);
     let mut partitions = topics.into_iter().flat_map(|topic| topic.partitions);
-    let state = partitions.find(|it| it.index == name.index);
+    let state = partitions.next();
     let mut state =
         state.ok_or_else(|| Failure::failed(format!("{name} does not exist any more")))?;
     let topic = [name.topic.as_str()];
@@ -112,6 +116,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
         removing,
         replicas,
         state,
+        storage: tiers.and_then(|tiers| tiers.get(&name.index).map(Into::into)),
     })
 }
 

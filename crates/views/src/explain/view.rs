@@ -7,6 +7,7 @@ use serde::Serialize;
 use super::facts::PartitionSnapshot;
 use super::reasons::{self, Candidate, Eligibility};
 use super::text;
+use crate::remote::TieredPartition;
 
 /// The diagnosis of a partition. Timestamps are Unix milliseconds.
 #[derive(Clone, Debug, Serialize, JsonSchema)]
@@ -27,6 +28,9 @@ pub struct PartitionExplanation {
     pub adding: Vec<i32>,
     pub removing: Vec<i32>,
     pub replicas: Vec<ExplainedReplica>,
+    /// Omitted if the topic is not tiered, or the leader does not report it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub storage: Option<TieredPartition>,
     /// The causes of the state.
     pub reasons: Vec<String>,
     /// The leader candidates, best first.
@@ -142,6 +146,7 @@ impl PartitionExplanation {
             replicas: replicas
                 .filter_map(|&id| convert_replica(facts, id))
                 .collect(),
+            storage: facts.storage.clone(),
             reasons: explanation.reasons,
             candidates: candidates.map(|it| convert_candidate(facts, it)).collect(),
             lost: facts.losses().into_iter().map(convert_loss).collect(),

@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::Failure;
 use crate::cluster::ToleratedFailures;
+use crate::remote::TieredPartition;
 
 #[derive(Clone, Debug, Serialize, JsonSchema)]
 pub struct TopicDescription {
@@ -14,6 +15,9 @@ pub struct TopicDescription {
     pub internal: bool,
     pub min_in_sync_replicas: usize,
     pub survives: Option<ToleratedFailures>,
+    /// Whether the topic has `remote.storage.enable=true`. Omitted if false.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub tiered: bool,
     /// The partitions that match the filter.
     pub partitions: Vec<PartitionDescription>,
     /// The number of partitions before filtering.
@@ -39,6 +43,9 @@ pub struct PartitionDescription {
     pub offline: Vec<i32>,
     /// `good`, `under-replicated`, `under min ISR` or `offline`.
     pub state: &'static str,
+    /// Omitted if the topic is not tiered, or the leader does not report it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub storage: Option<TieredPartition>,
 }
 
 /// Selects the partitions that meet any of the enabled conditions. The default selects all.
@@ -73,9 +80,17 @@ pub fn describe(
     let topics = cluster.with_adding_replicas(|cluster| cluster.describe_topics(names))?;
     let names: Vec<&str> = topics.iter().map(|topic| topic.name.as_str()).collect();
     let min_isr_by_topic = cluster.min_in_sync(&names)?;
+    let tiers = cluster.tier_statuses(&topics)?;
     let described = topics.iter().filter_map(|topic| {
         let min_in_sync = min_isr_by_topic.get(&topic.name).copied().unwrap_or(1);
-        TopicDescription::new(topic, min_in_sync, filter)
+        let mut description = TopicDescription::new(topic, min_in_sync, filter)?;
+        if let Some(tiers) = tiers.get(&topic.name) {
+            description.tiered = true;
+            for partition in &mut description.partitions {
+                partition.storage = tiers.get(&partition.partition).map(Into::into);
+            }
+        }
+        Some(description)
     });
     Ok(described.collect())
 }
@@ -103,6 +118,7 @@ impl TopicDescription {
                 reads: it.reads,
                 acknowledged: it.acknowledged,
             }),
+            tiered: false,
             partitions,
             partition_count: topic.partitions.len(),
             replication_factor: topic.replication_factor(),
@@ -124,5 +140,6 @@ fn describe_partition(topic: &str, health: PartitionHealth<'_>) -> PartitionDesc
         last_known_eligible: state.last_known_eligible,
         offline: state.offline,
         state: health.label(),
+        storage: None,
     }
 }

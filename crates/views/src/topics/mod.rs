@@ -1,9 +1,10 @@
-//! Lists, describes, creates and deletes topics.
+//! Lists, describes, creates, deletes and restores topics.
 
 mod create;
 mod delete;
 mod describe;
 mod list;
+pub mod restore;
 
 use client::{ClientError, Cluster, TopicState};
 use protocol::ErrorCode;

@@ -80,6 +80,7 @@ fn render(view: &PartitionExplanation) -> Markup {
     ];
     let candidates = html! { dl.facts { @for it in &view.candidates { (candidate(it)) } } };
     let losses: Vec<String> = view.lost.iter().map(|it| it.description.clone()).collect();
+    let storage: Vec<String> = view.storage.iter().flat_map(|it| it.describe()).collect();
     html! {
         (stats(view))
         @if !view.reasons.is_empty() || !view.advice.is_empty() {
@@ -89,6 +90,7 @@ fn render(view: &PartitionExplanation) -> Markup {
             }
         }
         (ui::card("Replicas", ui::table("Replicas", &columns, replicas)))
+        (list_card("Tiered storage", &storage))
         (ui::card("Possible leaders", candidates))
         (list_card("Lost records", &losses))
     }

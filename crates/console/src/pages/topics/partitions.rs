@@ -36,6 +36,7 @@ pub(super) fn table(
         .collect();
     all.sort_by_key(|health| std::cmp::Reverse(tone(*health)));
     let paging = Paging::new(context, "page", &all);
+    let tiers = logs.and_then(|it| it.tiers.as_ref());
     let rows = html! {
         @for health in paging.items {
             @let partition = health.partition;
@@ -49,18 +50,27 @@ pub(super) fn table(
                 td.number { (ui::or_unknown(offsets.map(|it| ui::number(it.start)))) }
                 td.number { (ui::or_unknown(offsets.map(|it| ui::number(it.end)))) }
                 td.number { (ui::or_unknown(bytes.map(humanize::bytes))) }
+                @if let Some(status) = tiers.map(|it| it.get(&partition.index)) {
+                    @let remote = status.map(|it| it.remote_bytes);
+                    @for bytes in [remote, status.map(|it| it.lag_bytes)] {
+                        td.number { (ui::or_unknown(bytes.map(humanize::bytes))) }
+                    }
+                }
             }
         }
     };
-    let columns = [
+    let mut columns = vec![
         "Partition",
         "State",
         "Leader",
         "Replicas",
         "#Start offset",
         "#End offset",
-        "#Size",
     ];
+    columns.extend(match tiers {
+        Some(_) => ["#Local size", "#Remote size", "#Upload lag"].as_slice(),
+        None => &["#Size"],
+    });
     html! {
         (ui::table("Partitions", &columns, rows))
         (paging)

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use client::{
     AclOperation, AuthorizedOperations, Cluster, FailureTolerance, LogSizes, PartitionHealth,
-    Resource, TopicState,
+    Resource, TopicState, TopicTiers,
 };
 use maud::{Markup, html};
 use views::topics::{self, TopicSummary};
@@ -31,6 +31,8 @@ const SIZE_SERIES: &str = "Size";
 pub(super) struct Logs {
     pub(super) offsets: BTreeMap<i32, Range<i64>>,
     pub(super) sizes: LogSizes,
+    /// `None` if the topic is not tiered, or the user may not describe its settings.
+    pub(super) tiers: Option<TopicTiers>,
 }
 
 impl Logs {
@@ -38,6 +40,15 @@ impl Logs {
         Self {
             offsets: cluster.offset_ranges(topic),
             sizes: cluster.log_sizes(std::slice::from_ref(topic)),
+            tiers: None,
+        }
+    }
+
+    fn query_with_tiers(cluster: &mut Cluster, topic: &TopicState) -> Self {
+        let tiers = cluster.tier_statuses(std::slice::from_ref(topic));
+        Self {
+            tiers: tiers.ok().and_then(|mut tiers| tiers.remove(&topic.name)),
+            ..Self::query(cluster, topic)
         }
     }
 
@@ -71,7 +82,7 @@ pub(super) fn page(context: &Context, query: TopicQuery) -> Result<Page, Error> 
         .cached(
             &format!("topics/logs/{name}"),
             DETAILS_AGE_MAX,
-            move |cluster| Ok(Logs::query(cluster, &shared.state)),
+            move |cluster| Ok(Logs::query_with_tiers(cluster, &shared.state)),
         )
         .ok();
     let partition_actions = html! {
@@ -155,7 +166,16 @@ fn summary(
             (tolerance(&topic.state, min_in_sync, liveness))
             (stat("Partitions", Some(ui::number(topic.partitions)), &replication))
             (stat("Records", records.map(ui::number), "estimated from offsets"))
-            (stat("Size", bytes.map(humanize::bytes), "without replication"))
+            @if let Some(tiers) = logs.and_then(|it| it.tiers.as_ref()) {
+                @let statuses = || topic.state.partitions.iter().map(|it| tiers.get(&it.index));
+                @let remote: Option<u64> = statuses().map(|it| Some(it?.remote_bytes)).sum();
+                @let lag: Option<u64> = statuses().map(|it| Some(it?.lag_bytes)).sum();
+                (stat("Local size", bytes.map(humanize::bytes), "without replication"))
+                (stat("Remote size", remote.map(humanize::bytes), "in the object store"))
+                (stat("Upload lag", lag.map(humanize::bytes), "in closed segments"))
+            } @else {
+                (stat("Size", bytes.map(humanize::bytes), "without replication"))
+            }
         }
     }
 }

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
+use types::TopicId;
 
 use super::{Confirmation, DeleteRecordsCommand, TopicSizesCommand, parse_key_value};
 
@@ -55,6 +56,8 @@ pub(crate) enum TopicCommand {
     },
     /// Delete the oldest records of a topic, or all of them.
     DeleteRecords(DeleteRecordsCommand),
+    /// Bring back the uploaded records of a deleted tiered topic.
+    Restore(RestoreCommand),
     /// Add partitions to a topic. Existing keys may then map to different partitions.
     AlterPartitions {
         /// Topic name.
@@ -87,7 +90,9 @@ pub(crate) enum TopicCommand {
     after_help = "Columns:\n- EPOCH     leader epoch\n- IN SYNC   replicas that a write with \
                   acks=all waits for (the ISR)\n- ELIGIBLE  replicas outside the ISR that have \
                   all committed records (KIP-966)\n- OFFLINE   replicas whose broker or disk is \
-                  down\n\nExamples:\n  highwater topic describe orders\n  highwater topic \
+                  down\n\nTiered topics also show the size on the leader's disk (LOCAL), in the \
+                  object\nstore (REMOTE), and of closed segments that await upload (UPLOAD \
+                  LAG).\n\nExamples:\n  highwater topic describe orders\n  highwater topic \
                   describe --under-replicated\n  highwater topic describe --unavailable \
                   --under-min-isr -o json"
 )]
@@ -166,6 +171,35 @@ pub(crate) struct ReassignCommand {
     /// Wait until the reassignment is complete.
     #[arg(long, conflicts_with_all = ["list", "cancel", "dry_run"])]
     pub(crate) wait: bool,
+}
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "A deleted topic's objects are kept for highwater.remote.keep.deleted.ms. \
+                  Records\nthat had not been uploaded are lost. The restored topic has unlimited \
+                  retention\nunless --config says otherwise. If the command is interrupted, the \
+                  brokers\ncontinue; run it again to complete the restore.\n\nExamples:\n  \
+                  highwater topic restore orders --dry-run\n  highwater topic restore orders --as \
+                  orders-recovered -c local.retention.ms=3600000"
+)]
+pub(crate) struct RestoreCommand {
+    /// Name of the deleted topic.
+    pub(crate) name: String,
+    /// Name of the restored topic. Defaults to the original name.
+    #[arg(long = "as", value_name = "NEW")]
+    pub(crate) target: Option<String>,
+    /// ID of the deleted topic, if several had this name. Defaults to the most recently deleted.
+    #[arg(long, value_name = "ID")]
+    pub(crate) topic_id: Option<TopicId>,
+    /// Number of replicas per partition. Defaults to the broker's default.replication.factor.
+    #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
+    pub(crate) replication_factor: Option<i16>,
+    /// Setting of the restored topic. May be repeated.
+    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    pub(crate) configs: Vec<(String, String)>,
+    /// Show what can be restored, without restoring it.
+    #[arg(long)]
+    pub(crate) dry_run: bool,
 }
 
 fn replicas(text: &str) -> Result<usize, String> {

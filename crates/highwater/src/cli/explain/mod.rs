@@ -59,7 +59,9 @@ fn as_text(view: &PartitionExplanation) -> String {
     let candidates = view.candidates.iter().map(|it| it.description.clone());
     let candidates: Vec<String> = candidates.collect();
     let lost: Vec<String> = view.lost.iter().map(|it| it.description.clone()).collect();
+    let storage: Vec<String> = view.storage.iter().flat_map(|it| it.describe()).collect();
     for (title, lines) in [
+        ("tiered storage", &storage),
         ("reasons", &view.reasons),
         ("possible leaders", &candidates),
         ("lost records", &lost),

@@ -44,7 +44,7 @@ fn format_topic(topic: &TopicDescription) -> String {
     if let Some(tolerance) = topic.tolerance {
         text.push_str(&format!("{}\n", tolerance.summary()));
     }
-    let columns = [
+    let mut columns = vec![
         "partition",
         "leader",
         "epoch",
@@ -54,8 +54,11 @@ fn format_topic(topic: &TopicDescription) -> String {
         "offline",
         "state",
     ];
+    if topic.tiered {
+        columns.extend(["local", "remote", "upload lag"]);
+    }
     let row = |it: &PartitionDescription| -> Vec<Value> {
-        vec![
+        let mut row = vec![
             it.partition.into(),
             it.leader.into(),
             it.leader_epoch.into(),
@@ -64,7 +67,17 @@ fn format_topic(topic: &TopicDescription) -> String {
             it.eligible.clone().into(),
             it.offline.clone().into(),
             it.state.into(),
-        ]
+        ];
+        if let Some(storage) = &it.storage {
+            let sizes = [
+                storage.local_bytes,
+                storage.remote_bytes,
+                storage.upload_lag_bytes,
+            ];
+            row.extend(sizes.map(|bytes| humanize::bytes(bytes).into()));
+        }
+        row.resize(columns.len(), Value::Null);
+        row
     };
     let rows: Vec<Vec<Value>> = topic.partitions.iter().map(row).collect();
     text.push_str(&output::format_table(&columns, &rows));

@@ -1,14 +1,14 @@
 //! Runs the planner in the client, and prints its plan.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use balancer_core::{BrokerOutcome, Goals, Load, Move, Obstacle, ObstacleKind, Options, Plan};
 use client::lag::format_duration;
-use client::{Cluster, Resource};
+use client::{ClientError, Cluster, Resource};
 use serde_json::{Value, json};
 use settings::{BalancerConfig, BalancerMode};
-use types::BrokerId;
+use types::{BrokerId, TopicPartition};
 
 use super::{override_config, status};
 use crate::cli::failure::REJECTED;
@@ -34,6 +34,8 @@ pub(super) struct Preview {
     pub(super) repaired_brokers: BTreeSet<BrokerId>,
     /// The throttle for each broker and direction.
     bytes_per_second: u64,
+    /// The remote sizes of the tiered partitions that move. Remote data is not copied.
+    remote_bytes: BTreeMap<TopicPartition, u64>,
 }
 
 impl Preview {
@@ -80,8 +82,11 @@ impl Preview {
             repairs_automatically: config.mode >= BalancerMode::Repair,
             ..Options::new(goals)
         };
+        let plan = balancer_core::plan(&input, &options);
         Ok(Self {
-            plan: balancer_core::plan(&input, &options),
+            // The sizes are informational, and need a permission that planning does not.
+            remote_bytes: query_remote_bytes(cluster, &plan).unwrap_or_default(),
+            plan,
             repaired_brokers,
             bytes_per_second: config.bytes_per_second,
         })
@@ -124,6 +129,10 @@ impl Preview {
                 humanize::bytes(self.bytes_per_second)
             ));
         }
+        if let remote @ 1.. = self.remote_bytes.values().sum() {
+            let remote = humanize::bytes(remote);
+            text.push_str(&format!("; {remote} in remote storage is not copied"));
+        }
         if self.plan.ongoing_moves > 0 {
             let ongoing = self.plan.ongoing_moves;
             text.push_str(&format!("; {ongoing} already in progress"));
@@ -148,6 +157,7 @@ impl Preview {
                 "current": ids_as_json(&planned.from),
                 "reason": planned.reason.name(),
                 "bytes": planned.bytes,
+                "remote_bytes": self.remote_bytes.get(&planned.partition),
             })
         };
         let load =
@@ -175,8 +185,15 @@ impl Preview {
         let mut text = String::new();
         let moves = &self.plan.moves;
         if !moves.is_empty() {
-            let rows: Vec<_> = moves.iter().take(MOVES_LISTED_MAX).map(move_row).collect();
-            let columns = ["partition", "replicas", "target", "reason", "copies"];
+            let mut rows: Vec<_> = moves.iter().take(MOVES_LISTED_MAX).map(move_row).collect();
+            let mut columns = vec!["partition", "replicas", "target", "reason", "copies"];
+            if !self.remote_bytes.is_empty() {
+                columns.push("remote");
+                for (row, planned) in rows.iter_mut().zip(moves) {
+                    let bytes = self.remote_bytes.get(&planned.partition).copied();
+                    row.push(bytes.map(humanize::bytes).into());
+                }
+            }
             text.push_str(&output::format_table(&columns, &rows));
             if moves.len() > rows.len() {
                 let omitted = moves.len() - rows.len();
@@ -190,6 +207,24 @@ impl Preview {
         text.push_str(&format!("\n{}\n", self.summarize()));
         text + &status::format_obstacles(&self.plan.obstacles)
     }
+}
+
+fn query_remote_bytes(
+    cluster: &mut Cluster,
+    plan: &Plan,
+) -> Result<BTreeMap<TopicPartition, u64>, ClientError> {
+    let moved = || plan.moves.iter().map(|planned| &planned.partition);
+    let names: BTreeSet<String> = moved().map(|it| it.topic.to_string()).collect();
+    if names.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    let topics = cluster.topics(Some(&Vec::from_iter(names)))?;
+    let tiers = cluster.tier_statuses(&topics)?;
+    let sizes = moved().filter_map(|it| {
+        let status = tiers.get(it.topic.as_str())?.get(&it.partition.0)?;
+        Some((it.clone(), status.remote_bytes))
+    });
+    Ok(sizes.collect())
 }
 
 fn find_brokers_with_lost_replicas(input: &balancer_core::Cluster) -> BTreeSet<BrokerId> {
@@ -236,7 +271,7 @@ fn broker_row(broker: &BrokerOutcome) -> Vec<Value> {
 #[cfg(test)]
 mod tests {
     use balancer_core::Reason;
-    use types::{PartitionIndex, TopicName, TopicPartition};
+    use types::{PartitionIndex, TopicName};
 
     use super::*;
     use views::reassignment::plan::parse;
@@ -275,6 +310,7 @@ mod tests {
             },
             repaired_brokers: BTreeSet::new(),
             bytes_per_second: 10_000,
+            remote_bytes: BTreeMap::new(),
         }
     }
 
@@ -289,6 +325,17 @@ mod tests {
              2       0 -> 1    0 -> 1  0 bytes -> 1.0 MB\n\n\
              1 move, 1.0 MB to copy, about 1m40s at 10.0 KB/s per broker\n"
         );
+    }
+
+    #[test]
+    fn remote_size_is_shown_but_does_not_count_as_copied() {
+        let mut preview = preview(1);
+        let partition = preview.plan.moves[0].partition.clone();
+        preview.remote_bytes.insert(partition, 5_000_000_000);
+        let text = preview.as_text();
+        assert!(text.contains("drain   1.0 MB  5.0 GB\n"), "{text}");
+        assert!(text.contains("1.0 MB to copy, about 1m40s"), "{text}");
+        assert!(text.contains("5.0 GB in remote storage is not copied"));
     }
 
     #[test]
