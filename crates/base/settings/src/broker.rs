@@ -21,6 +21,7 @@ use crate::derived_defaults::heartbeat_timing;
 use crate::error::{ConfigError, Warning};
 use crate::listeners::{Listener, split_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
+use crate::object_store::{ObjectStoreConfig, read_object_store};
 use crate::properties::Properties;
 use crate::quorum::{self, Roles, Voter};
 use crate::quotas::{QuotaConfig, read_quota_config};
@@ -80,6 +81,8 @@ pub struct BrokerConfig {
     pub metrics_listener: Option<(String, u16)>,
     /// `None` if the console is disabled.
     pub console: Option<ConsoleConfig>,
+    /// `None` unless this is a broker with tiered storage.
+    pub object_store: Option<ObjectStoreConfig>,
     /// `None` in KRaft mode.
     pub zookeeper: Option<ZookeeperConfig>,
     /// The ZooKeeper cluster that this controller takes over.
@@ -435,6 +438,7 @@ impl BrokerConfig {
             fence_on_refused: read.boolean("highwater.fence.on.refused"),
             metrics_listener: read_address(&read, "highwater.metrics.listener", 9464, errors),
             console: read_console_config(&read, errors),
+            object_store: read_object_store(&read, roles.broker, warnings, errors),
             zookeeper,
             migration_source,
             quorum,

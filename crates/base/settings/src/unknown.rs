@@ -31,8 +31,8 @@ pub(crate) fn report_unknown_key(
         }
         return;
     }
-    // Each provider defines its own parameters.
-    if key.starts_with("config.providers.") {
+    // Each provider defines its own parameters, and the plugin's keys are reported separately.
+    if key.starts_with("config.providers.") || crate::object_store::is_plugin_key(key, properties) {
         return;
     }
     if key.starts_with("rlmm.config.") && !key.contains(".metadata.topic.") {

@@ -202,7 +202,7 @@ pub(crate) struct ServerCommand {
 #[command(
     after_help = "Examples:\n  highwater dev\n  highwater dev --brokers 1\n  highwater dev --port \
                   0 -o json\n  highwater dev --zookeeper\n  highwater dev --secure\n  highwater \
-                  dev --data ./data --override num.partitions=6"
+                  dev --tiered\n  highwater dev --data ./data --override num.partitions=6"
 )]
 pub(crate) struct DevCommand {
     /// Number of brokers. Defaults to 3, or to the number of brokers in the data directory.
@@ -214,6 +214,9 @@ pub(crate) struct DevCommand {
     /// Enable TLS and SASL, and print the path of a client properties file.
     #[arg(long)]
     pub(crate) secure: bool,
+    /// Enable tiered storage, with a directory in the data directory as the object store.
+    #[arg(long)]
+    pub(crate) tiered: bool,
     /// Start ZooKeeper and store the metadata in it. Requires Java; the jars are downloaded once
     /// with Maven.
     #[arg(long)]
@@ -304,9 +307,10 @@ pub(crate) enum GroupCommand {
 )]
 pub(crate) enum ConfigCommand {
     /// Check a properties file without starting a node. Reports errors, ignored settings and
-    /// non-default values.
+    /// non-default values, and tests the object store with a temporary object.
     #[command(
-        after_help = "Exit codes: 0 if a node would start, 2 otherwise.\n\nExamples:\n  highwater \
+        after_help = "Exit codes: 0 if a node would start, 1 if it would start but could not use \
+                      its object\nstore, 2 otherwise.\n\nExamples:\n  highwater \
                       config check server.properties\n  highwater config check server.properties \
                       --override node.id=2 -o json"
     )]

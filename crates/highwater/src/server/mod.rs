@@ -12,6 +12,7 @@ mod http;
 mod lifecycle;
 pub(crate) mod log_levels;
 mod oauth;
+pub(crate) mod object_store;
 mod process;
 mod request_metrics;
 pub(crate) mod wiring;

@@ -69,7 +69,7 @@ pub(crate) fn run(mut config: BrokerConfig) -> Result<(), String> {
     let at_startup = Arc::new(config.clone());
     let http = start_http_server(&config)?;
     let console = BoundConsole::bind(&config, &certificates)?;
-    let settings = driver_settings(&config);
+    let settings = driver_settings(&config)?;
     let listeners = config.listeners.iter().map(|it| it.name.clone());
     let request_metrics = Arc::new(RequestMetrics::new(
         listeners.collect(),
@@ -313,12 +313,13 @@ pub(crate) fn bind_error_message(key: &str, address: &str, error: &std::io::Erro
     format!("cannot listen on {address}: {reason}. {remedy}")
 }
 
-fn driver_settings(config: &BrokerConfig) -> DriverSettings {
+fn driver_settings(config: &BrokerConfig) -> Result<DriverSettings, String> {
     let size = |bytes: u32| usize::try_from(bytes).unwrap_or(usize::MAX);
     let network = &config.network;
     let voters = config.quorum.controllers();
     let other_voters = voters.filter(|voter| voter.id != config.node_id);
-    DriverSettings {
+    let store = config.object_store.as_ref().map(super::object_store::open);
+    Ok(DriverSettings {
         connection_limits: ConnectionLimits {
             request_bytes_max: size(network.request_bytes_max),
             idle_timeout: network.idle_max.unwrap_or(Duration::MAX),
@@ -339,8 +340,9 @@ fn driver_settings(config: &BrokerConfig) -> DriverSettings {
         prefetched_hosts: other_voters.map(|voter| voter.host.clone()).collect(),
         flush_parallelism: size(config.log.flush_parallelism),
         catch_signals: true,
+        store: store.transpose()?.map(Arc::new),
         ..DriverSettings::default()
-    }
+    })
 }
 
 /// Wraps each node to collect request metrics.

@@ -1,4 +1,4 @@
-//! The production environment: files, sockets, clocks and threads.
+//! The production environment: files, sockets, clocks, threads and the object store.
 //!
 //! [`Driver`] runs the nodes of a process. It accepts and opens connections, calls
 //! [`environment::Node`] and executes the outputs, but makes no decisions itself.
@@ -18,6 +18,7 @@ mod dry_run;
 mod locks;
 mod read_ahead;
 mod reloadable_tls;
+mod store;
 mod text_file;
 
 pub use bind::bind_listener;
@@ -32,4 +33,5 @@ pub use dry_run::DryRunDisk;
 pub use peers::{Limits as PeerLimits, NodeCredentials};
 pub use reloadable_tls::{Admission, ReloadableTls};
 pub use server::Limits as ConnectionLimits;
+pub use store::OsStore;
 pub use text_file::read_text;

@@ -8,6 +8,7 @@ mod highwater;
 mod log;
 mod network;
 mod nodes;
+mod object_store;
 mod producers;
 mod reasons;
 mod removed;
@@ -37,7 +38,7 @@ pub fn broker_settings() -> impl Iterator<Item = &'static Setting> {
 }
 
 /// Returns the broker settings grouped by section of the manual.
-pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 14] {
+pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 15] {
     [
         ("Highwater-specific settings", highwater::SETTINGS),
         ("Balancer", balancer::SETTINGS),
@@ -56,6 +57,7 @@ pub(crate) fn sections() -> [(&'static str, &'static [Setting]); 14] {
             security::SETTINGS,
         ),
         ("Tiered storage", tiered::SETTINGS),
+        ("Object store", object_store::SETTINGS),
     ]
 }
 

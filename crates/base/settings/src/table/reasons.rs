@@ -56,7 +56,6 @@ pub(super) const SNAPSHOTS: &str =
 pub(super) const TELEMETRY: &str = "client metrics are not supported yet";
 pub(super) const TESTING: &str = "it exists for tests";
 pub(super) const THREADS: &str = "threads follow the number of cores";
-pub(super) const TIERED: &str = "tiered storage is not supported yet";
 pub(super) const TIMEOUTS: &str = "other time limits cover this";
 pub(super) const TWO_PHASE: &str = "producers cannot ask for two-phase commit yet, as in Kafka 4.4";
 pub(super) const UNSTABLE: &str = "versions in development are never offered";

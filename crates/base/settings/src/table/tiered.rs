@@ -205,19 +205,19 @@ pub(super) const SETTINGS: &[Setting] = &[
         .at_least(1)
         .cluster_wide()
         .doc("Maximum number of concurrent reads from remote storage per broker."),
-    Setting::broker("remote.log.storage.manager.class.name", Kind::Text, None)
-        .ignored(reasons::TIERED)
-        .doc("Part of tiered storage."),
+    Setting::broker("remote.log.storage.manager.class.name", Kind::Text, None).doc(
+        "Highwater loads no plugins. With io.aiven.kafka.tieredstorage.RemoteStorageManager, it \
+         takes the S3 bucket or the directory from that plugin's settings.",
+    ),
     Setting::broker("remote.log.storage.manager.class.path", Kind::Text, None)
-        .ignored(reasons::TIERED)
-        .doc("Part of tiered storage."),
+        .ignored("the object store clients are built in")
+        .doc("Class path of Kafka's tiered storage plugin."),
     Setting::broker(
         "remote.log.storage.manager.impl.prefix",
         Kind::Text,
         Some("rsm.config."),
     )
-    .ignored(reasons::TIERED)
-    .doc("Part of tiered storage."),
+    .doc("Prefix of the settings of Aiven's tiered storage plugin."),
     Setting::broker("log.remote.copy.lag.ms", Kind::Long, Some("0"))
         .at_least(-1)
         .cluster_wide()

@@ -3,6 +3,7 @@
 
 mod balancer;
 mod consumer_groups;
+mod object_store;
 mod permissions;
 mod proof;
 mod quotas;
@@ -45,6 +46,7 @@ fn every_supported_setting_has_test_of_its_effect() {
         COVERAGE,
         balancer::COVERAGE,
         consumer_groups::COVERAGE,
+        object_store::COVERAGE,
         permissions::COVERAGE,
         quotas::COVERAGE,
         security::COVERAGE,

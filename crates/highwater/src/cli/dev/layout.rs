@@ -23,6 +23,8 @@ const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot
 /// tolerate a failure either.
 const VOTER_COUNT: u16 = 3;
+/// The object store of `--tiered`, in the data directory.
+const TIERED_DIRECTORY: &str = "tiered";
 const PROPERTIES_FILE: &str = "server.properties";
 
 /// The ID, port and directory of one broker. IDs start at 1.
@@ -99,6 +101,9 @@ impl Layout {
         let zookeeper = on_zookeeper.then(|| ports.allocate()).transpose()?;
         let secure = find_or_create_security_files(command, &directory, existing.brokers > 0)?;
         let security = secure.as_ref().map(SecurityFiles::settings).transpose()?;
+        if command.tiered {
+            fs::create_dir_all(directory.join(TIERED_DIRECTORY))?;
+        }
         for broker in &layouts {
             fs::create_dir_all(&broker.directory)?;
             let mut properties =
@@ -119,6 +124,11 @@ impl Layout {
 
     pub(super) fn directory(&self) -> &Path {
         &self.directory
+    }
+
+    /// Returns the object store, if tiered storage is enabled.
+    pub(super) fn tiered_directory(&self) -> Option<PathBuf> {
+        find_tiered_directory(&self.directory)
     }
 
     pub(super) fn keeps_data(&self) -> bool {
@@ -308,6 +318,31 @@ impl PortAllocator {
     }
 }
 
+/// A cluster stays tiered without `--tiered`, because its topics may have remote segments.
+fn find_tiered_directory(data: &Path) -> Option<PathBuf> {
+    Some(data.join(TIERED_DIRECTORY)).filter(|path| path.is_dir())
+}
+
+/// Returns the settings for tiered storage, with intervals short enough to watch it work.
+fn tiering_settings(store: &Path, brokers: u16) -> [(&'static str, String); 8] {
+    let topic_replicas = "rlmm.config.remote.log.metadata.topic.replication.factor";
+    let topic_min_isr = "rlmm.config.remote.log.metadata.topic.min.isr";
+    let topic_partitions = "rlmm.config.remote.log.metadata.topic.num.partitions";
+    [
+        ("remote.log.storage.system.enable", "true".to_owned()),
+        (
+            "highwater.remote.url",
+            format!("file://{}", store.display()),
+        ),
+        ("remote.log.manager.task.interval.ms", "500".to_owned()),
+        ("log.retention.check.interval.ms", "1000".to_owned()),
+        ("log.initial.task.delay.ms", "1000".to_owned()),
+        (topic_replicas, brokers.min(3).to_string()),
+        (topic_min_isr, brokers.min(3).div_ceil(2).to_string()),
+        (topic_partitions, "3".to_owned()),
+    ]
+}
+
 /// Returns the content of one broker's properties file.
 fn render_properties(
     command: &DevCommand,
@@ -359,6 +394,8 @@ fn render_properties(
         lines.push(("process.roles", roles.to_owned()));
     }
     lines.push(("listeners", listeners));
+    let store = directory.parent().and_then(find_tiered_directory);
+    lines.extend(store.iter().flat_map(|it| tiering_settings(it, brokers)));
     let overrides = command.overrides.iter();
     lines.extend(overrides.map(|(key, value)| (key.as_str(), value.clone())));
     let mut text = String::new();
@@ -382,6 +419,7 @@ mod tests {
             console_port: None,
             no_console: false,
             secure: false,
+            tiered: false,
             zookeeper: false,
             zookeeper_jars: None,
             overrides: vec![("log.retention.ms".to_owned(), "1000".to_owned())],
@@ -481,6 +519,31 @@ mod tests {
         arguments.data = Some(plain.path().to_owned());
         arguments.brokers = None;
         assert!(Layout::create(&arguments).is_err(), "it has no users");
+    }
+
+    #[test]
+    fn tiered_cluster_shares_one_store_and_stays_tiered() {
+        let directory = tempfile::tempdir().expect("a directory");
+        let mut arguments = command(Some(2), directory.path());
+        let stores = |arguments: &DevCommand| {
+            let layout = Layout::create(arguments).expect("a layout");
+            let stores = layout
+                .brokers
+                .iter()
+                .filter_map(|it| config(it).object_store);
+            stores.map(|store| store.backend).collect::<Vec<_>>()
+        };
+        assert_eq!(stores(&arguments), []);
+        let root = directory
+            .path()
+            .canonicalize()
+            .expect("exists")
+            .join("tiered");
+        for tiered in [true, false] {
+            arguments.tiered = tiered;
+            let expected = settings::StoreBackend::Directory(root.clone());
+            assert_eq!(stores(&arguments), [expected.clone(), expected]);
+        }
     }
 
     #[test]

@@ -194,6 +194,7 @@ fn as_json(
         "zookeeper": zookeeper.map(Zookeeper::as_json),
         "process": std::process::id(),
         "directory": layout.directory(),
+        "object_store": layout.tiered_directory(),
         "kept": layout.keeps_data(),
     })
 }
@@ -238,6 +239,9 @@ fn startup_message(
     }
     if let Some(zookeeper) = zookeeper {
         let _ = writeln!(text, "{}", zookeeper.summary());
+    }
+    if let Some(store) = layout.tiered_directory() {
+        let _ = writeln!(text, "  tiered segments are in {}", store.display());
     }
     if let Some(secure) = &layout.secure {
         let client = secure.client.display();

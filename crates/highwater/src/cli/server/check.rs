@@ -4,17 +4,17 @@ use std::path::Path;
 
 use client::Cluster;
 use serde_json::{Value, json};
-use settings::{Difference, Properties, Warning};
+use settings::{Difference, ObjectStoreConfig, Properties, Warning};
 
 use super::super::arguments::CheckCommand;
-use super::super::failure::USAGE;
+use super::super::failure::{FAILED, USAGE};
 use super::super::output::{self, Output};
 use super::super::{Failure, broker_id, environment};
 use super::takeover;
-use crate::server::wiring;
+use crate::server::{object_store, wiring};
 
-/// Prints the report for a properties file. Fails if a node would not start with it, or could not
-/// join `cluster`.
+/// Prints the report for a properties file. Fails if a node would not start with it, could not join
+/// `cluster`, or could not use its object store.
 pub(crate) fn run(
     command: &CheckCommand,
     cluster: Option<&mut Cluster>,
@@ -38,6 +38,7 @@ pub(crate) fn run(
         false => output::print_text(&report.as_text())?,
     }
     match report.errors.is_empty() {
+        true if report.store_error().is_some() => Err(Failure::silent(FAILED)),
         true => Ok(()),
         false => Err(Failure::silent(USAGE)),
     }
@@ -58,6 +59,8 @@ struct Report {
     errors: Vec<String>,
     /// `remote.log.storage.system.enable`, or `None` if the file is invalid.
     tiering_enabled: Option<bool>,
+    /// The object store's URL and the result of its test. A node starts even if the test fails.
+    store: Option<(String, Result<(), String>)>,
 }
 
 impl Report {
@@ -74,6 +77,7 @@ impl Report {
             kafka_differences: Vec::new(),
             warnings: Vec::new(),
             errors: Vec::new(),
+            store: None,
             tiering_enabled: None,
         };
         if properties.iter().next().is_none() {
@@ -107,13 +111,28 @@ impl Report {
             report.errors.extend(findings.errors);
             report.kafka_differences = settings::non_kafka_defaults(config);
             report.tiering_enabled = Some(config.tiering.enabled);
+            if let Some(store) = &config.object_store {
+                report.check_store(store);
+            }
         }
         report
+    }
+
+    fn check_store(&mut self, config: &ObjectStoreConfig) {
+        match object_store::open(config) {
+            Ok(store) => self.store = Some((config.url(), object_store::probe(config, &store))),
+            Err(error) => self.errors.push(error),
+        }
+    }
+
+    fn store_error(&self) -> Option<&String> {
+        self.store.as_ref()?.1.as_ref().err()
     }
 
     fn as_json(&self) -> Value {
         let ignored = self.ignored.iter();
         let ignored = ignored.map(|it| json!({"key": it.key, "why": it.ignored_reason()}));
+        let store = self.store.as_ref();
         json!({
             "file": self.file,
             "would_start": self.errors.is_empty(),
@@ -123,6 +142,7 @@ impl Report {
                 difference_rows(&self.kafka_differences)),
             "warnings": self.warnings,
             "errors": self.errors,
+            "object_store": store.map(|(url, _)| json!({"url": url, "error": self.store_error()})),
         })
     }
 
@@ -134,6 +154,10 @@ impl Report {
             _ => output::format_table(columns, &difference_rows(differences)),
         };
         let ignored: Vec<String> = self.ignored.iter().map(ToString::to_string).collect();
+        let store = self.store.as_ref().map(|(url, result)| match result {
+            Ok(()) => format!("Wrote, read, listed and deleted a test object in {url}"),
+            Err(error) => error.clone(),
+        });
         let sections = [
             (
                 "Settings that differ from Highwater's defaults",
@@ -144,6 +168,7 @@ impl Report {
                 table(&KAFKA_COLUMNS, &self.kafka_differences),
             ),
             ("Settings without effect", list(&ignored)),
+            ("Object store", list(store.as_slice())),
             ("Warnings", list(&self.warnings)),
             ("Errors", list(&self.errors)),
         ];
@@ -152,6 +177,10 @@ impl Report {
             .map(|(title, body)| format!("{title}:\n\n{body}\n"))
             .collect();
         text.push_str(&match self.errors.len() {
+            0 if self.store_error().is_some() => format!(
+                "Highwater would start with {}, but could not use its object store.\n",
+                self.file
+            ),
             0 => format!("Highwater would start with {}.\n", self.file),
             1 => format!("Highwater would not start with {}: 1 error.\n", self.file),
             count => format!(

@@ -19,6 +19,7 @@ mod rates;
 mod serve;
 mod shared;
 mod signals;
+mod store;
 mod stream;
 mod timer;
 mod warm;
@@ -40,7 +41,7 @@ pub use shared::ExitReason;
 use shared::Shared;
 
 use crate::data_threads::DataThreads;
-use crate::{OsClock, ReloadableTls};
+use crate::{OsClock, OsStore, ReloadableTls};
 
 #[derive(Clone, Debug)]
 pub struct DriverSettings {
@@ -73,6 +74,8 @@ pub struct DriverSettings {
     pub read_parallelism: usize,
     /// Whether SIGTERM, SIGINT and SIGHUP end [`Driver::wait`].
     pub catch_signals: bool,
+    /// The object store. Without one, every [`Output::Store`] fails.
+    pub store: Option<Arc<OsStore>>,
 }
 
 impl Default for DriverSettings {
@@ -93,6 +96,7 @@ impl Default for DriverSettings {
             flush_parallelism: 8,
             read_parallelism: 4,
             catch_signals: false,
+            store: None,
         }
     }
 }

@@ -10,7 +10,7 @@ use std::time::Instant as StdInstant;
 
 use authentication::SaslClient;
 use environment::{
-    Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role, StoreError,
+    Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role,
 };
 use peers::PeerKey;
 use server::Budget;
@@ -206,6 +206,8 @@ pub(super) struct Shared {
     background_pools: DiskPools,
     /// One pool per node, for jobs without a file.
     pub(super) offload_pools: DiskPools,
+    /// One pool per node, for the results of [`Output::Store`].
+    pub(super) store_pools: DiskPools,
     data: Executor,
     control: Executor,
     accepting_stopped: watch::Sender<bool>,
@@ -264,6 +266,7 @@ impl Shared {
             read_pools: DiskPools::new("read", settings.read_parallelism),
             background_pools: DiskPools::new("background", 1),
             offload_pools: DiskPools::new("offload", 8),
+            store_pools: DiskPools::new("store-events", 4),
             settings,
             stopped_nodes: Mutex::new(vec![false; nodes.len()]),
             nodes,
@@ -447,13 +450,7 @@ impl Shared {
                         move || shared.deliver_event(node, Event::JobCompleted(id, Ok(())), None);
                     self.background_pools.run(node as u64, resume);
                 }
-                Output::Store(call) => {
-                    let error = StoreError::Failed("no object store is configured".into());
-                    let (shared, event) =
-                        (self.clone(), Event::StoreCompleted(call.id, Err(error)));
-                    let deliver = move || shared.deliver_event(node, event, None);
-                    self.background_pools.run(node as u64, deliver);
-                }
+                Output::Store(call) => super::store::submit_call(self, node, call),
                 Output::Zookeeper(request) => super::zookeeper::handle_request(self, node, request),
                 Output::LimitConnections {
                     total,
@@ -544,7 +541,11 @@ impl Shared {
     }
 
     pub(super) fn stop_threads(&self) {
+        if let Some(store) = &self.settings.store {
+            store.stop();
+        }
         let disk_pools = [
+            &self.store_pools,
             &self.flush_pools,
             &self.job_pools,
             &self.read_pools,
