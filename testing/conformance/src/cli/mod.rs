@@ -9,6 +9,7 @@ mod migration;
 mod package;
 mod programs;
 mod side_by_side;
+mod tiering;
 mod upgrade;
 mod voters;
 mod zookeeper;
@@ -126,6 +127,8 @@ enum Command {
         #[arg(value_parser = ["clients"])]
         only: Option<String>,
     },
+    /// Test tiered storage against an S3 server, and against Kafka with Aiven's plugin
+    Tiering(tiering::Options),
     /// Restart all nodes under load, waiting only for can-stop and /readyz
     Rolling,
     /// Upgrade and downgrade a cluster of an earlier release under load
@@ -198,6 +201,7 @@ impl Cli {
                 soak::run(&highwater()?, options)
             }
             Command::Takeover { only } => zookeeper::takeover(only.as_deref()),
+            Command::Tiering(options) => tiering::run(&options),
             Command::Upgrade(options) => upgrade::run(&options),
             Command::Zookeeper(options) => zookeeper::run(&options),
         }
@@ -293,6 +297,7 @@ mod tests {
             "package --build",
             "released --record abc",
             "soak --minutes 30 --store zookeeper",
+            "tiering load --megabytes 5000 --store quorum,zookeeper",
             "upgrade --from abc combined transactions",
             "zookeeper --kafka-alone",
             "zookeeper corrupt",

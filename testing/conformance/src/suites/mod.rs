@@ -22,6 +22,7 @@ pub mod smoke;
 pub mod soak;
 pub mod takeover;
 pub mod third_party;
+pub mod tiering;
 pub mod upgrade;
 pub mod voters;
 pub mod znodes;

@@ -20,7 +20,7 @@ pub fn docker_compose() -> Result<PathBuf, Missing> {
     find_or_install("docker-compose", "docker-compose")
 }
 
-fn find_or_install(program: &str, package: &str) -> Result<PathBuf, Missing> {
+pub(super) fn find_or_install(program: &str, package: &str) -> Result<PathBuf, Missing> {
     if is_on_path(program) {
         return Ok(program.into());
     }

@@ -1,6 +1,7 @@
 //! Third-party programs. Each is located on this machine, or downloaded once into the target
 //! directory.
 
+mod aiven;
 mod apicurio;
 mod apt;
 mod conda;
@@ -9,6 +10,7 @@ mod go;
 mod java;
 mod java_program;
 mod maven;
+mod minio;
 mod node;
 mod postgres;
 mod preload;
@@ -20,6 +22,7 @@ mod zookeeper;
 
 use std::path::PathBuf;
 
+pub use aiven::{AIVEN_KAFKA_VERSION, aiven_plugin};
 pub use apicurio::{APICURIO_VERSION, Apicurio, apicurio};
 pub use apt::{Kcat, kcat, text_corpus_files};
 pub use conda::{docker_compose, helm, shellcheck};
@@ -27,6 +30,7 @@ pub use debian::debian;
 pub use go::{GoClient, go_client};
 pub use java::{Java, KAFKA_3_VERSION, KAFKA_4_VERSIONS, KAFKA_VERSION, java, kafka_3, kafka_4};
 pub use java_program::{JavaProgram, java_jars, java_program};
+pub use minio::{Minio, MinioServer, minio};
 pub use node::{Node, node};
 pub use postgres::{Postgres, postgres};
 pub use preload::{counting_library, disk_fault_library, faketime};
