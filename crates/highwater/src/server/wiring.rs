@@ -460,7 +460,7 @@ mod tests {
                     highwater.flush.parallelism=3\n";
         let properties = Properties::parse(text).expect("properties");
         let (config, _) = BrokerConfig::from_properties(&properties, "box").expect("settings");
-        let settings = driver_settings(&config);
+        let settings = driver_settings(&config).expect("no store to open");
         assert_eq!(settings.send_buffer_bytes, Some(30_000));
         assert_eq!(settings.receive_buffer_bytes, Some(40_000));
         assert_eq!(settings.listen_backlog, 7);

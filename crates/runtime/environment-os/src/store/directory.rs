@@ -54,7 +54,8 @@ impl Directory {
             let part = match body.next_part(timeout).await {
                 Ok(part) => part,
                 Err(error) => {
-                    let _ = within(timeout, self.run(|_| Ok(drop(staged)))).await;
+                    let remove = move |_: &Self| fs::remove_file(&staged.path);
+                    let _ = within(timeout, self.run(remove)).await;
                     return Err(error);
                 }
             };
