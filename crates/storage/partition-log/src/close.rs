@@ -64,7 +64,7 @@ impl PartitionLog {
         let [segment] = self.segments.as_slice() else {
             return false;
         };
-        let is_derivable = segment.base == self.log_start
+        let is_derivable = segment.base == self.log_start_offset()
             && self.corrupt_ranges.is_empty()
             && !segment.has_transaction_index;
         (1..=SMALL_LOG_BYTES_MAX).contains(&segment.size)

@@ -28,6 +28,8 @@ pub struct LogConfig {
     pub retention_ms: Option<Duration>,
     /// `retention.bytes`, or `None` for no size limit.
     pub retention_bytes: Option<u64>,
+    /// `remote.storage.enable`: whether the oldest records may be only in remote storage.
+    pub tiered: bool,
     /// `file.delete.delay.ms`: delay before the files of a deleted segment are removed.
     pub file_delete_delay_ms: Duration,
     /// `preallocate`: whether to reserve disk space for the whole segment at once instead of in
@@ -54,6 +56,7 @@ impl Default for LogConfig {
             delete_retention_ms: Duration::from_secs(24 * 3600),
             retention_ms: Some(WEEK),
             retention_bytes: None,
+            tiered: false,
             file_delete_delay_ms: Duration::from_secs(60),
             preallocate: false,
             flush_messages: None,

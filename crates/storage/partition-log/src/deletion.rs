@@ -22,6 +22,8 @@ pub enum DeletionCause {
     RetentionSize(u64),
     /// `DeleteRecords` or the leader raised the log start offset to the given value.
     LogStart(Offset),
+    /// The segments are in remote storage, and exceeded the local retention.
+    LocalRetention,
 }
 
 impl fmt::Display for DeletionCause {
@@ -34,6 +36,9 @@ impl fmt::Display for DeletionCause {
                 limit.as_millis()
             ),
             Self::RetentionSize(limit) => write!(f, "the log exceeds retention.bytes={limit}"),
+            Self::LocalRetention => {
+                f.write_str("they are in remote storage and exceed the local retention")
+            }
             Self::LogStart(offset) => write!(f, "the log start offset was raised to {offset}"),
         }
     }

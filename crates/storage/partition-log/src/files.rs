@@ -110,6 +110,13 @@ impl LogFiles {
             .context(|| format!("renaming {}", path.display()))
     }
 
+    /// Replaces a small file durably (blocking).
+    pub(crate) fn write_atomically(&self, name: &str, content: &[u8]) -> Result<(), LogError> {
+        let path = self.path(name);
+        let written = self.disk().write_atomically(&path, content);
+        written.context(|| format!("writing {}", path.display()))
+    }
+
     /// Flushes the partition directory (blocking).
     pub(crate) fn sync_directory(&self) -> Result<(), LogError> {
         let directory = self.directory();

@@ -19,9 +19,9 @@ use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA};
 
 /// Adapts a directory to the `File` trait, so that it can be flushed along with files.
 #[derive(Debug)]
-struct DirectoryFile {
-    disk: Arc<dyn Disk>,
-    path: PathBuf,
+pub(crate) struct DirectoryFile {
+    pub(crate) disk: Arc<dyn Disk>,
+    pub(crate) path: PathBuf,
 }
 
 fn not_a_file() -> io::Error {

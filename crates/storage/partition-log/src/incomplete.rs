@@ -101,8 +101,6 @@ impl PartitionLog {
     }
 
     fn write_marker(&self, name: &str) -> Result<(), LogError> {
-        let path = self.files.path(name);
-        let written = self.files.disk().write_atomically(&path, b"0\n");
-        written.context(|| format!("writing {}", path.display()))
+        self.files.write_atomically(name, b"0\n")
     }
 }

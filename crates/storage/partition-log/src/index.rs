@@ -171,6 +171,15 @@ impl<E: Entry> Index<E> {
         search(&*file()?, self.entries_on_disk, predicate)
     }
 
+    /// Returns the entries that are not written yet, in the format of the file.
+    pub(crate) fn encode_unsaved(&self) -> Vec<u8> {
+        let mut bytes = Vec::new();
+        for entry in &self.tail {
+            entry.encode(&mut bytes);
+        }
+        bytes
+    }
+
     /// Appends the in-memory tail to the file.
     pub(crate) fn save(
         &mut self,
@@ -180,10 +189,7 @@ impl<E: Entry> Index<E> {
             return Ok(());
         }
         let file = file()?;
-        let mut bytes = Vec::new();
-        for entry in &self.tail {
-            entry.encode(&mut bytes);
-        }
+        let bytes = self.encode_unsaved();
         let position = u64::from(self.entries_on_disk) * E::SIZE;
         file.write_all_at(&[&bytes], position)
             .context(|| "writing an index".into())?;

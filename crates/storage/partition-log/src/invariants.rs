@@ -16,6 +16,10 @@ impl PartitionLog {
             self.log_start
         );
         assert!(
+            self.remote_start < Some(self.log_start),
+            "the remote part of {partition} is empty"
+        );
+        assert!(
             self.recovery_point <= end,
             "{partition} is flushed up to {}, above its end {end}",
             self.recovery_point

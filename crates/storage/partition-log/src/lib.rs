@@ -12,6 +12,8 @@
 //! Invariants:
 //! - `log_start_offset <= log_end_offset`, and each batch starts after the previous batch's last
 //!   offset.
+//! - The log of a tiered topic may start below its first local record. The offsets in between are
+//!   in remote storage, and only their leader epochs are kept here.
 //! - Everything below the recovery point is flushed. Recovery never truncates below it: corruption
 //!   there is reported as an offset range, and the rest of the log stays readable.
 //! - Records are written first. Indexes, leader epochs, producer state and checkpoints are derived
@@ -51,6 +53,7 @@ mod scrub;
 mod segment;
 mod state;
 mod text_files;
+mod tiering;
 mod time_lookup;
 mod transaction_index;
 mod truncation;
@@ -78,4 +81,7 @@ pub use names::DirectoryKind;
 pub use removal::SegmentRemoval;
 pub use repair::Repair;
 pub use scrub::{ScrubJob, ScrubOutcome, ScrubPosition};
+pub use tiering::{
+    ExportedIndexes, RemoteState, Retention, SealedSegment, SegmentExport, UncopiedSegments,
+};
 pub use unread::{RetentionHeadroom, UnreadBatch};

@@ -114,7 +114,10 @@ pub struct PartitionLog {
     pub(crate) topic_id: Option<TopicId>,
     /// Whether the partition directory exists.
     pub(crate) exists: bool,
+    /// The first offset that can be read from the segments.
     pub(crate) log_start: Offset,
+    /// The first offset of the log, if it is below `log_start` and only in remote storage.
+    pub(crate) remote_start: Option<Offset>,
     pub(crate) log_end: Offset,
     pub(crate) recovery_point: Offset,
     /// Sorted by base offset; the last is the active segment. Empty before the first append.
@@ -222,8 +225,15 @@ impl PartitionLog {
         self.files.environment.set_cluster_id(cluster_id)
     }
 
+    /// Returns the first offset of the log, which may be only in remote storage.
     #[must_use]
     pub fn log_start_offset(&self) -> Offset {
+        self.remote_start.unwrap_or(self.log_start)
+    }
+
+    /// Returns the first offset that [`PartitionLog::read`] accepts.
+    #[must_use]
+    pub fn local_start_offset(&self) -> Offset {
         self.log_start
     }
 
@@ -354,7 +364,7 @@ impl PartitionLog {
         if self.exists {
             // Checkpoint the log start offset even if it equals the first segment's base offset,
             // because a crash may restore deleted segments.
-            let log_start = Some(self.log_start).filter(|start| *start > Offset::ZERO);
+            let log_start = Some(self.log_start_offset()).filter(|start| *start > Offset::ZERO);
             self.files.environment.publish_log_state(
                 &self.files.partition,
                 self.recovery_point,
@@ -416,6 +426,7 @@ impl PartitionLog {
             topic_id,
             exists: false,
             log_start: Offset::ZERO,
+            remote_start: None,
             log_end: Offset::ZERO,
             recovery_point: Offset::ZERO,
             segments: Vec::new(),

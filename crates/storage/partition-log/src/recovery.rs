@@ -563,10 +563,10 @@ impl PartitionLog {
 
     fn finish_recovery(&mut self, mut state: RecoveryState) -> Result<Recovery, LogError> {
         self.flush_transaction_indexes()?;
-        state.epochs.truncate_from_start(self.log_start);
+        state.epochs.truncate_from_start(self.log_start_offset());
         self.epochs = Some(Box::new(state.epochs));
         self.epochs_unsaved = true;
-        state.producers.on_log_start(self.log_start);
+        state.producers.on_log_start(self.log_start_offset());
         self.producers = Some(Box::new(state.producers));
         self.recovery_point = self.recovery_point.min(self.log_end);
         self.flush_state.directory_changed = true;

@@ -11,7 +11,7 @@ use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
 
 /// Maximum number of segments that one pass deletes by time, which limits the harm of a wrong
 /// clock.
-const EXPIRED_SEGMENTS_PER_PASS_MAX: usize = 256;
+pub(crate) const EXPIRED_SEGMENTS_PER_PASS_MAX: usize = 256;
 
 impl PartitionLog {
     /// Deletes the segments that exceed `retention.ms` or `retention.bytes` and are entirely below
@@ -28,6 +28,9 @@ impl PartitionLog {
         let mut outcome = RetentionOutcome::default();
         if self.segments.is_empty() || self.is_being_cleaned() {
             return Ok(outcome);
+        }
+        if self.config.tiered {
+            return self.advance_start_by_retention(high_watermark, now);
         }
         self.drop_expired_segments(high_watermark, now, &mut outcome)?;
         self.enforce_retention_bytes(high_watermark, now, &mut outcome)?;

@@ -106,7 +106,7 @@ impl PartitionLog {
         // An empty epoch at `end` must be removed from the checkpoint too, because the next batch
         // may belong to an earlier epoch.
         self.epochs_unsaved |= epochs.truncate_from_end(end) && self.exists;
-        epochs.truncate_from_start(self.log_start);
+        epochs.truncate_from_start(self.log_start_offset());
         Ok(epochs)
     }
 
@@ -208,10 +208,9 @@ impl PartitionLog {
     /// Durably clears the leader epoch checkpoint. After a crash, a stale epoch would make the
     /// empty log appear to diverge from the leader's.
     pub(crate) fn clear_epoch_checkpoint(&self) -> Result<(), LogError> {
-        let path = self.files.path(LEADER_EPOCHS_FILE);
         let text = LeaderEpochs::new().encode();
-        let result = self.files.disk().write_atomically(&path, text.as_bytes());
-        result.context(|| format!("writing {}", path.display()))
+        self.files
+            .write_atomically(LEADER_EPOCHS_FILE, text.as_bytes())
     }
 
     /// Returns the producer state, loading it if necessary.

@@ -36,25 +36,28 @@ impl PartitionLog {
     /// A checkpointed recovery point above `offset` is lowered first (blocking). After an error the
     /// log may have been truncated anyway, so check its offsets.
     pub fn truncate_to(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
+        let start = self.log_start_offset();
         if offset >= self.log_end {
             let is_truncated = self.truncate_epochs(offset)?;
             let has_bytes = self.segments.iter().any(|segment| segment.size > 0);
-            return match is_truncated && has_bytes && self.log_start == self.log_end {
-                true => self.truncate_fully_and_start_at(self.log_start, now),
+            return match is_truncated && has_bytes && start == self.log_end {
+                true => self.truncate_fully_and_start_at(start, now),
                 false => Ok(()),
             };
         }
         if offset < self.log_start || self.segment_index_for(offset).is_none() {
-            return self.truncate_fully_and_start_at(offset, now);
+            // Remote segments cannot be truncated, so the state before them must be rebuilt.
+            let start = self.remote_start.map_or(offset, |start| start.min(offset));
+            return self.truncate_fully_and_start_at(start, now);
         }
         if offset < self.cleaned_end() {
             // The truncated records may have superseded older ones that compaction has already
             // removed. To get those back, the whole log must be fetched again.
-            return self.truncate_fully_and_start_at(self.log_start, now);
+            return self.truncate_fully_and_start_at(start, now);
         }
         let plan = self.begin_truncation(offset)?;
-        if plan.end <= self.log_start {
-            return self.truncate_fully_and_start_at(self.log_start, now);
+        if plan.end <= start {
+            return self.truncate_fully_and_start_at(start, now);
         }
         self.apply_truncation(plan)
     }
@@ -294,6 +297,7 @@ impl PartitionLog {
         self.writer = None;
         self.must_roll = false;
         self.log_start = offset;
+        self.remote_start = None;
         self.log_end = offset;
         self.recovery_point = offset;
         self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(offset));
@@ -314,18 +318,20 @@ impl PartitionLog {
     }
 
     /// Raises the log start offset, for `DeleteRecords` or to follow the leader. Segments entirely
-    /// below it are deleted, once any cleaning in progress has ended.
+    /// below it are deleted, once any cleaning in progress has ended. Those of a tiered log stay
+    /// until [`PartitionLog::delete_segments_below_start`].
     ///
     /// Fails with [`LogError::OutOfRange`] if `offset` is above the log end offset.
     pub fn advance_log_start(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
         if offset > self.log_end {
             return Err(self.out_of_range(offset));
         }
-        if offset <= self.log_start {
+        if offset <= self.log_start_offset() {
             return Ok(());
         }
-        self.log_start = offset;
-        if !self.is_being_cleaned() {
+        self.remote_start = (offset < self.log_start).then_some(offset);
+        self.log_start = self.log_start.max(offset);
+        if !self.is_being_cleaned() && !self.config.tiered {
             self.drop_segments_below_start(now)?;
         }
         self.on_log_start_advanced()
@@ -374,7 +380,7 @@ impl PartitionLog {
 
     pub(crate) fn on_log_start_advanced(&mut self) -> Result<(), LogError> {
         self.assert_invariants();
-        let start = self.log_start;
+        let start = self.log_start_offset();
         if self.epochs_mut()?.truncate_from_start(start) {
             self.epochs_unsaved = true;
         }

@@ -36,12 +36,18 @@ pub struct RetentionHeadroom {
 impl PartitionLog {
     /// Returns the first batch with records in `from..end`. Skips transaction markers, aborted
     /// batches and batches that compaction has emptied, but reports an unknown timestamp if there
-    /// are very many.
+    /// are very many, or if the batch is only in remote storage.
     pub fn first_unread_batch(
         &mut self,
         from: Offset,
         end: Offset,
     ) -> Result<Option<UnreadBatch>, LogError> {
+        if self.remote_start.is_some() && from < self.log_start.min(end) {
+            return Ok(Some(UnreadBatch {
+                offset: from.max(self.log_start_offset()),
+                timestamp: Timestamp::NONE,
+            }));
+        }
         let first_base = self.segments.first().map_or(end, |segment| segment.base);
         let mut from = from.max(self.log_start).max(first_base);
         for batch_count in SEARCH_STEPS {

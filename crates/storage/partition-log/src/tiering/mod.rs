@@ -1,0 +1,14 @@
+//! The local side of tiered storage: exporting segments, deleting the copied ones, and starting a
+//! log after its remote part.
+//!
+//! After a restart, the offsets between the checkpointed log start offset and the first segment are
+//! taken to be in remote storage. A tiered log therefore deletes a segment only if it is copied, or
+//! if the checkpoint is already above it.
+
+mod export;
+mod rebuild;
+mod retention;
+
+pub use export::{ExportedIndexes, SealedSegment, SegmentExport, UncopiedSegments};
+pub use rebuild::RemoteState;
+pub use retention::Retention;

@@ -1,0 +1,155 @@
+//! Retention of the local segments of a tiered log.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::File;
+use types::{Now, Offset, Timestamp};
+
+use crate::deletion::DeletionCause;
+use crate::error::LogError;
+use crate::flush::DirectoryFile;
+use crate::log::{PartitionLog, RetentionOutcome};
+use crate::names::{FileKind, file_name};
+use crate::retention::EXPIRED_SEGMENTS_PER_PASS_MAX;
+use crate::segment::FUTURE_TIMESTAMP_TOLERANCE_MS;
+
+/// Limits on the age and the size of a log. `None` stands for no limit.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+pub struct Retention {
+    pub time: Option<Duration>,
+    pub bytes: Option<u64>,
+}
+
+impl PartitionLog {
+    /// Returns the wall-clock time for retention, which ignores sudden jumps of the clock.
+    #[must_use]
+    pub fn retention_time(&self, now: Now) -> Timestamp {
+        self.files.environment.retention_time(now)
+    }
+
+    /// Returns the size of the segments that are not entirely below the log start offset.
+    #[must_use]
+    pub fn live_bytes(&self) -> u64 {
+        let live = self.segments.iter().skip(self.first_live_segment());
+        live.map(|segment| segment.size).sum()
+    }
+
+    /// Applies the total retention as far as the local segments alone can tell, so that it works
+    /// without the catalogue of remote segments. The age of a remote part is unknown here.
+    pub(crate) fn advance_start_by_retention(
+        &mut self,
+        high_watermark: Offset,
+        now: Now,
+    ) -> Result<RetentionOutcome, LogError> {
+        let mut outcome = RetentionOutcome::default();
+        while outcome.dropped_segments < EXPIRED_SEGMENTS_PER_PASS_MAX {
+            let limits = Retention {
+                time: self
+                    .config
+                    .retention_ms
+                    .filter(|_| self.remote_start.is_none()),
+                bytes: self.config.retention_bytes,
+            };
+            let index = self.first_live_segment();
+            let end = self.segment_end(index);
+            if end > high_watermark || !self.exceeds(index, limits, now)? {
+                break;
+            }
+            self.roll_if_active(index, now)?;
+            outcome.dropped_segments += 1;
+            outcome.dropped_bytes += self.segments[index].size;
+            self.advance_log_start(end, now)?;
+        }
+        Ok(outcome)
+    }
+
+    /// Returns whether the first live segment, which has this index, is outside `limits`.
+    fn exceeds(&mut self, index: usize, limits: Retention, now: Now) -> Result<bool, LogError> {
+        let is_active = index + 1 == self.segments.len();
+        let size = self.segments.get(index).map(|segment| segment.size);
+        let Some(size) = size.filter(|size| *size > 0 || !is_active) else {
+            return Ok(false);
+        };
+        if (limits.bytes).is_some_and(|limit| self.live_bytes() - size >= limit) {
+            return Ok(true);
+        }
+        let Some(limit) = limits.time else {
+            return Ok(false);
+        };
+        let newest = self.retention_timestamp(index, FUTURE_TIMESTAMP_TOLERANCE_MS)?;
+        let age = self.retention_time(now).0.saturating_sub(newest.0);
+        Ok(age > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX))
+    }
+
+    fn roll_if_active(&mut self, index: usize, now: Now) -> Result<(), LogError> {
+        if index + 1 < self.segments.len() {
+            return Ok(());
+        }
+        self.ensure_writer()?;
+        self.roll(self.log_end, now)
+    }
+
+    /// Deletes the segments of a tiered log that are entirely below its start offset. If there are
+    /// any, first writes the start offset to its checkpoint (blocking).
+    pub fn delete_segments_below_start(&mut self, now: Now) -> Result<(), LogError> {
+        if !self.config.tiered || self.first_live_segment() == 0 || self.is_being_cleaned() {
+            return Ok(());
+        }
+        let environment = &self.files.environment;
+        match environment.set_log_start(&self.files.partition, self.log_start_offset()) {
+            // The deletion frees the space for the next checkpoint.
+            Ok(()) | Err(LogError::DiskFull { .. }) => self.drop_segments_below_start(now),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Deletes the first segment if it exceeds the local retention and ends at or below
+    /// `copied_end`, up to which the log is in remote storage. An active segment that exceeds the
+    /// retention is rolled instead, so that it can be copied.
+    ///
+    /// If a segment was deleted, returns the directory. The caller must flush it before the next
+    /// call, or a crash could restore some of the segments and leave a gap after them.
+    pub fn delete_copied_segment(
+        &mut self,
+        copied_end: Offset,
+        limits: Retention,
+        now: Now,
+    ) -> Result<Option<Arc<dyn File>>, LogError> {
+        assert!(self.config.tiered, "{} is not tiered", self.partition());
+        self.delete_segments_below_start(now)?;
+        if self.is_being_cleaned() || !self.exceeds(0, limits, now)? {
+            return Ok(None);
+        }
+        self.roll_if_active(0, now)?;
+        let end = self.segment_end(0);
+        // The leader epochs of the segment are durable only below the recovery point.
+        if end > copied_end.min(self.recovery_point) {
+            return Ok(None);
+        }
+        self.save_open_transactions(end)?;
+        self.delete_first_segment(DeletionCause::LocalRetention, now)?;
+        self.remote_start = Some(self.log_start_offset()).filter(|start| *start < end);
+        self.log_start = end;
+        self.assert_invariants();
+        self.trim_corrupt_ranges()?;
+        Ok(Some(Arc::new(DirectoryFile {
+            disk: Arc::clone(self.files.environment.file_cache.disk()),
+            path: self.files.directory(),
+        })))
+    }
+
+    /// Makes the producer snapshot at `offset` durable (blocking) if a transaction is open there.
+    /// Recovery could not find the start of that transaction in the remaining segments.
+    fn save_open_transactions(&mut self, offset: Offset) -> Result<(), LogError> {
+        let producers = self.retry_skipping_corruption(|log| log.read_producers(offset))?;
+        if producers.oldest_transaction().is_none() {
+            return Ok(());
+        }
+        self.startup_snapshots = None;
+        self.move_slot.note_rewrite(offset, u64::MAX);
+        let name = file_name(offset, FileKind::Snapshot);
+        self.files
+            .write_atomically(&name, &producers.encode_snapshot())
+    }
+}
