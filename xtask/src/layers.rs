@@ -50,6 +50,7 @@ const LAYERS: [&[&str]; 12] = [
     ],
     &[
         "metadata-store",
+        "tier-core",
         "environment-os",
         "environment-sim",
         "views",

@@ -25,7 +25,7 @@ const BANNED_SUFFIXES: [&str; 7] = [
 ];
 
 /// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 20] = [
+const PURE_CRATES: [&str; 21] = [
     "types",
     "lag-core",
     "timeline-core",
@@ -43,6 +43,7 @@ const PURE_CRATES: [&str; 20] = [
     "assignor-core",
     "group-core",
     "share-core",
+    "tier-core",
     "transaction-core",
     "authorizer-core",
     "quota-core",

@@ -220,6 +220,55 @@ metrics! {
         "Number of groups that are being deleted (Dead)", "";
     GROUPS_BY_PROTOCOL: Gauge "kafka_server_group_coordinator_metrics_group_count" ["protocol"]
         "Number of classic, consumer, share or streams groups that this broker coordinates", "";
+    REMOTE_COPY_BYTES: Counter "kafka_server_brokertopicmetrics_remotecopybytes_total" []
+        "Bytes of segments copied to remote storage", "";
+    REMOTE_COPY_REQUESTS: Counter "kafka_server_brokertopicmetrics_remotecopyrequests_total" []
+        "Attempts to copy a segment to remote storage", "";
+    REMOTE_COPY_ERRORS: Counter "kafka_server_brokertopicmetrics_remotecopyerrors_total" []
+        "Failed attempts to copy a segment",
+        "increasing: local disks fill up";
+    REMOTE_FETCH_BYTES: Counter "kafka_server_brokertopicmetrics_remotefetchbytes_total" []
+        "Bytes downloaded from remote storage", "";
+    REMOTE_FETCH_REQUESTS: Counter "kafka_server_brokertopicmetrics_remotefetchrequests_total" []
+        "Downloads of blocks, indexes and manifests", "";
+    REMOTE_FETCH_ERRORS: Counter "kafka_server_brokertopicmetrics_remotefetcherrors_total" []
+        "Downloads that failed or were corrupt",
+        "increasing";
+    REMOTE_DELETE_REQUESTS: Counter
+        "kafka_server_brokertopicmetrics_remotedeleterequests_total" []
+        "Attempts to delete an object",
+        "";
+    REMOTE_DELETE_ERRORS: Counter "kafka_server_brokertopicmetrics_remotedeleteerrors_total" []
+        "Failed attempts to delete an object",
+        "increasing";
+    REMOTE_REBUILD_REQUESTS: Counter
+        "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total" []
+        "Attempts of followers to continue after the remote records",
+        "";
+    REMOTE_REBUILD_ERRORS: Counter
+        "kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total" []
+        "Failed attempts of followers to continue after the remote records",
+        "increasing";
+    REMOTE_LOG_SIZE: Gauge "kafka_server_brokertopicmetrics_remotelogsizebytes" ["topic"]
+        "Size of the remote segments of the partitions that this broker leads", "";
+    REMOTE_METADATA_COUNT: Gauge
+        "kafka_server_brokertopicmetrics_remotelogmetadatacount" ["topic"]
+        "Catalogued segments of the partitions that this broker leads",
+        "";
+    REMOTE_COPY_LAG_BYTES: Gauge "kafka_server_brokertopicmetrics_remotecopylagbytes" ["topic"]
+        "Size of the sealed segments that this broker has yet to copy",
+        "keeps growing";
+    REMOTE_COPY_LAG_SEGMENTS: Gauge
+        "kafka_server_brokertopicmetrics_remotecopylagsegments" ["topic"]
+        "Number of sealed segments that this broker has yet to copy",
+        "";
+    REMOTE_OLDEST_UNCOPIED: Gauge "highwater_remote_oldest_uncopied_timestamp_seconds" []
+        "Unix time of the oldest record that this broker has yet to copy", "";
+    REMOTE_PROBLEMS: Gauge "highwater_remote_failing_partitions" []
+        "Replicas whose remote storage fails, or lacks objects",
+        "above 0: run highwater cluster health";
+    REMOTE_MEMORY: Gauge "highwater_remote_memory_bytes" []
+        "Memory in use for the cache, unsent responses and uploads of tiered storage", "";
     SHARE_SESSIONS: Gauge "kafka_server_sharesessioncache_sharesessionscount" []
         "Number of share sessions", "close to group.share.max.share.sessions";
     SHARE_DELIVERED: Counter "highwater_share_delivered_records_total" []

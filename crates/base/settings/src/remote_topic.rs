@@ -19,6 +19,8 @@ pub struct RemoteTopicSettings {
     pub enabled: bool,
     /// `remote.log.copy.disable`.
     pub copy_disabled: bool,
+    /// `remote.log.delete.on.disable`.
+    pub delete_on_disable: bool,
     /// `local.retention.ms`, or `None` if unlimited. Defaults to the total retention.
     pub local_retention_ms: Option<i64>,
     /// `local.retention.bytes`, or `None` if unlimited. Defaults to the total retention.
@@ -49,6 +51,7 @@ impl RemoteTopicSettings {
         Self {
             enabled: sources.boolean(Self::ENABLE_KEY),
             copy_disabled: sources.boolean("remote.log.copy.disable"),
+            delete_on_disable: sources.boolean("remote.log.delete.on.disable"),
             local_retention_ms: milliseconds(time.effective_local()),
             local_retention_bytes: u64::try_from(size.effective_local()).ok(),
             copy_lag_ms: milliseconds(time.effective_copy_lag()),

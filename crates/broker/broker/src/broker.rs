@@ -12,6 +12,7 @@ use environment::{
     CallError, CallId, Clock, ConnectionInfo, Entropy, Event, JobId, Lane, Node, Output, Reply,
     RequestId, Response,
 };
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{Endpoint, Image};
 use partition_log::{LogDirectory, OfflineDirectory};
 use replica_core::AckOutcome;
@@ -312,6 +313,13 @@ impl Broker {
             Waiter::Coordinator => self
                 .coordinators
                 .on_append_settled(cx, partition, outcome, end_offset),
+            Waiter::Nobody => {}
+        }
+    }
+
+    fn on_tiering_timer(&self, cx: &mut Context<'_>) {
+        if !self.lifecycle.has_stopped() && self.replicas.on_tiering_timer(cx) {
+            topic_creation::create_internal_topic(&self.discovery, cx, REMOTE_LOG_METADATA);
         }
     }
 
@@ -327,6 +335,7 @@ impl Broker {
             TimerEvent::Markers(pending) => write_txn_markers::expire(&pending, cx.out),
             TimerEvent::Verification(number) => self.verifications.retry_verification(cx, number),
             TimerEvent::Share(number) => self.shares.on_timer(cx, number),
+            TimerEvent::TieringTask(number) => self.replicas.on_tiering_task_timer(cx, number),
             TimerEvent::FetcherBackoff(session) => self.replicas.on_fetch_timer(cx, session),
             TimerEvent::Metadata(parked) => topic_creation::expire(&self.discovery, cx, parked),
             TimerEvent::DeletedLogs => self.replicas.remove_deleted_logs(cx.now),
@@ -368,6 +377,7 @@ impl Broker {
             TimerEvent::Task(Task::CompactStep) => self.replicas.on_compaction_step_timer(cx),
             TimerEvent::Task(Task::MoveReplicas) => self.replicas.on_move_timer(cx),
             TimerEvent::Task(Task::Departures) => self.replicas.retry_departures(cx),
+            TimerEvent::Task(Task::Tiering) => self.on_tiering_timer(cx),
             TimerEvent::Task(Task::Repair) => self.replicas.on_repair_timer(cx),
             TimerEvent::Task(Task::Transactions) => {
                 self.hanging_transactions.check_open_transactions(cx)
@@ -508,7 +518,9 @@ impl Node for Broker {
                 self.fetches.end_follower_sessions(connection);
                 self.shares.remove_connection(&mut cx, connection);
             }
-            Event::StoreCompleted(..) => {}
+            Event::StoreCompleted(call, result) => {
+                self.replicas.on_store_completed(&mut cx, call, result)
+            }
             // Only the controller uses ZooKeeper.
             Event::Zookeeper(_) => {}
             Event::Stop => self.lifecycle.begin_shutdown(self, &mut cx),

@@ -49,7 +49,9 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         broker.timeline_sync.on_metadata(cx, &image, delta);
     }
     let image = Arc::new(image);
+    let previous = broker.shared.image.load_full();
     broker.shared.image.store(image.clone());
+    broker.replicas.apply_tiering_changes(cx, &previous, delta);
     if delta.security_or_quotas {
         broker.quotas.apply(image.security_and_quotas());
     }
@@ -71,6 +73,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         CatchUpStatus::JustCompleted(removed) => {
             broker.listener_settings.initialize(cx, &image);
             removed.iter().for_each(|topic| {
+                broker.replicas.note_removed_topic(cx, &image, topic);
                 broker
                     .replicas
                     .delete_logs_of_removed_topic(cx, &image, topic)

@@ -16,6 +16,7 @@ impl Broker {
         text.value(&metric::BROKER_STATE, broker_state_code(self, &image));
         text.value(&metric::BROKER_METADATA_OFFSET, image.position().offset.0);
         self.shared.counters.expose(text, &partitions);
+        self.replicas.expose_tiering(text, &partitions);
         let sessions = &self.fetches.sessions;
         text.value(&metric::FETCH_SESSIONS, sessions.count());
         text.value(&metric::FETCH_SESSION_EVICTIONS, sessions.evictions());

@@ -2,8 +2,9 @@
 //!
 //! [`Replicas`] opens and closes logs as the metadata changes, serves appends and reads
 //! ([`partitions`]), replicates from leaders ([`fetcher`]), maintains the log directories
-//! ([`disks`]) and reports their state to the controller ([`reports`]). The replication rules are
-//! in `replica-core` and the file handling is in `partition-log`; this crate connects the two.
+//! ([`disks`]), moves old segments to an object store ([`tiering`]) and reports to the controller
+//! ([`reports`]). The replication rules are in `replica-core` and the file handling is in
+//! `partition-log`; this crate connects the two.
 //!
 //! The crate does not decode client requests and cannot call the rest of the broker. Requests that
 //! must wait are registered with their partitions ([`waiting`]). When a partition changes, the
@@ -22,6 +23,7 @@ pub mod partitions;
 pub mod replicas;
 pub mod reports;
 pub mod runtime;
+pub mod tiering;
 pub mod waiting;
 
 use std::sync::PoisonError;

@@ -30,6 +30,7 @@ use crate::runtime::offload::OffloadedTasks;
 use crate::runtime::shared::Shared;
 use crate::runtime::sync::Mutex;
 use crate::runtime::watched_lock::WatchedLock;
+use crate::tiering::{Tiering, Waits};
 
 /// The replica manager. It is unaware of request handlers, coordinators and the broker lifecycle,
 /// and notifies them through [`crate::runtime::context::Effects`].
@@ -82,6 +83,8 @@ pub struct Replicas {
     pub(crate) scrubber: Scrubber,
     pub(crate) log_cleaner: LogCleaner,
     pub(crate) repairs: Repairs,
+    pub(crate) tiering: Arc<Tiering>,
+    pub(crate) tier_waits: Waits,
     /// In-flight requests to other brokers and to controllers.
     pub calls: Calls<Self>,
 }
@@ -96,6 +99,8 @@ impl Replicas {
     ) -> Self {
         let calls = Calls::new(calls, Arc::clone(&shared));
         Self {
+            tiering: Arc::new(Tiering::new(&shared.config.tiering)),
+            tier_waits: Waits::default(),
             shared,
             partitions: PartitionTable::default(),
             deferred_logs: DeferredLogs::default(),

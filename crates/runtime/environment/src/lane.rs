@@ -45,6 +45,8 @@ pub enum Lane {
     Probe,
     /// Probes that check whether a follower can reach its leader.
     LeaderProbe,
+    /// Requests of tiered storage: for `__remote_log_metadata`, and of followers to their leaders.
+    Tiering,
     /// One of the connections of a client.
     Client(u8),
 }
@@ -73,6 +75,7 @@ impl Lane {
             | Self::ConsumerLag
             | Self::LogDirs
             | Self::Timeline
+            | Self::Tiering
             | Self::Client(_) => false,
         }
     }

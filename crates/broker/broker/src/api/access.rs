@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use authorizer_core::{Authorizer, Denied, Origin, Requester, ResourceType};
 use environment::{AuthenticationState, ConnectionInfo};
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{Image, Topic};
 use protocol::{ApiKey, ErrorCode};
 use replicas::runtime::shared::Shared;
@@ -142,7 +143,7 @@ impl<'a> Topics<'a> {
         name: &str,
         operation: Operation,
     ) -> Result<&'a Arc<Topic>, ErrorCode> {
-        self.0.check(operation, Resource::topic(name))?;
+        self.check(name, operation)?;
         let topic = self.0.image.topic(name);
         topic.ok_or(ErrorCode::UnknownTopicOrPartition)
     }
@@ -156,9 +157,21 @@ impl<'a> Topics<'a> {
     ) -> Result<&'a Arc<Topic>, ErrorCode> {
         let topic = self.0.image.topics().by_id(id);
         let topic = topic.ok_or(ErrorCode::UnknownTopicId)?;
-        let resource = Resource::topic(topic.name.as_str());
-        self.0.check(operation, resource)?;
+        self.check(topic.name.as_str(), operation)?;
         Ok(topic)
+    }
+
+    /// Brokers read and write the catalogue of tiered storage with their ClusterAction permission.
+    fn check(self, name: &str, operation: Operation) -> Result<(), ErrorCode> {
+        let is_broker_access = name == REMOTE_LOG_METADATA
+            && matches!(operation, Operation::Read | Operation::Write)
+            && self
+                .0
+                .is_allowed(Operation::ClusterAction, Resource::CLUSTER);
+        match is_broker_access {
+            true => Ok(()),
+            false => self.0.check(operation, Resource::topic(name)),
+        }
     }
 
     /// Like [`Topics::by_name`], but also fails if the partition does not exist.

@@ -93,6 +93,9 @@ pub(crate) fn read_error(failure: &ReadFailure) -> ErrorCode {
         ReadFailure::FencedLeaderEpoch => ErrorCode::FencedLeaderEpoch,
         ReadFailure::UnknownLeaderEpoch => ErrorCode::UnknownLeaderEpoch,
         ReadFailure::OutOfRange { .. } => ErrorCode::OffsetOutOfRange,
+        ReadFailure::MovedToRemote => ErrorCode::OffsetMovedToTieredStorage,
+        // Never OFFSET_OUT_OF_RANGE, which would make consumers skip the records.
+        ReadFailure::Remote => ErrorCode::KafkaStorageError,
         ReadFailure::Log(error) => log_error(error),
     }
 }

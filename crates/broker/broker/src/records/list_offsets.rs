@@ -1,6 +1,8 @@
 //! Handles ListOffsets, which looks up the start or end of a log or the offset for a timestamp.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 
 use codec::Text;
 use environment::Reply;
@@ -11,10 +13,13 @@ use protocol::messages::list_offsets::{
     ListOffsetsTopicResponse,
 };
 use replica_core::{Isolation, Role};
-use replicas::Replicas;
 use replicas::partitions::{PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
+use replicas::runtime::sync::Mutex;
+use replicas::tiering::{RemoteQuery, TimeQuery};
+use replicas::waiting::Slot;
+use replicas::{Replicas, locked};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 
 use crate::api::access::{Operation, Resource, Topics};
@@ -27,9 +32,9 @@ const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 /// The record with the largest timestamp (KIP-734).
 const MAX_TIMESTAMP: i64 = -3;
-/// The local log start offset (KIP-405). Without tiered storage, it equals the log start offset.
+/// The local log start offset (KIP-405).
 const EARLIEST_LOCAL: i64 = -4;
-/// The last offset in tiered storage (KIP-1005), which Highwater does not have.
+/// The last offset in tiered storage (KIP-1005).
 const LATEST_TIERED: i64 = -5;
 /// The first offset that has not been uploaded to tiered storage (KIP-1023).
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
@@ -73,20 +78,32 @@ fn duplicate_partitions(body: &ListOffsetsRequest) -> BTreeSet<(&str, i32)> {
     all.filter(|partition| !seen.insert(*partition)).collect()
 }
 
-fn error_response(partition: i32, error: ErrorCode) -> ListOffsetsPartitionResponse {
+/// The result from the local segments, and the query that may replace it.
+struct Lookup {
+    found: Option<TimestampAndOffset>,
+    remote: Option<RemoteQuery>,
+}
+
+fn partition_response(
+    partition: i32,
+    version: i16,
+    result: Result<Option<TimestampAndOffset>, ErrorCode>,
+) -> ListOffsetsPartitionResponse {
+    let found = result.ok().flatten();
+    let epoch = found.filter(|_| version >= 4).map(|it| it.leader_epoch);
     ListOffsetsPartitionResponse {
         partition_index: partition,
-        error_code: error.code(),
-        timestamp: Timestamp::NONE.0,
-        offset: Offset::NONE.0,
-        leader_epoch: LeaderEpoch::NONE.0,
+        error_code: result.err().unwrap_or(ErrorCode::None).code(),
+        timestamp: found.map_or(Timestamp::NONE, |it| it.timestamp).0,
+        offset: found.map_or(Offset::NONE, |it| it.offset).0,
+        leader_epoch: epoch.unwrap_or(LeaderEpoch::NONE).0,
     }
 }
 
 pub(crate) fn list_offsets(
     shared: &Shared,
     replicas: &Replicas,
-    _: &mut Context<'_>,
+    cx: &mut Context<'_>,
     request: &Request<'_>,
     body: ListOffsetsRequest,
 ) -> Reply {
@@ -110,34 +127,86 @@ pub(crate) fn list_offsets(
         access.topics()
     };
     let repeated = duplicate_partitions(&body);
-    let topics = body.topics.iter().map(|topic| {
-        let partitions = topic.partitions.iter().map(|requested| {
-            if repeated.contains(&(&*topic.name, requested.partition_index)) {
-                return error_response(requested.partition_index, ErrorCode::InvalidRequest);
-            }
-            let visibility = Visibility {
-                isolation,
-                allows_followers: any_replica,
+    let visibility = Visibility {
+        isolation,
+        allows_followers: any_replica,
+    };
+    let version = request.version();
+    let mut response = ListOffsetsResponse::default();
+    let mut remote = Vec::new();
+    for topic in &body.topics {
+        let mut partitions = Vec::new();
+        for requested in &topic.partitions {
+            let lookup = match repeated.contains(&(&*topic.name, requested.partition_index)) {
+                true => Err(ErrorCode::InvalidRequest),
+                false => list_offset(
+                    replicas,
+                    visible,
+                    version,
+                    &topic.name,
+                    requested,
+                    visibility,
+                ),
             };
-            list_offset(
-                replicas,
-                visible,
-                request.version(),
-                &topic.name,
-                requested,
-                visibility,
-            )
-        });
-        ListOffsetsTopicResponse {
-            name: topic.name.clone(),
-            partitions: partitions.collect(),
+            let found = lookup.map(|lookup| {
+                let slot = Slot {
+                    topic: response.topics.len(),
+                    partition: partitions.len(),
+                };
+                remote.extend(lookup.remote.map(|query| (slot, query)));
+                lookup.found
+            });
+            partitions.push(partition_response(
+                requested.partition_index,
+                version,
+                found,
+            ));
         }
-    });
-    let topics = topics.collect();
-    request.reply(&ListOffsetsResponse {
-        topics,
-        ..ListOffsetsResponse::default()
-    })
+        let name = topic.name.detached();
+        response
+            .topics
+            .push(ListOffsetsTopicResponse { name, partitions });
+    }
+    if remote.is_empty() {
+        return request.reply(&response);
+    }
+    let timeout = u64::try_from(body.timeout_ms).ok().filter(|it| *it > 0);
+    query_remote(
+        replicas,
+        cx,
+        request,
+        response,
+        remote,
+        timeout.map(Duration::from_millis),
+    );
+    Reply::Later
+}
+
+/// Sends `response` once the remote queries have ended. A remote record precedes all local ones, so
+/// it replaces the local result.
+fn query_remote(
+    replicas: &Replicas,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    response: ListOffsetsResponse,
+    queries: Vec<(Slot, RemoteQuery)>,
+    timeout: Option<Duration>,
+) {
+    let (to, pending) = (request.to, Arc::new(Mutex::new((response, queries.len()))));
+    for (slot, query) in queries {
+        let pending = Arc::clone(&pending);
+        replicas.query_remote(cx, query, timeout, move |cx, found| {
+            let (response, outstanding) = &mut *locked(&pending);
+            let entry = &mut response.topics[slot.topic].partitions[slot.partition];
+            if found != Ok(None) {
+                *entry = partition_response(entry.partition_index, to.version, found);
+            }
+            *outstanding -= 1;
+            if *outstanding == 0 {
+                to.send(response, cx.out);
+            }
+        });
+    }
 }
 
 fn list_offset(
@@ -147,43 +216,55 @@ fn list_offset(
     topic: &Text,
     requested: &ListOffsetsPartition,
     visibility: Visibility,
-) -> ListOffsetsPartitionResponse {
+) -> Result<Lookup, ErrorCode> {
     let index = PartitionIndex(requested.partition_index);
-    let failed = |error: ErrorCode| error_response(requested.partition_index, error);
-    let empty_response = failed(ErrorCode::None);
     if !is_timestamp_supported(version, requested.timestamp) {
-        return failed(ErrorCode::UnsupportedVersion);
+        return Err(ErrorCode::UnsupportedVersion);
     }
-    let resolved = match topics.by_name_and_partition(topic, index, Operation::Describe) {
-        Ok(resolved) => resolved,
-        Err(error) => return failed(error),
-    };
-    let Some(hosted) = replicas.partitions.get(resolved.id, index) else {
-        return failed(replicas.not_hosted_error(resolved.id, index));
-    };
+    let resolved = topics.by_name_and_partition(topic, index, Operation::Describe)?;
+    let hosted = replicas.partitions.get(resolved.id, index);
+    let hosted = hosted.ok_or_else(|| replicas.not_hosted_error(resolved.id, index))?;
     let epoch = if version >= 4 {
         LeaderEpoch(requested.current_leader_epoch)
     } else {
         LeaderEpoch::NONE
     };
-    let mut hosted = hosted.lock();
-    let found = find_offset(&mut hosted, epoch, requested.timestamp, visibility);
-    match found {
-        Ok(Some(found)) => ListOffsetsPartitionResponse {
-            timestamp: found.timestamp.0,
-            offset: found.offset.0,
-            leader_epoch: if version >= 4 {
-                found.leader_epoch.0
-            } else {
-                LeaderEpoch::NONE.0
-            },
-            ..empty_response
-        },
-        Ok(None) => empty_response,
-        Err(LookupError::Read(failure)) => failed(error_map::read_error(&failure)),
-        Err(LookupError::NotAvailable) if version >= 5 => failed(ErrorCode::OffsetNotAvailable),
-        Err(LookupError::NotAvailable) => failed(ErrorCode::LeaderNotAvailable),
-        Err(LookupError::Unsupported) => failed(ErrorCode::UnsupportedVersion),
+    let mut state = hosted.lock();
+    let found = find_offset(&mut state, epoch, requested.timestamp, visibility);
+    let found = found.map_err(|error| match error {
+        LookupError::Read(failure) => error_map::read_error(&failure),
+        LookupError::NotAvailable if version >= 5 => ErrorCode::OffsetNotAvailable,
+        LookupError::NotAvailable => ErrorCode::LeaderNotAvailable,
+        LookupError::Unsupported => ErrorCode::UnsupportedVersion,
+    })?;
+    let remote = match remote_query(&state, requested.timestamp, found) {
+        Some(query) => Some(RemoteQuery {
+            lineage: state.lineage().map_err(|it| error_map::log_error(&it))?,
+            hosted: Arc::clone(&hosted),
+            query,
+        }),
+        None => None,
+    };
+    Ok(Lookup { found, remote })
+}
+
+/// Returns what must be asked of remote storage, given the result from the local segments.
+fn remote_query(
+    hosted: &PartitionState,
+    timestamp: i64,
+    local: Option<TimestampAndOffset>,
+) -> Option<TimeQuery> {
+    let has_remote_part = hosted.log.log_start_offset() < hosted.log.local_start_offset();
+    match timestamp {
+        _ if !hosted.log.config().tiered => None,
+        LATEST_TIERED => Some(TimeQuery::LastCopied),
+        EARLIEST_PENDING_UPLOAD => Some(TimeQuery::FirstUncopied),
+        _ if !has_remote_part => None,
+        MAX_TIMESTAMP => Some(TimeQuery::Largest(
+            local.map_or(Timestamp(0), |it| it.timestamp),
+        )),
+        0.. => Some(TimeQuery::AtOrAfter(Timestamp(timestamp))),
+        _ => None,
     }
 }
 
@@ -199,6 +280,9 @@ fn find_offset(
     }
     let log_failed = |error| LookupError::Read(ReadFailure::Log(error));
     let isolation = visibility.isolation;
+    if isolation != Isolation::Replica && hosted.is_restoring() {
+        return Err(LookupError::NotAvailable);
+    }
     let first_unstable = hosted.first_unstable();
     let end = hosted.replica.readable_end(isolation, first_unstable);
     let at = |offset: Offset, leader_epoch: LeaderEpoch| TimestampAndOffset {
@@ -207,13 +291,16 @@ fn find_offset(
         leader_epoch,
     };
     match timestamp {
-        EARLIEST | EARLIEST_LOCAL | EARLIEST_PENDING_UPLOAD => {
-            let start = hosted.replica.offsets().log_start;
+        EARLIEST | EARLIEST_LOCAL => {
+            let mut start = hosted.replica.offsets().log_start;
+            if timestamp == EARLIEST_LOCAL {
+                start = start.max(hosted.log.local_start_offset());
+            }
             let epochs = hosted.log.epochs().map_err(log_failed)?;
             let epoch = epochs.epoch_for_offset(start).unwrap_or(LeaderEpoch::NONE);
             Ok(Some(at(start, epoch)))
         }
-        LATEST_TIERED => Ok(None),
+        LATEST_TIERED | EARLIEST_PENDING_UPLOAD => Ok(None),
         LATEST => {
             if isolation != Isolation::Replica && !hosted.replica.may_report_latest_offset() {
                 return Err(LookupError::NotAvailable);

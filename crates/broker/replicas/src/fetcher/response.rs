@@ -16,6 +16,7 @@ use crate::partitions::{FetchOutcome, FetchedData, HostedPartition, RejectedFetc
 use crate::runtime::calls::describe_call_error;
 use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
+use crate::tiering::MovedFetch;
 
 impl Replicas {
     /// Handles a fetch response on the calling thread, or on a disk thread if handling it may
@@ -183,6 +184,15 @@ impl Replicas {
         let rejection = match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => None,
             Some(ErrorCode::FencedLeaderEpoch) => Some(FetchRejection::FencedLeaderEpoch),
+            Some(ErrorCode::OffsetMovedToTieredStorage) => {
+                let fetch = MovedFetch {
+                    leader: id.leader,
+                    leader_epoch: requested.leader_epoch,
+                    offset: requested.offset,
+                };
+                self.start_rebuild(cx, &hosted, fetch);
+                Some(FetchRejection::Transient)
+            }
             error => {
                 let reason = error.map_or("an unknown error", ErrorCode::name);
                 self.log_partition_error(&hosted, id, key, reason);

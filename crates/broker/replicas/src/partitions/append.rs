@@ -204,6 +204,9 @@ impl PartitionState {
         validated: Validated,
         brokers: &dyn BrokerView,
     ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
+        if self.is_restoring() {
+            return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
+        }
         let condition = self
             .replica
             .decide_append(new.acks)

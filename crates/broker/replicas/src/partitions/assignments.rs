@@ -119,6 +119,9 @@ impl Replicas {
         self.fetcher
             .update_isr((topic_id, index), self.shared.id, after);
         self.update_fetch_position(&hosted, &mut cx.effects);
+        if after.leader == self.shared.id {
+            self.start_tier_maintenance(cx, &hosted);
+        }
     }
 
     /// Stops hosting a partition. The log is deleted only if a metadata record removed the replica.

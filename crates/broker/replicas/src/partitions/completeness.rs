@@ -139,7 +139,10 @@ impl PartitionState {
     ) -> Result<Offset, LogError> {
         let local_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..local_start).contains(&fetched.log_start);
-        if self.log.has_lost_files() && starts_later {
+        // The files that a tiered log has lost may not have been copied.
+        let has_remote_part = local_start < self.log.local_start_offset();
+        let may_have_hole = has_remote_part && !self.log.is_incomplete();
+        if self.log.has_lost_files() && (starts_later || may_have_hole) {
             self.completeness = Completeness::Differs(CopyReason::MissingOldestRecords);
         } else if self.log.log_end_offset() >= fetched.high_watermark {
             self.log.clear_lost_files()?;

@@ -7,7 +7,7 @@
 //!
 //! A thread holds at most one partition lock, and acquires only leaf locks while it does.
 
-use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock, Weak};
 
 use log_state::Verifications;
@@ -48,6 +48,8 @@ pub struct HostedPartition {
     pub(super) due_checks: DueChecks,
     /// The size of the log at the latest checkpoint.
     last_known_bytes: AtomicU64,
+    /// Whether the topic is tiered, or was. Never cleared.
+    was_tiered: AtomicBool,
     counters: OnceLock<Arc<TopicCounters>>,
     state: WatchedLock<PartitionState>,
 }
@@ -74,6 +76,8 @@ pub struct PartitionState {
     pub(crate) is_last_resort_leader: bool,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
+    /// The leader epoch in which this replica last completed the restore of a deleted topic.
+    pub(crate) restored_epoch: LeaderEpoch,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
     /// Total bytes that this replica has appended as the leader.
@@ -95,6 +99,8 @@ impl HostedPartition {
         settings: PartitionSettings,
     ) -> Arc<Self> {
         let last_known_bytes = AtomicU64::new(log.size_bytes());
+        let remote = &settings.topic.remote;
+        let was_tiered = AtomicBool::new(remote.enabled || remote.delete_on_disable);
         let state = PartitionState {
             replica,
             log,
@@ -105,6 +111,7 @@ impl HostedPartition {
             copy_epoch: LeaderEpoch::NONE,
             is_last_resort_leader: false,
             ignored_log_start: None,
+            restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,
             append_error: None,
             appended_bytes: 0,
@@ -120,6 +127,7 @@ impl HostedPartition {
             disk_flags: DiskFlags::default(),
             due_checks: DueChecks::default(),
             last_known_bytes,
+            was_tiered,
             counters: OnceLock::new(),
             state: WatchedLock::new(state),
         })
@@ -147,6 +155,10 @@ impl HostedPartition {
 
     pub(crate) fn record_size(&self, bytes: u64) {
         self.last_known_bytes.store(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn may_have_remote_segments(&self) -> bool {
+        self.was_tiered.load(Ordering::Relaxed)
     }
 
     pub fn topic_id(&self) -> TopicId {
@@ -288,15 +300,30 @@ impl HostedPartition {
         brokers: &dyn BrokerView,
         effects: &mut Effects,
     ) {
-        self.change(now, effects, |hosted| {
+        self.was_tiered
+            .fetch_or(settings.log.tiered, Ordering::Relaxed);
+        let applied = self.change(now, effects, |hosted| {
             hosted.log.set_config(settings.log.clone());
+            let mut applied = Ok(());
+            if !settings.log.tiered {
+                // Disabling tiered storage deletes the records that are only remote.
+                applied = hosted
+                    .log
+                    .advance_log_start(hosted.log.local_start_offset(), now);
+                hosted
+                    .replica
+                    .advance_log_start(hosted.log.log_start_offset());
+            }
             let replica_effects =
                 hosted
                     .replica
                     .apply_settings(now.instant, settings.replica, brokers);
             hosted.settings = settings;
-            ((), replica_effects)
+            (applied, replica_effects)
         });
+        if let Err(error) = applied {
+            effects.note_disk_failure(self, &error);
+        }
     }
 
     /// Starts a flush if one is due and none is in flight.

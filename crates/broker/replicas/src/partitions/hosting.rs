@@ -56,6 +56,7 @@ impl Replicas {
         self.begin_scrubbing(cx);
         self.start_log_cleaner(cx);
         self.sample_free_space(cx);
+        self.schedule_tiering(cx);
         let checkpoint = self
             .shared
             .config
@@ -251,6 +252,7 @@ impl HostedPartition {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
             let mut work = || {
                 hosted.enforce_retention(now)?;
+                hosted.log.delete_segments_below_start(now)?;
                 hosted
                     .log
                     .expire_producers(now.wall, producer_expiration_ms);

@@ -17,6 +17,7 @@ use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Effects;
+use crate::tiering::RemoteRead;
 use crate::waiting::{FetchSession, SessionKey};
 
 #[derive(Clone, Copy, Debug)]
@@ -65,6 +66,8 @@ pub struct ReadOutcome {
     pub aborted: Vec<AbortedTransaction>,
     /// Whether the read stopped at a size limit, so that waiting would not add records.
     pub reached_limit: bool,
+    /// Set if the records are only in remote storage. The caller must read them from there.
+    pub remote: Option<Box<RemoteRead>>,
     /// See [`replica_core::Replica::leads_minimum_isr`].
     pub leads_minimum_isr: bool,
 }
@@ -75,6 +78,7 @@ struct ReadBatches {
     records: Records,
     aborted: Vec<AbortedTransaction>,
     reached_limit: bool,
+    remote: Option<Box<RemoteRead>>,
 }
 
 #[derive(Debug)]
@@ -89,6 +93,10 @@ pub enum ReadFailure {
     OutOfRange {
         log_start: Offset,
     },
+    /// A follower asked for records that are only in remote storage.
+    MovedToRemote,
+    /// The records are only in remote storage, and cannot be read from there.
+    Remote,
     Log(LogError),
 }
 
@@ -144,6 +152,10 @@ impl PartitionState {
         if self.is_retired || (!is_leader && !from_follower) {
             return Err(ReadFailure::NotLeader);
         }
+        let is_follower = matches!(request.reader, Reader::Follower(_));
+        if !is_follower && self.is_restoring() {
+            return Err(ReadFailure::NotLeader);
+        }
         let offsets = self.replica.offsets();
         if let Some(records) = self.read_previous_segments(request)? {
             return Ok(self.build_outcome(records, None, Vec::new()));
@@ -163,6 +175,9 @@ impl PartitionState {
         let log_end = offsets.log_end;
         if request.offset < log_start || request.offset > log_end {
             return Err(ReadFailure::OutOfRange { log_start });
+        }
+        if is_follower && request.offset < self.log.local_start_offset() {
+            return Err(ReadFailure::MovedToRemote);
         }
         if let Some(near) = near
             && let Some(preferred) = self.replica.preferred_read_replica(request.offset, near)
@@ -194,6 +209,7 @@ impl PartitionState {
         }
         Ok(ReadOutcome {
             reached_limit: read.reached_limit,
+            remote: read.remote,
             ..self.build_outcome(read.records, None, read.aborted)
         })
     }
@@ -222,6 +238,19 @@ impl PartitionState {
         end: Offset,
         isolation: Isolation,
     ) -> Result<ReadBatches, ReadFailure> {
+        if request.offset < self.log.local_start_offset() {
+            let remote = RemoteRead {
+                lineage: self.lineage().map_err(ReadFailure::Log)?,
+                offsets: request.offset..end,
+                max_bytes: request.max_bytes as u64,
+                min_one_batch: request.min_one_batch,
+                reads_committed: isolation == Isolation::ReadCommitted,
+            };
+            return Ok(ReadBatches {
+                remote: Some(Box::new(remote)),
+                ..ReadBatches::default()
+            });
+        }
         let read = self.log.read(&LogRead {
             from: request.offset,
             up_to: end,
@@ -242,6 +271,7 @@ impl PartitionState {
             records,
             aborted,
             reached_limit,
+            remote: None,
         })
     }
 
@@ -261,6 +291,7 @@ impl PartitionState {
             log_start: offsets.log_start,
             aborted,
             reached_limit: false,
+            remote: None,
             leads_minimum_isr: self.replica.leads_minimum_isr(),
         }
     }

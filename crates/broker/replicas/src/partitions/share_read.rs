@@ -10,7 +10,9 @@ use replica_core::{Isolation, Role};
 use types::{LeaderEpoch, Offset};
 
 use super::{HostedPartition, PartitionState, ReadFailure};
-use crate::runtime::context::Effects;
+use crate::Replicas;
+use crate::runtime::context::{Context, Effects};
+use crate::tiering::RemoteRead;
 
 #[derive(Clone, Debug)]
 pub struct ShareReadRequest<'a> {
@@ -37,18 +39,38 @@ pub struct ShareRead {
     pub readable_end: Offset,
 }
 
-impl HostedPartition {
+impl Replicas {
+    /// While remote records are being downloaded, the read returns none. The request's watcher is
+    /// notified when it should be repeated.
     pub fn read_for_share_group(
         &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
         request: &ShareReadRequest<'_>,
     ) -> Result<ShareRead, ReadFailure> {
-        let hosted = &mut *self.lock();
-        let replica = &hosted.replica;
+        let (mut read, remote) = hosted.lock().read_for_share_group(request)?;
+        if let Some(remote) = remote
+            && let Some(found) = self.read_remote(cx, hosted, &remote)?
+        {
+            (read.records, read.aborted) = (found.records, found.aborted);
+            read.next_offset = found.next_offset;
+        }
+        Ok(read)
+    }
+}
+
+impl PartitionState {
+    fn read_for_share_group(
+        &mut self,
+        request: &ShareReadRequest<'_>,
+    ) -> Result<(ShareRead, Option<RemoteRead>), ReadFailure> {
+        let replica = &self.replica;
         // A deposed leader would deliver records that were acknowledged to its successor.
-        if hosted.is_retired
+        if self.is_retired
             || !matches!(replica.role(), Role::Leader(_))
             || replica.leader_epoch() != request.leader_epoch
             || replica.may_be_stale()
+            || self.is_restoring()
         {
             return Err(ReadFailure::NotLeader);
         }
@@ -56,23 +78,20 @@ impl HostedPartition {
         if request.offsets.start < log_start {
             return Err(ReadFailure::OutOfRange { log_start });
         }
-        let read = hosted.read_offsets(request).map_err(ReadFailure::Log)?;
-        if let Some(group) = request
-            .watcher
-            .filter(|_| read.next_offset >= read.readable_end)
-            && !hosted.share_watchers.contains(group)
+        let (read, remote) = self.read_offsets(request).map_err(ReadFailure::Log)?;
+        if let Some(group) = request.watcher
+            && (read.next_offset >= read.readable_end || remote.is_some())
+            && !self.share_watchers.contains(group)
         {
-            hosted.share_watchers.push(Arc::clone(group));
+            self.share_watchers.push(Arc::clone(group));
         }
-        Ok(read)
+        Ok((read, remote))
     }
-}
 
-impl PartitionState {
     fn read_offsets(
         &mut self,
         request: &ShareReadRequest<'_>,
-    ) -> Result<ShareRead, partition_log::LogError> {
+    ) -> Result<(ShareRead, Option<RemoteRead>), partition_log::LogError> {
         let first_unstable = self.first_unstable();
         let readable_end = self.replica.readable_end(request.isolation, first_unstable);
         let from = request.offsets.start;
@@ -83,7 +102,17 @@ impl PartitionState {
             readable_end,
         };
         if from >= readable_end {
-            return Ok(outcome);
+            return Ok((outcome, None));
+        }
+        if from < self.log.local_start_offset() {
+            let remote = RemoteRead {
+                lineage: self.lineage()?,
+                offsets: from..request.offsets.end.min(readable_end),
+                max_bytes: request.max_bytes,
+                min_one_batch: request.min_one_batch,
+                reads_committed: request.isolation == Isolation::ReadCommitted,
+            };
+            return Ok((outcome, Some(remote)));
         }
         let mut up_to = readable_end;
         if request.offsets.end < readable_end {
@@ -109,7 +138,7 @@ impl PartitionState {
                 .log
                 .aborted_transactions_in(from..outcome.next_offset)?;
         }
-        Ok(outcome)
+        Ok((outcome, None))
     }
 
     pub(crate) fn notify_share_groups(&mut self, this: &HostedPartition, effects: &mut Effects) {

@@ -34,6 +34,8 @@ pub enum TimerEvent {
     Verification(u64),
     /// Runs a delayed task of a share group.
     Share(u64),
+    /// Continues a sleeping task of tiered storage.
+    TieringTask(u64),
     /// Resumes a follower's fetch session after a backoff.
     FetcherBackoff(SessionId),
     /// Completes a request that is waiting for metadata, using the current image.
@@ -57,6 +59,7 @@ impl TimerEvent {
             | Self::Markers(_)
             | Self::Verification(_)
             | Self::Share(_)
+            | Self::TieringTask(_)
             | Self::FetcherBackoff(_)
             | Self::Metadata(_)
             | Self::Task(
@@ -82,6 +85,7 @@ impl TimerEvent {
                 | Task::CompactStep
                 | Task::MoveReplicas
                 | Task::Departures
+                | Task::Tiering
                 | Task::Transactions
                 | Task::Coordinators,
             ) => true,
@@ -140,6 +144,8 @@ pub enum Task {
     MoveReplicas,
     /// Retries the removal of the files that moves have left in their source directories.
     Departures,
+    /// Starts the periodic tasks of tiered storage.
+    Tiering,
     /// Checks for hanging transactions.
     Transactions,
     /// Handles coordinator timeouts, and continues loading coordinator partitions.

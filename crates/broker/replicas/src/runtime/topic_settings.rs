@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{ConnectionRates, Output};
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{ConfigResource, ConfigResourceType, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
@@ -101,9 +102,12 @@ impl Shared {
 
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
+        // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers' default.
+        let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let topic = Arc::new(self.topic_config(image, topic));
         let flushed = topic.flush_messages == 1;
         let policy = topic.cleanup_policy;
+        let has_retention = policy.delete && !is_catalogue;
         let log = LogConfig {
             segment_bytes: topic.segment_bytes.into(),
             segment_ms: milliseconds(match policy.compact {
@@ -121,9 +125,10 @@ impl Shared {
             delete_retention_ms: milliseconds(topic.delete_retention_ms),
             retention_ms: topic
                 .retention_ms
-                .filter(|_| policy.delete)
+                .filter(|_| has_retention)
                 .map(milliseconds),
-            retention_bytes: topic.retention_bytes.filter(|_| policy.delete),
+            retention_bytes: topic.retention_bytes.filter(|_| has_retention),
+            tiered: topic.remote.enabled,
             file_delete_delay_ms: milliseconds(topic.file_delete_delay_ms),
             preallocate: topic.preallocate,
             flush_messages: u64::try_from(topic.flush_messages)

@@ -41,6 +41,8 @@ pub enum Waiter {
     Markers(Arc<PendingMarkers>, Slot),
     /// The coordinator that stores its records in this partition.
     Coordinator,
+    /// An append whose outcome is not awaited.
+    Nobody,
 }
 
 impl Waiter {
@@ -51,6 +53,7 @@ impl Waiter {
             Self::Delete(pending, _) => pending.is_completed(),
             Self::Markers(pending, _) => pending.is_completed(),
             Self::Coordinator => false,
+            Self::Nobody => true,
         }
     }
 }

@@ -1,9 +1,11 @@
 //! The partition count, replication factor and configs of automatically created topics.
 
 use codec::Text;
-use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use metadata::internal_topics::{
+    CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE,
+};
 use protocol::messages::create_topics::{CreatableTopic, CreatableTopicConfig};
-use settings::{BrokerConfig, StateTopicConfig};
+use settings::{BrokerConfig, StateTopicConfig, TieringSettings};
 
 /// The specification of a coordinator's internal topic.
 struct InternalTopicSpec {
@@ -104,7 +106,28 @@ fn internal_topic_spec(
                 ("retention.ms", "-1"),
             ],
         )),
+        REMOTE_LOG_METADATA => Some(catalogue_spec(&config.tiering, replicas_max)),
         _ => None,
+    }
+}
+
+/// Returns the specification of `__remote_log_metadata`. Its records are flushed before they count,
+/// because replicas delete their segments once a copy is catalogued.
+fn catalogue_spec(tiering: &TieringSettings, replicas_max: i16) -> InternalTopicSpec {
+    let replicas = tiering.metadata_replication_factor.min(replicas_max);
+    let min_in_sync = tiering.metadata_min_isr.min(replicas);
+    InternalTopicSpec {
+        partitions: tiering.metadata_partitions,
+        replication_factor: tiering.metadata_replication_factor,
+        replication_factor_key: "rlmm.config.remote.log.metadata.topic.replication.factor",
+        configs: vec![
+            ("cleanup.policy", "delete".to_owned()),
+            ("retention.ms", "-1".to_owned()),
+            ("retention.bytes", "-1".to_owned()),
+            ("flush.messages", "1".to_owned()),
+            ("unclean.leader.election.enable", "false".to_owned()),
+            ("min.insync.replicas", min_in_sync.to_string()),
+        ],
     }
 }
 

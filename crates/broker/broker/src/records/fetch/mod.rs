@@ -51,6 +51,7 @@ struct ParkResult {
     /// Identifies this wait, so that the deadline of an earlier one is ignored.
     wait_number: u64,
     update: Option<PendingUpdate>,
+    is_downloading: bool,
 }
 
 /// Returns the consumer's rack if rack-aware replica selection is enabled (KIP-392).
@@ -136,7 +137,10 @@ impl FetchHandler {
         let fetch = self.fetch_params(request, &body, replica, &context);
         if session.is_empty() || wait.is_zero() {
             let read = self.read_session(cx, session, &fetch);
-            return request.reply(&self.build_response(session, &fetch, read));
+            if !read.awaits_download() {
+                return request.reply(&self.build_response(session, &fetch, read));
+            }
+            read.keep_unreported(session);
         }
         self.sessions.retain_sessionless(session);
         match self.respond_or_park(cx, session, fetch) {
@@ -144,6 +148,11 @@ impl FetchHandler {
             Err(parked) => {
                 self.schedule_update(cx, session, parked.update);
                 let event = TimerEvent::Fetch(Arc::downgrade(session), parked.wait_number);
+                // As in Kafka, a remote read has its own time limit, even if the client wants none.
+                let wait = match parked.is_downloading {
+                    true => wait.max(self.replicas.remote_fetch_wait()),
+                    false => wait,
+                };
                 self.shared.deadlines.schedule(now + wait, event, cx.out);
                 Reply::Later
             }
@@ -210,21 +219,18 @@ impl FetchHandler {
     ) -> Result<(ParkedFetch, FetchResponse), ParkResult> {
         loop {
             let read = self.read_session(cx, session, &fetch);
-            if read.must_respond_now || read.bytes >= fetch.min_bytes.max(1) || fetch.min_bytes == 0
-            {
+            let has_enough = read.bytes >= fetch.min_bytes && !read.awaits_download();
+            if read.must_respond_now || has_enough {
                 let response = self.build_response(session, &fetch, read);
                 return Ok((fetch, response));
             }
-            let unreported =
-                |partition: &&PartitionRead| partition.has_records() || partition.has_update;
-            for partition in read.partitions.iter().filter(unreported) {
-                session.keep_dirty(&partition.key);
-            }
+            read.keep_unreported(session);
             match session.park(fetch) {
                 Ok(serial) => {
                     return Err(ParkResult {
                         wait_number: serial,
                         update: read.update,
+                        is_downloading: read.is_downloading,
                     });
                 }
                 Err(ParkError::Changed(returned)) => fetch = *returned,

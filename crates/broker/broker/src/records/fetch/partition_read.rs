@@ -25,6 +25,8 @@ pub(super) struct PartitionRead {
     pub(super) has_more: bool,
     /// Whether replication throttling suppressed the read. A later fetch returns any records.
     pub(super) is_throttled: bool,
+    /// Whether the records are being downloaded from remote storage. A later fetch returns them.
+    pub(super) is_downloading: bool,
     /// The topic's metrics, or `None` if the partition is not hosted on this broker.
     pub(super) counters: Option<Arc<TopicCounters>>,
 }
@@ -57,6 +59,7 @@ impl PartitionRead {
             has_update: true,
             leads_minimum_isr: false,
             has_more: false,
+            is_downloading: false,
             is_throttled: false,
             counters: None,
         }
@@ -78,7 +81,7 @@ impl PartitionRead {
 
     /// Returns whether there may be records for this response or a later one.
     pub(super) fn has_records(&self) -> bool {
-        self.has_more || self.is_throttled || self.returns_records()
+        self.has_more || self.is_throttled || self.is_downloading || self.returns_records()
     }
 
     pub(super) fn read(
@@ -120,6 +123,7 @@ impl PartitionRead {
             has_update: requested.sent_offsets != last_sent && !outcome.reached_limit,
             leads_minimum_isr: outcome.leads_minimum_isr,
             has_more: outcome.reached_limit,
+            is_downloading: outcome.remote.is_some(),
             is_throttled: false,
             counters: None,
         }

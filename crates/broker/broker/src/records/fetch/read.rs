@@ -8,11 +8,11 @@ use partition_log::LogError;
 use protocol::ErrorCode;
 use protocol::messages::fetch::LeaderIdAndEpoch;
 use replica_core::ReplicaSelector;
-use replicas::partitions::ReadFailure;
+use replicas::partitions::{HostedPartition, ReadFailure, ReadOutcome, ReadRequest};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::{ImageView, Shared};
 use replicas::waiting::{FetchSession, ParkedFetch, SessionKey, SessionPartition, TopicRef};
-use types::BrokerId;
+use types::{BrokerId, LeaderEpoch};
 
 use super::partition_read::PartitionRead;
 use super::throttle::FollowerThrottle;
@@ -29,8 +29,25 @@ pub(super) struct SessionRead {
     pub(super) bytes: u64,
     /// Whether the response must be sent immediately, regardless of `min_bytes`.
     pub(super) must_respond_now: bool,
+    /// Whether the records of a partition are being downloaded from remote storage.
+    pub(super) is_downloading: bool,
     /// The most urgent offset that a follower has not been sent yet.
     pub(super) update: Option<PendingUpdate>,
+}
+
+impl SessionRead {
+    /// Returns whether there is nothing to send before a download has finished.
+    pub(super) fn awaits_download(&self) -> bool {
+        self.is_downloading && self.bytes == 0 && !self.must_respond_now
+    }
+
+    /// Makes the next pass read the partitions again whose results are not sent.
+    pub(super) fn keep_unreported(&self, session: &FetchSession) {
+        let is_unreported = |it: &&PartitionRead| it.has_records() || it.has_update;
+        for partition in self.partitions.iter().filter(is_unreported) {
+            session.keep_dirty(&partition.key);
+        }
+    }
 }
 
 /// The inputs that are the same for all partitions of one read.
@@ -87,6 +104,7 @@ impl FetchHandler {
             session_read.must_respond_now |= partition_read.requires_action();
             // The size limit was reached, so waiting cannot add records from this partition.
             session_read.must_respond_now |= partition_read.has_more;
+            session_read.is_downloading |= partition_read.is_downloading;
             if fetch.replica.is_some() {
                 let update = PendingUpdate::find(&requested, &partition_read);
                 session_read.update = session_read.update.max(update);
@@ -130,14 +148,9 @@ impl FetchHandler {
         });
         let selector = selector.as_ref().map(|it| it as &dyn ReplicaSelector);
         let counters = Some(Arc::clone(hosted.counters()));
-        let partition_read = match hosted.read(
-            cx.now,
-            &request,
-            selector,
-            watch,
-            &ImageView(image),
-            &mut cx.effects,
-        ) {
+        let view = ImageView(image);
+        let read = hosted.read(cx.now, &request, selector, watch, &view, &mut cx.effects);
+        let partition_read = match read.and_then(|it| self.add_remote(cx, &hosted, &request, it)) {
             Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
             Err(failure) => {
                 if let ReadFailure::Log(error) = &failure {
@@ -159,6 +172,47 @@ impl FetchHandler {
             has_more: partition_read.has_more && !is_throttled,
             ..partition_read
         }
+    }
+
+    /// Completes a read that starts below the local start offset. [`ReadOutcome::remote`] remains
+    /// set while the records are being downloaded.
+    fn add_remote(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        request: &ReadRequest,
+        outcome: ReadOutcome,
+    ) -> Result<ReadOutcome, ReadFailure> {
+        let Some(remote) = &outcome.remote else {
+            return Ok(outcome);
+        };
+        let Some(found) = self.replicas.read_remote(cx, hosted, remote)? else {
+            return Ok(outcome);
+        };
+        if found.records.is_empty() && found.next_offset >= remote.lineage.local_start {
+            // Compaction has removed all remaining remote records.
+            let request = ReadRequest {
+                offset: found.next_offset,
+                last_fetched_epoch: LeaderEpoch::NONE,
+                ..*request
+            };
+            let image = self.shared.image.load();
+            return hosted.read(
+                cx.now,
+                &request,
+                None,
+                None,
+                &ImageView(&image),
+                &mut cx.effects,
+            );
+        }
+        Ok(ReadOutcome {
+            records: found.records,
+            aborted: found.aborted,
+            reached_limit: true,
+            remote: None,
+            ..outcome
+        })
     }
 
     /// Returns the error result for a partition that has no replica on this broker.

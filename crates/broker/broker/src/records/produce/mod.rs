@@ -15,7 +15,7 @@ use codec::Records;
 use environment::{Output, Reply};
 use log_state::AppendOrigin;
 use metadata::Image;
-use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
+use metadata::internal_topics::{BROKER_WRITTEN_TOPICS, REMOTE_LOG_METADATA};
 use protocol::ErrorCode;
 use protocol::messages::produce::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionProduceData, PartitionProduceResponse, ProduceRequest,
@@ -27,6 +27,7 @@ use replicas::partitions::{AppendFailure, AppendInfo, HostedPartition, NewBatch}
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::TimerEvent;
 use replicas::runtime::shared::{ImageView, Shared};
+use replicas::tiering::check_catalogue_batch;
 use replicas::waiting::{PendingProduce, Slot, Waiter};
 use transactional::VerificationResults;
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
@@ -264,7 +265,13 @@ fn append_batch(
             return PartitionResult::complete(failed_partition(data.index, error, Some(message)));
         }
     };
-    let batch = match single_batch(data, request.version()) {
+    let checked = single_batch(data, request.version()).and_then(|batch| {
+        if shared.config.tiering.enabled && hosted.name.topic.as_str() == REMOTE_LOG_METADATA {
+            check_catalogue_batch(&shared.image.load(), &batch)?;
+        }
+        Ok(batch)
+    });
+    let batch = match checked {
         Ok(batch) => batch,
         Err((error, message)) => {
             return PartitionResult::complete(failed_partition(data.index, error, Some(message)));

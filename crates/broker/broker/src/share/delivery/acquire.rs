@@ -208,9 +208,9 @@ impl Source<'_> {
         offsets: Range<Offset>,
         max_bytes: u64,
         min_one_batch: bool,
-        turn: &Turn<'_, '_>,
+        turn: &mut Turn<'_, '_>,
     ) -> Result<ShareRead, ReadFailure> {
-        self.hosted.read_for_share_group(&ShareReadRequest {
+        let request = ShareReadRequest {
             leader_epoch: self.leader_epoch,
             offsets,
             isolation: match turn.config.reads_committed {
@@ -220,7 +220,8 @@ impl Source<'_> {
             max_bytes,
             min_one_batch,
             watcher: Some(self.group),
-        })
+        };
+        (turn.shares.replicas).read_for_share_group(turn.cx, &self.hosted, &request)
     }
 
     fn deliver(

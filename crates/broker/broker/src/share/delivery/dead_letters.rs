@@ -18,7 +18,7 @@ use replicas::partitions::{ReadFailure, ShareReadRequest};
 use replicas::runtime::context::Context;
 use settings::DeliveryConfig;
 use share_core::{DeadLetter, DeadLetterCause};
-use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicName};
+use types::{LeaderEpoch, Offset, PartitionIndex, TopicName};
 
 use super::partitions::Slot;
 use crate::discovery::topic_creation;
@@ -75,7 +75,7 @@ impl DeadLetterJob {
         let prepared = self.find_topic(shares, cx, &image).and_then(|topic| {
             let count = i32::try_from(topic.partition_count()).unwrap_or(1).max(1);
             let destination = (topic.id, PartitionIndex(self.key.1.0 % count));
-            Ok((destination, self.build_batch(shares, &image, cx.now.wall)?))
+            Ok((destination, self.build_batch(shares, cx, &image)?))
         });
         let (destination, batch) = match prepared {
             Ok(prepared) => prepared,
@@ -168,12 +168,12 @@ impl DeadLetterJob {
     fn build_batch(
         &mut self,
         shares: &Shares,
+        cx: &mut Context<'_>,
         image: &Image,
-        now: Timestamp,
     ) -> Result<Bytes, Failure> {
         let source = image.topics().by_id(self.key.0).ok_or(Failure::Temporary)?;
         let originals = match self.config.copies_dead_letters {
-            true => self.read_originals(shares)?,
+            true => self.read_originals(shares, cx)?,
             false => BTreeMap::new(),
         };
         let mut builder = BatchBuilder::new(Offset::ZERO);
@@ -207,7 +207,7 @@ impl DeadLetterJob {
                 ("__dlq.errors.message", message),
             ];
             builder.append(
-                now,
+                cx.now.wall,
                 key,
                 value,
                 &headers.map(|(name, it)| (name.as_bytes(), Some(it.as_bytes()))),
@@ -220,7 +220,11 @@ impl DeadLetterJob {
 
     /// Reads the records of the first letters, and removes the others from the job. Records that
     /// were deleted or cannot be decoded are missing from the result.
-    fn read_originals(&mut self, shares: &Shares) -> Result<BTreeMap<Offset, Record>, Failure> {
+    fn read_originals(
+        &mut self,
+        shares: &Shares,
+        cx: &mut Context<'_>,
+    ) -> Result<BTreeMap<Offset, Record>, Failure> {
         let hosted = shares
             .replicas
             .partitions
@@ -230,14 +234,15 @@ impl DeadLetterJob {
             self.letters[0].offset,
             self.letters[self.letters.len() - 1].offset,
         );
-        let read = hosted.read_for_share_group(&ShareReadRequest {
+        let request = ShareReadRequest {
             leader_epoch: self.leader_epoch,
             offsets: first..last.next(),
             isolation: Isolation::ReadUncommitted,
             max_bytes: READ_BYTES_MAX,
             min_one_batch: true,
             watcher: None,
-        });
+        };
+        let read = shares.replicas.read_for_share_group(cx, &hosted, &request);
         let (bytes, mut end) = match read {
             Ok(read) if read.next_offset > first => (
                 read.records.into_bytes().map_err(|_| Failure::Temporary)?,

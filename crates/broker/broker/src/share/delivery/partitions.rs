@@ -10,6 +10,7 @@ use protocol::ErrorCode;
 use replica_core::Role;
 use replicas::locked;
 use replicas::partitions::HostedPartition;
+use replicas::tiering::{RemoteQuery, TimeQuery};
 use settings::OffsetReset;
 use share_core::{AcknowledgeError, AcknowledgeType, Acknowledgement, SharePartition};
 use types::{Instant, LeaderEpoch, Offset, Timestamp};
@@ -104,27 +105,57 @@ impl Turn<'_, '_> {
     }
 
     /// Applies `share.auto.offset.reset`. Returns `None` while the end of the partition is unknown.
-    fn find_start_offset(&self, key: PartitionKey) -> Result<Option<Offset>, ErrorCode> {
-        let hosted = self.hosted(key)?;
-        let mut hosted = hosted.lock();
+    fn find_start_offset(&self, key: PartitionKey) -> Result<Option<StartOffset>, ErrorCode> {
+        let partition = self.hosted(key)?;
+        let mut hosted = partition.lock();
         let offsets = hosted.replica.offsets();
-        if !matches!(hosted.replica.role(), Role::Leader(_)) {
+        if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.is_restoring() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let end = hosted
             .replica
             .may_report_latest_offset()
             .then_some(offsets.high_watermark);
-        Ok(match self.config.offset_reset {
-            OffsetReset::Earliest => Some(offsets.log_start),
-            OffsetReset::Latest => end,
-            OffsetReset::ByDuration(age) => {
-                let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
-                let since = Timestamp(self.cx.now.wall.0.saturating_sub(age_ms).max(0));
-                let found = hosted.log.offset_for_timestamp(since);
-                let found = found.map_err(|_| ErrorCode::KafkaStorageError)?;
-                end.map(|end| found.map_or(end, |it| it.offset.min(end)))
-            }
+        let age = match self.config.offset_reset {
+            OffsetReset::Earliest => return Ok(Some(StartOffset::Known(offsets.log_start))),
+            OffsetReset::Latest => return Ok(end.map(StartOffset::Known)),
+            OffsetReset::ByDuration(age) => age,
+        };
+        let Some(end) = end else { return Ok(None) };
+        let age_ms = i64::try_from(age.as_millis()).unwrap_or(i64::MAX);
+        let since = Timestamp(self.cx.now.wall.0.saturating_sub(age_ms).max(0));
+        let found = hosted.log.offset_for_timestamp(since);
+        let found = found.map_err(|_| ErrorCode::KafkaStorageError)?;
+        let local = found.map_or(end, |it| it.offset.min(end));
+        if offsets.log_start == hosted.log.local_start_offset() {
+            return Ok(Some(StartOffset::Known(local)));
+        }
+        let lineage = hosted.lineage().map_err(|_| ErrorCode::KafkaStorageError)?;
+        let query = RemoteQuery {
+            hosted: Arc::clone(&partition),
+            query: TimeQuery::AtOrAfter(since),
+            lineage,
+        };
+        Ok(Some(StartOffset::MaybeRemote(query, local)))
+    }
+}
+
+/// Where a group starts to read a partition.
+enum StartOffset {
+    Known(Offset),
+    /// At the result of this query, or else at this local offset.
+    MaybeRemote(RemoteQuery, Offset),
+}
+
+impl Phase {
+    fn active(records: SharePartition, state_epoch: i32) -> Self {
+        Self::Active(ActivePartition {
+            records,
+            state_epoch,
+            drained_from: Offset::MAX,
+            is_writing_dead_letters: false,
+            write_started_at: Instant::NEVER,
+            confirmed_at: None,
         })
     }
 }
@@ -206,55 +237,67 @@ impl Group {
         result: Result<LoadedState, ErrorCode>,
         turn: &mut Turn<'_, '_>,
     ) {
-        let id = Arc::clone(&self.id);
-        let Some(slot) = self.slot_mut(key, serial) else {
+        if self.slot_mut(key, serial).is_none() {
             return;
-        };
-        let active = |records, state_epoch| {
-            Phase::Active(ActivePartition {
-                records,
-                state_epoch,
-                drained_from: Offset::MAX,
-                is_writing_dead_letters: false,
-                write_started_at: Instant::NEVER,
-                confirmed_at: None,
-            })
-        };
-        slot.phase = match result {
+        }
+        let phase = match result {
             Ok(state) if state.start_offset >= Offset::ZERO => {
                 let records =
                     SharePartition::load(state.start_offset, state.batches, &turn.settings);
-                active(records, state.state_epoch)
+                Phase::active(records, state.state_epoch)
             }
-            Ok(state) => match turn.find_start_offset(key) {
-                Ok(Some(start)) => active(
-                    SharePartition::starting_at(start, &turn.settings),
-                    state.state_epoch,
-                ),
-                Ok(None) => {
-                    let at = turn.cx.now.instant + START_OFFSET_RETRY_DELAY;
-                    return turn.shares.run_at(turn.cx, at, move |shares, cx| {
-                        shares.with_group(cx, &id, |it, turn| {
-                            it.on_loaded(key, serial, Ok(state), turn)
-                        });
-                    });
-                }
-                Err(error) => Phase::Failed(error),
-            },
-            Err(error) => {
-                let error = self.report_state_error(key, "read", error);
+            Ok(state) => return self.initialize(key, serial, state, turn),
+            Err(error) => match self.report_state_error(key, "read", error) {
                 // Clients do not expect this error from a fetch, so they just keep waiting.
-                if error == ErrorCode::CoordinatorNotAvailable {
-                    return self.unload(key, error);
-                }
-                self.partitions
-                    .entry(key)
-                    .and_modify(|it| it.phase = Phase::Failed(error));
-                self.changed.insert(key);
-                return;
-            }
+                error @ ErrorCode::CoordinatorNotAvailable => return self.unload(key, error),
+                error => Phase::Failed(error),
+            },
         };
-        self.changed.insert(key);
+        self.set_phase(key, serial, phase);
+    }
+
+    /// Chooses the start offset of a partition that the group has never read.
+    fn initialize(
+        &mut self,
+        key: PartitionKey,
+        serial: u64,
+        state: LoadedState,
+        turn: &mut Turn<'_, '_>,
+    ) {
+        let (id, state_epoch) = (Arc::clone(&self.id), state.state_epoch);
+        let start_at =
+            move |group: &mut Self, turn: &Turn<'_, '_>, start: Result<Offset, ErrorCode>| {
+                let records = start.map(|it| SharePartition::starting_at(it, &turn.settings));
+                let phase = records.map_or_else(Phase::Failed, |it| Phase::active(it, state_epoch));
+                group.set_phase(key, serial, phase);
+            };
+        match turn.find_start_offset(key) {
+            Ok(Some(StartOffset::Known(start))) => start_at(self, turn, Ok(start)),
+            Ok(Some(StartOffset::MaybeRemote(query, local))) => {
+                let shares = Arc::clone(turn.shares);
+                (turn.shares.replicas).query_remote(turn.cx, query, None, move |cx, found| {
+                    let start = found.map(|it| it.map_or(local, |it| it.offset.min(local)));
+                    let start = start.map_err(|_| ErrorCode::KafkaStorageError);
+                    shares.with_group(cx, &id, |group, turn| start_at(group, turn, start));
+                });
+            }
+            Ok(None) => {
+                let at = turn.cx.now.instant + START_OFFSET_RETRY_DELAY;
+                turn.shares.run_at(turn.cx, at, move |shares, cx| {
+                    shares.with_group(cx, &id, |it, turn| {
+                        it.on_loaded(key, serial, Ok(state), turn)
+                    });
+                });
+            }
+            Err(error) => start_at(self, turn, Err(error)),
+        }
+    }
+
+    fn set_phase(&mut self, key: PartitionKey, serial: u64, phase: Phase) {
+        if let Some(slot) = self.slot_mut(key, serial) {
+            slot.phase = phase;
+            self.changed.insert(key);
+        }
     }
 
     /// Logs an error of the share coordinator, and returns the error for clients.

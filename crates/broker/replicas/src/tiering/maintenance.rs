@@ -1,0 +1,415 @@
+//! The periodic task of a tiered replica. It deletes local segments that have remote copies, and on
+//! the leader also applies the total retention and copies segments.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use partition_log::{LogError, Retention, SealedSegment};
+use remote_format::{RemotePartition, SegmentState};
+use replica_core::ReplicaEffects;
+use tier_core::{LeaderStamp, Lineage, RemoteLog, TotalRetention};
+use types::{Now, Offset, Uuid};
+
+use super::catalogue::Shard;
+use super::catalogue_writer::{CatalogueWriter, Term};
+use super::status::{PartitionTier, RemoteSummary, TierProblem};
+use super::task::Task;
+use crate::Replicas;
+use crate::partitions::{HostedPartition, PartitionState};
+use crate::runtime::context::Context;
+
+/// Fewer consecutive failures are normal during an election, and are not reported.
+pub(super) const FAILURES_BEFORE_REPORT: u32 = 3;
+
+/// A task's view of one replica and its catalogue partition.
+pub(super) struct TieredReplica<'a> {
+    pub(super) task: &'a Task,
+    pub(super) hosted: &'a Arc<HostedPartition>,
+    pub(super) partition: RemotePartition,
+    pub(super) shard: Shard,
+}
+
+/// What the leader does next.
+enum Step {
+    Delete(Vec<Uuid>),
+    Copy(SealedSegment),
+    Rest,
+}
+
+/// The facts from under the partition lock on which a leader decides.
+struct LeaderView {
+    term: Term,
+    lineage: Lineage,
+    local_bytes: u64,
+    retention: TotalRetention,
+    is_tiered: bool,
+    is_restoring: bool,
+}
+
+impl Replicas {
+    /// Starts the maintenance of a partition that may have remote segments, unless it is running.
+    pub(crate) fn start_tier_maintenance(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+    ) {
+        let claim = |tier: &mut PartitionTier| !std::mem::replace(&mut tier.is_maintaining, true);
+        if self.shared.config.tiering.enabled
+            && hosted.may_have_remote_segments()
+            && self.tiering.with_partition(hosted, claim)
+        {
+            let hosted = Arc::clone(hosted);
+            self.spawn(cx, |task| maintain(task, hosted));
+        }
+    }
+}
+
+/// Repeats the maintenance until nothing is left to do, however long it keeps failing.
+async fn maintain(task: Task, hosted: Arc<HostedPartition>) {
+    let mut failures = 0;
+    while is_hosted(&task, &hosted).await {
+        match maintain_once(&task, &hosted, failures > 0).await {
+            Ok(has_more) => {
+                task.note_success(&hosted);
+                failures = 0;
+                if !has_more {
+                    break;
+                }
+            }
+            Err(problem) => {
+                failures += 1;
+                task.note_failure(&hosted, failures, problem);
+                task.back_off(failures).await;
+            }
+        }
+    }
+    task.tiering.with_partition(&hosted, |tier| {
+        (tier.is_maintaining, tier.copying_since) = (false, None)
+    });
+}
+
+async fn is_hosted(task: &Task, hosted: &HostedPartition) -> bool {
+    let (topic, partition, serial) = (hosted.topic_id, hosted.name.partition, hosted.serial);
+    let find =
+        move |replicas: &Replicas, _: &mut Context<'_>| replicas.partitions.get(topic, partition);
+    task.with(find).await.is_some_and(|it| it.serial == serial)
+}
+
+/// Returns whether there may be more to do.
+async fn maintain_once(
+    task: &Task,
+    hosted: &Arc<HostedPartition>,
+    is_retry: bool,
+) -> Result<bool, TierProblem> {
+    let replica = TieredReplica::open(task, hosted).await?;
+    replica.restore_lost_epochs().await?;
+    replica.delete_local_segments().await?;
+    let Some(view) = replica.change(|state, now| state.leader_view(now)).await? else {
+        return replica.summarize().await.map(|()| false);
+    };
+    if view.is_restoring {
+        return replica.restore(view.term).await.map(|()| true);
+    }
+    let view = replica.apply_retention(view).await?;
+    replica.summarize().await?;
+    let writer = replica.writer(view.term, view.lineage.log_start);
+    match replica.next_step(&view).await? {
+        Step::Delete(ids) => writer.update(&ids, SegmentState::DeleteStarted).await?,
+        Step::Copy(segment) => {
+            let now = task.now().instant;
+            task.tiering
+                .with_partition(hosted, |tier| *tier.copying_since.get_or_insert(now));
+            replica.upload(&writer, segment, is_retry).await?;
+        }
+        Step::Rest => return Ok(false),
+    }
+    Ok(true)
+}
+
+impl Task {
+    pub(super) fn note_failure(
+        &self,
+        hosted: &HostedPartition,
+        failures: u32,
+        problem: TierProblem,
+    ) {
+        let (partition, reason) = (&hosted.name, &problem.message);
+        if failures < FAILURES_BEFORE_REPORT {
+            return tracing::debug!(%partition, "tiered storage failed: {reason}");
+        }
+        if failures == FAILURES_BEFORE_REPORT {
+            tracing::warn!(name: "tiered storage fails", %partition,
+                "tiered storage keeps failing, and local segments are kept meanwhile: {reason}");
+        }
+        self.tiering
+            .with_partition(hosted, |tier| tier.task_problem = Some(problem));
+    }
+
+    pub(super) fn note_success(&self, hosted: &HostedPartition) {
+        let problem = self.tiering.with_partition(hosted, |tier| {
+            // A failure of the store is not worth reporting after the readers have given up.
+            tier.read_problem.take_if(|(_, problem)| !problem.is_loss());
+            tier.task_problem.take()
+        });
+        if problem.is_some() {
+            tracing::info!(partition = %hosted.name, "tiered storage works again");
+        }
+    }
+}
+
+impl<'a> TieredReplica<'a> {
+    /// Brings the partition's catalogue up to date.
+    pub(super) async fn open(
+        task: &'a Task,
+        hosted: &'a Arc<HostedPartition>,
+    ) -> Result<Self, TierProblem> {
+        let partition = hosted.remote_partition();
+        let shard = Shard::of(&task.shared.image.load(), &partition)?;
+        task.refresh_catalogue(shard).await?;
+        Ok(Self {
+            task,
+            hosted,
+            partition,
+            shard,
+        })
+    }
+
+    pub(super) fn with_log<T>(&self, read: impl FnOnce(&RemoteLog) -> T) -> Result<T, TierProblem> {
+        self.task.with_log(self.shard, &self.partition, read)
+    }
+
+    pub(super) fn writer(&self, term: Term, log_start: Offset) -> CatalogueWriter<'_> {
+        let leader_epoch = term.epoch;
+        CatalogueWriter {
+            task: self.task,
+            shard: self.shard,
+            partition: &self.partition,
+            term,
+            stamp: Some(LeaderStamp {
+                leader_epoch,
+                log_start,
+            }),
+        }
+    }
+
+    /// Runs `change` under the partition lock, on a thread that may wait for the disk.
+    pub(super) async fn change<T: Send + 'static>(
+        &self,
+        change: impl FnOnce(&mut PartitionState, Now) -> Result<T, LogError> + Send + 'static,
+    ) -> Result<T, TierProblem> {
+        let hosted = Arc::clone(self.hosted);
+        self.task.offload().await;
+        let changed = self.task.with(move |_, cx| {
+            let now = cx.now;
+            hosted.change_unless_stalled(now, &mut cx.effects, |state| {
+                let result = (!state.is_retired).then(|| change(state, now));
+                (result, ReplicaEffects::default())
+            })
+        });
+        match changed.await {
+            Some(Some(result)) => self.check_log_result(result).await,
+            Some(None) => Err(TierProblem::local("the replica is closed")),
+            None => Err(TierProblem::local("the replica's disk is stalled")),
+        }
+    }
+
+    /// Reports a failed disk or corrupt records to those who handle them.
+    pub(super) async fn check_log_result<T>(
+        &self,
+        result: Result<T, LogError>,
+    ) -> Result<T, TierProblem> {
+        let error = match result {
+            Ok(value) => return Ok(value),
+            Err(error) => error,
+        };
+        let hosted = Arc::clone(self.hosted);
+        let report = move |_: &Replicas, cx: &mut Context<'_>| {
+            cx.effects.note_disk_failure(&hosted, &error);
+            if matches!(error, LogError::Corrupt { .. }) {
+                cx.effects.corrupt_replicas.push(hosted);
+            }
+            TierProblem::local(error)
+        };
+        Err(self.task.with(report).await)
+    }
+
+    /// Takes the leader epochs of the remote records from the store if their checkpoint was lost.
+    async fn restore_lost_epochs(&self) -> Result<(), TierProblem> {
+        let lineage = self.change(|state, _| state.lineage()).await?;
+        let Some(source) = self.with_log(|log| log.source_of_lost_epochs(&lineage).cloned())?
+        else {
+            return Ok(());
+        };
+        let epochs = self
+            .task
+            .read_indexes(&self.partition, &source, |it| it.epochs())
+            .await?;
+        self.change(move |state, _| match state.lineage()? == lineage {
+            true => state.log.prepend_epochs(&epochs),
+            false => Ok(()),
+        })
+        .await
+    }
+
+    /// Deletes the local segments that exceed the local retention and have verified copies.
+    async fn delete_local_segments(&self) -> Result<(), TierProblem> {
+        loop {
+            let (tiering, shard, partition) = (
+                Arc::clone(&self.task.tiering),
+                self.shard,
+                self.partition.clone(),
+            );
+            let deleted = self.change(move |state, now| {
+                let lineage = state.lineage()?;
+                let copied_end = |log: &RemoteLog| log.copied_end(lineage.local_start, &lineage);
+                let copied_end = tiering.catalogue.with_log(shard, &partition, copied_end);
+                let directory = state.delete_copied_segment(copied_end.unwrap_or_default(), now)?;
+                Ok((directory, state.log.take_removal(now.instant)))
+            });
+            let (directory, removal) = deleted.await?;
+            self.check_log_result(removal.run()).await?;
+            let Some(directory) = directory else {
+                return Ok(());
+            };
+            directory.sync_data().map_err(TierProblem::local)?;
+        }
+    }
+
+    async fn summarize(&self) -> Result<(), TierProblem> {
+        let lineage = self.change(|state, _| state.lineage()).await?;
+        let summary = self.with_log(|log| RemoteSummary::new(log, &lineage))?;
+        (self.task.tiering).with_partition(self.hosted, |tier| tier.summary = Some(summary));
+        Ok(())
+    }
+
+    /// Raises the log start offset as the total retention requires, and returns the new view.
+    async fn apply_retention(&self, view: LeaderView) -> Result<LeaderView, TierProblem> {
+        let retained =
+            |log: &RemoteLog| log.retained_start(&view.lineage, view.local_bytes, view.retention);
+        let start = self.with_log(retained)?;
+        if !view.is_tiered || start <= view.lineage.log_start {
+            return Ok(view);
+        }
+        let (term, limits) = (view.term, view.retention);
+        let advanced = self.change(move |state, now| {
+            let config = state.log.config();
+            if state.term() != Some(term)
+                || (config.retention_ms, config.retention_bytes) != (limits.time, limits.bytes)
+            {
+                return Ok(None);
+            }
+            let start = start.min(state.replica.offsets().high_watermark);
+            state.log.advance_log_start(start, now)?;
+            state.replica.advance_log_start(start);
+            state.leader_view(now)
+        });
+        advanced
+            .await?
+            .ok_or_else(|| TierProblem::local("the leader or the retention has changed"))
+    }
+
+    async fn next_step(&self, view: &LeaderView) -> Result<Step, TierProblem> {
+        let lineage = &view.lineage;
+        let (obsolete, copied_end) = self.with_log(|log| match view.is_tiered {
+            true => (
+                log.obsolete_segments(lineage, view.retention),
+                log.copied_end(lineage.local_start, lineage),
+            ),
+            false => (log.live_segments(), Offset::MAX),
+        })?;
+        if !obsolete.is_empty() {
+            return Ok(Step::Delete(obsolete));
+        }
+        let next = self.change(move |state, now| state.next_segment_to_copy(copied_end, now));
+        Ok(next.await?.map_or(Step::Rest, Step::Copy))
+    }
+}
+
+impl PartitionState {
+    pub fn lineage(&mut self) -> Result<Lineage, LogError> {
+        Ok(Lineage {
+            epochs: self.log.epochs()?.clone(),
+            log_start: self.log.log_start_offset(),
+            local_start: self.log.local_start_offset(),
+            log_end: self.log.log_end_offset(),
+        })
+    }
+
+    /// Returns `None` unless this replica is the leader.
+    pub(super) fn term(&self) -> Option<Term> {
+        self.replica.leader()?;
+        Some(Term {
+            topic_id: self.log.topic_id()?,
+            partition: self.log.partition().partition,
+            epoch: self.replica.leader_epoch(),
+        })
+    }
+
+    fn leader_view(&mut self, now: Now) -> Result<Option<LeaderView>, LogError> {
+        let Some(term) = self.term() else {
+            return Ok(None);
+        };
+        let config = Arc::clone(self.log.config());
+        Ok(Some(LeaderView {
+            term,
+            lineage: self.lineage()?,
+            local_bytes: self.log.live_bytes(),
+            retention: TotalRetention {
+                time: config.retention_ms,
+                bytes: config.retention_bytes,
+                now: self.log.retention_time(now),
+            },
+            is_tiered: config.tiered,
+            is_restoring: self.is_restoring(),
+        }))
+    }
+
+    /// A broker's default `log.cleanup.policy` can make a tiered topic compacted.
+    fn copies_segments(&self) -> bool {
+        let config = self.log.config();
+        config.tiered && !config.compacted && !self.settings.topic.remote.copy_disabled
+    }
+
+    fn delete_copied_segment(
+        &mut self,
+        copied_end: Offset,
+        now: Now,
+    ) -> Result<Option<Arc<dyn environment::File>>, LogError> {
+        let remote = &self.settings.topic.remote;
+        if !self.copies_segments() {
+            return Ok(None);
+        }
+        let limits = Retention {
+            time: (remote.local_retention_ms).map(|it| Duration::from_millis(it.unsigned_abs())),
+            bytes: remote.local_retention_bytes,
+        };
+        // Until a follower has compared its log with the leader's, its tail may be truncated.
+        let committed = self.replica.offsets().high_watermark;
+        self.log
+            .delete_copied_segment(copied_end.min(committed), limits, now)
+    }
+
+    /// Returns the sealed segment at `offset` if all its transactions have ended, and it has waited
+    /// for as long as `remote.copy.lag.*` asks.
+    fn next_segment_to_copy(
+        &mut self,
+        offset: Offset,
+        now: Now,
+    ) -> Result<Option<SealedSegment>, LogError> {
+        let last_stable = self.last_stable_offset();
+        let remote = &self.settings.topic.remote;
+        if !self.copies_segments() {
+            return Ok(None);
+        }
+        let time = self.log.retention_time(now);
+        Ok(self.log.sealed_segment_at(offset)?.filter(|segment| {
+            let age = time.0.saturating_sub(segment.newest_timestamp.0).max(0);
+            let is_due = [
+                remote.copy_lag_ms.map(|lag| age >= lag),
+                remote.copy_lag_bytes.map(|lag| segment.later_bytes >= lag),
+            ];
+            segment.offsets.end <= last_stable
+                && (is_due.contains(&Some(true)) || is_due == [None; 2])
+        }))
+    }
+}

@@ -1,0 +1,351 @@
+//! Deletes objects from the store. The leader of a catalogue partition does this for all tiered
+//! partitions that map to it, because it outlives their topics.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use environment::{StoreRequest, StoreResponse};
+use metadata::{Image, Topic};
+use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
+use remote_format::{Change, PartitionDeleteState, RemotePartition, SegmentState};
+use settings::RestoreSource;
+use tier_core::RemoteLog;
+use types::{Instant, PartitionIndex, TopicId};
+
+use super::catalogue::{Shard, catalogue_topic};
+use super::catalogue_writer::{CatalogueWriter, Term};
+use super::status::TierProblem;
+use super::task::Task;
+use crate::Replicas;
+use crate::locked;
+use crate::partitions::HostedPartition;
+use crate::runtime::context::Context;
+use crate::runtime::sync::Mutex;
+
+/// How long a broker remembers a deleted topic, in case it comes to lead its catalogue partitions.
+const REMOVAL_MEMORY: Duration = Duration::from_secs(7 * 24 * 3600);
+/// The longest wait for the first scan for orphans, so that frequent restarts cannot prevent scans.
+const FIRST_SCAN_DELAY: Duration = Duration::from_secs(3600);
+/// The number of segments whose deletion is recorded together.
+const SEGMENTS_PER_STEP: usize = 50;
+
+struct RemovedTopic {
+    name: String,
+    /// The partition count if the topic was known to be tiered, and otherwise zero.
+    tiered_partitions: usize,
+    at: Instant,
+}
+
+/// The topics that this broker has seen being deleted. A topic that is merely absent from the
+/// metadata is not among them, because the metadata may have been lost. A leaf lock.
+#[derive(Default)]
+pub(super) struct RemovedTopics(Mutex<BTreeMap<TopicId, RemovedTopic>>);
+
+impl Replicas {
+    /// Remembers that a topic was deleted. `image` should still have its configuration.
+    pub fn note_removed_topic(&self, cx: &Context<'_>, image: &Image, topic: &Topic) {
+        if !self.shared.config.tiering.enabled {
+            return;
+        }
+        let is_tiered = image.topics().by_id(topic.id).is_some()
+            && self
+                .shared
+                .topic_config(image, topic.name.as_str())
+                .remote
+                .enabled;
+        let mut topics = locked(&self.tiering.removed_topics.0);
+        topics.entry(topic.id).or_insert_with(|| RemovedTopic {
+            name: topic.name.to_string(),
+            tiered_partitions: if is_tiered {
+                topic.partition_count()
+            } else {
+                0
+            },
+            at: cx.now.instant,
+        });
+    }
+
+    /// Starts a purge for each catalogue partition that this broker leads, unless one is running.
+    pub(super) fn start_purges(&self, cx: &mut Context<'_>) {
+        let now = cx.now.instant;
+        locked(&self.tiering.removed_topics.0).retain(|_, it| now < it.at + REMOVAL_MEMORY);
+        let image = self.shared.image.load();
+        let Some(topic) = catalogue_topic(&image) else {
+            return;
+        };
+        for (&index, partition) in topic.partitions.iter() {
+            // A new leader may not expose all committed records yet.
+            let hosted = self.partitions.get(topic.id, index);
+            let is_ready = |it: &HostedPartition| {
+                it.lock_unless_stalled()
+                    .is_some_and(|it| it.replica.may_report_latest_offset())
+            };
+            if partition.leader == self.shared.id
+                && hosted.as_deref().is_some_and(is_ready)
+                && locked(&self.tiering.purging).insert(index)
+            {
+                let term = Term {
+                    topic_id: topic.id,
+                    partition: index,
+                    epoch: partition.leader_epoch,
+                };
+                self.spawn(cx, |task| run(task, term));
+            }
+        }
+    }
+}
+
+async fn run(task: Task, term: Term) {
+    let shard = Shard {
+        topic_id: term.topic_id,
+        index: term.partition,
+    };
+    let purge = Purge {
+        task: &task,
+        shard,
+        term,
+    };
+    if let Err(problem) = purge.run().await {
+        tracing::debug!(
+            partition = shard.index.0,
+            "cannot purge remote segments: {}",
+            problem.message
+        );
+    }
+    locked(&task.tiering.purging).remove(&shard.index);
+}
+
+struct Purge<'a> {
+    task: &'a Task,
+    shard: Shard,
+    term: Term,
+}
+
+impl Purge<'_> {
+    async fn run(&self) -> Result<(), TierProblem> {
+        let task = self.task;
+        task.refresh_catalogue(self.shard).await?;
+        for partition in self.unmarked_partitions() {
+            self.mark(&partition, PartitionDeleteState::Marked).await?;
+        }
+        let (settings, now) = (task.tiering.settings(), task.now());
+        let delay = settings.keep_deleted;
+        let due = self.partitions(|log| {
+            log.is_purge_due(delay, now.wall)
+                || log.deletion_state() == Some(PartitionDeleteState::Started)
+                || !log.purgeable_segments(delay, now.wall).is_empty()
+        });
+        for partition in due {
+            let limit = settings.max_concurrent_deletions.into();
+            let purged = task.in_slot(
+                &task.tiering.deletions,
+                limit,
+                self.purge(&partition, delay),
+            );
+            if let Err(problem) = purged.await {
+                tracing::warn!(topic = ?partition.topic, partition = partition.partition.0,
+                    "cannot delete remote segments, and will try again: {}", problem.message);
+            }
+        }
+        self.scan_if_due(settings.orphan_scan_interval).await
+    }
+
+    fn partitions(&self, is_wanted: impl Fn(&RemoteLog) -> bool) -> Vec<RemotePartition> {
+        let partitions = self
+            .task
+            .tiering
+            .catalogue
+            .with_shard(self.shard, |catalogue| {
+                let wanted = catalogue.logs().filter(|it| is_wanted(it));
+                wanted.map(|it| it.partition.clone()).collect()
+            });
+        partitions.unwrap_or_default()
+    }
+
+    /// Returns the partitions of deleted topics whose deletion is not in the catalogue yet.
+    fn unmarked_partitions(&self) -> Vec<RemotePartition> {
+        let key = |it: &RemotePartition| (it.topic_id, it.partition);
+        let mut known: BTreeSet<_> = self.partitions(|_| true).iter().map(key).collect();
+        let mut unmarked = self.partitions(|log| log.deletion_state().is_none());
+        let image = self.task.shared.image.load();
+        let topics = locked(&self.task.tiering.removed_topics.0);
+        unmarked.retain(|it| topics.contains_key(&it.topic_id));
+        // Partitions without segments are marked too, so that a restore finds their number.
+        for (&topic_id, topic) in topics.iter() {
+            for index in (0..).take(topic.tiered_partitions) {
+                let partition = RemotePartition {
+                    topic: topic.name.clone(),
+                    topic_id,
+                    partition: PartitionIndex(index),
+                };
+                if Shard::of(&image, &partition) == Ok(self.shard) && known.insert(key(&partition))
+                {
+                    unmarked.push(partition);
+                }
+            }
+        }
+        unmarked.retain(|it| image.topics().by_id(it.topic_id).is_none());
+        unmarked
+    }
+
+    fn writer<'a>(&'a self, partition: &'a RemotePartition) -> CatalogueWriter<'a> {
+        CatalogueWriter {
+            task: self.task,
+            shard: self.shard,
+            partition,
+            term: self.term,
+            stamp: None,
+        }
+    }
+
+    async fn mark(
+        &self,
+        partition: &RemotePartition,
+        state: PartitionDeleteState,
+    ) -> Result<(), TierProblem> {
+        self.writer(partition)
+            .write(vec![Change::PartitionDelete(state)])
+            .await
+    }
+
+    /// Deletes the objects of a partition that are due, and finishes the deletion of the partition.
+    async fn purge(&self, partition: &RemotePartition, delay: Duration) -> Result<(), TierProblem> {
+        let (task, writer) = (self.task, self.writer(partition));
+        let log = || task.with_log(self.shard, partition, RemoteLog::clone);
+        if is_being_restored(&task.shared.image.load(), partition.topic_id) {
+            return Ok(());
+        }
+        if log()?.is_purge_due(delay, task.now().wall) {
+            self.mark(partition, PartitionDeleteState::Started).await?;
+        }
+        let is_purging = log()?.is_purging();
+        if is_purging {
+            writer
+                .update(&log()?.live_segments(), SegmentState::DeleteStarted)
+                .await?;
+        }
+        for segments in log()?
+            .purgeable_segments(delay, task.now().wall)
+            .chunks(SEGMENTS_PER_STEP)
+        {
+            for segment in segments {
+                let keys = ObjectKind::ALL
+                    .map(|it| object_key(partition, segment.start_offset, segment.id, it));
+                self.delete(keys.into_iter().rev()).await?;
+            }
+            let ids: Vec<_> = segments.iter().map(|it| it.id).collect();
+            writer.update(&ids, SegmentState::DeleteFinished).await?;
+        }
+        if is_purging {
+            self.delete_orphans(partition, Duration::ZERO).await?;
+            self.mark(partition, PartitionDeleteState::Finished).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete(&self, keys: impl Iterator<Item = String>) -> Result<(), TierProblem> {
+        for key in keys {
+            let deleted = self.task.store(StoreRequest::Delete { key }).await;
+            self.task
+                .tiering
+                .counters
+                .delete
+                .count(deleted.is_ok().then_some(0));
+            deleted?;
+        }
+        Ok(())
+    }
+
+    async fn scan_if_due(&self, interval: Duration) -> Result<(), TierProblem> {
+        let (tiering, now) = (&self.task.tiering, self.task.now());
+        let first = now.instant + interval.min(FIRST_SCAN_DELAY);
+        if now.instant
+            < *locked(&tiering.orphan_scans)
+                .entry(self.shard.index)
+                .or_insert(first)
+        {
+            return Ok(());
+        }
+        // An upload of a former leader can complete after its partition was purged.
+        let forget_after = interval.max(FIRST_SCAN_DELAY).saturating_mul(3);
+        let image = self.task.shared.image.load_full();
+        let is_unknown = |log: &RemoteLog| {
+            log.deletion_state().is_none() && image.topics().by_id(log.partition.topic_id).is_none()
+        };
+        for unknown in self.partitions(|log| is_unknown(log) && log.segment_count() > 0) {
+            tracing::warn!(topic = ?unknown.topic, id = %unknown.topic_id, partition = unknown.partition.0,
+                "keeping the remote segments of an unknown topic: restore it with `highwater topic \
+                 restore`, or delete its objects");
+        }
+        for partition in self
+            .partitions(|log| !is_unknown(log) && !log.was_purged_before(forget_after, now.wall))
+        {
+            self.delete_orphans(&partition, interval).await?;
+        }
+        locked(&tiering.orphan_scans).insert(self.shard.index, now.instant + interval);
+        Ok(())
+    }
+
+    /// Deletes the objects of a partition that are at least `age` old and have no catalogue entry.
+    async fn delete_orphans(
+        &self,
+        partition: &RemotePartition,
+        age: Duration,
+    ) -> Result<(), TierProblem> {
+        let (task, directory) = (self.task, partition_directory(partition));
+        let request = StoreRequest::List {
+            directory: directory.clone(),
+        };
+        let StoreResponse::Objects(objects) = task.store(request).await? else {
+            unreachable!("the response to List is not a listing");
+        };
+        // A copy is catalogued before its objects exist, so the catalogue must be read second.
+        task.refresh_catalogue(self.shard).await?;
+        if !self
+            .term
+            .is_current(&task.shared.image.load(), task.shared.id)
+        {
+            return Ok(());
+        }
+        let newest_ms = task
+            .now()
+            .wall
+            .0
+            .saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
+        let (mut orphans, mut unknown) = (Vec::new(), 0);
+        task.with_log(self.shard, partition, |log| {
+            for object in objects
+                .into_iter()
+                .filter(|it| age.is_zero() || it.modified_ms <= newest_ms)
+            {
+                match object
+                    .key
+                    .strip_prefix(&directory)
+                    .and_then(parse_file_name)
+                {
+                    Some((start, id, _)) if log.is_orphan(start, id) => orphans.push(object.key),
+                    Some((_, id, _)) if log.segment(id).is_none() => unknown += 1,
+                    _ => {}
+                }
+            }
+        })?;
+        if unknown > 0 {
+            tracing::warn!(
+                ?directory,
+                objects = unknown,
+                "keeping objects that are not in the catalogue, because they may be the only copy of \
+                 their records"
+            );
+        }
+        self.delete(orphans.into_iter()).await
+    }
+}
+
+fn is_being_restored(image: &Image, source: TopicId) -> bool {
+    image.topics().iter().any(|topic| {
+        let config = image.topic_config(topic.name.as_str());
+        let from = config.and_then(|it| it.get(RestoreSource::KEY));
+        from.and_then(|it| RestoreSource::parse(it))
+            .is_some_and(|it| it.topic_id == source)
+    })
+}

@@ -1,0 +1,229 @@
+//! Lets a follower skip the records that its leader has only in remote storage.
+//!
+//! The follower takes the leader epochs and the producer state from a remote segment, empties its
+//! log, and fetches from the end of that segment. Meanwhile only this partition is paused.
+
+use std::sync::Arc;
+
+use codec::Text;
+use partition_log::RemoteState;
+use protocol::messages::offset_for_leader_epoch::{
+    OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+use remote_format::SegmentMetadata;
+use types::{BrokerId, LeaderEpoch, Offset};
+
+use super::catalogue::{EARLIEST, error_name};
+use super::maintenance::{FAILURES_BEFORE_REPORT, TieredReplica};
+use super::status::{PartitionTier, TierProblem};
+use super::task::Task;
+use crate::Replicas;
+use crate::partitions::{HostedPartition, PartitionState};
+use crate::runtime::calls::describe_call_error;
+use crate::runtime::context::Context;
+
+const EARLIEST_LOCAL: i64 = -4;
+const EARLIEST_PENDING_UPLOAD: i64 = -6;
+
+/// The fetch that the leader has rejected with `OFFSET_MOVED_TO_TIERED_STORAGE`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct MovedFetch {
+    pub(crate) leader: BrokerId,
+    pub(crate) leader_epoch: LeaderEpoch,
+    pub(crate) offset: Offset,
+}
+
+impl MovedFetch {
+    /// Returns whether the replica would still send this fetch.
+    pub(super) fn is_current(self, state: &PartitionState) -> bool {
+        state.replica.follower().is_some()
+            && state.replica.leader_epoch() == self.leader_epoch
+            && state.log.log_end_offset() == self.offset
+            && state.log.config().tiered
+    }
+}
+
+/// The consecutive failures to rebuild a follower.
+#[derive(Debug)]
+pub(super) struct RebuildFailures {
+    pub(super) count: u32,
+    pub(super) fetch: MovedFetch,
+    pub(super) last: TierProblem,
+}
+
+impl PartitionTier {
+    fn end_rebuild(
+        &mut self,
+        hosted: &HostedPartition,
+        fetch: MovedFetch,
+        problem: Option<TierProblem>,
+    ) {
+        let count = self
+            .rebuild_failures
+            .take()
+            .map_or(1, |it| it.count.saturating_add(1));
+        if let Some(problem) = problem.as_ref().filter(|_| count == FAILURES_BEFORE_REPORT) {
+            tracing::warn!(partition = %hosted.name,
+                "a follower cannot continue after the remote records: {}", problem.message);
+        }
+        self.rebuild_failures = problem.map(|last| RebuildFailures { count, fetch, last });
+        self.is_rebuilding = false;
+    }
+}
+
+impl Replicas {
+    /// Starts to rebuild a follower, unless that is in progress. The fetcher keeps repeating the
+    /// fetch, and so causes the retries.
+    pub(crate) fn start_rebuild(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        fetch: MovedFetch,
+    ) {
+        let was_running = |it: &mut PartitionTier| std::mem::replace(&mut it.is_rebuilding, true);
+        if !self.shared.config.tiering.enabled || self.tiering.with_partition(hosted, was_running) {
+            return;
+        }
+        let hosted = Arc::clone(hosted);
+        self.spawn(cx, |task| async move {
+            let rebuilt = rebuild(&task, &hosted, fetch).await;
+            task.tiering
+                .counters
+                .rebuild
+                .count(rebuilt.is_ok().then_some(0));
+            task.tiering.with_partition(&hosted, |tier| {
+                tier.end_rebuild(&hosted, fetch, rebuilt.err())
+            });
+            // Even after an error the log may have been emptied.
+            task.offload().await;
+            task.with(move |replicas, cx| replicas.resume_after_rebuild(cx, &hosted, fetch))
+                .await;
+        });
+    }
+
+    fn resume_after_rebuild(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+        fetch: MovedFetch,
+    ) {
+        let has_moved = hosted.lock().log.log_end_offset() != fetch.offset;
+        if has_moved && !hosted.is_retired() {
+            self.resume_following(cx, hosted);
+        }
+    }
+}
+
+async fn rebuild(
+    task: &Task,
+    hosted: &Arc<HostedPartition>,
+    fetch: MovedFetch,
+) -> Result<(), TierProblem> {
+    let name = (hosted.name.topic.as_str(), hosted.name.partition);
+    let ask = async |timestamp| {
+        let offset = task.list_offset(fetch.leader, name, fetch.leader_epoch, timestamp);
+        offset.await.map_err(leader_problem)
+    };
+    let log_start = ask(EARLIEST).await?;
+    let mut target = ask(EARLIEST_LOCAL).await?;
+    if task.tiering.settings().follower_fetch_last_tiered_offset && fetch.offset <= log_start {
+        target = target.max(ask(EARLIEST_PENDING_UPLOAD).await.unwrap_or(target));
+    }
+    if target <= log_start.max(fetch.offset) {
+        return Ok(());
+    }
+    let replica = TieredReplica::open(task, hosted).await?;
+    let segment = find_segment(&replica, fetch, target).await?;
+    let read = |it: &tier_core::SegmentIndexes| Ok((it.epochs()?, it.producers()?));
+    let (epochs, producers) = task
+        .read_indexes(&replica.partition, &segment, read)
+        .await?;
+    let end = segment.end_offset.next();
+    let state = RemoteState {
+        offsets: log_start..end,
+        epochs,
+        producers,
+    };
+    let rebuilt = replica.change(move |replica, now| {
+        if !fetch.is_current(replica) {
+            return Ok(false);
+        }
+        let rebuilt = replica.log.start_after_remote(state, now);
+        (replica.replica)
+            .on_truncated(replica.log.log_start_offset(), replica.log.log_end_offset());
+        let flushed_end = replica.log.flushed_end();
+        // Only a leader has effects.
+        let _ = replica
+            .replica
+            .on_flushed(now.instant, flushed_end, &|_| None);
+        rebuilt.map(|()| true)
+    });
+    if rebuilt.await? {
+        tracing::info!(name: "a follower skips remote records", partition = %hosted.name, offset = %end,
+            "the leader has the older records only in remote storage: replicating from this offset");
+    }
+    Ok(())
+}
+
+/// Returns the segment in the leader's lineage that reaches `target` and ends first.
+async fn find_segment(
+    replica: &TieredReplica<'_>,
+    fetch: MovedFetch,
+    target: Offset,
+) -> Result<Arc<SegmentMetadata>, TierProblem> {
+    let last = Offset(target.0 - 1);
+    let mut candidates: Vec<Arc<SegmentMetadata>> = replica.with_log(|log| {
+        let candidates = log
+            .finished_from(last)
+            .take_while(|it| it.start_offset <= target);
+        candidates.cloned().collect()
+    })?;
+    candidates.sort_by_key(|it| it.end_offset);
+    for segment in candidates {
+        let mut epochs = segment.epochs.iter().rev();
+        let Some(&(epoch, _)) = epochs.find(|(_, start)| *start <= segment.end_offset) else {
+            continue;
+        };
+        if end_of_epoch(replica, fetch, epoch).await? > Some(segment.end_offset) {
+            return Ok(segment);
+        }
+    }
+    Err(TierProblem::no_segment(last))
+}
+
+/// Returns where `epoch` ends in the leader's log, or `None` if the log does not have it.
+async fn end_of_epoch(
+    replica: &TieredReplica<'_>,
+    fetch: MovedFetch,
+    epoch: LeaderEpoch,
+) -> Result<Option<Offset>, TierProblem> {
+    let request = OffsetForLeaderEpochRequest {
+        replica_id: replica.task.shared.id.0,
+        topics: vec![OffsetForLeaderTopic {
+            topic: Text::from(replica.partition.topic.as_str()),
+            partitions: vec![OffsetForLeaderPartition {
+                partition: replica.partition.partition.0,
+                current_leader_epoch: fetch.leader_epoch.0,
+                leader_epoch: epoch.0,
+            }],
+        }],
+    };
+    let response = replica.task.call(fetch.leader, request).await;
+    let response = response.map_err(|error| leader_problem(describe_call_error(&error)))?;
+    match response.topics.first().and_then(|it| it.partitions.first()) {
+        Some(it) if it.error_code == 0 => {
+            Ok((it.leader_epoch == epoch.0).then_some(Offset(it.end_offset)))
+        }
+        result => {
+            Err(leader_problem(result.map_or("an empty response", |it| {
+                error_name(it.error_code)
+            })))
+        }
+    }
+}
+
+fn leader_problem(reason: &str) -> TierProblem {
+    TierProblem::local(format!(
+        "cannot ask the leader where its local log starts: {reason}"
+    ))
+}

@@ -1,0 +1,202 @@
+//! Copies one sealed segment to the object store.
+//!
+//! Every attempt has a new ID and so its own objects, which a late request of another attempt cannot
+//! touch. It is catalogued before the first byte is written, and finished only once the store has
+//! confirmed the size of each object.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use codec::{Frame, Piece};
+use environment::{PUT_MEMORY_BYTES, StoreRequest};
+use partition_log::{SealedSegment, SegmentExport};
+use remote_format::layout::{ObjectKind, object_key};
+use remote_format::{Change, SegmentMetadata, SegmentState};
+use settings::TieringSettings;
+use tier_core::{BLOCK_BYTES, BlockChecksums, IndexContent};
+use types::{LeaderEpoch, Offset, Uuid};
+
+use super::catalogue_writer::CatalogueWriter;
+use super::maintenance::TieredReplica;
+use super::status::{TierProblem, TierProblemKind};
+
+/// A verified segment and its objects, in the order of [`ObjectKind::ALL`].
+struct Prepared {
+    export: Arc<SegmentExport>,
+    metadata: SegmentMetadata,
+    objects: [Piece; 3],
+}
+
+/// Returns how many uploads may run at once. Under a quota there is one, which gets the whole rate.
+pub(super) fn concurrency(settings: &TieringSettings) -> u64 {
+    match settings.copy_max_bytes_per_second {
+        Some(_) => 1,
+        None => (settings.memory_bytes / 4 / PUT_MEMORY_BYTES)
+            .clamp(1, settings.max_concurrent_copies.into()),
+    }
+}
+
+impl TieredReplica<'_> {
+    pub(super) async fn upload(
+        &self,
+        writer: &CatalogueWriter<'_>,
+        segment: SealedSegment,
+        is_retry: bool,
+    ) -> Result<(), TierProblem> {
+        let tiering = &self.task.tiering;
+        let limit = concurrency(&tiering.settings());
+        let work = async {
+            if is_retry {
+                self.probe_store(segment.offsets.start).await?;
+            }
+            self.copy_segment(writer, segment).await
+        };
+        let copied = self.task.in_slot(&tiering.uploads, limit, work).await;
+        tiering.counters.copy.count(copied.as_ref().ok().copied());
+        copied.map(drop)
+    }
+
+    /// Fails while the store is down, so that an outage costs no disk reads or catalogue records.
+    async fn probe_store(&self, offset: Offset) -> Result<(), TierProblem> {
+        let key = object_key(
+            &self.partition,
+            offset,
+            Uuid::default(),
+            ObjectKind::Manifest,
+        );
+        match self.task.size_of(&key).await {
+            Err(problem) if problem.kind != TierProblemKind::MissingObject => Err(problem),
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns the size of the segment.
+    async fn copy_segment(
+        &self,
+        writer: &CatalogueWriter<'_>,
+        segment: SealedSegment,
+    ) -> Result<u64, TierProblem> {
+        let term = writer.term;
+        let changed = || TierProblem::local("the leader or the segment changed during a copy");
+        let export = self.change(move |state, _| {
+            let is_current = state.term() == Some(term)
+                && state
+                    .log
+                    .sealed_segment_at(segment.offsets.start)?
+                    .is_some_and(|it| it.offsets == segment.offsets);
+            is_current
+                .then(|| state.log.export_segment(&segment))
+                .transpose()
+        });
+        let export = export.await?.ok_or_else(changed)?;
+        let Prepared {
+            export,
+            metadata,
+            objects,
+        } = self.prepare(export).await?;
+        let (id, start, size) = (metadata.id, metadata.start_offset, metadata.size);
+        writer
+            .write(vec![Change::Segment(metadata, SegmentState::CopyStarted)])
+            .await?;
+        self.expect_state(id, SegmentState::CopyStarted)?;
+
+        for (kind, content) in ObjectKind::ALL.into_iter().zip(objects) {
+            let (key, size) = (object_key(&self.partition, start, id, kind), content.len());
+            let request = StoreRequest::Put {
+                key: key.clone(),
+                body: Frame {
+                    pieces: vec![content],
+                },
+                max_bytes_per_second: self.task.tiering.settings().copy_max_bytes_per_second,
+            };
+            self.task.store(request).await?;
+            self.task.verify_size(&key, size).await?;
+        }
+        // The store has read the file again. A former leader may have truncated it meanwhile.
+        let is_unchanged = self.change(move |state, _| {
+            Ok(state.term() == Some(term) && state.log.is_unchanged_since(&export))
+        });
+        if !is_unchanged.await? {
+            return Err(changed());
+        }
+        writer.update(&[id], SegmentState::CopyFinished).await?;
+        self.expect_state(id, SegmentState::CopyFinished)?;
+        tracing::debug!(name: "a segment is uploaded", partition = %self.hosted.name, %start, size,
+            "copied a segment to remote storage");
+        Ok(size)
+    }
+
+    /// Fails if another writer has moved the segment to a different state.
+    pub(super) fn expect_state(&self, id: Uuid, expected: SegmentState) -> Result<(), TierProblem> {
+        match self.with_log(|log| log.segment(id).map(|it| it.state))? == Some(expected) {
+            true => Ok(()),
+            false => Err(TierProblem::local(
+                "another broker has deleted a copy in progress",
+            )),
+        }
+    }
+
+    /// Reads and verifies the whole segment, and builds its other objects.
+    async fn prepare(&self, export: SegmentExport) -> Result<Prepared, TierProblem> {
+        let epochs = segment_epochs(&export)?;
+        let mut blocks = BlockChecksums::new(BLOCK_BYTES);
+        // Retention or the topic's deletion may have removed the file, so an I/O error here does
+        // not mean that the disk has failed.
+        let indexes = match export.verify(|batch| blocks.update(batch)) {
+            Err(error) if error.is_disk_failure() => return Err(TierProblem::local(error)),
+            verified => self.check_log_result(verified).await?,
+        };
+        let content = export.content();
+        let metadata = SegmentMetadata {
+            id: self.task.shared.random_id(),
+            start_offset: export.offsets.start,
+            end_offset: Offset(export.offsets.end.0 - 1),
+            max_timestamp: indexes.max_timestamp,
+            size: content.len,
+            epochs,
+            is_txn_index_empty: export.aborted.is_empty(),
+            custom: None,
+        };
+        let (manifest, indexes): (_, Bytes) = IndexContent {
+            offset_index: &indexes.offset_index,
+            time_index: &indexes.time_index,
+            producers: &export.producers,
+            epochs: &export.epochs,
+            aborted: &export.aborted,
+            blocks,
+        }
+        .build(
+            &self.partition,
+            &metadata,
+            self.task.shared.id,
+            self.task.now().wall,
+        );
+        Ok(Prepared {
+            export: Arc::new(export),
+            metadata,
+            objects: [
+                Piece::File(content),
+                Piece::Bytes(indexes),
+                Piece::Bytes(manifest.to_bytes()),
+            ],
+        })
+    }
+}
+
+/// Returns the leader epochs of the segment's records, with their start offsets in the segment.
+fn segment_epochs(export: &SegmentExport) -> Result<Vec<(LeaderEpoch, Offset)>, TierProblem> {
+    let mut epochs = export.epochs.clone();
+    epochs.truncate_from_start(export.offsets.start);
+    if epochs.epoch_for_offset(export.first_live_offset).is_none() {
+        return Err(TierProblem::local(format!(
+            "the records from offset {} on have no leader epoch, as Kafka before 0.11 wrote them; \
+             copying starts once retention or DeleteRecords has removed them",
+            export.first_live_offset
+        )));
+    }
+    Ok(epochs
+        .entries()
+        .iter()
+        .map(|it| (it.epoch, it.start_offset))
+        .collect())
+}

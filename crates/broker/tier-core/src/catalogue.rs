@@ -1,0 +1,179 @@
+//! The state of one partition of `__remote_log_metadata`.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use remote_format::{
+    Change, PartitionDeleteState, Record, RemotePartition, SegmentMetadata, SegmentState,
+};
+use types::{Offset, PartitionIndex, Timestamp, TopicId, Uuid};
+
+use crate::stamp::LeaderStamp;
+
+/// One attempt to copy a segment, whose objects are not known to be deleted.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RemoteSegment {
+    pub metadata: Arc<SegmentMetadata>,
+    pub state: SegmentState,
+    /// When the segment entered `state`, by the clock of the record's writer.
+    pub changed_at: Timestamp,
+}
+
+/// The remote segments of one tiered partition.
+#[derive(Clone, Debug)]
+pub struct RemoteLog {
+    pub partition: RemotePartition,
+    /// By start offset and ID.
+    segments: BTreeMap<(Offset, Uuid), RemoteSegment>,
+    start_offsets: BTreeMap<Uuid, Offset>,
+    /// No segment spans more offsets than this.
+    longest: i64,
+    /// The highest offset below which a leader has deleted records on purpose.
+    pub(crate) deleted_below: Offset,
+    /// The log start offset that a leader reported last.
+    pub(crate) reported_start: Offset,
+    /// The progress of the partition's deletion, and when it was recorded.
+    pub(crate) deletion: Option<(PartitionDeleteState, Timestamp)>,
+}
+
+/// The tiered partitions that map to one catalogue partition.
+#[derive(Clone, Debug, Default)]
+pub struct Catalogue {
+    logs: BTreeMap<(TopicId, PartitionIndex), RemoteLog>,
+}
+
+impl Catalogue {
+    /// Applies the next record. As in Kafka, an invalid state transition has no effect.
+    pub fn apply(&mut self, record: Record, stamp: Option<LeaderStamp>) {
+        let key = (record.partition.topic_id, record.partition.partition);
+        let log = self.logs.entry(key);
+        let log = log.or_insert_with(|| RemoteLog::new(record.partition));
+        if let Some(stamp) = stamp {
+            log.reported_start = stamp.log_start;
+            log.deleted_below = log.deleted_below.max(stamp.log_start);
+        }
+        match record.change {
+            Change::Segment(metadata, SegmentState::CopyStarted) => log.add(metadata, record.time),
+            Change::Segment(..) => {}
+            Change::Update { id, state, .. } => log.update(id, state, record.time),
+            Change::PartitionDelete(state) => {
+                if log
+                    .deletion
+                    .is_none_or(|(old, _)| (old as u8) < state as u8)
+                {
+                    log.deletion = Some((state, record.time));
+                }
+            }
+        }
+    }
+
+    #[must_use]
+    pub fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&RemoteLog> {
+        self.logs.get(&(topic, partition))
+    }
+
+    pub fn logs(&self) -> impl Iterator<Item = &RemoteLog> {
+        self.logs.values()
+    }
+}
+
+impl RemoteLog {
+    #[must_use]
+    pub fn new(partition: RemotePartition) -> Self {
+        Self {
+            partition,
+            segments: BTreeMap::new(),
+            start_offsets: BTreeMap::new(),
+            longest: 0,
+            deleted_below: Offset::ZERO,
+            reported_start: Offset::ZERO,
+            deletion: None,
+        }
+    }
+
+    fn add(&mut self, metadata: SegmentMetadata, time: Timestamp) {
+        let (id, start, end) = (metadata.id, metadata.start_offset, metadata.end_offset);
+        let is_valid = Offset::ZERO <= start && start <= end && end < Offset::MAX;
+        if !is_valid || self.start_offsets.contains_key(&id) {
+            return;
+        }
+        self.longest = self.longest.max(end - start);
+        self.start_offsets.insert(id, start);
+        let segment = RemoteSegment {
+            metadata: Arc::new(metadata),
+            state: SegmentState::CopyStarted,
+            changed_at: time,
+        };
+        self.segments.insert((start, id), segment);
+    }
+
+    fn update(&mut self, id: Uuid, state: SegmentState, time: Timestamp) {
+        use SegmentState::{CopyFinished, CopyStarted, DeleteFinished, DeleteStarted};
+        let Some(key) = self.start_offsets.get(&id).map(|start| (*start, id)) else {
+            return;
+        };
+        let Some(segment) = self.segments.get_mut(&key) else {
+            unreachable!("segment {id} has a start offset but no entry");
+        };
+        match (segment.state, state) {
+            (CopyStarted, CopyFinished | DeleteStarted) => {}
+            (CopyFinished, DeleteStarted) => {
+                self.deleted_below = self.deleted_below.max(segment.metadata.end_offset.next());
+            }
+            (DeleteStarted, DeleteFinished) => {
+                self.segments.remove(&key);
+                self.start_offsets.remove(&id);
+                return;
+            }
+            _ => return,
+        }
+        (segment.state, segment.changed_at) = (state, time);
+    }
+
+    /// Returns all segments in the order of their start offsets.
+    pub fn segments(&self) -> impl DoubleEndedIterator<Item = &RemoteSegment> {
+        self.segments.values()
+    }
+
+    #[must_use]
+    pub fn segment_count(&self) -> usize {
+        self.segments.len()
+    }
+
+    #[must_use]
+    pub fn segment(&self, id: Uuid) -> Option<&RemoteSegment> {
+        self.segments.get(&(*self.start_offsets.get(&id)?, id))
+    }
+
+    /// Returns the finished copies that end at or above `offset`, in the order of their start
+    /// offsets.
+    pub fn finished_from(&self, offset: Offset) -> impl Iterator<Item = &Arc<SegmentMetadata>> {
+        let lowest = (
+            Offset(offset.0.saturating_sub(self.longest)),
+            Uuid::default(),
+        );
+        let segments = self.segments.range(lowest..).map(|(_, segment)| segment);
+        segments
+            .filter(|it| it.state == SegmentState::CopyFinished)
+            .map(|it| &it.metadata)
+            .filter(move |it| it.end_offset >= offset)
+    }
+
+    /// Returns the finished copies that contain `offset`, from any lineage.
+    pub fn finished_at(&self, offset: Offset) -> impl Iterator<Item = &Arc<SegmentMetadata>> {
+        self.finished_from(offset)
+            .take_while(move |it| it.start_offset <= offset)
+    }
+
+    /// Returns the log start offset that a leader reported last, or zero if only Kafka has led.
+    #[must_use]
+    pub fn reported_start(&self) -> Offset {
+        self.reported_start
+    }
+
+    /// Returns how far the deletion of the whole partition has come.
+    #[must_use]
+    pub fn deletion_state(&self) -> Option<PartitionDeleteState> {
+        self.deletion.map(|(state, _)| state)
+    }
+}

@@ -1,0 +1,138 @@
+//! Finds the remote segments that hold a replica's records.
+//!
+//! Two logs that have a record with the same offset and leader epoch are identical up to that
+//! record. A remote segment therefore agrees with a replica up to the last offset at which their
+//! epochs match.
+
+use std::iter;
+use std::ops::Range;
+use std::sync::Arc;
+
+use log_state::LeaderEpochs;
+use remote_format::SegmentMetadata;
+use types::{LeaderEpoch, Offset};
+
+use crate::catalogue::RemoteLog;
+
+/// The history and the extent of one replica's log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Lineage {
+    pub epochs: LeaderEpochs,
+    pub log_start: Offset,
+    /// The records below this offset are only in remote storage.
+    pub local_start: Offset,
+    pub log_end: Offset,
+}
+
+/// Offsets of a replica's log that can be read from a remote segment.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Slice {
+    pub segment: Arc<SegmentMetadata>,
+    pub offsets: Range<Offset>,
+}
+
+impl Slice {
+    /// Estimates the size of the records below `limit`, as if all records had the same size.
+    #[must_use]
+    pub fn bytes_below(&self, limit: Offset) -> u64 {
+        let count = |range: Range<Offset>| u128::try_from(range.end - range.start).unwrap_or(0);
+        let part = count(self.offsets.start..self.offsets.end.min(limit));
+        let whole = count(self.segment.start_offset..self.segment.end_offset.next());
+        u64::try_from(u128::from(self.segment.size) * part / whole).unwrap_or(0)
+    }
+}
+
+impl Lineage {
+    fn offsets_of(&self, epoch: LeaderEpoch) -> Option<Range<Offset>> {
+        let entries = self.epochs.entries();
+        let index = entries.binary_search_by_key(&epoch, |it| it.epoch).ok()?;
+        let end = entries
+            .get(index + 1)
+            .map_or(self.log_end, |it| it.start_offset);
+        Some(entries[index].start_offset..end)
+    }
+
+    /// Returns the offset below which `segment` has the same records as this log, or `None` if they
+    /// share no record.
+    #[must_use]
+    pub fn common_end(&self, segment: &SegmentMetadata) -> Option<Offset> {
+        let mut epoch_end = segment.end_offset.next();
+        for &(epoch, start) in segment.epochs.iter().rev() {
+            if let Some(own) = self.offsets_of(epoch)
+                && start.max(own.start) < epoch_end.min(own.end)
+            {
+                return Some(epoch_end.min(own.end));
+            }
+            epoch_end = epoch_end.min(start);
+        }
+        None
+    }
+
+    /// Returns whether all records of `segment` are, or were, in this log.
+    #[must_use]
+    pub fn includes(&self, segment: &SegmentMetadata) -> bool {
+        self.common_end(segment) == Some(segment.end_offset.next())
+    }
+}
+
+impl RemoteLog {
+    /// Returns the longest slice that starts at `offset`. A segment that was copied before an
+    /// unclean election can be read up to the point where the log diverged from it.
+    #[must_use]
+    pub fn slice_at(&self, offset: Offset, lineage: &Lineage) -> Option<Slice> {
+        let candidates = self.finished_at(offset);
+        let candidates = candidates.filter_map(|it| Some((it, lineage.common_end(it)?)));
+        let (segment, end) = candidates.max_by_key(|(_, end)| *end)?;
+        (end > offset).then(|| Slice {
+            segment: Arc::clone(segment),
+            offsets: offset..end,
+        })
+    }
+
+    /// Returns the slices from `offset` on. They do not overlap, and skip missing offsets.
+    pub fn slices<'a>(
+        &'a self,
+        offset: Offset,
+        lineage: &'a Lineage,
+    ) -> impl Iterator<Item = Slice> + 'a {
+        let next_from = move |offset: Offset| {
+            let mut starts = self.finished_from(offset).map(|it| it.start_offset);
+            starts.find_map(|start| self.slice_at(start.max(offset), lineage))
+        };
+        iter::successors(next_from(offset), move |last| next_from(last.offsets.end))
+    }
+
+    /// Returns the first offset from `offset` on that has no finished copy. Only segments that
+    /// belong to the lineage as a whole count, because Kafka cannot read the others.
+    #[must_use]
+    pub fn copied_end(&self, mut offset: Offset, lineage: &Lineage) -> Offset {
+        for segment in self.finished_from(offset) {
+            if segment.start_offset > offset {
+                break;
+            }
+            if lineage.includes(segment) {
+                offset = offset.max(segment.end_offset.next());
+            }
+        }
+        offset
+    }
+
+    /// Returns the segment whose epoch history most likely precedes the earliest epoch of
+    /// `lineage`, if that has lost the epochs of its remote records.
+    #[must_use]
+    pub fn source_of_lost_epochs(&self, lineage: &Lineage) -> Option<&Arc<SegmentMetadata>> {
+        let earliest = lineage.epochs.earliest();
+        let known_from = earliest.map_or(lineage.log_end, |it| it.start_offset);
+        if lineage.log_start >= known_from.min(lineage.local_start) {
+            return None;
+        }
+        let last_unknown = Offset(known_from.0 - 1);
+        let epoch_of = |segment: &SegmentMetadata| {
+            let mut epochs = segment.epochs.iter().rev();
+            epochs.find(|it| it.1 <= last_unknown).map(|it| it.0)
+        };
+        self.finished_at(last_unknown)
+            .filter(|it| earliest.is_none_or(|first| epoch_of(it) <= Some(first.epoch)))
+            .max_by_key(|it| (lineage.common_end(it).is_some(), epoch_of(it)))
+    }
+}
