@@ -18,6 +18,7 @@ const TOOL_TARGETS: &str = "-p highwater -p highwater-benches -p highwater-confo
                             -p highwater-devtools -p highwater-fuzz -p xtask \
                             --lib --bin highwater-benches --bin fuzz --bin xtask";
 const JAVA_TARGETS: &str = "--workspace --test logs --test zookeeper_store -- --ignored";
+const MINIO_TARGETS: &str = "--workspace --test object_store -- --include-ignored";
 const MOUNT_TARGETS: &str = "--workspace --test mounts --test refused_starts -- --ignored";
 const TERMINAL_TARGETS: &str = "--workspace --test routine_tasks -- --ignored";
 
@@ -41,6 +42,11 @@ pub(crate) fn run_ignored_tests(steps: &mut Steps) {
             JAVA_TARGETS,
             &[("HIGHWATER_KAFKA_JARS", &jars)],
         ),
+        Err(reason) => steps.extend(vec![Outcome::skipped(name, reason)]),
+    }
+    let name = "tests that need MinIO";
+    match build::debug(CONFORMANCE).and_then(|it| stdout_of(Command::new(it).arg("minio"))) {
+        Ok(_) => run(steps, name, MINIO_TARGETS, &[]),
         Err(reason) => steps.extend(vec![Outcome::skipped(name, reason)]),
     }
     let name = "tests that need mount namespaces";

@@ -401,9 +401,8 @@ impl BrokerConfig {
         crate::empty::check_empty_values(&read, errors);
         let (node_id, node_id_is_set) = read_node_id(&read, errors);
         let roles = quorum::parse_roles(read.static_text("process.roles"));
-        let listeners = node_listeners(&read, roles, host_name, errors)
-            .map_err(|error| errors.push(error))
-            .ok();
+        let listeners = node_listeners(&read, roles, host_name, errors);
+        let listeners = listeners.map_err(|error| errors.push(error)).ok();
         let (zookeeper, migration_source) = crate::migration::read_zookeeper(&read, roles, errors);
         zookeeper::require_id(node_id_is_set, zookeeper.is_some(), errors);
         let controllers = quorum::read_controllers(&read, node_id, roles, listeners.as_ref());
@@ -413,7 +412,6 @@ impl BrokerConfig {
         require_controller_listener(&quorum, roles, &listeners, errors);
         let log_dirs = read_log_dirs(&read, errors);
         let (heartbeat_interval, session_timeout) = heartbeat_timing(&read, roles);
-        let metadata_log_dir = read.text("metadata.log.dir").map(PathBuf::from);
         let config = Self {
             node_id,
             node_id_is_set,
@@ -426,7 +424,7 @@ impl BrokerConfig {
             advertised_controller_listeners: listeners.advertised_controller,
             controller_listener_names: listeners.controller_names,
             inter_broker_listener_name: listeners.inter_broker_name,
-            metadata_log_dir: metadata_log_dir.or_else(|| log_dirs.first().cloned())?,
+            metadata_log_dir: read_metadata_log_dir(&read, &log_dirs)?,
             log_dirs,
             authorizer: read_authorizer(&read, zookeeper.is_some(), errors),
             delegation_tokens: read_delegation_tokens(&read),
@@ -543,6 +541,11 @@ fn read_node_id(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) ->
     };
     let is_set = configured_id.is_some() || has_text("node.id") || has_text("broker.id");
     (BrokerId(configured_id.unwrap_or(1)), is_set)
+}
+
+fn read_metadata_log_dir(read: &SettingsReader<'_, '_>, log_dirs: &[PathBuf]) -> Option<PathBuf> {
+    let configured = read.text("metadata.log.dir").map(PathBuf::from);
+    configured.or_else(|| log_dirs.first().cloned())
 }
 
 fn read_log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -> Vec<PathBuf> {

@@ -68,6 +68,8 @@ enum Command {
         #[arg(long, value_name = "TEXT")]
         only: Option<String>,
     },
+    /// Fetch MinIO, or fail if it is unavailable
+    Minio,
     /// Fetch Kafka's jars and print their directory
     Jars,
     /// Run the pods of the Helm chart and the compose file in namespaces; needs root
@@ -162,6 +164,7 @@ impl Cli {
             Command::Interop { versions, only } => {
                 interop::run(&versions, &only.unwrap_or_default())
             }
+            Command::Minio => tools::minio().map(drop).map_err(|it| it.to_string()),
             Command::Jars => {
                 let java = tools::java().map_err(|missing| missing.to_string())?;
                 println!("{}", java.jar_directory().display());

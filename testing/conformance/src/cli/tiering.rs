@@ -7,13 +7,11 @@ use crate::Failure;
 use crate::harness::brokers::{highwater, highwater_release};
 use crate::harness::cluster::Store;
 use crate::report::Outcome;
-use crate::suites::tiering::{aiven, benchmarks, contract, diagnoses, load};
+use crate::suites::tiering::{aiven, benchmarks, diagnoses, load};
 use crate::tools::{self, Minio};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 enum Part {
-    /// The same requests against the simulated store, a directory and S3
-    Contract,
     /// The diagnoses of `highwater config check`
     Config,
     /// Writes and reads while brokers are killed and the store is down
@@ -26,7 +24,7 @@ enum Part {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Options {
-    #[arg(default_values = ["contract", "config", "load"])]
+    #[arg(default_values = ["config", "load"])]
     parts: Vec<Part>,
     /// Metadata stores for `load`
     #[arg(long, value_delimiter = ',', default_value = "quorum")]
@@ -49,7 +47,6 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
                 )]),
             };
         outcomes.extend(match part {
-            Part::Contract => with_minio(&contract::run)?,
             Part::Config => with_minio(&|minio| diagnoses::run(&highwater()?, minio))?,
             Part::Load => with_minio(&|minio| {
                 let kind = highwater()?;

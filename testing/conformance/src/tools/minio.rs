@@ -24,22 +24,38 @@ pub fn minio() -> Result<Minio, Missing> {
 
 impl Minio {
     pub const BUCKET: &str = "tiered";
-    pub const REGION: &str = "eu-north-1";
-    pub const ACCESS_KEY_ID: &str = "test-key-id";
+    pub const PREFIX: &str = "cluster/";
+    const REGION: &str = "eu-north-1";
+    const ACCESS_KEY_ID: &str = "test-key-id";
     pub const SECRET_ACCESS_KEY: &str = "test-key-secret";
+
+    /// Returns the broker settings that select the bucket of the server at `endpoint`.
+    #[must_use]
+    pub fn broker_settings(endpoint: SocketAddr) -> String {
+        format!(
+            "highwater.remote.url=s3://{}/{}\n\
+             highwater.remote.endpoint=http://{endpoint}\n\
+             highwater.remote.region={}\n\
+             highwater.remote.access.key.id={}\n\
+             highwater.remote.secret.access.key={}",
+            Self::BUCKET,
+            Self::PREFIX,
+            Self::REGION,
+            Self::ACCESS_KEY_ID,
+            Self::SECRET_ACCESS_KEY
+        )
+    }
 
     /// Starts a server with an empty bucket. It uses TLS if `dir` has `certs/public.crt` and
     /// `certs/private.key`.
     pub fn start(&self, dir: &Path) -> Result<MinioServer, Failure> {
-        // MinIO treats each directory of its drive as a bucket.
-        let bucket = dir.join("data").join(Self::BUCKET);
-        std::fs::create_dir_all(bucket).map_err(|error| error.to_string())?;
         let mut server = MinioServer {
             program: self.0.clone(),
             dir: dir.to_owned(),
             address: free_address()?,
             process: None,
         };
+        std::fs::create_dir_all(server.bucket_directory()).map_err(|error| error.to_string())?;
         server.restart()?;
         Ok(server)
     }
@@ -55,6 +71,12 @@ pub struct MinioServer {
 }
 
 impl MinioServer {
+    /// MinIO treats each directory of its drive as a bucket.
+    #[must_use]
+    pub fn bucket_directory(&self) -> PathBuf {
+        self.dir.join("data").join(Minio::BUCKET)
+    }
+
     /// Starts the server with its existing data, and waits until it serves requests.
     pub fn restart(&mut self) -> Result<(), Failure> {
         self.kill();

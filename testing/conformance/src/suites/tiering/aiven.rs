@@ -9,7 +9,7 @@ use records::BatchBuilder;
 use types::{Offset, Timestamp};
 
 use super::client::{Client, EARLIEST, LATEST};
-use super::{TIERING_SETTINGS, TIMEOUT, open_store, orphans, tiered_topic};
+use super::{TIERING_SETTINGS, TIMEOUT, list_files, orphans, tiered_topic};
 use crate::Failure;
 use crate::clients::producer::now_ms;
 use crate::clients::transactor::{TransactionResult, Transactor};
@@ -72,7 +72,7 @@ pub fn run(highwater: &BrokerKind) -> Result<Vec<Outcome>, Failure> {
             test.written
                 .keys()
                 .try_for_each(|topic| admin.delete_topic(topic))?;
-            orphans::wait_until_empty(&open_store(&settings)?)
+            orphans::wait_until_empty(|| Ok(list_files(&root)?.into_keys().collect()))
         }),
     ];
     let mut outcomes = Vec::new();
@@ -119,8 +119,7 @@ impl Test {
         self.cluster.launch()?;
         self.write(COMPRESSED)?;
         // Without this check, the test could pass although nothing was compressed.
-        let store = open_store(&format!("highwater.remote.url=file://{}", root.display()))?;
-        let objects = super::contract::list(&mut |it| store.call(it, TIMEOUT), "")?;
+        let objects = list_files(root)?;
         let bytes = |topic| {
             let objects = objects.iter().filter(|(key, _)| key.contains(topic));
             objects.map(|(_, size)| size).sum::<u64>()

@@ -10,7 +10,7 @@ use types::{Offset, Timestamp};
 use super::client::Client;
 use super::proxy::Proxy;
 use super::workload::{self, RECORD_BYTES, Writer, record_count};
-use super::{TIERING_SETTINGS, TIMEOUT, s3_settings, temporary_directory, tiered_topic};
+use super::{TIERING_SETTINGS, TIMEOUT, temporary_directory, tiered_topic};
 use crate::Failure;
 use crate::clients::producer::now_ms;
 use crate::harness::brokers::BrokerKind;
@@ -38,7 +38,10 @@ pub fn run(kind: &BrokerKind, minio: &Minio, bytes: u64) -> Result<Vec<Outcome>,
     let server = minio.start(dir.path())?;
     let proxy = Proxy::start(server.address)?;
     let layout = Layout::combined(3).with_setting(TIERING_SETTINGS);
-    let mut cluster = Cluster::start(kind, &layout.with_setting(&s3_settings(proxy.address)))?;
+    let mut cluster = Cluster::start(
+        kind,
+        &layout.with_setting(&Minio::broker_settings(proxy.address)),
+    )?;
     let mut goals = Vec::new();
     let mut measure = || {
         let remote_end = fill(&mut cluster, bytes)?;

@@ -3,8 +3,7 @@
 
 use std::path::Path;
 
-use super::contract::list;
-use super::{TIERING_SETTINGS, TIMEOUT, open_store, s3_settings, temporary_directory};
+use super::{TIERING_SETTINGS, list_bucket, temporary_directory};
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::ports::free_address;
@@ -27,7 +26,10 @@ pub fn run(kind: &BrokerKind, minio: &Minio) -> Result<Vec<Outcome>, Failure> {
         minio.start(&dir.join("plain"))?,
         minio.start(&dir.join("tls"))?,
     );
-    let (s3, file) = (s3_settings(plain.address), dir.join("server.properties"));
+    let (s3, file) = (
+        Minio::broker_settings(plain.address),
+        dir.join("server.properties"),
+    );
     let node = format!(
         "listeners=PLAINTEXT://127.0.0.1:0\nlog.dirs={}/data",
         dir.display()
@@ -69,8 +71,7 @@ pub fn run(kind: &BrokerKind, minio: &Minio) -> Result<Vec<Outcome>, Failure> {
         ),
     ];
     let results = cases.map(|(name, setting, expected)| (name, check(setting, &trusted, expected)));
-    let store = open_store(&s3)?;
-    let left = list(&mut |request| store.call(request, TIMEOUT), "")?;
+    let left = list_bucket(&plain)?;
     let is_clean = left.is_empty().then_some(()).ok_or(format!("{left:?}"));
     let others = [
         (

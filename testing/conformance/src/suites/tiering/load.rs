@@ -6,9 +6,7 @@ use std::time::Duration;
 
 use super::client::{Client, EARLIEST, LATEST};
 use super::workload::{self, Writer, record_count};
-use super::{
-    TIERING_SETTINGS, TIMEOUT, open_store, orphans, s3_settings, temporary_directory, tiered_topic,
-};
+use super::{TIERING_SETTINGS, TIMEOUT, list_bucket, orphans, temporary_directory, tiered_topic};
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, PartitionView, Store, check_repeatedly, until};
@@ -60,7 +58,7 @@ pub fn run(kind: &BrokerKind, minio: &Minio, store: Store, bytes: u64) -> Outcom
         let layout = Layout::combined(REPLICAS.len())
             .with_store(store)
             .with_setting(TIERING_SETTINGS)
-            .with_setting(&s3_settings(server.address))
+            .with_setting(&Minio::broker_settings(server.address))
             .with_setting("min.insync.replicas=2")
             .with_setting("rlmm.config.remote.log.metadata.topic.num.partitions=1")
             .with_setting("highwater.remote.keep.deleted.ms=500")
@@ -117,11 +115,10 @@ impl Test {
             ));
         }
         workload::read(&mut client, offsets)?;
-        let store = open_store(&s3_settings(self.server.address))?;
-        let objects = orphans::wait_until_none(&mut self.cluster, &store)?;
+        let objects = orphans::wait_until_none(&mut self.cluster, &self.server)?;
         println!("read {end_offset} records back; the catalogue names all {objects} objects");
         self.cluster.admin().delete_topic(TOPIC)?;
-        orphans::wait_until_empty(&store)?;
+        orphans::wait_until_empty(|| list_bucket(&self.server))?;
         self.check_logs()
     }
 

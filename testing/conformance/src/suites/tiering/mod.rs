@@ -3,22 +3,20 @@
 pub mod aiven;
 pub mod benchmarks;
 mod client;
-pub mod contract;
 pub mod diagnoses;
 pub mod load;
 mod orphans;
 mod proxy;
 mod workload;
 
-use std::net::SocketAddr;
+use std::collections::{BTreeMap, BTreeSet};
+use std::path::Path;
 use std::time::Duration;
 
-use environment_os::OsStore;
-use settings::{BrokerConfig, Properties};
 use tempfile::TempDir;
 
 use crate::harness::cluster::NewTopic;
-use crate::tools::Minio;
+use crate::tools::MinioServer;
 use crate::{Failure, target};
 
 /// Timeout for every condition. It is generous so that the tests pass on an overloaded machine.
@@ -33,35 +31,40 @@ const TIERING_SETTINGS: &str = "\
     log.initial.task.delay.ms=200\n\
     log.segment.delete.delay.ms=200";
 
-/// Returns the settings that select MinIO's bucket.
-fn s3_settings(endpoint: SocketAddr) -> String {
-    format!(
-        "highwater.remote.url=s3://{}/cluster\n\
-         highwater.remote.endpoint=http://{endpoint}\n\
-         highwater.remote.region={}\n\
-         highwater.remote.access.key.id={}\n\
-         highwater.remote.secret.access.key={}",
-        Minio::BUCKET,
-        Minio::REGION,
-        Minio::ACCESS_KEY_ID,
-        Minio::SECRET_ACCESS_KEY
-    )
-}
-
-/// Opens the store that a broker with these settings would use.
-fn open_store(settings: &str) -> Result<OsStore, Failure> {
-    let properties = Properties::parse(&format!("{TIERING_SETTINGS}\n{settings}"));
-    let properties = properties.map_err(|error| error.to_string())?;
-    let report = BrokerConfig::check(&properties, "localhost");
-    let config = report.config.and_then(|config| config.object_store);
-    OsStore::open(&config.ok_or(format!("{:?}", report.errors))?, &|_| None)
-}
-
 /// Creates a directory next to those of the brokers, because `/tmp` may be small.
 fn temporary_directory() -> Result<TempDir, Failure> {
     let parent = target().join("brokers");
     let created = std::fs::create_dir_all(&parent).and_then(|()| TempDir::new_in(&parent));
     created.map_err(|error| format!("{}: {error}", parent.display()))
+}
+
+/// Returns the relative path and size of every file below `root`. Files may change meanwhile.
+fn list_files(root: &Path) -> Result<BTreeMap<String, u64>, Failure> {
+    let (mut files, mut pending) = (BTreeMap::new(), vec![String::new()]);
+    while let Some(directory) = pending.pop() {
+        let entries = match std::fs::read_dir(root.join(&directory)) {
+            Err(error) if directory.is_empty() => return Err(format!("{root:?}: {error}")),
+            entries => entries.into_iter().flatten().flatten(),
+        };
+        for entry in entries {
+            let path = format!("{directory}{}", entry.file_name().to_string_lossy());
+            match entry.metadata() {
+                Ok(metadata) if metadata.is_dir() => pending.push(path + "/"),
+                Ok(metadata) => drop(files.insert(path, metadata.len())),
+                Err(_) => {}
+            }
+        }
+    }
+    Ok(files)
+}
+
+/// Returns the keys in MinIO's bucket, without relying on the client under test.
+fn list_bucket(server: &MinioServer) -> Result<BTreeSet<String>, Failure> {
+    // Each object is a directory with this file.
+    let files = list_files(&server.bucket_directory())?.into_keys();
+    Ok(files
+        .filter_map(|path| Some(path.strip_suffix("/xl.meta")?.to_owned()))
+        .collect())
 }
 
 /// Returns a tiered topic with one partition that keeps all records.

@@ -2,22 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use environment_os::OsStore;
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, SegmentState, catalogue};
 
-use super::TIMEOUT;
 use super::client::Client;
-use super::contract::list;
+use super::{TIMEOUT, list_bucket};
 use crate::Failure;
 use crate::harness::cluster::{Cluster, until};
+use crate::tools::{Minio, MinioServer};
 
 /// Waits until the store holds exactly the objects of the finished segments, and returns their
 /// number. The catalogue must have a single partition.
-pub(super) fn wait_until_none(cluster: &mut Cluster, store: &OsStore) -> Result<usize, Failure> {
+pub(super) fn wait_until_none(
+    cluster: &mut Cluster,
+    server: &MinioServer,
+) -> Result<usize, Failure> {
     let mut client = Client::new(cluster, catalogue::TOPIC)?;
     until(TIMEOUT, "the store matches the catalogue", || {
-        let (stored, expected) = (stored_keys(store)?, finished_keys(&mut client)?);
+        let (stored, expected) = (list_bucket(server)?, finished_keys(&mut client)?);
         match (
             stored.difference(&expected).next(),
             expected.difference(&stored).next(),
@@ -29,19 +31,17 @@ pub(super) fn wait_until_none(cluster: &mut Cluster, store: &OsStore) -> Result<
     })
 }
 
-pub(super) fn wait_until_empty(store: &OsStore) -> Result<(), Failure> {
+/// Waits until `list` returns no keys.
+pub(super) fn wait_until_empty(
+    list: impl Fn() -> Result<BTreeSet<String>, Failure>,
+) -> Result<(), Failure> {
     until(TIMEOUT, "the store is empty", || {
-        let keys = stored_keys(store)?;
+        let keys = list()?;
         match keys.first() {
             Some(key) => Err(format!("{} objects remain, such as {key}", keys.len())),
             None => Ok(Some(())),
         }
     })
-}
-
-fn stored_keys(store: &OsStore) -> Result<BTreeSet<String>, Failure> {
-    let objects = list(&mut |request| store.call(request, TIMEOUT), "")?;
-    Ok(objects.into_iter().map(|(key, _)| key).collect())
 }
 
 fn finished_keys(client: &mut Client) -> Result<BTreeSet<String>, Failure> {
@@ -64,5 +64,8 @@ fn finished_keys(client: &mut Client) -> Result<BTreeSet<String>, Failure> {
     let finished = segments
         .into_values()
         .filter(|it| it.1 == SegmentState::CopyFinished);
-    Ok(finished.flat_map(|(keys, _)| keys).collect())
+    Ok(finished
+        .flat_map(|(keys, _)| keys)
+        .map(|key| format!("{}{key}", Minio::PREFIX))
+        .collect())
 }

@@ -4,7 +4,6 @@
 use std::ops::Range;
 use std::sync::LazyLock;
 
-use bytes::Bytes;
 use records::BatchBuilder;
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
@@ -19,16 +18,11 @@ const BATCH_RECORDS: i64 = 25;
 /// The number of distinct values, which is prime. Keys make all records distinct.
 const VALUE_COUNT: i64 = 100_003;
 
-static VALUES: LazyLock<Bytes> =
-    LazyLock::new(|| random_bytes(VALUE_COUNT as usize + RECORD_BYTES as usize));
-
-pub(super) fn random_bytes(len: usize) -> Bytes {
-    let (mut random, mut bytes) = (Random::new(1), Vec::with_capacity(len + 8));
-    while bytes.len() < len {
-        bytes.extend_from_slice(&random.next().to_le_bytes());
-    }
-    Bytes::from(bytes).slice(..len)
-}
+static VALUES: LazyLock<Vec<u8>> = LazyLock::new(|| {
+    let mut random = Random::new(1);
+    let len = VALUE_COUNT as u64 + RECORD_BYTES;
+    (0..len).map(|_| random.next() as u8).collect()
+});
 
 fn value(offset: i64) -> &'static [u8] {
     &VALUES[(offset % VALUE_COUNT) as usize..][..RECORD_BYTES as usize]

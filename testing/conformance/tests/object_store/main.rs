@@ -3,24 +3,23 @@
 
 use std::fmt::Debug;
 use std::ops::Range;
-use std::path::Path;
 use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{FileRange, Frame, Piece};
+use conformance::Failure;
+use conformance::tools::{Minio, minio};
 use environment::{
     Disk as _, Event, Node, OpenMode, Output, PUT_MEMORY_BYTES, StoreCall, StoreCallId, StoreError,
     StoreRequest, StoreResponse,
 };
 use environment_os::{OsDisk, OsStore};
 use environment_sim::{NodeSpec, Simulation, SimulationSettings};
+use settings::{BrokerConfig, Properties};
 use types::Now;
 
-use super::workload::random_bytes;
-use super::{TIMEOUT, open_store, s3_settings, temporary_directory};
-use crate::Failure;
-use crate::report::Outcome;
-use crate::tools::Minio;
+const TIMEOUT: Duration = Duration::from_secs(240);
 
 type StoreResult = Result<StoreResponse, StoreError>;
 type Call<'a> = &'a mut dyn FnMut(StoreRequest) -> StoreResult;
@@ -32,42 +31,48 @@ const NOT_FOUND: StoreResult = Err(StoreError::NotFound);
 /// More objects than S3 returns in one page of a listing.
 const PAGED_OBJECTS: usize = 1008;
 
-pub fn run(minio: &Minio) -> Result<Vec<Outcome>, Failure> {
-    let temporary = temporary_directory()?;
-    let dir = temporary.path();
-    let server = minio.start(&dir.join("minio"))?;
-    let (root, s3) = (dir.join("store"), s3_settings(server.address));
-    std::fs::create_dir(&root).map_err(|error| error.to_string())?;
-    let url = |url: &str| open_store(&format!("{s3}\nhighwater.remote.url={url}"));
-    let directory = |path: &Path| url(&format!("file://{}", path.display()));
-    let check = |store: OsStore| check_all(&mut |request| store.call(request, TIMEOUT), dir);
+#[test]
+fn simulated_store_meets_the_contract() -> Result<(), Failure> {
     let mut simulation = Simulation::new(SimulationSettings::default());
-    let simulated = check_all(&mut |it| call_simulated(&mut simulation, it), dir);
-    let whole_bucket = url(&format!("s3://{}", Minio::BUCKET))?;
-    let results = [
-        ("simulated store", simulated),
-        ("directory", check(directory(&root)?)),
-        ("S3", check(open_store(&s3)?)),
-        (
-            "S3 with Aiven's settings",
-            check_key_prefix(&s3, &whole_bucket, dir),
-        ),
-        ("S3 listing of several pages", check_paging(&whole_bucket)),
-        (
-            "missing directory",
-            check_missing(&directory(&dir.join("absent"))?),
-        ),
-        ("missing bucket", check_missing(&url("s3://absent")?)),
-    ];
-    let outcome = |(name, result)| Outcome::of(format!("store contract: {name}"), result);
-    Ok(results.map(outcome).into())
+    check_all(&mut |request| call_simulated(&mut simulation, request))
+}
+
+#[test]
+fn directory_meets_the_contract() -> Result<(), Failure> {
+    let root = tempfile::tempdir().expect("a directory");
+    let url = format!("highwater.remote.url=file://{}", root.path().display());
+    let store = open_store(&url)?;
+    check_all(&mut |request| store.call(request, TIMEOUT))?;
+    check_missing(&open_store(&format!("{url}/absent"))?)
+}
+
+#[test]
+#[ignore = "needs MinIO"]
+fn s3_meets_the_contract() -> Result<(), Failure> {
+    let dir = tempfile::tempdir().expect("a directory");
+    let server = minio().map_err(|it| it.to_string())?.start(dir.path())?;
+    let settings = Minio::broker_settings(server.address);
+    let store = open_store(&settings)?;
+    check_all(&mut |request| store.call(request, TIMEOUT))?;
+    let bucket = |name| open_store(&format!("{settings}\nhighwater.remote.url=s3://{name}"));
+    check_missing(&bucket("absent")?)?;
+    check_key_prefix(&settings, &bucket(Minio::BUCKET)?)?;
+    check_paging(&store)
+}
+
+/// Opens the store that a broker with these settings would use.
+fn open_store(settings: &str) -> Result<OsStore, Failure> {
+    let text = format!("remote.log.storage.system.enable=true\n{settings}");
+    let report = BrokerConfig::check(&Properties::parse(&text).expect("well formed"), "localhost");
+    let config = report.config.and_then(|config| config.object_store);
+    OsStore::open(&config.ok_or(format!("{:?}", report.errors))?, &|_| None)
 }
 
 /// Checks an empty store, and leaves it empty.
-fn check_all(call: Call<'_>, dir: &Path) -> Result<(), Failure> {
+fn check_all(call: Call<'_>) -> Result<(), Failure> {
     check_reads(call)?;
     check_listings(call)?;
-    check_large_upload(call, dir)?;
+    check_large_upload(call)?;
     expect("final listing", list(call, "")?, Vec::new())
 }
 
@@ -112,13 +117,12 @@ fn check_listings(call: Call<'_>) -> Result<(), Failure> {
 }
 
 /// Uploads bytes and a file range that together exceed the memory of one upload.
-fn check_large_upload(call: Call<'_>, dir: &Path) -> Result<(), Failure> {
-    let (path, contents) = (
-        dir.join("segment"),
-        random_bytes(PUT_MEMORY_BYTES as usize + 9),
-    );
-    let file = std::fs::write(&path, &contents).and_then(|()| OsDisk.open(&path, OpenMode::Read));
-    let file = file.map_err(|error| error.to_string())?;
+fn check_large_upload(call: Call<'_>) -> Result<(), Failure> {
+    let numbers = (0..PUT_MEMORY_BYTES / 8 + 1).map(u64::to_le_bytes);
+    let contents = [&[0], numbers.collect::<Vec<_>>().as_flattened()].concat();
+    let segment = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&segment, &contents).expect("written");
+    let file = OsDisk.open(segment.path(), OpenMode::Read).expect("exists");
     let body = |len| {
         let (source, position) = (file.clone(), 9);
         let range = Piece::File(FileRange {
@@ -143,7 +147,7 @@ fn check_large_upload(call: Call<'_>, dir: &Path) -> Result<(), Failure> {
 }
 
 /// Checks that Aiven's `key.prefix` is prepended as it is, even if it does not end with `/`.
-fn check_key_prefix(s3: &str, whole_bucket: &OsStore, dir: &Path) -> Result<(), Failure> {
+fn check_key_prefix(s3: &str, whole_bucket: &OsStore) -> Result<(), Failure> {
     let s3 = s3.replace(
         "highwater.remote.endpoint",
         "rsm.config.storage.s3.endpoint.url",
@@ -159,7 +163,7 @@ fn check_key_prefix(s3: &str, whole_bucket: &OsStore, dir: &Path) -> Result<(), 
     let raw: Call<'_> = &mut |request| whole_bucket.call(request, TIMEOUT);
     let call: Call<'_> = &mut |request| store.call(request, TIMEOUT);
     expect("neighbor", raw(put("aiven/b", Bytes::new())), DONE)?;
-    check_all(call, dir)?;
+    check_all(call)?;
     expect("put", call(put(KEY, Bytes::new())), DONE)?;
     let expected = vec![(format!("aiven/a~{KEY}"), 0), ("aiven/b".to_owned(), 0)];
     expect("stored keys", list(raw, "aiven/")?, expected)
@@ -253,7 +257,7 @@ fn delete(key: &str) -> StoreRequest {
 }
 
 /// Returns the keys and sizes of the objects in a directory.
-pub(super) fn list(call: Call<'_>, directory: &str) -> Result<Vec<(String, u64)>, Failure> {
+fn list(call: Call<'_>, directory: &str) -> Result<Vec<(String, u64)>, Failure> {
     let directory = directory.into();
     match call(StoreRequest::List { directory }) {
         Ok(StoreResponse::Objects(objects)) => {
