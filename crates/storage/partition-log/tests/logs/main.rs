@@ -30,6 +30,7 @@ mod restored;
 mod retention;
 mod scrub;
 mod support;
+mod tiering;
 mod time_lookup;
 mod truncation;
 mod unread;

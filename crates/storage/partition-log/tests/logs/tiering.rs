@@ -1,0 +1,244 @@
+//! Tests logs whose oldest records are only in remote storage.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use log_state::{LeaderEpochs, Producers};
+use partition_log::{
+    ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, LogError, RemoteState,
+    Retention,
+};
+use types::{BrokerId, LeaderEpoch, Offset, ProducerId};
+
+use crate::support::dying_disk::CrashingDisk;
+use crate::support::*;
+
+const KEEP_NOTHING: Retention = Retention {
+    time: None,
+    bytes: Some(0),
+};
+
+fn tiered_config() -> LogConfig {
+    LogConfig {
+        tiered: true,
+        ..small_config()
+    }
+}
+
+/// Returns a flushed log with epoch 0 below offset 120, and epoch 3 from there to 180.
+fn filled(config: LogConfig) -> Fixture {
+    let mut fixture = Fixture::new(config);
+    fill(&mut fixture, 60);
+    for _ in 0..60 {
+        fixture.append(3, &[&"x".repeat(80)]);
+    }
+    fixture.flush();
+    fixture
+}
+
+/// Deletes the local segments that end at or below `copied_end`, and returns the local start.
+fn delete_copied(fixture: &mut Fixture, copied_end: i64) -> Offset {
+    let now = fixture.now;
+    let log = fixture.log();
+    while let Some(directory) = log
+        .delete_copied_segment(Offset(copied_end), KEEP_NOTHING, now)
+        .unwrap()
+    {
+        directory.sync_data().unwrap();
+    }
+    log.local_start_offset()
+}
+
+fn epoch_at(fixture: &mut Fixture, offset: i64) -> Option<i32> {
+    let epochs = fixture.log().epochs().unwrap();
+    epochs.epoch_for_offset(Offset(offset)).map(|it| it.0)
+}
+
+#[test]
+fn local_retention_keeps_the_start_and_the_epochs_across_restarts() {
+    let mut fixture = filled(tiered_config());
+    assert_eq!(delete_copied(&mut fixture, 0), Offset(0));
+    let local_start = delete_copied(&mut fixture, 150);
+    assert!((121..=150).contains(&local_start.0));
+    for seed in 0..3 {
+        assert_eq!(fixture.log().log_start_offset(), Offset(0));
+        assert_eq!(fixture.log().local_start_offset(), local_start);
+        assert_eq!(
+            [0, 119, 120].map(|it| epoch_at(&mut fixture, it)),
+            [Some(0), Some(0), Some(3)]
+        );
+        assert_eq!(
+            fixture.values_in(local_start.0, 180).len() as i64,
+            180 - local_start.0
+        );
+        match seed {
+            0 => fixture.crash_machine(&mut Rng::new(seed)),
+            _ => fixture.close_clean(),
+        }
+        fixture.open();
+    }
+}
+
+#[test]
+fn unflushed_and_active_segments_are_kept_but_the_active_one_rolls() {
+    let mut fixture = Fixture::new(tiered_config());
+    fill(&mut fixture, 2);
+    assert_eq!(delete_copied(&mut fixture, 4), Offset(0));
+    assert_eq!(fixture.log().active_segment_base(), Offset(4));
+    fixture.flush();
+    assert_eq!(delete_copied(&mut fixture, 4), Offset(4));
+    assert_eq!(fixture.log().log_start_offset(), Offset(0));
+}
+
+#[test]
+fn log_start_advances_inside_the_remote_part() {
+    let mut fixture = filled(tiered_config());
+    let (local_start, now) = (delete_copied(&mut fixture, 150), fixture.now);
+    fixture.log().advance_log_start(Offset(30), now).unwrap();
+    fixture.restart_clean();
+    assert_eq!(fixture.log().log_start_offset(), Offset(30));
+    assert_eq!(fixture.log().local_start_offset(), local_start);
+    assert_eq!(
+        [29, 30].map(|it| epoch_at(&mut fixture, it)),
+        [None, Some(0)]
+    );
+}
+
+#[test]
+fn records_deleted_without_a_copy_never_look_remote_after_a_crash() {
+    for seed in 0..20 {
+        let mut fixture = filled(LogConfig {
+            retention_bytes: Some(4000),
+            ..tiered_config()
+        });
+        let now = fixture.now;
+        fixture.log().enforce_retention(Offset(180), now).unwrap();
+        assert!(fixture.log().log_start_offset() > Offset(0));
+        if seed % 2 == 0 {
+            fixture.log().delete_segments_below_start(now).unwrap();
+            assert!(fixture.log().size_bytes() < 6000);
+        }
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        let log = fixture.log();
+        assert_eq!(
+            log.log_start_offset(),
+            log.local_start_offset(),
+            "seed {seed}"
+        );
+    }
+}
+
+#[test]
+fn truncation_keeps_the_remote_part_unless_it_cuts_into_it() {
+    let mut fixture = filled(tiered_config());
+    let (local_start, now) = (delete_copied(&mut fixture, 150), fixture.now);
+    fixture.log().truncate_to(local_start, now).unwrap();
+    assert_eq!(fixture.log().log_start_offset(), Offset(0));
+    assert_eq!(fixture.log().log_end_offset(), local_start);
+    assert_eq!(epoch_at(&mut fixture, 0), Some(0));
+    fixture.log().truncate_to(Offset(100), now).unwrap();
+    assert_eq!(fixture.log().log_end_offset(), Offset(0));
+}
+
+fn remote_state() -> RemoteState {
+    let mut fixture = Fixture::new(small_config());
+    let (batch, now) = (producer_batch(0, 7), fixture.now);
+    let log = fixture.log();
+    log.append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(1), now)
+        .unwrap();
+    let producers: Producers = log.producers().unwrap().clone();
+    let mut epochs = LeaderEpochs::new();
+    epochs.assign(LeaderEpoch(4), Offset(0));
+    epochs.assign(LeaderEpoch(6), Offset(700));
+    RemoteState {
+        offsets: Offset(10)..Offset(1000),
+        epochs,
+        producers,
+    }
+}
+
+#[test]
+fn rebuild_is_atomic_at_every_crash_point() {
+    for changes in 0.. {
+        let mut fixture = filled(tiered_config());
+        fixture.close_clean();
+        let disk = CrashingDisk::new(fixture.disk.clone());
+        let files = Arc::new(FileCache::new(Arc::new(disk.clone()), 8));
+        let identity = ClusterIdentity {
+            cluster_id: Some("cluster".into()),
+            node_id: BrokerId(1),
+        };
+        let directory = LogDirectory::open(
+            files,
+            &CountingEntropy::default(),
+            Path::new(ROOT),
+            &identity,
+        );
+        fixture.try_open_log(directory.unwrap()).unwrap();
+        disk.crash_after(changes);
+        let now = fixture.now;
+        let is_done = fixture
+            .log()
+            .start_after_remote(remote_state(), now)
+            .is_ok();
+        fixture.crash_machine(&mut Rng::new(changes));
+        fixture.open();
+        if is_done || fixture.log().log_end_offset() > Offset(180) {
+            let log = fixture.log();
+            assert_eq!(
+                log.log_start_offset()..log.local_start_offset(),
+                Offset(10)..Offset(1000)
+            );
+            assert!(log.producers().unwrap().get(ProducerId(7)).is_some());
+            assert_eq!(
+                [10, 999].map(|it| epoch_at(&mut fixture, it)),
+                [Some(4), Some(6)]
+            );
+        }
+        if is_done {
+            assert!(changes > 10);
+            return;
+        }
+    }
+}
+
+#[test]
+fn lost_epochs_of_the_remote_part_can_be_prepended() {
+    let mut fixture = filled(tiered_config());
+    let history = fixture.log().epochs().unwrap().clone();
+    delete_copied(&mut fixture, 150);
+    fixture.close_clean();
+    fixture
+        .disk
+        .set_content(&log_path().join("leader-epoch-checkpoint"), Vec::new());
+    fixture.open();
+    assert_eq!(epoch_at(&mut fixture, 120), None);
+    fixture.log().prepend_epochs(&history).unwrap();
+    assert_eq!(fixture.log().epochs().unwrap(), &history);
+}
+
+#[test]
+fn export_rejects_corruption_in_any_byte() {
+    let mut fixture = filled(tiered_config());
+    let segment = fixture.log().sealed_segment_at(Offset(0)).unwrap().unwrap();
+    let export = fixture.log().export_segment(&segment).unwrap();
+    let path = segment_path(0, "log");
+    let (intact, mut visited) = (fixture.disk.content(&path), Vec::new());
+    export.verify(|it| visited.extend_from_slice(it)).unwrap();
+    assert_eq!(visited, intact);
+    for position in 0..intact.len() {
+        let mut corrupt = intact.clone();
+        corrupt[position] ^= 1;
+        fixture.disk.set_content(&path, corrupt);
+        let verified = export.verify(|_| ());
+        assert!(
+            matches!(verified, Err(LogError::Corrupt { .. })),
+            "byte {position}"
+        );
+    }
+    assert!(fixture.log().is_unchanged_since(&export));
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(170), now).unwrap();
+    assert!(!fixture.log().is_unchanged_since(&export));
+}
