@@ -34,7 +34,7 @@ fn leader_verdict(facts: &PartitionSnapshot) -> Option<&'static str> {
     let leader = facts.replicas.get(&facts.state.leader)?;
     let mut kinds = leader.problems.iter().map(|it| it.kind.as_str());
     let reported = kinds.find_map(|kind| match kind {
-        "corrupt" => Some("corrupt"),
+        "corrupt" | "remote_object_corrupt" | "remote_object_missing" => Some("corrupt"),
         "disk_full" => Some("disk full"),
         "not_open" | "rejects_writes" | "stalled" => Some("rejects requests"),
         _ => None,
@@ -85,6 +85,24 @@ fn remedy(broker: i32, kind: &str) -> String {
         "leader_unreachable" => {
             format!("Check the network between broker {broker} and the leader.")
         }
+        "remote_object_missing" | "remote_object_corrupt" => {
+            "Restore the object from a copy or an earlier version of the bucket. If there is none, \
+             move the consumers past its offsets, or delete the records up to its end."
+                .to_owned()
+        }
+        "remote_store_failing" => format!(
+            "Run `highwater config check` on broker {broker} to test the object store. Its disks \
+             fill up until uploads resume."
+        ),
+        "remote_catalogue_unavailable" => {
+            "Check that all partitions of __remote_log_metadata have a leader and enough in-sync \
+             replicas: `highwater topic describe __remote_log_metadata`."
+                .to_owned()
+        }
+        "upload_lag" => format!(
+            "Check the bandwidth from broker {broker} to the object store, and its settings \
+             remote.log.manager.copy.max.bytes.per.second and highwater.remote.memory.bytes."
+        ),
         _ => format!("See the log of broker {broker} for the cause and the remedy."),
     }
 }

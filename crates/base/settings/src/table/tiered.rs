@@ -55,7 +55,10 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .at_least(1)
     .cluster_wide()
-    .doc("Maximum number of segments that a broker uploads concurrently."),
+    .doc(
+        "Maximum number of segments that a broker uploads concurrently. Each also needs 64 MiB of \
+         highwater.remote.memory.bytes, and with an upload quota there is only one.",
+    ),
     Setting::broker(
         "remote.log.manager.copy.max.bytes.per.second",
         Kind::Long,

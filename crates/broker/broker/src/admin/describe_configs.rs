@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use codec::Text;
 use environment::Reply;
-use metadata::{Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY};
+use metadata::{Config, ConfigResource, ConfigResourceType, Image, NODE_FEATURES_KEY, Topic};
 use protocol::ErrorCode;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResourceResult,
@@ -14,14 +14,16 @@ use protocol::messages::describe_configs::{
 use protocol::messages::list_config_resources::{
     ConfigResource as ListedResource, ListConfigResourcesRequest, ListConfigResourcesResponse,
 };
+use remote_format::status::KEY as TIER_STATUS_KEY;
 use replicas::Replicas;
 use replicas::monitoring::losses;
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use settings::{Kind, SettingDescription, Source};
-use types::{PartitionIndex, TopicName, TopicPartition};
+use types::{Now, PartitionIndex, TopicName, TopicPartition};
 
 use super::diagnostics::{self, BROKER_LOGGER, OptionalDiagnostics};
+use super::tiering_status;
 use crate::api::access::{Access, Operation, Resource, Topics, topic_without_acl_check};
 use crate::api::request::Request;
 use crate::security::listeners::ListenerSecurity;
@@ -47,7 +49,7 @@ pub(crate) fn describe_configs(
     replicas: &Replicas,
     security: &ListenerSecurity,
     process: &OptionalDiagnostics,
-    _: &mut Context<'_>,
+    cx: &mut Context<'_>,
     request: &Request<'_>,
     body: DescribeConfigsRequest,
 ) -> Reply {
@@ -73,7 +75,8 @@ pub(crate) fn describe_configs(
                     .filter(|setting| is_key_requested(resource, &setting.name))
                     .map(|setting| to_response_entry(setting, &body))
                     .chain(requested_losses(replicas, &image, resource, &loss_reports))
-                    .chain(requested_problems(replicas, &image, resource))
+                    .chain(requested_problems(replicas, &image, resource, cx.now))
+                    .chain(requested_tier_statuses(replicas, &image, resource, cx.now))
                     .chain(requested_listener_problems(security, resource))
                     .chain(diagnostics::describe(process, resource))
                     .chain(requested_node_features(shared, &image, resource))
@@ -234,20 +237,43 @@ fn requested_problems(
     replicas: &Replicas,
     image: &Image,
     resource: &DescribeConfigsResource,
+    now: Now,
 ) -> Vec<DescribeConfigsResourceResult> {
-    let mut keys = resource.configuration_keys.iter().flatten();
-    let is_requested =
-        resource.resource_type == TOPIC && keys.any(|key| key.as_str() == REPLICA_PROBLEMS_KEY);
-    let Some(topic) =
-        topic_without_acl_check(image, &resource.resource_name).filter(|_| is_requested)
-    else {
+    let Some(topic) = topic_queried_for(image, resource, REPLICA_PROBLEMS_KEY) else {
         return Vec::new();
     };
     let problems = replicas.problems(topic).into_iter();
     let values = problems.map(|(index, problem)| format!("{index} {} {problem}", problem.kind()));
+    let values = values.chain(tiering_status::problems(replicas, topic, now));
     let values = std::iter::once(String::new()).chain(values);
     let entries = values.map(|value| diagnostic_entry(REPLICA_PROBLEMS_KEY, value));
     entries.collect()
+}
+
+/// Returns an entry for each tiered partition that this broker leads, if the request contains
+/// [`TIER_STATUS_KEY`].
+fn requested_tier_statuses(
+    replicas: &Replicas,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+    now: Now,
+) -> Vec<DescribeConfigsResourceResult> {
+    let topic = topic_queried_for(image, resource, TIER_STATUS_KEY).into_iter();
+    let values = topic.flat_map(|topic| tiering_status::statuses(replicas, topic, now));
+    let entries = values.map(|value| diagnostic_entry(TIER_STATUS_KEY, value));
+    entries.collect()
+}
+
+/// Returns the topic of an authorized resource, if the request names the pseudo key `key` for it.
+fn topic_queried_for<'a>(
+    image: &'a Image,
+    resource: &DescribeConfigsResource,
+    key: &str,
+) -> Option<&'a Topic> {
+    let mut keys = resource.configuration_keys.iter().flatten();
+    let is_requested = resource.resource_type == TOPIC && keys.any(|it| it.as_str() == key);
+    let topic = topic_without_acl_check(image, &resource.resource_name)?;
+    is_requested.then_some(topic)
 }
 
 /// Returns an entry for each listener whose dynamic settings are unusable, if the request contains

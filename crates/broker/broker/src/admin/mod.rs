@@ -9,4 +9,5 @@ pub(crate) mod describe_configs;
 pub(crate) mod describe_log_dirs;
 pub(crate) mod diagnostics;
 pub(crate) mod forwarding;
+mod tiering_status;
 pub(crate) mod topics;

@@ -71,6 +71,13 @@ impl TierProblem {
         Self::new(TierProblemKind::Store, message)
     }
 
+    fn into_report(self) -> status::TierProblem {
+        status::TierProblem {
+            kind: self.kind.name().to_owned(),
+            message: self.message,
+        }
+    }
+
     /// Returns whether records are lost unless an operator restores objects.
     pub(super) fn is_loss(&self) -> bool {
         matches!(
@@ -201,11 +208,18 @@ impl Replicas {
             oldest_pending_age_ms: state.upload_lag.since.map(age),
             overdue_ms: overdue.map_or(0, |it| u64::try_from(it).unwrap_or(u64::MAX)),
             restore: state.restore,
-            problem: state.problem.map(|it| status::TierProblem {
-                kind: it.kind.name().to_owned(),
-                message: it.message,
-            }),
+            problem: state.problem.map(TierProblem::into_report),
         })
+    }
+
+    /// Returns the most serious tiering problem of a local replica, which may be a follower.
+    pub fn tier_problem(
+        &self,
+        topic: TopicId,
+        partition: PartitionIndex,
+    ) -> Option<status::TierProblem> {
+        let state = self.tier_state(&*self.partitions.get(topic, partition)?)?;
+        state.problem.map(TierProblem::into_report)
     }
 
     /// Returns `None` if the partition is not tiered, or its disk is stalled. Does no I/O.

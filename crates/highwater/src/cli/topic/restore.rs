@@ -68,7 +68,7 @@ fn wait_for_leaders(plan: &TopicRestore, cluster: &mut Cluster) -> Result<(), Fa
         // A broker may not know the new topic or its settings yet.
         let is_early = poll < QUIET_POLLS;
         let (topic, tiers) = match query_leaders(&plan.topic, cluster) {
-            Err(error) if is_early && error.is_retriable() => continue,
+            Err(error) if is_early && error.is_transient() => continue,
             result => result?,
         };
         let restores = || tiers.values().filter_map(|status| status.restore);
@@ -150,6 +150,12 @@ fn as_text(restore: &TopicRestore) -> String {
         "Records after these offsets had not been uploaded, and are lost. The original settings \
          and the offsets of consumer groups are not restored.\n",
     );
+    if source.deleted_at.is_none() {
+        text.push_str(
+            "The brokers have not recorded the deletion, so the topic may have had more \
+             partitions, without uploaded records. `highwater topic alter-partitions` adds them.\n",
+        );
+    }
     if restore.undecodable_records > 0 {
         let count = restore.undecodable_records;
         text.push_str(&format!(
