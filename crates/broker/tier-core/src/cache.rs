@@ -1,8 +1,8 @@
 //! A cache of downloads that stays within a memory limit.
 //!
-//! Memory is reserved before a download starts. An entry cannot be evicted for a short time after it
-//! has arrived or was used, so that many readers take turns instead of evicting each other's data
-//! before anyone has read it.
+//! Memory is reserved before a download starts. An entry cannot be evicted for a short time after
+//! it has arrived or was used, so that many readers take turns instead of evicting each other's
+//! data before anyone has read it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -157,8 +157,8 @@ impl<K: Ord + Copy, V: Clone, E: Clone> Cache<K, V, E> {
         };
     }
 
-    /// Removes the downloaded entries for which `is_unwanted` returns true. It receives the key, and
-    /// roughly the time of the last use.
+    /// Removes the downloaded entries for which `is_unwanted` returns true. It receives the key,
+    /// and roughly the time of the last use.
     pub fn discard(&mut self, is_unwanted: impl Fn(K, Instant) -> bool) {
         self.entries.retain(|key, entry| {
             let is_kept = entry.result.is_none() || !is_unwanted(*key, entry.protected_until);

@@ -146,8 +146,8 @@ impl SegmentIndexes {
         self.trailer.is_some()
     }
 
-    /// Returns the last entry of the offset index below `offset`: a position, and the highest offset
-    /// that the batch there can end with.
+    /// Returns the last entry of the offset index below `offset`: a position, and the highest
+    /// offset that the batch there can end with.
     pub(crate) fn entry_below(&self, offset: Offset) -> Option<(u64, Offset)> {
         let decode = |entry: &[u8; 8]| {
             let entry = u64::from_be_bytes(*entry);

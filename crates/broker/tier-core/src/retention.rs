@@ -8,7 +8,8 @@ use types::{Offset, Timestamp, Uuid};
 use crate::catalogue::RemoteLog;
 use crate::lineage::{Lineage, Slice};
 
-/// How far a record timestamp may be ahead of its copy. Beyond that, retention counts from the copy.
+/// How far a record timestamp may be ahead of its copy. Beyond that, retention counts from the
+/// copy.
 const FUTURE_TOLERANCE_MS: i64 = 24 * 3600 * 1000;
 
 /// The retention of both tiers together. `None` stands for no limit.

@@ -7,13 +7,14 @@ use types::{BrokerEpoch, Now};
 
 use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
-use crate::runtime::sync::MutexGuard;
+use crate::runtime::sync::{MutexGuard, Ordering};
 use crate::{Replicas, locked};
 
 impl Replicas {
     /// Closes all logs, and writes a clean shutdown marker to each directory whose logs all closed
     /// successfully.
     pub fn close_logs(&self, cx: &mut Context<'_>) {
+        self.tiering.is_stopped.store(true, Ordering::SeqCst);
         let (now, mut failed) = (cx.now, Vec::new());
         self.deferred_logs.clear();
         let remaining = self.close_logs_in_bulk(now, &mut failed);

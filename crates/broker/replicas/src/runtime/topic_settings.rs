@@ -102,7 +102,8 @@ impl Shared {
 
     /// Returns the settings for the partitions of `topic` in `image`.
     pub(crate) fn partition_settings(&self, image: &Image, topic: &str) -> PartitionSettings {
-        // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers' default.
+        // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
+        // default.
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
         let topic = Arc::new(self.topic_config(image, topic));
         let flushed = topic.flush_messages == 1;

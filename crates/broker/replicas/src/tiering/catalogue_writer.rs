@@ -65,29 +65,27 @@ impl CatalogueWriter<'_> {
         Ok(())
     }
 
-    /// Appends records, and waits until this broker has read them back. Another writer's records may
-    /// have made them invalid, so the caller must act on the catalogue and not on what it wrote.
+    /// Appends records, and waits until this broker has read them back. Another writer's records
+    /// may have made them invalid, so the caller must act on the catalogue and not on what it
+    /// wrote.
     ///
     /// After an error the records may still be appended.
     pub(super) async fn write(&self, changes: Vec<Change>) -> Result<(), TierProblem> {
         let (task, count) = (self.task, i64::try_from(changes.len()).unwrap_or(i64::MAX));
         let batch = self.build_batch(changes);
         let (mut base_offset, mut attempt) = (None, 1);
-        loop {
-            let problem = match self.append_and_read(&batch, count, &mut base_offset).await {
-                Ok(()) => return Ok(()),
-                Err(problem) => problem,
-            };
-            if attempt == ATTEMPTS
-                || !self
-                    .term
-                    .is_current(&task.shared.image.load(), task.shared.id)
-            {
-                return Err(problem);
+        // A deleted topic loses its settings before its replicas close, and then looks disabled.
+        while self
+            .term
+            .is_current(&task.shared.image.load(), task.shared.id)
+        {
+            match self.append_and_read(&batch, count, &mut base_offset).await {
+                Err(_) if attempt < ATTEMPTS => task.back_off(attempt).await,
+                result => return result,
             }
-            task.back_off(attempt).await;
             attempt += 1;
         }
+        Err(TierProblem::local("this broker is no longer the leader"))
     }
 
     async fn append_and_read(

@@ -17,6 +17,7 @@ use super::task::Task;
 use crate::Replicas;
 use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
+use crate::runtime::sync::Ordering;
 
 /// Fewer consecutive failures are normal during an election, and are not reported.
 pub(super) const FAILURES_BEFORE_REPORT: u32 = 3;
@@ -92,7 +93,8 @@ async fn is_hosted(task: &Task, hosted: &HostedPartition) -> bool {
     let (topic, partition, serial) = (hosted.topic_id, hosted.name.partition, hosted.serial);
     let find =
         move |replicas: &Replicas, _: &mut Context<'_>| replicas.partitions.get(topic, partition);
-    task.with(find).await.is_some_and(|it| it.serial == serial)
+    !task.tiering.is_stopped.load(Ordering::SeqCst)
+        && task.with(find).await.is_some_and(|it| it.serial == serial)
 }
 
 /// Returns whether there may be more to do.
@@ -158,20 +160,38 @@ impl Task {
 }
 
 impl<'a> TieredReplica<'a> {
-    /// Brings the partition's catalogue up to date.
-    pub(super) async fn open(
-        task: &'a Task,
-        hosted: &'a Arc<HostedPartition>,
-    ) -> Result<Self, TierProblem> {
+    fn new(task: &'a Task, hosted: &'a Arc<HostedPartition>) -> Result<Self, TierProblem> {
         let partition = hosted.remote_partition();
         let shard = Shard::of(&task.shared.image.load(), &partition)?;
-        task.refresh_catalogue(shard).await?;
         Ok(Self {
             task,
             hosted,
             partition,
             shard,
         })
+    }
+
+    /// Brings the partition's catalogue up to date.
+    pub(super) async fn open(
+        task: &'a Task,
+        hosted: &'a Arc<HostedPartition>,
+    ) -> Result<Self, TierProblem> {
+        let replica = Self::new(task, hosted)?;
+        task.refresh_catalogue(replica.shard).await?;
+        Ok(replica)
+    }
+
+    /// Reads the catalogue only if this broker has not yet. Any copy of it has the segments below
+    /// the local start offset, so readers do not depend on the catalogue's leader.
+    pub(super) async fn open_cached(
+        task: &'a Task,
+        hosted: &'a Arc<HostedPartition>,
+    ) -> Result<Self, TierProblem> {
+        let replica = Self::new(task, hosted)?;
+        if replica.with_log(|_| ()).is_err() {
+            task.refresh_catalogue(replica.shard).await?;
+        }
+        Ok(replica)
     }
 
     pub(super) fn with_log<T>(&self, read: impl FnOnce(&RemoteLog) -> T) -> Result<T, TierProblem> {
@@ -199,10 +219,11 @@ impl<'a> TieredReplica<'a> {
     ) -> Result<T, TierProblem> {
         let hosted = Arc::clone(self.hosted);
         self.task.offload().await;
-        let changed = self.task.with(move |_, cx| {
+        let changed = self.task.with(move |replicas, cx| {
             let now = cx.now;
             hosted.change_unless_stalled(now, &mut cx.effects, |state| {
-                let result = (!state.is_retired).then(|| change(state, now));
+                let is_stopped = replicas.tiering.is_stopped.load(Ordering::SeqCst);
+                let result = (!state.is_retired && !is_stopped).then(|| change(state, now));
                 (result, ReplicaEffects::default())
             })
         });

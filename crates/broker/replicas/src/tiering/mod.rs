@@ -5,7 +5,8 @@
 //!
 //! | Task | Runs on | Purpose |
 //! |---|---|---|
-//! | `maintenance`, `upload` | every replica | Local retention; on the leader also total retention and copies |
+//! | `maintenance` | every replica | Local retention; on the leader also total retention |
+//! | `upload` | a leader | Copies a segment |
 //! | `restore` | a new topic's leader | Takes over the objects of a deleted topic |
 //! | `rebuild` | a follower | Continues the log after the records that are only remote |
 //! | `purge` | a catalogue partition's leader | Deletes objects |
@@ -42,7 +43,7 @@ use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
-use crate::runtime::sync::{Mutex, Swap};
+use crate::runtime::sync::{AtomicBool, Mutex, Swap};
 pub use catalogue_writer::check_catalogue_batch;
 pub use read::{RemoteRead, RemoteRecords};
 pub(crate) use rebuild::MovedFetch;
@@ -66,6 +67,8 @@ pub(crate) struct Tiering {
     deletions: task::Slots,
     signals: task::Signals,
     counters: metrics::TierCounters,
+    /// Set before the logs are closed. Tasks check it under the partition lock.
+    pub(crate) is_stopped: AtomicBool,
 }
 
 impl std::fmt::Debug for Tiering {
@@ -91,6 +94,7 @@ impl Tiering {
             deletions: task::Slots::default(),
             signals: task::Signals::default(),
             counters: metrics::TierCounters::default(),
+            is_stopped: AtomicBool::new(false),
         }
     }
 

@@ -273,9 +273,10 @@ impl Purge<'_> {
             log.deletion_state().is_none() && image.topics().by_id(log.partition.topic_id).is_none()
         };
         for unknown in self.partitions(|log| is_unknown(log) && log.segment_count() > 0) {
-            tracing::warn!(topic = ?unknown.topic, id = %unknown.topic_id, partition = unknown.partition.0,
-                "keeping the remote segments of an unknown topic: restore it with `highwater topic \
-                 restore`, or delete its objects");
+            tracing::warn!(topic = ?unknown.topic, id = %unknown.topic_id,
+                partition = unknown.partition.0,
+                "keeping the remote segments of an unknown topic: restore it with `highwater \
+                 topic restore`, or delete its objects");
         }
         for partition in self
             .partitions(|log| !is_unknown(log) && !log.was_purged_before(forget_after, now.wall))
@@ -333,8 +334,8 @@ impl Purge<'_> {
             tracing::warn!(
                 ?directory,
                 objects = unknown,
-                "keeping objects that are not in the catalogue, because they may be the only copy of \
-                 their records"
+                "keeping objects that are not in the catalogue, because they may be the only copy \
+                 of their records"
             );
         }
         self.delete(orphans.into_iter()).await

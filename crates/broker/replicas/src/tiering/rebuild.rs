@@ -159,8 +159,8 @@ async fn rebuild(
         rebuilt.map(|()| true)
     });
     if rebuilt.await? {
-        tracing::info!(name: "a follower skips remote records", partition = %hosted.name, offset = %end,
-            "the leader has the older records only in remote storage: replicating from this offset");
+        tracing::info!(name: "a follower skips remote records", partition = %hosted.name,
+            offset = %end, "older records are only in remote storage: replicating from here");
     }
     Ok(())
 }

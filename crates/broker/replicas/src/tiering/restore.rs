@@ -1,8 +1,8 @@
 //! Restores a partition of a new topic from the objects of a deleted one.
 //!
-//! The leader copies the objects inside the store, catalogues them, and continues its empty log after
-//! them. Its followers then rebuild theirs as usual. Every step can be repeated, so a new leader
-//! resumes the work. Clients are rejected until the log has been rebuilt.
+//! The leader copies the objects inside the store, catalogues them, and continues its empty log
+//! after them. Its followers then rebuild theirs as usual. Every step can be repeated, so a new
+//! leader resumes the work. Clients are rejected until the log has been rebuilt.
 
 use std::sync::Arc;
 
@@ -99,7 +99,8 @@ impl TieredReplica<'_> {
         });
         if finished.await?.is_some() {
             tracing::info!(name: "a partition is restored", partition = %self.hosted.name,
-                from = %offsets.start, below = %offsets.end, "restored the records of a deleted topic");
+                from = %offsets.start, below = %offsets.end,
+                "restored the records of a deleted topic");
             self.abort_open_transactions(offsets.end).await;
         }
         Ok(())
@@ -177,7 +178,8 @@ impl TieredReplica<'_> {
                 Ok(()) => drop(first.get_or_insert(segment.start_offset)),
                 Err(problem) if problem.kind == TierProblemKind::MissingObject => {
                     tracing::error!(partition = %self.hosted.name, from = %segment.start_offset,
-                        to = %segment.end_offset, "cannot restore these offsets: {}", problem.message);
+                        to = %segment.end_offset,
+                        "cannot restore these offsets: {}", problem.message);
                 }
                 Err(problem) => return Err(problem),
             }
@@ -261,7 +263,8 @@ impl TieredReplica<'_> {
                 let appended =
                     hosted.append_marker(cx.now, &marker, waiter, &view, &mut cx.effects);
                 tracing::warn!(partition = %hosted.name, first_offset = %open.first_offset,
-                    failure = ?appended.err(), "aborting a restored transaction whose outcome is lost");
+                    failure = ?appended.err(),
+                    "aborting a restored transaction whose outcome is lost");
             }
         };
         self.task.with(abort).await;

@@ -19,6 +19,8 @@ use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::sync::Mutex;
 
+/// Limits how long the timer of a query occupies memory.
+const TIMEOUT_MAX: Duration = Duration::from_secs(300);
 const DECOMPRESSED_BYTES_MAX: u64 = 256 << 20;
 
 /// A query about the remote records of a log.
@@ -60,6 +62,7 @@ impl Replicas {
         then: impl FnOnce(&mut Context<'_>, Result<Found, ErrorCode>) + Send + 'static,
     ) {
         let timeout = timeout.unwrap_or(self.tiering.settings().list_offsets_timeout);
+        let timeout = timeout.min(TIMEOUT_MAX);
         let deadline = cx.now.instant + timeout;
         let then = Arc::new(Mutex::new(Some(then)));
         let complete = move |cx: &mut Context<'_>, result| {
@@ -100,7 +103,9 @@ async fn run(
     if !task.shared.config.tiering.enabled {
         return Err(at_start(TierProblem::disabled()));
     }
-    let replica = TieredReplica::open(task, hosted).await.map_err(at_start)?;
+    let replica = TieredReplica::open_cached(task, hosted)
+        .await
+        .map_err(at_start)?;
     let (start, slices, copied_end) = replica
         .with_log(|log| {
             let start = log.start_after_deletions(lineage);

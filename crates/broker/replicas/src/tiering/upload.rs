@@ -1,8 +1,8 @@
 //! Copies one sealed segment to the object store.
 //!
-//! Every attempt has a new ID and so its own objects, which a late request of another attempt cannot
-//! touch. It is catalogued before the first byte is written, and finished only once the store has
-//! confirmed the size of each object.
+//! Every attempt has a new ID and so its own objects, which a late request of another attempt
+//! cannot touch. It is catalogued before the first byte is written, and finished only once the
+//! store has confirmed the size of each object.
 
 use std::sync::Arc;
 
