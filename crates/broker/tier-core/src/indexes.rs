@@ -129,6 +129,12 @@ impl SegmentIndexes {
         &self.segment
     }
 
+    /// Returns the size that the `.log` object must have.
+    #[must_use]
+    pub fn stored_size(&self) -> u64 {
+        self.manifest.stored_size()
+    }
+
     /// Returns the offset below which all transactions have ended by the end of this segment. It is
     /// zero if the producer snapshot is missing.
     #[must_use]

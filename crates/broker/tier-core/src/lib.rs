@@ -12,7 +12,7 @@
 //! | `retention` | Decides where a log starts, and which segments are obsolete |
 //! | `purge` | Decides which objects may be deleted |
 //! | `indexes`, `trailer`, `cursor` | Verify and read the objects of a segment |
-//! | `cache` | Keeps downloads within a memory limit |
+//! | `cache`, `quota` | Keep transfers within a memory limit and a rate |
 
 mod cache;
 mod catalogue;
@@ -20,6 +20,7 @@ mod cursor;
 mod indexes;
 mod lineage;
 mod purge;
+mod quota;
 mod retention;
 mod stamp;
 #[cfg(test)]
@@ -31,6 +32,7 @@ pub use catalogue::{Catalogue, RemoteLog, RemoteSegment};
 pub use cursor::{BatchCursor, CursorError};
 pub use indexes::{CorruptObject, IndexContent, SegmentIndexes};
 pub use lineage::{Lineage, Slice};
+pub use quota::ByteQuota;
 pub use retention::TotalRetention;
 pub use stamp::{LeaderStamp, StampRejection};
 pub use trailer::{BLOCK_BYTES, BlockChecksums};

@@ -132,6 +132,7 @@ impl RemoteLog {
             epochs.find(|it| it.1 <= last_unknown).map(|it| it.0)
         };
         self.finished_at(last_unknown)
+            .filter(|it| epoch_of(it).is_some())
             .filter(|it| earliest.is_none_or(|first| epoch_of(it) <= Some(first.epoch)))
             .max_by_key(|it| (lineage.common_end(it).is_some(), epoch_of(it)))
     }

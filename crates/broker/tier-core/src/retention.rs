@@ -92,6 +92,16 @@ impl RemoteLog {
         obsolete.map(|it| it.metadata.id).collect()
     }
 
+    /// Returns a segment that contains deleted records, if the catalogue does not know the log
+    /// start offset yet. Repeating its state reports the offset, so that a restore omits those
+    /// records.
+    #[must_use]
+    pub fn partly_deleted_segment(&self, lineage: &Lineage) -> Option<Uuid> {
+        let start = Some(lineage.log_start).filter(|it| *it > self.reported_start)?;
+        let segment = self.finished_at(start).find(|it| it.start_offset < start)?;
+        Some(segment.id)
+    }
+
     /// Returns the segments whose deletion has not started.
     #[must_use]
     pub fn live_segments(&self) -> Vec<Uuid> {

@@ -44,7 +44,7 @@ impl PartitionLog {
     }
 
     /// Returns whether `range` contains neither batches nor corruption.
-    fn is_gap(&mut self, range: Range<Offset>) -> Result<bool, LogError> {
+    pub(crate) fn is_gap(&mut self, range: Range<Offset>) -> Result<bool, LogError> {
         let mut is_gap = self
             .corrupt_ranges
             .iter()

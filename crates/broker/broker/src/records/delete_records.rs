@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use authorizer_core::Change;
 use environment::{Output, Reply};
-use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
+use metadata::internal_topics::{BROKER_WRITTEN_TOPICS, REMOTE_LOG_METADATA};
 use protocol::ErrorCode;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsPartitionResult, DeleteRecordsRequest,
@@ -56,6 +56,10 @@ pub(crate) fn delete_records(
                 Err(error) => Err(error),
                 Ok(_) if BROKER_WRITTEN_TOPICS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
+                }
+                // Remote segments cannot be read without their entries.
+                Ok(_) if shared.config.tiering.enabled && &*topic.name == REMOTE_LOG_METADATA => {
+                    Err(ErrorCode::PolicyViolation)
                 }
                 Ok(resolved) => delete_from_partition(
                     replicas,

@@ -33,6 +33,8 @@ pub(super) struct TieredReplica<'a> {
 /// What the leader does next.
 enum Step {
     Delete(Vec<Uuid>),
+    /// Record the log start offset, by repeating the state of this finished copy.
+    ReportStart(Uuid),
     Copy(SealedSegment),
     Rest,
 }
@@ -45,6 +47,7 @@ struct LeaderView {
     retention: TotalRetention,
     is_tiered: bool,
     is_restoring: bool,
+    has_restored_transaction: bool,
 }
 
 impl Replicas {
@@ -112,11 +115,15 @@ async fn maintain_once(
     if view.is_restoring {
         return replica.restore(view.term).await.map(|()| true);
     }
+    if view.has_restored_transaction {
+        replica.abort_restored_transactions().await?;
+    }
     let view = replica.apply_retention(view).await?;
     replica.summarize().await?;
     let writer = replica.writer(view.term, view.lineage.log_start);
     match replica.next_step(&view).await? {
         Step::Delete(ids) => writer.update(&ids, SegmentState::DeleteStarted).await?,
+        Step::ReportStart(id) => writer.update(&[id], SegmentState::CopyFinished).await?,
         Step::Copy(segment) => {
             let now = task.now().instant;
             task.tiering
@@ -341,6 +348,9 @@ impl<'a> TieredReplica<'a> {
         if !obsolete.is_empty() {
             return Ok(Step::Delete(obsolete));
         }
+        if let Some(id) = self.with_log(|log| log.partly_deleted_segment(lineage))? {
+            return Ok(Step::ReportStart(id));
+        }
         let next = self.change(move |state, now| state.next_segment_to_copy(copied_end, now));
         Ok(next.await?.map_or(Step::Rest, Step::Copy))
     }
@@ -349,7 +359,7 @@ impl<'a> TieredReplica<'a> {
 impl PartitionState {
     pub fn lineage(&mut self) -> Result<Lineage, LogError> {
         Ok(Lineage {
-            epochs: self.log.epochs()?.clone(),
+            epochs: self.log.epoch_history()?,
             log_start: self.log.log_start_offset(),
             local_start: self.log.local_start_offset(),
             log_end: self.log.log_end_offset(),
@@ -382,6 +392,7 @@ impl PartitionState {
             },
             is_tiered: config.tiered,
             is_restoring: self.is_restoring(),
+            has_restored_transaction: self.has_restored_transaction(),
         }))
     }
 

@@ -23,6 +23,7 @@ mod metrics;
 mod purge;
 mod read;
 mod rebuild;
+mod responses;
 mod restore;
 mod status;
 mod store;
@@ -36,6 +37,7 @@ use std::sync::Arc;
 use metadata::{ConfigResourceType, Delta, Image};
 use remote_format::RemotePartition;
 use settings::TieringSettings;
+use tier_core::ByteQuota;
 use types::{Instant, PartitionIndex};
 
 use crate::Replicas;
@@ -55,7 +57,8 @@ pub(crate) struct Tiering {
     settings: Swap<TieringSettings>,
     catalogue: catalogue::FollowedCatalogue,
     downloads: downloads::Downloads,
-    responses: read::Responses,
+    responses: responses::Responses,
+    recent_reads: read::RecentReads,
     /// By the serial number of the hosted partition.
     partitions: Mutex<BTreeMap<u64, status::PartitionTier>>,
     removed_topics: purge::RemovedTopics,
@@ -64,6 +67,7 @@ pub(crate) struct Tiering {
     /// When each catalogue partition's next scan for orphans is due.
     orphan_scans: Mutex<BTreeMap<PartitionIndex, Instant>>,
     uploads: task::Slots,
+    copy_quota: Mutex<ByteQuota>,
     deletions: task::Slots,
     signals: task::Signals,
     counters: metrics::TierCounters,
@@ -85,12 +89,14 @@ impl Tiering {
             settings: Swap::from_pointee(settings.clone()),
             catalogue: catalogue::FollowedCatalogue::default(),
             downloads: downloads::Downloads::new(settings.memory_bytes / 2),
-            responses: read::Responses::new(settings.memory_bytes / 4),
+            responses: responses::Responses::new(settings.memory_bytes / 4),
+            recent_reads: read::RecentReads::default(),
             partitions: Mutex::default(),
             removed_topics: purge::RemovedTopics::default(),
             purging: Mutex::default(),
             orphan_scans: Mutex::default(),
             uploads: task::Slots::default(),
+            copy_quota: Mutex::default(),
             deletions: task::Slots::default(),
             signals: task::Signals::default(),
             counters: metrics::TierCounters::default(),

@@ -3,11 +3,8 @@
 use std::collections::VecDeque;
 use std::ops::Range;
 use std::sync::Arc;
-// Uses `std` atomics, because a response is dropped outside of the broker's threads.
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use codec::Records;
 use log_state::{AbortedTransaction, search_aborted};
 use records::Batch;
@@ -31,8 +28,6 @@ const PREFETCH_BYTES: u64 = 4 * BLOCK_BYTES as u64;
 const PREFETCH_SEGMENTS: usize = 8;
 /// The number of reads whose end is remembered, to recognize sequential readers.
 const RECENT_READS: usize = 256;
-/// The unused part of the fetch quota that may be spent at once.
-const QUOTA_BURST: Duration = Duration::from_secs(1);
 
 /// A read that starts below the local start offset.
 #[derive(Debug)]
@@ -54,72 +49,19 @@ pub struct RemoteRecords {
     pub aborted: Vec<AbortedTransaction>,
 }
 
-/// The limits on all responses with remote records.
-pub(super) struct Responses {
-    capacity: u64,
-    /// The size of the responses that have not been sent yet.
-    used: Arc<AtomicU64>,
-    /// When the fetch quota allows the next response.
-    allowed_at: Mutex<Instant>,
-    /// The partition's serial number and the next offset of the latest reads.
-    recent_ends: Mutex<VecDeque<(u64, Offset)>>,
-}
+/// The partition's serial number and the next offset of the latest reads.
+#[derive(Default)]
+pub(super) struct RecentReads(Mutex<VecDeque<(u64, Offset)>>);
 
-/// Records that count against [`Responses::used`] for as long as they exist.
-struct ChargedBuffer(Vec<u8>, Arc<AtomicU64>);
-
-impl AsRef<[u8]> for ChargedBuffer {
-    fn as_ref(&self) -> &[u8] {
-        &self.0
-    }
-}
-
-impl Drop for ChargedBuffer {
-    fn drop(&mut self) {
-        self.1.fetch_sub(self.0.len() as u64, Ordering::Relaxed);
-    }
-}
-
-impl Responses {
-    pub(super) fn new(capacity: u64) -> Self {
-        Self {
-            capacity,
-            used: Arc::default(),
-            allowed_at: Mutex::default(),
-            recent_ends: Mutex::default(),
-        }
+impl RecentReads {
+    fn is_continued_by(&self, serial: u64, offset: Offset) -> bool {
+        locked(&self.0).contains(&(serial, offset))
     }
 
-    pub(super) fn used_bytes(&self) -> u64 {
-        self.used.load(Ordering::Relaxed)
-    }
-
-    pub(super) fn throttle_time(&self, now: Instant) -> Duration {
-        locked(&self.allowed_at).since(now)
-    }
-
-    /// Copies batches out of the cache, so that a slow client holds no more than its response.
-    fn build(&self, batches: &[Batch], quota: Option<u64>, now: Instant) -> Records {
-        let parts: Vec<&[u8]> = batches.iter().map(|it| &it.bytes()[..]).collect();
-        let buffer = parts.concat();
-        let size = buffer.len() as u64;
-        self.used.fetch_add(size, Ordering::Relaxed);
-        if let Some(rate) = quota {
-            let mut allowed_at = locked(&self.allowed_at);
-            let cost = Duration::from_micros(size.saturating_mul(1_000_000) / rate.max(1));
-            *allowed_at = (*allowed_at).max(now - QUOTA_BURST) + cost;
-        }
-        Bytes::from_owner(ChargedBuffer(buffer, Arc::clone(&self.used))).into()
-    }
-
-    fn is_sequential(&self, serial: u64, offset: Offset) -> bool {
-        locked(&self.recent_ends).contains(&(serial, offset))
-    }
-
-    fn note_end(&self, serial: u64, offset: Offset) {
-        let mut ends = locked(&self.recent_ends);
+    fn add(&self, serial: u64, next_offset: Offset) {
+        let mut ends = locked(&self.0);
         ends.truncate(RECENT_READS - 1);
-        ends.push_front((serial, offset));
+        ends.push_front((serial, next_offset));
     }
 }
 
@@ -137,6 +79,11 @@ struct Reader<'a> {
 }
 
 impl Replicas {
+    /// Returns the most remote records that one response should carry, in bytes.
+    pub fn remote_response_bytes_max(&self) -> u64 {
+        self.tiering.responses.response_bytes_max()
+    }
+
     /// Returns `remote.fetch.max.wait.ms`.
     pub fn remote_fetch_wait(&self) -> Duration {
         self.tiering.settings().fetch_max_wait
@@ -248,7 +195,7 @@ impl Reader<'_> {
         let (tiering, request) = (&self.replicas.tiering, self.request);
         let responses = &tiering.responses;
         let quota = tiering.settings().fetch_max_bytes_per_second;
-        if quota.is_some() && !responses.throttle_time(self.now).is_zero() {
+        if responses.is_throttled(quota, self.now) {
             self.loader.requested.needs_retry = true;
             return Err(Stop::Pending);
         }
@@ -267,7 +214,8 @@ impl Reader<'_> {
         if request.reads_committed && batches.iter().any(|it| it.header().is_transactional()) {
             aborted = self.aborted_transactions(from..next_offset)?;
         }
-        responses.note_end(self.hosted.serial, next_offset);
+        tiering.recent_reads.add(self.hosted.serial, next_offset);
+        let batches: Vec<&[u8]> = batches.iter().map(|it| &it.bytes()[..]).collect();
         Ok(RemoteRecords {
             records: responses.build(&batches, quota, self.now),
             next_offset,
@@ -298,10 +246,11 @@ impl Reader<'_> {
     fn read_slice(&mut self, slices: &[Slice]) -> Result<(Vec<Batch>, Offset), Stop> {
         let (slice, request) = (&slices[0], self.request);
         let responses = &self.replicas.tiering.responses;
-        let used = responses.used_bytes();
-        let room = responses.capacity.saturating_sub(used);
-        let mut remaining = request.max_bytes.min(room);
-        let first_max = match (request.min_one_batch, used) {
+        let room = responses.room();
+        let wanted = request.max_bytes.min(responses.response_bytes_max());
+        let mut remaining = wanted.min(room);
+        // The cache rejects a batch that would not fit even without other responses.
+        let first_max = match (request.min_one_batch, responses.used_bytes()) {
             (true, 0) => u64::MAX,
             (true, _) => room,
             (false, _) => remaining,
@@ -327,15 +276,21 @@ impl Reader<'_> {
                 Err(reason) => stop = Some(reason),
             }
         }
-        if responses.is_sequential(self.hosted.serial, request.offsets.start) {
+        if self
+            .replicas
+            .tiering
+            .recent_reads
+            .is_continued_by(self.hosted.serial, request.offsets.start)
+        {
             self.prefetch(slices, cursor.position());
         }
         match stop {
             Some(stop) if batches.is_empty() => Err(stop),
             // Other responses must be sent before there is room for the first batch.
             None if next_offset == slice.offsets.start
-                && (request.min_one_batch || room < request.max_bytes) =>
+                && (request.min_one_batch || room < wanted) =>
             {
+                responses.reclaim(self.now);
                 self.loader.requested.needs_retry = true;
                 Err(Stop::Pending)
             }

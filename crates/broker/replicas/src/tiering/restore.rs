@@ -11,13 +11,13 @@ use partition_log::{LogError, RemoteState};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, RemotePartition, SegmentMetadata, SegmentState};
 use replica_core::Role;
-use tier_core::{Lineage, RemoteLog, SegmentIndexes};
+use tier_core::{CorruptObject, Lineage, RemoteLog, SegmentIndexes};
 use types::{LeaderEpoch, Now, Offset};
 
 use super::catalogue::Shard;
 use super::catalogue_writer::{CatalogueWriter, Term};
 use super::maintenance::TieredReplica;
-use super::status::{TierProblem, TierProblemKind};
+use super::status::TierProblem;
 use super::upload;
 use crate::Replicas;
 use crate::partitions::{Marker, PartitionState};
@@ -42,6 +42,25 @@ impl PartitionState {
             && matches!(self.replica.role(), Role::Leader(_))
             && self.restored_epoch != self.replica.leader_epoch()
             && self.log.log_start_offset() == self.log.log_end_offset()
+    }
+
+    /// Returns whether the record at `offset` came from the deleted topic, as long as the restore's
+    /// setting exists.
+    fn is_restored(&self, offset: Offset) -> bool {
+        let epoch = self
+            .log
+            .loaded_epochs()
+            .and_then(|it| it.epoch_for_offset(offset));
+        let source = self.settings.topic.remote.restore_from.as_ref();
+        source
+            .zip(epoch)
+            .is_some_and(|(source, epoch)| epoch < source.leader_epoch)
+    }
+
+    /// Returns whether a restored transaction has no committed marker yet.
+    pub(super) fn has_restored_transaction(&mut self) -> bool {
+        self.first_unstable()
+            .is_some_and(|first| self.is_restored(first))
     }
 
     /// Continues the leader's empty log after the restored records, if there are any.
@@ -101,7 +120,6 @@ impl TieredReplica<'_> {
             tracing::info!(name: "a partition is restored", partition = %self.hosted.name,
                 from = %offsets.start, below = %offsets.end,
                 "restored the records of a deleted topic");
-            self.abort_open_transactions(offsets.end).await;
         }
         Ok(())
     }
@@ -130,12 +148,12 @@ impl TieredReplica<'_> {
         candidates.sort_by_key(|it| (last_epoch(it), it.end_offset));
         while let Some(last) = candidates.pop() {
             let read = |it: &SegmentIndexes| Ok((it.epochs()?, it.producers()?));
-            let key = object_key(&log.partition, last.start_offset, last.id, ObjectKind::Log);
             let state = task.read_indexes(&log.partition, last, read).await;
-            let (epochs, producers) = match task.size_of(&key).await.and(state) {
-                Err(problem) if problem.is_loss() => continue,
-                state => state?,
-            };
+            let (epochs, producers) =
+                match self.check_objects(&log.partition, last).await.and(state) {
+                    Err(problem) if problem.is_loss() => continue,
+                    state => state?,
+                };
             let end = last.end_offset.next();
             let lineage = Lineage {
                 epochs,
@@ -161,6 +179,26 @@ impl TieredReplica<'_> {
         Ok(None)
     }
 
+    /// Fails if an object of a segment is missing, its indexes are corrupt or its log is cut off.
+    async fn check_objects(
+        &self,
+        source: &RemotePartition,
+        segment: &Arc<SegmentMetadata>,
+    ) -> Result<(), TierProblem> {
+        let expected = self
+            .task
+            .read_indexes(source, segment, |it| Ok(it.stored_size()))
+            .await?;
+        let key = object_key(source, segment.start_offset, segment.id, ObjectKind::Log);
+        match self.task.size_of(&key).await? {
+            size if size == expected => Ok(()),
+            size => {
+                let reason = CorruptObject(format!("it has {size} bytes instead of {expected}"));
+                Err(TierProblem::corrupt(&key, &reason))
+            }
+        }
+    }
+
     /// Copies the segments that still exist. Returns the state from the first of them on.
     async fn copy_source(&self, source: Source, term: Term) -> Result<RemoteState, TierProblem> {
         let Source {
@@ -176,7 +214,7 @@ impl TieredReplica<'_> {
             let copy = self.copy_objects(&writer, &partition, &segment);
             match self.task.in_slot(&tiering.uploads, limit, copy).await {
                 Ok(()) => drop(first.get_or_insert(segment.start_offset)),
-                Err(problem) if problem.kind == TierProblemKind::MissingObject => {
+                Err(problem) if problem.is_loss() => {
                     tracing::error!(partition = %self.hosted.name, from = %segment.start_offset,
                         to = %segment.end_offset,
                         "cannot restore these offsets: {}", problem.message);
@@ -197,13 +235,13 @@ impl TieredReplica<'_> {
         &self,
         writer: &CatalogueWriter<'_>,
         source: &RemotePartition,
-        segment: &SegmentMetadata,
+        segment: &Arc<SegmentMetadata>,
     ) -> Result<(), TierProblem> {
         let is_same = |it: &Arc<SegmentMetadata>| {
             SegmentMetadata {
                 id: it.id,
                 custom: None,
-                ..segment.clone()
+                ..SegmentMetadata::clone(segment)
             } == **it
         };
         if self.with_log(|log| log.finished_at(segment.start_offset).any(is_same))? {
@@ -214,6 +252,7 @@ impl TieredReplica<'_> {
             segment.start_offset,
             self.task.shared.random_id(),
         );
+        self.check_objects(source, segment).await?;
         let mut objects = Vec::new();
         for kind in ObjectKind::ALL {
             let from = object_key(source, start, segment.id, kind);
@@ -223,7 +262,7 @@ impl TieredReplica<'_> {
         let copy = SegmentMetadata {
             id,
             custom: None,
-            ..segment.clone()
+            ..SegmentMetadata::clone(segment)
         };
         writer
             .write(vec![Change::Segment(copy, SegmentState::CopyStarted)])
@@ -243,15 +282,14 @@ impl TieredReplica<'_> {
 
     /// Aborts the restored transactions whose markers were never uploaded. They would block
     /// `read_committed` consumers forever.
-    async fn abort_open_transactions(&self, end: Offset) {
+    pub(super) async fn abort_restored_transactions(&self) -> Result<(), TierProblem> {
         let hosted = Arc::clone(self.hosted);
         let abort = move |replicas: &Replicas, cx: &mut Context<'_>| {
             let image = replicas.shared.image.load();
-            for open in hosted
-                .open_transactions_if_leader()
-                .iter()
-                .filter(|it| it.first_offset < end)
-            {
+            for open in hosted.open_transactions_if_leader() {
+                if !hosted.lock().is_restored(open.first_offset) {
+                    continue;
+                }
                 let marker = Marker {
                     producer_id: open.producer_id,
                     producer_epoch: open.producer_epoch,
@@ -262,11 +300,12 @@ impl TieredReplica<'_> {
                 let (view, waiter) = (ImageView(&image), || Waiter::Nobody);
                 let appended =
                     hosted.append_marker(cx.now, &marker, waiter, &view, &mut cx.effects);
+                appended.map_err(|it| format!("cannot abort a restored transaction: {it:?}"))?;
                 tracing::warn!(partition = %hosted.name, first_offset = %open.first_offset,
-                    failure = ?appended.err(),
-                    "aborting a restored transaction whose outcome is lost");
+                    "aborted a restored transaction whose outcome is lost");
             }
+            Ok::<(), String>(())
         };
-        self.task.with(abort).await;
+        self.task.with(abort).await.map_err(TierProblem::local)
     }
 }

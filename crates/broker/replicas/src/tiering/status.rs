@@ -224,14 +224,16 @@ impl Replicas {
 
     /// Returns `None` if the partition is not tiered, or its disk is stalled. Does no I/O.
     pub(super) fn tier_state(&self, hosted: &HostedPartition) -> Option<TierState> {
-        let state = hosted
+        let mut state = hosted
             .may_have_remote_segments()
             .then(|| hosted.lock_unless_stalled())??;
+        let has_restored_transaction = state.has_restored_transaction();
         let remote = Some(&state.settings.topic.remote).filter(|it| it.enabled)?;
         let local_start = state.log.local_start_offset();
         // Once the restored records are committed, every ISR member has rebuilt its log.
         let is_finished = state.replica.leader().is_some()
             && !state.is_restoring()
+            && !has_restored_transaction
             && state.replica.offsets().high_watermark >= local_start;
         Some(self.tiering.with_partition(hosted, |tier| {
             let copied_end = tier

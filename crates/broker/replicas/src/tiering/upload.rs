@@ -5,6 +5,7 @@
 //! store has confirmed the size of each object.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{Frame, Piece};
@@ -19,6 +20,12 @@ use types::{LeaderEpoch, Offset, Uuid};
 use super::catalogue_writer::CatalogueWriter;
 use super::maintenance::TieredReplica;
 use super::status::{TierProblem, TierProblemKind};
+use crate::locked;
+
+/// The longest time over which a quota spreads one object. A running upload keeps its rate, so the
+/// rest of the wait comes before the next one, where a new quota can end it.
+const THROTTLED_UPLOAD_SECONDS_MAX: u64 = 30;
+const QUOTA_CHECK_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A verified segment and its objects, in the order of [`ObjectKind::ALL`].
 struct Prepared {
@@ -46,6 +53,7 @@ impl TieredReplica<'_> {
         let tiering = &self.task.tiering;
         let limit = concurrency(&tiering.settings());
         let work = async {
+            self.wait_for_quota().await;
             if is_retry {
                 self.probe_store(segment.offsets.start).await?;
             }
@@ -54,6 +62,30 @@ impl TieredReplica<'_> {
         let copied = self.task.in_slot(&tiering.uploads, limit, work).await;
         tiering.counters.copy.count(copied.as_ref().ok().copied());
         copied.map(drop)
+    }
+
+    async fn wait_for_quota(&self) {
+        let (task, tiering) = (self.task, &self.task.tiering);
+        let rate = || tiering.settings().copy_max_bytes_per_second;
+        while locked(&tiering.copy_quota).is_exceeded(rate(), task.now().instant) {
+            task.sleep(QUOTA_CHECK_INTERVAL).await;
+        }
+    }
+
+    /// Writes an object, and has the store confirm its size.
+    async fn put(&self, key: String, content: Piece) -> Result<(), TierProblem> {
+        let (task, size) = (self.task, content.len());
+        let rate = task.tiering.settings().copy_max_bytes_per_second;
+        locked(&task.tiering.copy_quota).charge(size, rate, task.now().instant);
+        let request = StoreRequest::Put {
+            key: key.clone(),
+            body: Frame {
+                pieces: vec![content],
+            },
+            max_bytes_per_second: rate.map(|it| it.max(size / THROTTLED_UPLOAD_SECONDS_MAX)),
+        };
+        task.store(request).await?;
+        task.verify_size(&key, size).await
     }
 
     /// Fails while the store is down, so that an outage costs no disk reads or catalogue records.
@@ -101,16 +133,8 @@ impl TieredReplica<'_> {
         self.expect_state(id, SegmentState::CopyStarted)?;
 
         for (kind, content) in ObjectKind::ALL.into_iter().zip(objects) {
-            let (key, size) = (object_key(&self.partition, start, id, kind), content.len());
-            let request = StoreRequest::Put {
-                key: key.clone(),
-                body: Frame {
-                    pieces: vec![content],
-                },
-                max_bytes_per_second: self.task.tiering.settings().copy_max_bytes_per_second,
-            };
-            self.task.store(request).await?;
-            self.task.verify_size(&key, size).await?;
+            self.put(object_key(&self.partition, start, id, kind), content)
+                .await?;
         }
         // The store has read the file again. A former leader may have truncated it meanwhile.
         let is_unchanged = self.change(move |state, _| {

@@ -69,6 +69,18 @@ pub struct ExportedIndexes {
 }
 
 impl PartitionLog {
+    /// Returns the leader epochs. If compaction has removed the first records before this replica
+    /// fetched them, the earliest epoch is extended over that gap.
+    pub fn epoch_history(&mut self) -> Result<LeaderEpochs, LogError> {
+        let (mut epochs, start) = (self.epochs()?.clone(), self.log_start);
+        if let Some(first) = epochs.earliest().filter(|it| it.start_offset > start)
+            && self.is_gap(start..first.start_offset)?
+        {
+            epochs.lower_start(first.epoch, start);
+        }
+        Ok(epochs)
+    }
+
     /// Returns the sealed segment that contains `offset`.
     pub fn sealed_segment_at(&mut self, offset: Offset) -> Result<Option<SealedSegment>, LogError> {
         let index = self.segment_index_for(offset);
@@ -114,7 +126,7 @@ impl PartitionLog {
         let missing = || LogError::Inconsistent(format!("no segment starts at offset {base}"));
         let (index, &Segment { size, .. }) = self.segment_at(base).ok_or_else(missing)?;
         let aborted = self.read_transaction_index(index)?.ok_or_else(missing)?;
-        let mut epochs = self.epochs()?.clone();
+        let mut epochs = self.epoch_history()?;
         epochs.truncate_from_end(end);
         Ok(SegmentExport {
             offsets: base..end,

@@ -242,3 +242,17 @@ fn export_rejects_corruption_in_any_byte() {
     fixture.log().truncate_to(Offset(170), now).unwrap();
     assert!(!fixture.log().is_unchanged_since(&export));
 }
+
+#[test]
+fn gap_at_the_start_belongs_to_the_first_epoch() {
+    let mut fixture = Fixture::new(LogConfig {
+        compacted: true,
+        ..tiered_config()
+    });
+    let (first, now) = (batch(0, &["survivor"], 1000), fixture.now);
+    let first = first.with_header(first.header_for_append(Offset(205), LeaderEpoch(2)));
+    fixture.log().append_as_follower(&[first], now).unwrap();
+    assert_eq!(epoch_at(&mut fixture, 0), None);
+    let history = fixture.log().epoch_history().unwrap();
+    assert_eq!(history.epoch_for_offset(Offset(0)), Some(LeaderEpoch(2)));
+}

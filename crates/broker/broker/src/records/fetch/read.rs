@@ -1,5 +1,6 @@
 //! Reads the partitions of a fetch session, within the limits of the request.
 
+use std::cell::Cell;
 use std::sync::Arc;
 
 use authorizer_core::Requester;
@@ -55,6 +56,8 @@ pub(super) struct ReadPass<'a> {
     pub(super) image: &'a Image,
     pub(super) session: &'a Arc<FetchSession>,
     pub(super) fetch: &'a ParkedFetch,
+    /// How many more bytes of remote records the response may carry.
+    remote_bytes_left: &'a Cell<u64>,
 }
 
 /// Selects the brokers that are in a consumer's rack and reachable on its listener.
@@ -87,6 +90,7 @@ impl FetchHandler {
             image: &image,
             session,
             fetch,
+            remote_bytes_left: &Cell::new(self.replicas.remote_response_bytes_max()),
         };
         let mut session_read = SessionRead::default();
         let mut files = open_files::FileBudget::new(&self.shared, &self.replicas);
@@ -126,6 +130,7 @@ impl FetchHandler {
             image,
             session,
             fetch,
+            ..
         } = *pass;
         let topic = match find_topic(&self.shared, image, fetch, &key.topic) {
             Ok(topic) => topic,
@@ -150,21 +155,22 @@ impl FetchHandler {
         let counters = Some(Arc::clone(hosted.counters()));
         let view = ImageView(image);
         let read = hosted.read(cx.now, &request, selector, watch, &view, &mut cx.effects);
-        let partition_read = match read.and_then(|it| self.add_remote(cx, &hosted, &request, it)) {
-            Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
-            Err(failure) => {
-                if let ReadFailure::Log(error) = &failure {
-                    cx.effects.note_disk_failure(&hosted, error);
+        let partition_read =
+            match read.and_then(|it| self.add_remote(cx, pass, &hosted, &request, it)) {
+                Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
+                Err(failure) => {
+                    if let ReadFailure::Log(error) = &failure {
+                        cx.effects.note_disk_failure(&hosted, error);
+                    }
+                    if matches!(failure, ReadFailure::Log(LogError::Corrupt { .. })) {
+                        cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+                    }
+                    let mut partition_read =
+                        PartitionRead::failed(key, error_map::read_error(&failure));
+                    partition_read.data.aborted_transactions = None;
+                    add_leader_hint(&self.shared, topic.id, partition_read)
                 }
-                if matches!(failure, ReadFailure::Log(LogError::Corrupt { .. })) {
-                    cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
-                }
-                let mut partition_read =
-                    PartitionRead::failed(key, error_map::read_error(&failure));
-                partition_read.data.aborted_transactions = None;
-                add_leader_hint(&self.shared, topic.id, partition_read)
-            }
-        };
+            };
         self.record_replicated_bytes(&hosted, &partition_read, fetch, throttle, cx.now.instant);
         PartitionRead {
             counters,
@@ -179,16 +185,20 @@ impl FetchHandler {
     fn add_remote(
         &self,
         cx: &mut Context<'_>,
+        pass: &ReadPass<'_>,
         hosted: &Arc<HostedPartition>,
         request: &ReadRequest,
-        outcome: ReadOutcome,
+        mut outcome: ReadOutcome,
     ) -> Result<ReadOutcome, ReadFailure> {
-        let Some(remote) = &outcome.remote else {
+        let Some(remote) = &mut outcome.remote else {
             return Ok(outcome);
         };
+        let bytes_left = pass.remote_bytes_left.get();
+        remote.max_bytes = remote.max_bytes.min(bytes_left);
         let Some(found) = self.replicas.read_remote(cx, hosted, remote)? else {
             return Ok(outcome);
         };
+        (pass.remote_bytes_left).set(bytes_left.saturating_sub(found.records.len()));
         if found.records.is_empty() && found.next_offset >= remote.lineage.local_start {
             // Compaction has removed all remaining remote records.
             let request = ReadRequest {
@@ -196,13 +206,12 @@ impl FetchHandler {
                 last_fetched_epoch: LeaderEpoch::NONE,
                 ..*request
             };
-            let image = self.shared.image.load();
             return hosted.read(
                 cx.now,
                 &request,
                 None,
                 None,
-                &ImageView(&image),
+                &ImageView(pass.image),
                 &mut cx.effects,
             );
         }
