@@ -148,6 +148,7 @@ pub(crate) fn run(only: &[String], skip: &[String]) -> Result<(), String> {
         "procedures",
         "budgets",
         "smoke",
+        "tiering",
         "voters",
     ] {
         if is_selected(suite) {
