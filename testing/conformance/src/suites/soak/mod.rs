@@ -38,7 +38,7 @@ use history::History;
 use producer::Mode;
 use reader::Log;
 use setup::Deployment;
-use topics::{EVENTS, LEDGER, TABLE, WINDOW, partitions_of};
+use topics::{ARCHIVE, EVENTS, LEDGER, RECENT, TABLE, WINDOW, partitions_of};
 
 const NODES: [i32; 3] = [0, 1, 2];
 /// Timeout for every condition. It is generous so that the test passes on an overloaded machine.
@@ -207,7 +207,7 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
         // One producer per partition, so that an unavailable partition does not stall the others.
         for partition in partitions_of(
             &context.deployment.partitions,
-            &[LEDGER, TABLE, EVENTS, WINDOW],
+            &[LEDGER, TABLE, EVENTS, WINDOW, ARCHIVE, RECENT],
         ) {
             let random = Random::new(seeds.next());
             scope.spawn(move || writers::run_idempotent_producer(context, partition, random));

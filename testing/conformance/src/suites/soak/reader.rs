@@ -21,6 +21,7 @@ const FETCH_BYTES_MAX: i32 = 1 << 20;
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 const READ_COMMITTED: i8 = 1;
 const EARLIEST: i64 = -2;
+pub(super) const EARLIEST_LOCAL: i64 = -4;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(super) struct Record {
@@ -68,11 +69,8 @@ impl Log {
                 Ok(last_stable_offset) if self.position >= last_stable_offset => return Ok(()),
                 Ok(_) => {}
                 Err(Error::Rejected(ErrorCode::OffsetOutOfRange)) => {
-                    self.log_start_offset = self.log_start_offset.max(fetch_earliest_offset(
-                        client,
-                        route,
-                        self.partition,
-                    )?);
+                    let earliest = list_offset(client, route, self.partition, EARLIEST)?;
+                    self.log_start_offset = self.log_start_offset.max(earliest);
                     self.position = self.position.max(self.log_start_offset);
                     self.read_at_ms = now_ms();
                 }
@@ -162,10 +160,11 @@ impl Log {
     }
 }
 
-fn fetch_earliest_offset(
+pub(super) fn list_offset(
     client: &mut Client<'_>,
     route: &Route,
     partition: Partition,
+    timestamp: i64,
 ) -> Result<i64, Error> {
     let request = ListOffsetsRequest {
         replica_id: -1,
@@ -174,12 +173,12 @@ fn fetch_earliest_offset(
             partitions: vec![ListOffsetsPartition {
                 partition_index: partition.index,
                 current_leader_epoch: -1,
-                timestamp: EARLIEST,
+                timestamp,
             }],
         }],
         ..ListOffsetsRequest::default()
     };
-    client.call(route, 7, &request, |response| {
+    client.call(route, 8, &request, |response| {
         let result = only_element(only_element(response.topics)?.partitions)?;
         check_error_code(result.error_code).map(|()| result.offset)
     })

@@ -6,7 +6,7 @@ use super::check::{CommittedOffset, find_disagreement};
 use super::client::{Client, Route};
 use super::faults::check_alive;
 use super::groups::committed_offset;
-use super::reader::Log;
+use super::reader::{EARLIEST_LOCAL, Log, list_offset};
 use super::topics::{INTERNAL_TOPICS, Partition, QUEUE, TRACKED_TOPICS, partitions_of};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
@@ -122,6 +122,12 @@ fn read_stable(
     partition: Partition,
     node: i32,
 ) -> Result<Log, Failure> {
+    if partition.topic.is_tiered {
+        let local_start = list_offset(client, &Route::Node(node), partition, EARLIEST_LOCAL);
+        if local_start.map_err(|error| error.to_string())? <= 0 {
+            return Err("no segment has moved to the object store".to_owned());
+        }
+    }
     let acknowledged_end = context.history().acknowledged_end(partition);
     let mut read = || {
         let mut log = Log::new(partition, format!("node {node}"));

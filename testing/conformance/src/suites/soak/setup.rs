@@ -37,7 +37,7 @@ const INTERVAL_SETTINGS: [&str; 13] = [
     "delegation.token.expiry.check.interval.ms",
 ];
 
-const SETTINGS: [&str; 18] = [
+const SETTINGS: [&str; 24] = [
     "min.insync.replicas=2",
     "auto.create.topics.enable=false",
     "log.cleaner.threads=2",
@@ -56,6 +56,12 @@ const SETTINGS: [&str; 18] = [
     "share.coordinator.state.topic.num.partitions=2",
     "share.coordinator.state.topic.prune.interval.ms=500",
     "share.coordinator.snapshot.update.records.per.snapshot=3",
+    "remote.log.storage.system.enable=true",
+    "remote.log.manager.task.interval.ms=50",
+    "remote.log.manager.task.retry.backoff.max.ms=1000",
+    "rlmm.config.remote.log.metadata.topic.num.partitions=2",
+    "highwater.remote.keep.deleted.ms=1000",
+    "highwater.remote.orphan.scan.interval.ms=5000",
 ];
 
 // Resource types, pattern types, operations and the permission type, as the protocol encodes them.
@@ -152,10 +158,13 @@ pub(super) fn start(cluster: &mut Cluster) -> Result<Deployment, Failure> {
         partitions: Vec::new(),
         has_transactions_v2: false,
     };
+    let store = cluster.dir().join("tiered");
+    std::fs::create_dir(&store).map_err(|error| error.to_string())?;
     for id in NODES {
         let (node, address) = (cluster.node(id)?, free_address()?.to_string());
         node.add_listener("SASL", &address)?;
         node.append_setting(&settings)?;
+        node.append_setting(&format!("highwater.remote.url=file://{}", store.display()))?;
         let audit_log = node.dir().join(audit::AUDIT_FILE);
         node.append_setting(&format!("highwater.audit.log={}", audit_log.display()))?;
         let directories = [node.data_dir(), node.dir().join("data2")];

@@ -8,7 +8,9 @@ use protocol::ErrorCode;
 use super::client::Error;
 use super::history::Outcome;
 use super::producer::{Mode, Producer};
-use super::topics::{EVENTS, LEDGER, LONG_TRANSACTIONS, Partition, TABLE, WINDOW, partitions_of};
+use super::topics::{
+    ARCHIVE, EVENTS, LEDGER, LONG_TRANSACTIONS, Partition, RECENT, TABLE, WINDOW, partitions_of,
+};
 use super::{Context, Random};
 use crate::clients::transactor::TransactionResult;
 
@@ -67,7 +69,10 @@ pub(super) fn run_idempotent_producer(context: &Context, partition: Partition, m
 /// Runs transactions over all kinds of topics and a group's offsets until the run ends.
 pub(super) fn short_transactions(context: &Context, mode: Mode, mut random: Random) {
     let ledger = partitions_of(&context.deployment.partitions, &[LEDGER]);
-    let others = partitions_of(&context.deployment.partitions, &[TABLE, EVENTS, WINDOW]);
+    let others = partitions_of(
+        &context.deployment.partitions,
+        &[TABLE, EVENTS, WINDOW, ARCHIVE, RECENT],
+    );
     let name = if mode == Mode::TransactionsV2 {
         "v2"
     } else {
