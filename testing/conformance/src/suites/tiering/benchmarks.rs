@@ -31,7 +31,7 @@ const BACKGROUND_BYTES_PER_SECOND: u64 = 20_000_000;
 const PRODUCE_INTERVAL: Duration = Duration::from_millis(2);
 /// The conditions alternate in short rounds, so that a drifting machine affects all of them.
 const ROUNDS: usize = 4;
-const RECORDS_PER_ROUND: usize = 2500;
+const ROUND_TIME: Duration = Duration::from_secs(5);
 
 pub fn run(kind: &BrokerKind, minio: &Minio, bytes: u64) -> Result<Vec<Outcome>, Failure> {
     let dir = temporary_directory()?;
@@ -177,7 +177,7 @@ fn measure_produce(
 
 /// Returns the latency of each of a series of 1 kB records with `acks=all`.
 fn produce_round(producer: &mut Client) -> Result<Vec<Duration>, Failure> {
-    let produce = |_| {
+    let produce = |()| {
         let mut batch = BatchBuilder::new(Offset(0));
         batch.append(Timestamp(now_ms()), None, Some(&[b'x'; 1000]), &[]);
         let (batch, start) = (batch.build(), Instant::now());
@@ -186,7 +186,12 @@ fn produce_round(producer: &mut Client) -> Result<Vec<Duration>, Failure> {
         thread::sleep(PRODUCE_INTERVAL.saturating_sub(latency));
         Ok(latency)
     };
-    (0..RECORDS_PER_ROUND).map(produce).collect()
+    let start = Instant::now();
+    let is_running = |(): &()| start.elapsed() < ROUND_TIME;
+    std::iter::repeat(())
+        .take_while(is_running)
+        .map(produce)
+        .collect()
 }
 
 /// Reads from `offset` on at a steady rate, and starts over at `end`.
