@@ -37,6 +37,7 @@ const LAYERS: [&[&str]; 12] = [
         "controller-core",
         "group-core",
         "share-core",
+        "tier-core",
         "transaction-core",
         "authorizer-core",
         "quota-core",
@@ -50,7 +51,6 @@ const LAYERS: [&[&str]; 12] = [
     ],
     &[
         "metadata-store",
-        "tier-core",
         "environment-os",
         "environment-sim",
         "views",

@@ -5,6 +5,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
+use records::RecordHeader;
 use remote_format::status::{self, TierStatus};
 use remote_format::{Record, catalogue};
 
@@ -52,9 +53,12 @@ impl Cluster {
         Ok(statuses)
     }
 
-    /// Passes all records of `__remote_log_metadata` to `accept`, in order for each partition.
-    /// Returns the number of records that could not be decoded.
-    pub fn read_catalogue(&mut self, mut accept: impl FnMut(Record)) -> Result<u64, ClientError> {
+    /// Passes all records of `__remote_log_metadata` and their headers to `accept`, in order for each
+    /// partition. Returns the number of records that could not be decoded.
+    pub fn read_catalogue(
+        &mut self,
+        mut accept: impl FnMut(Record, &[RecordHeader]),
+    ) -> Result<u64, ClientError> {
         let count = self.find_topic(catalogue::TOPIC)?;
         let partitions: Vec<i32> = (0..).take(count).collect();
         let offsets = |cluster: &mut Self, spec| {
@@ -77,14 +81,9 @@ impl Cluster {
             };
             for fetched in fetched {
                 match catalogue::decode(fetched.record.value.as_deref().unwrap_or_default()) {
-                    Ok(record) => accept(record),
+                    Ok(record) => accept(record, &fetched.record.headers),
                     Err(_) => undecodable += 1,
                 }
-            }
-            // A leader appends the live entries again before it trims the old ones, so they may
-            // now lie beyond the previous end.
-            if !fetcher.take_resets().is_empty() {
-                fetcher.stop_before(&offsets(self, OffsetSpec::Latest)?);
             }
             if fetcher.positions() != before {
                 last_progress = Instant::now();

@@ -76,6 +76,7 @@ impl Progress {
 pub(crate) struct WaitProgress {
     bar: ProgressBar,
     next_plain_line: Instant,
+    has_plain_lines: bool,
     /// The keys of the reasons that were last reported.
     reported: Vec<String>,
 }
@@ -103,6 +104,7 @@ impl WaitProgress {
         Self {
             bar: bar.with_finish(ProgressFinish::AndClear),
             next_plain_line: Instant::now(),
+            has_plain_lines: false,
             reported: Vec::new(),
         }
     }
@@ -115,7 +117,15 @@ impl WaitProgress {
             self.bar.set_message(summary);
         } else if Instant::now() >= self.next_plain_line {
             self.next_plain_line = Instant::now() + PLAIN_LINE_INTERVAL;
+            self.has_plain_lines = true;
             print_line(&summary);
+        }
+    }
+
+    /// Prints the final summary, if earlier ones were printed as plain lines.
+    pub(crate) fn finish(self, summary: &str) {
+        if self.has_plain_lines {
+            print_line(summary);
         }
     }
 

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use client::{Cluster, OffsetSpec, TopicOffsets, TopicPartitions};
-use metadata::internal_topics::BROKER_WRITTEN_TOPICS;
+use metadata::internal_topics::{BROKER_WRITTEN_TOPICS, REMOTE_LOG_METADATA};
 use serde_json::{Value, json};
 
 use crate::cli::arguments::DeleteRecordsCommand;
@@ -112,6 +112,12 @@ fn check_deletable(topic: &str, cluster: &mut Cluster) -> Result<(), Failure> {
     if BROKER_WRITTEN_TOPICS.contains(&topic) {
         let message = format!("records cannot be deleted from the internal topic {topic}");
         return Err(Failure::new(REJECTED, message, ""));
+    }
+    if topic == REMOTE_LOG_METADATA {
+        let message =
+            format!("deleting records from {topic} would make remote segments unreadable");
+        let remedy = "To free remote storage, delete records from the tiered topics instead.";
+        return Err(Failure::new(REJECTED, message, remedy));
     }
     let policies = match cluster.topic_setting(&[topic], "cleanup.policy") {
         Err(error) if error.is_denied() => return Ok(()),

@@ -91,6 +91,7 @@ fn wait_for_leaders(plan: &TopicRestore, cluster: &mut Cluster) -> Result<(), Fa
             progress.explain(find_wait_reasons(&topic, &tiers));
         }
     }
+    progress.finish("all partitions have finished");
     Ok(())
 }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use remote_format::{Change, PartitionDeleteState, Record, SegmentState};
+use tier_core::LeaderStamp;
 use types::{LeaderEpoch, Timestamp, TopicId, Uuid};
 
 use super::{OffsetRange, RestoredPartition};
@@ -25,6 +26,8 @@ pub(super) struct ArchivedTopic {
 #[derive(Debug, Default)]
 struct ArchivedPartition {
     segments: BTreeMap<Uuid, Segment>,
+    /// The log start offset that a leader reported last. Earlier records had been deleted.
+    log_start: i64,
     /// Whether the brokers have begun to delete the objects.
     is_purged: bool,
 }
@@ -39,23 +42,27 @@ struct Segment {
 
 impl Archive {
     /// Applies a record. States only advance, so repeated records change nothing.
-    pub(super) fn apply(&mut self, record: Record) {
+    pub(super) fn apply(&mut self, record: Record, stamp: Option<LeaderStamp>) {
         let topic = self.0.entry(record.partition.topic_id).or_default();
         topic.last_change = topic.last_change.max(record.time);
         let index = record.partition.partition.0;
         let partition = topic.partitions.entry(index).or_default();
+        if let Some(stamp) = stamp {
+            partition.log_start = stamp.log_start.0;
+        }
         match record.change {
-            Change::Segment(metadata, state) => {
+            Change::Segment(metadata, state @ SegmentState::CopyStarted) => {
                 let epochs = metadata.epochs.iter().map(|(epoch, _)| *epoch);
                 topic.last_epoch = topic.last_epoch.max(epochs.max());
-                let segment = partition.segments.entry(metadata.id).or_insert(Segment {
+                partition.segments.entry(metadata.id).or_insert(Segment {
                     offsets: metadata.start_offset.0..metadata.end_offset.next().0,
                     bytes: metadata.size,
                     max_timestamp: metadata.max_timestamp,
                     state,
                 });
-                segment.state = segment.state.max(state);
             }
+            // Brokers ignore a segment that is added in any other state.
+            Change::Segment(..) => {}
             Change::Update { id, state, .. } => {
                 if let Some(segment) = partition.segments.get_mut(&id) {
                     segment.state = segment.state.max(state);
@@ -103,10 +110,11 @@ impl ArchivedTopic {
             }
             end_offset = end_offset.max(Some(offsets.end));
         }
+        let log_start = partition.map_or(0, |partition| partition.log_start);
         let timestamps = segments.iter().map(|segment| segment.max_timestamp.0);
         RestoredPartition {
             partition: index,
-            start_offset: segments.first().map(|segment| segment.offsets.start),
+            start_offset: segments.first().map(|it| it.offsets.start.max(log_start)),
             end_offset,
             missing,
             segments: segments.len(),
@@ -120,6 +128,7 @@ impl ArchivedTopic {
 impl ArchivedPartition {
     fn readable(&self) -> impl Iterator<Item = &Segment> {
         let segments = self.segments.values();
+        let segments = segments.filter(|segment| segment.offsets.end > self.log_start);
         segments.filter(|segment| !self.is_purged && segment.state == SegmentState::CopyFinished)
     }
 }

@@ -14,6 +14,7 @@ use remote_format::catalogue;
 use schemars::JsonSchema;
 use serde::Serialize;
 use settings::{RemoteTopicSettings, RestoreSource};
+use tier_core::LeaderStamp;
 use types::{LeaderEpoch, TopicId};
 
 use crate::failure::REJECTED;
@@ -242,9 +243,9 @@ fn read_archive(cluster: &mut Cluster, name: &str) -> Result<(Archive, u64), Fai
         return Err(Failure::new(REJECTED, message, remedy));
     }
     let mut archive = Archive::default();
-    let undecodable = cluster.read_catalogue(|record| {
+    let undecodable = cluster.read_catalogue(|record, headers| {
         if record.partition.topic == name {
-            archive.apply(record);
+            archive.apply(record, LeaderStamp::find(headers));
         }
     })?;
     Ok((archive, undecodable))

@@ -31,20 +31,31 @@ fn update(number: u128, state: SegmentState) -> Change {
     Change::Update { id, custom, state }
 }
 
-/// Builds an archive from topic IDs, partitions and changes, with ascending times.
+fn record(topic: u128, partition: i32, time: i64, change: Change) -> Record {
+    Record {
+        partition: RemotePartition {
+            topic: "orders".to_owned(),
+            topic_id: id(topic),
+            partition: PartitionIndex(partition),
+        },
+        broker: BrokerId(1),
+        time: Timestamp(time),
+        change,
+    }
+}
+
+/// Builds an archive from topic IDs, partitions and changes, with ascending times. A segment is
+/// added as started, and then updated to its state.
 fn archive(changes: impl IntoIterator<Item = (u128, i32, Change)>) -> Archive {
     let mut archive = Archive::default();
-    for (time, (topic, partition, change)) in (1..).zip(changes) {
-        archive.apply(Record {
-            partition: RemotePartition {
-                topic: "orders".to_owned(),
-                topic_id: id(topic),
-                partition: PartitionIndex(partition),
-            },
-            broker: BrokerId(1),
-            time: Timestamp(time),
-            change,
-        });
+    for (time, (topic, partition, mut change)) in (1..).zip(changes) {
+        if let Change::Segment(metadata, state) = change {
+            let (id, custom) = (metadata.id, None);
+            let started = Change::Segment(metadata, CopyStarted);
+            archive.apply(record(topic, partition, time, started), None);
+            change = Change::Update { id, custom, state };
+        }
+        archive.apply(record(topic, partition, time, change), None);
     }
     archive
 }
@@ -130,4 +141,19 @@ fn retention_is_unlimited_unless_overridden() {
     settings.retain(|(key, _)| key.starts_with("retention."));
     let settings: Vec<_> = settings.iter().map(|it| (&*it.0, &*it.1)).collect();
     assert_eq!(settings, [("retention.bytes", "-1"), ("retention.ms", "5")]);
+}
+
+#[test]
+fn records_below_reported_log_start_are_not_restorable() {
+    let mut archive = archive([
+        (7, 0, segment(1, 0, 9, CopyFinished)),
+        (7, 0, segment(2, 10, 19, CopyFinished)),
+    ]);
+    let stamp = LeaderStamp {
+        leader_epoch: LeaderEpoch(2),
+        log_start: Offset(15),
+    };
+    archive.apply(record(7, 0, 3, update(2, CopyFinished)), Some(stamp));
+    let partition = archive.0[&id(7)].describe(0);
+    assert_eq!((partition.ranges(), partition.bytes), (vec![(15, 20)], 100));
 }
