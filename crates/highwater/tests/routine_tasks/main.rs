@@ -4,6 +4,7 @@ mod directory_moves;
 mod live_settings;
 #[path = "../nodes/mod.rs"]
 mod nodes;
+mod tiering;
 
 use std::fs;
 use std::io::Write as _;

@@ -9,7 +9,8 @@ use codec::{Piece, Records};
 use environment_sim::{SimDisk, SimulationSettings};
 use protocol::Request;
 use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreateTopicsRequest,
+    CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreatableTopicResult,
+    CreateTopicsRequest,
 };
 use protocol::messages::incremental_alter_configs::{
     AlterConfigsResource, AlterableConfig, IncrementalAlterConfigsRequest,
@@ -279,6 +280,16 @@ impl Fixture {
 
     /// Creates a single-partition topic whose preferred leader is the first broker.
     pub(crate) fn create_topic(&mut self, name: &str, replicas: i16, configs: &[(&str, &str)]) {
+        let result = self.try_create_topic(name, replicas, configs);
+        assert_eq!(result.error_code, 0, "{result:?}");
+    }
+
+    pub(crate) fn try_create_topic(
+        &mut self,
+        name: &str,
+        replicas: i16,
+        configs: &[(&str, &str)],
+    ) -> CreatableTopicResult {
         let config = |(key, value): &(&str, &str)| CreatableTopicConfig {
             name: (*key).into(),
             value: Some((*value).into()),
@@ -298,8 +309,7 @@ impl Fixture {
             timeout_ms: 2000,
             ..CreateTopicsRequest::default()
         };
-        let response = self.send(7, &request);
-        assert_eq!(response.topics[0].error_code, 0, "{response:?}");
+        self.send(7, &request).topics.remove(0)
     }
 
     pub(crate) fn produce(&mut self, topic: &str, batch: Bytes) -> PartitionProduceResponse {

@@ -26,6 +26,7 @@ mod share;
 mod streams_groups;
 #[path = "../clusters/test_client.rs"]
 mod test_client;
+mod tiering;
 mod topic_creation;
 mod topics;
 mod transactions;

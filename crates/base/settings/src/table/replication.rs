@@ -172,7 +172,7 @@ pub(super) const SETTINGS: &[Setting] = &[
     )
     .cluster_wide()
     .doc(
-        "Whether an empty follower of a tiered partition starts at the first offset that is not \
-         uploaded yet, instead of copying the leader's whole local log.",
+        "Whether an empty follower starts at the first offset that is not uploaded yet, instead \
+         of at the leader's oldest local offset. It applies once some records are only remote.",
     ),
 ];

@@ -10,6 +10,7 @@ mod quotas;
 mod security;
 mod share_and_streams_groups;
 mod table;
+mod tiering;
 mod transactions;
 
 use std::fs;
@@ -51,6 +52,7 @@ fn every_supported_setting_has_test_of_its_effect() {
         quotas::COVERAGE,
         security::COVERAGE,
         share_and_streams_groups::COVERAGE,
+        tiering::COVERAGE,
         transactions::COVERAGE,
     ]
     .concat();

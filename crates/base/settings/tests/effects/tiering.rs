@@ -1,0 +1,120 @@
+//! The tests that cover the settings of tiered storage.
+
+use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
+
+macro_rules! test {
+    ($name:literal) => {
+        &[concat!("testing/simulator/tests/effects/tiering/", $name)]
+    };
+}
+
+pub(super) const COVERAGE: &[Coverage] = &[
+    static_settings(
+        test!("topics.rs::segments_are_uploaded_only_if_cluster_and_topic_enable_it"),
+        &["remote.log.storage.system.enable"],
+    ),
+    topic_overrides(
+        test!("topics.rs::segments_are_uploaded_only_if_cluster_and_topic_enable_it"),
+        &["remote.storage.enable"],
+    ),
+    topic_overrides(
+        test!("topics.rs::local_retention_removes_uploaded_segments_from_disk"),
+        &["local.retention.bytes", "local.retention.ms"],
+    ),
+    dynamic_settings(
+        test!("topics.rs::local_retention_removes_uploaded_segments_from_disk"),
+        &["log.local.retention.bytes", "log.local.retention.ms"],
+    ),
+    topic_overrides(
+        test!("topics.rs::copy_lag_by_time_delays_uploads"),
+        &["remote.copy.lag.ms"],
+    ),
+    dynamic_settings(
+        test!("topics.rs::copy_lag_by_time_delays_uploads"),
+        &["log.remote.copy.lag.ms"],
+    ),
+    topic_overrides(
+        test!("topics.rs::copy_lag_by_size_releases_segments_before_their_time"),
+        &["remote.copy.lag.bytes"],
+    ),
+    dynamic_settings(
+        test!("topics.rs::copy_lag_by_size_releases_segments_before_their_time"),
+        &["log.remote.copy.lag.bytes"],
+    ),
+    topic_overrides(
+        test!("topics.rs::disabled_copying_stops_uploads"),
+        &["remote.log.copy.disable"],
+    ),
+    topic_overrides(
+        test!("topics.rs::disabling_with_consent_deletes_remote_records"),
+        &["remote.log.delete.on.disable"],
+    ),
+    static_settings(
+        test!("topics.rs::task_interval_sets_how_soon_segment_is_uploaded"),
+        &["remote.log.manager.task.interval.ms"],
+    ),
+    static_settings(
+        test!("topics.rs::catalogue_is_created_with_configured_size"),
+        &[
+            "rlmm.config.remote.log.metadata.topic.min.isr",
+            "rlmm.config.remote.log.metadata.topic.num.partitions",
+            "rlmm.config.remote.log.metadata.topic.replication.factor",
+        ],
+    ),
+    dynamic_settings(
+        test!("topics.rs::new_follower_can_skip_uploaded_segments"),
+        &["follower.fetch.last.tiered.offset.enable"],
+    ),
+    dynamic_settings(
+        test!("limits.rs::copier_pool_size_limits_concurrent_uploads"),
+        &["remote.log.manager.copier.thread.pool.size"],
+    ),
+    static_settings(
+        test!("limits.rs::memory_limits_concurrent_uploads"),
+        &["highwater.remote.memory.bytes"],
+    ),
+    dynamic_settings(
+        test!("limits.rs::expiration_pool_size_limits_concurrent_deletions"),
+        &["remote.log.manager.expiration.thread.pool.size"],
+    ),
+    dynamic_settings(
+        test!("limits.rs::reader_threads_limit_concurrent_reads"),
+        &["remote.log.reader.threads"],
+    ),
+    dynamic_settings(
+        test!("limits.rs::copy_quota_limits_upload_rate"),
+        &["remote.log.manager.copy.max.bytes.per.second"],
+    ),
+    dynamic_settings(
+        test!("limits.rs::fetch_quota_limits_remote_read_rate"),
+        &["remote.log.manager.fetch.max.bytes.per.second"],
+    ),
+    dynamic_settings(
+        test!("failures.rs::fetch_wait_limits_how_long_fetch_waits_for_store"),
+        &["remote.fetch.max.wait.ms"],
+    ),
+    dynamic_settings(
+        test!("failures.rs::offset_lookup_in_hung_store_times_out"),
+        &["remote.list.offsets.request.timeout.ms"],
+    ),
+    static_settings(
+        test!("failures.rs::retry_backoff_delays_upload_after_failure"),
+        &["remote.log.manager.task.retry.backoff.ms"],
+    ),
+    static_settings(
+        test!("failures.rs::maximum_backoff_limits_delay_after_long_outage"),
+        &["remote.log.manager.task.retry.backoff.max.ms"],
+    ),
+    static_settings(
+        test!("failures.rs::orphan_is_deleted_after_scan_interval"),
+        &["highwater.remote.orphan.scan.interval.ms"],
+    ),
+    static_settings(
+        test!("restore.rs::objects_of_deleted_topic_are_kept_for_configured_time"),
+        &["highwater.remote.keep.deleted.ms"],
+    ),
+    topic_overrides(
+        test!("restore.rs::topic_with_restore_source_has_uploaded_records"),
+        &["highwater.remote.restore.from"],
+    ),
+];

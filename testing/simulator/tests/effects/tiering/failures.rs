@@ -1,0 +1,106 @@
+//! Timeouts, retries and orphan removal, and how failures are reported.
+
+use std::time::Duration;
+
+use bytes::Bytes;
+use protocol::ErrorCode;
+
+use super::*;
+
+#[test]
+fn fetch_wait_limits_how_long_fetch_waits_for_store() {
+    let sources = ConfigSource::for_broker_setting("remote.fetch.max.wait.ms", "3000");
+    assert_effect(sources, |source| {
+        let mut fixture = start_with_remote_records("", source);
+        fixture.set_store_availability(StoreAvailability::Hung);
+        let waited = fixture.time_until(|it| !it.fetches_records(TOPIC, 0));
+        waited > Duration::from_secs(2)
+    });
+}
+
+#[test]
+fn offset_lookup_in_hung_store_times_out() {
+    let key = "remote.list.offsets.request.timeout.ms";
+    for source in ConfigSource::for_broker_setting(key, "2000") {
+        let mut fixture = start_with_remote_records("", &source);
+        fixture.set_store_availability(StoreAvailability::Hung);
+        let timed_out = ErrorCode::RequestTimedOut.code();
+        let waited = fixture.time_until(|it| it.list_offset(TOPIC, START_TIME_MS).0 == timed_out);
+        assert_eq!(waited.as_secs(), 2, "{source:?}");
+    }
+}
+
+/// Returns the time from the end of an outage until the pending segment is uploaded.
+fn recovery_time(properties: &str, outage_ms: u64) -> Duration {
+    let mut fixture = start(properties, &ConfigSource::Unset);
+    fixture.run_for_ms(3000);
+    fixture.set_store_availability(StoreAvailability::Down);
+    fixture.write_segments(TOPIC, 2);
+    fixture.run_for_ms(outage_ms);
+    fixture.set_store_availability(StoreAvailability::Up);
+    fixture.time_until(|it| it.remote_segments() > 0)
+}
+
+#[test]
+fn retry_backoff_delays_upload_after_failure() {
+    let limit = Duration::from_secs(5);
+    assert!(recovery_time("", 1000) < limit);
+    assert!(recovery_time("remote.log.manager.task.retry.backoff.ms=20000\n", 1000) > limit);
+}
+
+#[test]
+fn maximum_backoff_limits_delay_after_long_outage() {
+    let limit = Duration::from_secs(2);
+    let slowest = |properties| {
+        let outages = [40_000, 45_000].into_iter();
+        outages.map(|it| recovery_time(properties, it)).max()
+    };
+    assert!(slowest("") > Some(limit));
+    assert!(slowest("remote.log.manager.task.retry.backoff.max.ms=500\n") < Some(limit));
+}
+
+#[test]
+fn orphan_is_deleted_after_scan_interval() {
+    let key = "highwater.remote.orphan.scan.interval.ms";
+    assert_effect(ConfigSource::for_broker_setting(key, "10000"), |source| {
+        let mut fixture = start_with_remote_records("highwater.remote.keep.deleted.ms=0\n", source);
+        let simulation = &mut fixture.cluster.simulation;
+        let key = simulation
+            .store()
+            .objects()
+            .keys()
+            .next()
+            .expect("uploaded");
+        let (directory, _) = key.rsplit_once('/').expect("a directory");
+        let orphan = format!("{directory}/00000000000000000000-adh9f8BMS4anaUnD8KWfWg.log");
+        simulation.insert_object(&orphan, Bytes::from_static(b"partial"));
+        fixture.run_for_ms(5000);
+        assert!(fixture.cluster.simulation.store().get(&orphan).is_some());
+        fixture.run_for_ms(30_000);
+        assert_eq!(fixture.remote_segments(), 5);
+        fixture.cluster.simulation.store().get(&orphan).is_none()
+    });
+}
+
+#[test]
+fn failing_store_is_reported_until_it_recovers() {
+    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
+    assert_eq!(fixture.problems(), "");
+    fixture.set_store_availability(StoreAvailability::Down);
+    fixture.write_segments(TOPIC, 1);
+    fixture.time_until(|it| it.problems().starts_with("0 remote_store_failing "));
+    fixture.set_store_availability(StoreAvailability::Up);
+    fixture.time_until(|it| it.problems().is_empty());
+}
+
+#[test]
+fn lasting_upload_backlog_is_reported() {
+    let properties = "remote.log.manager.copy.max.bytes.per.second=100\n\
+                      remote.log.manager.task.interval.ms=5000\n\
+                      log.retention.check.interval.ms=300000\n";
+    let mut fixture = start(properties, &ConfigSource::Unset);
+    fixture.write_segments(TOPIC, 9);
+    fixture.run_for_ms(550_000);
+    assert_eq!(fixture.problems(), "");
+    fixture.time_until(|it| it.problems().starts_with("0 upload_lag "));
+}

@@ -1,0 +1,166 @@
+//! Enabling and disabling tiering, local retention, upload delays and the catalogue's settings.
+
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
+use types::Offset;
+
+use super::*;
+
+const TOPIC_RESOURCE: (i8, &str) = (2, TOPIC);
+
+#[test]
+fn segments_are_uploaded_only_if_cluster_and_topic_enable_it() {
+    for (properties, error, uploads) in [
+        (PROPERTIES, ErrorCode::None, 2),
+        (
+            "remote.log.storage.system.enable=false",
+            ErrorCode::InvalidConfig,
+            0,
+        ),
+    ] {
+        let mut fixture = Fixture::start_new(Layout::Combined(1), properties);
+        fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS]);
+        fixture.write_segments(TOPIC, 3);
+        fixture.run_for_ms(3000);
+        assert_eq!(fixture.remote_segments(), 0);
+        let (code, _) = fixture.try_alter_config(TOPIC_RESOURCE, "remote.storage.enable", "true");
+        assert_eq!(code, error.code());
+        fixture.run_for_ms(3000);
+        assert_eq!(fixture.remote_segments(), uploads);
+    }
+}
+
+#[test]
+fn local_retention_removes_uploaded_segments_from_disk() {
+    for (key, value) in [
+        ("local.retention.bytes", "15000"),
+        ("local.retention.ms", "1000"),
+    ] {
+        assert_effect(ConfigSource::for_topic_setting(key, value), |source| {
+            let mut fixture = start("", source);
+            fixture.write_segments(TOPIC, 6);
+            fixture.run_for_ms(3000);
+            assert!(fixture.fetches_records(TOPIC, 0));
+            fixture.local_start(TOPIC) >= 4
+        });
+    }
+}
+
+#[test]
+fn copy_lag_by_time_delays_uploads() {
+    let sources = ConfigSource::for_topic_setting("remote.copy.lag.ms", "8000");
+    assert_effect(sources, |source| {
+        let mut fixture = start("", source);
+        fixture.write_segments(TOPIC, 2);
+        fixture.time_until(|it| it.remote_segments() == 1) > Duration::from_secs(5)
+    });
+}
+
+#[test]
+fn copy_lag_by_size_releases_segments_before_their_time() {
+    let sources = ConfigSource::for_topic_setting("remote.copy.lag.bytes", "25000");
+    assert_effect(sources, |source| {
+        let mut fixture = start("log.remote.copy.lag.ms=3600000\n", source);
+        fixture.write_segments(TOPIC, 5);
+        fixture.run_for_ms(3000);
+        fixture.remote_segments() == 2
+    });
+}
+
+#[test]
+fn disabled_copying_stops_uploads() {
+    let sources = ConfigSource::for_topic_setting("remote.log.copy.disable", "true");
+    assert_effect(sources, |source| {
+        let mut fixture = start("", source);
+        fixture.write_segments(TOPIC, 3);
+        fixture.run_for_ms(3000);
+        fixture.remote_segments() == 0
+    });
+}
+
+#[test]
+fn disabling_with_consent_deletes_remote_records() {
+    let sources = ConfigSource::for_topic_setting("remote.log.delete.on.disable", "true");
+    assert_effect(sources, |source| {
+        let mut fixture = start_with_remote_records("highwater.remote.keep.deleted.ms=0\n", source);
+        fixture.try_alter_config(TOPIC_RESOURCE, "remote.storage.enable", "false");
+        fixture.run_for_ms(3000);
+        fixture.remote_segments() == 0 && fixture.list_offset(TOPIC, -2) == (0, 4)
+    });
+}
+
+#[test]
+fn task_interval_sets_how_soon_segment_is_uploaded() {
+    let key = "remote.log.manager.task.interval.ms";
+    assert_effect(ConfigSource::for_broker_setting(key, "10000"), |source| {
+        let mut fixture = start("", source);
+        fixture.write_segments(TOPIC, 1);
+        // The first upload also waits for the catalogue's creation.
+        let delays = [1, 2, 3].map(|count| {
+            fixture.run_for_ms(1000);
+            fixture.write_segments(TOPIC, 1);
+            fixture.time_until(|it| it.remote_segments() == count)
+        });
+        delays[2] > Duration::from_secs(5)
+    });
+}
+
+#[test]
+fn catalogue_is_created_with_configured_size() {
+    let properties = "rlmm.config.remote.log.metadata.topic.num.partitions=4\n\
+                      rlmm.config.remote.log.metadata.topic.replication.factor=2\n\
+                      rlmm.config.remote.log.metadata.topic.min.isr=1\n";
+    let mut fixture = start_with(Layout::Combined(3), properties, &ConfigSource::Unset);
+    fixture.write_segments(TOPIC, 2);
+    fixture.time_until(|it| it.remote_segments() == 1);
+    let image = fixture.cluster.broker(0).expect("it runs").image();
+    let catalogue = image.topic("__remote_log_metadata").expect("it exists");
+    let replicas = catalogue.partitions.iter().map(|(_, it)| it.replicas.len());
+    assert_eq!(replicas.collect::<Vec<_>>(), [2; 4]);
+    let config = image.topic_config("__remote_log_metadata").expect("set");
+    assert_eq!(&*config["min.insync.replicas"], "1");
+}
+
+#[test]
+fn new_follower_can_skip_uploaded_segments() {
+    let key = "follower.fetch.last.tiered.offset.enable";
+    assert_effect(ConfigSource::for_broker_setting(key, "true"), |source| {
+        let line = source.properties_line();
+        let properties = format!("{PROPERTIES}log.local.retention.bytes=35000\n{line}");
+        let mut fixture = Fixture::start_new(Layout::Combined(2), &properties);
+        fixture.configured_node = 1;
+        fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
+        fixture.apply(source);
+        fixture.write_segments(TOPIC, 6);
+        fixture.wait_for_uploads(2, 5);
+        let request = AlterPartitionReassignmentsRequest {
+            topics: vec![ReassignableTopic {
+                name: TOPIC.into(),
+                partitions: vec![ReassignablePartition {
+                    partition_index: 0,
+                    replicas: Some(vec![1, 2]),
+                }],
+            }],
+            ..AlterPartitionReassignmentsRequest::default()
+        };
+        assert_eq!(fixture.send(0, &request).error_code, 0);
+        fixture.run_for_ms(3000);
+        let views = fixture.cluster.broker(1).expect("it runs").replica_views();
+        let view = views.iter().find(|it| it.name.topic.as_str() == TOPIC);
+        assert_eq!(view.expect("a replica").log_end, Offset(6));
+        fixture.first_broker = 1;
+        fixture.count_files(".log") == 1
+    });
+}
+
+#[test]
+fn records_of_catalogue_cannot_be_deleted() {
+    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
+    let error = fixture.delete_records("__remote_log_metadata", 1);
+    assert_eq!(error, ErrorCode::PolicyViolation.code());
+    assert_eq!(fixture.list_offset("__remote_log_metadata", -2), (0, 0));
+}
