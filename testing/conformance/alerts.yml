@@ -79,6 +79,11 @@ tests:
       - {alertname: ReplicasFailing, eval_time: 4m}
       - {alertname: ReplicasFailing, eval_time: 11m, exp_alerts: [{exp_labels: {problem: rejects_writes}}]}
   - interval: 1m
+    input_series: [{series: 'highwater_remote_failing_partitions', values: 0x4 1x10}]
+    alert_rule_test:
+      - {alertname: RemoteStorageFailing, eval_time: 4m}
+      - {alertname: RemoteStorageFailing, eval_time: 11m, exp_alerts: [{exp_labels: {}}]}
+  - interval: 1m
     input_series: [{series: 'highwater_replicamanager_lostrecords_total', values: 0x4 40x10}]
     alert_rule_test:
       - {alertname: RecordsLost, eval_time: 4m}
