@@ -105,8 +105,8 @@ pub struct ParkedFetch {
 pub enum ParkError {
     /// A partition changed after it was read, so the fetch must read again.
     Changed(Box<ParkedFetch>),
-    /// A newer fetch has arrived or the session is closed. Nothing would wake this fetch, so it
-    /// must complete now.
+    /// A newer fetch has arrived, the session is closed or the deadline has passed. Nothing would
+    /// wake this fetch, so it must complete now.
     Superseded(Box<ParkedFetch>),
 }
 
@@ -138,6 +138,8 @@ struct State {
     dirty: BTreeSet<SessionKey>,
     changed_since_read: bool,
     parked: Option<ParkedFetch>,
+    /// The latest wait whose deadline has passed.
+    expired_wait: u64,
     /// Sequence number of the latest fetch, which is the only one that may wait.
     sequence: u64,
     /// When the latest fetch must get a response because of a new high watermark or log start
@@ -282,7 +284,8 @@ impl FetchSession {
     /// next.
     pub fn park(&self, mut fetch: ParkedFetch) -> Result<u64, ParkError> {
         let mut state = locked(&self.state);
-        if state.sequence != fetch.sequence {
+        let has_expired = (1..=state.expired_wait).contains(&fetch.wait_number);
+        if state.sequence != fetch.sequence || has_expired {
             return Err(ParkError::Superseded(Box::new(fetch)));
         }
         if state.changed_since_read {
@@ -339,9 +342,11 @@ impl FetchSession {
         locked(&self.state).parked.take()
     }
 
-    /// Like [`FetchSession::take_parked`], but only if the fetch has the given wait number.
-    pub fn take_parked_if(&self, wait: u64) -> Option<ParkedFetch> {
+    /// Ends a wait at its deadline, and returns its fetch if that is parked. If another thread is
+    /// reading for the fetch, it can no longer park it.
+    pub fn expire(&self, wait: u64) -> Option<ParkedFetch> {
         let mut state = locked(&self.state);
+        state.expired_wait = state.expired_wait.max(wait);
         let same = state
             .parked
             .as_ref()

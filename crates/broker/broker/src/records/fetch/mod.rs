@@ -259,7 +259,7 @@ impl FetchHandler {
             return;
         };
         self.sessions.release_sessionless(&session);
-        let Some(fetch) = session.take_parked_if(serial) else {
+        let Some(fetch) = session.expire(serial) else {
             return;
         };
         self.complete_parked_fetch(cx, &session, &fetch);

@@ -509,8 +509,8 @@ mod tests {
             session.mark_changed(&key(0)),
             "a change wakes the parked fetch"
         );
-        assert!(session.take_parked_if(serial + 1).is_none());
-        assert!(session.take_parked_if(serial).is_some());
+        assert!(session.expire(serial + 1).is_none());
+        assert!(session.expire(serial).is_some());
     }
 
     #[test]
@@ -538,6 +538,15 @@ mod tests {
             .unwrap();
         let ended = session.park(waiting);
         assert!(matches!(ended, Err(ParkError::Superseded(_))), "closed");
+    }
+
+    #[test]
+    fn fetch_that_expires_during_read_cannot_park_again() {
+        let session = FetchSession::new(0, None);
+        let wait = session.park(parked_fetch(0)).unwrap();
+        let taken = session.take_parked().unwrap();
+        assert!(session.expire(wait).is_none());
+        assert!(matches!(session.park(taken), Err(ParkError::Superseded(_))));
     }
 
     #[test]
