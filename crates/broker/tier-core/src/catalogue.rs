@@ -49,6 +49,8 @@ impl Catalogue {
         let log = self.logs.entry(key);
         let log = log.or_insert_with(|| RemoteLog::new(record.partition));
         if let Some(stamp) = stamp {
+            // The record was accepted from a current leader, so the partition exists.
+            log.forget_deletion();
             log.reported_start = stamp.log_start;
             log.deleted_below = log.deleted_below.max(stamp.log_start);
         }
@@ -169,6 +171,12 @@ impl RemoteLog {
     #[must_use]
     pub fn reported_start(&self) -> Offset {
         self.reported_start
+    }
+
+    /// Disregards the deletion of a partition that exists after all, for example because the
+    /// metadata was restored from a backup.
+    pub fn forget_deletion(&mut self) {
+        self.deletion = None;
     }
 
     /// Returns how far the deletion of the whole partition has come.

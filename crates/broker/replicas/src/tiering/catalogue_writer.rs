@@ -170,11 +170,18 @@ pub fn check_catalogue_batch(image: &Image, batch: &Batch) -> Result<(), (ErrorC
     {
         let record = record.map_err(|it| invalid(&it))?;
         let decoded = catalogue::decode(record.value.as_deref().unwrap_or_default());
-        let partition = decoded.map_err(|it| invalid(&it))?.partition;
+        let Record {
+            partition, change, ..
+        } = decoded.map_err(|it| invalid(&it))?;
+        let current = image.partition(partition.topic_id, partition.partition);
+        if current.is_some() && matches!(change, Change::PartitionDelete(_)) {
+            return Err(invalid(
+                &"a partition that exists cannot be marked as deleted",
+            ));
+        }
         let Some(stamp) = LeaderStamp::find(&record.headers) else {
             continue;
         };
-        let current = image.partition(partition.topic_id, partition.partition);
         stamp
             .check(current.map(|it| it.leader_epoch))
             .map_err(|rejection| {

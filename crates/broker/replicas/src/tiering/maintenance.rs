@@ -157,7 +157,8 @@ impl Task {
     pub(super) fn note_success(&self, hosted: &HostedPartition) {
         let problem = self.tiering.with_partition(hosted, |tier| {
             // A failure of the store is not worth reporting after the readers have given up.
-            tier.read_problem.take_if(|(_, problem)| !problem.is_loss());
+            tier.read_problem
+                .take_if(|(_, problem)| problem.is_outage());
             tier.task_problem.take()
         });
         if problem.is_some() {

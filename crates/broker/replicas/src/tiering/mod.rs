@@ -149,7 +149,7 @@ impl Replicas {
 
     /// Applies dynamic settings, and remembers deleted topics. `previous` is the image before
     /// `delta`.
-    pub fn apply_tiering_changes(&self, cx: &Context<'_>, previous: &Image, delta: &Delta) {
+    pub fn apply_tiering_changes(&self, cx: &mut Context<'_>, previous: &Image, delta: &Delta) {
         if !self.shared.config.tiering.enabled {
             return;
         }
@@ -161,6 +161,10 @@ impl Replicas {
         let removals = delta.removed_topics.values();
         for removal in removals.filter(|it| it.cause == metadata::RemovalCause::ByRecord) {
             self.note_removed_topic(cx, previous, &removal.last_state);
+        }
+        if !delta.removed_topics.is_empty() {
+            // Record the deletions now, because a restart may make this broker forget them.
+            self.start_purges(cx);
         }
     }
 }

@@ -2,12 +2,13 @@
 //! partitions that map to it, because it outlives their topics.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{StoreRequest, StoreResponse};
 use metadata::{Image, Topic};
 use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
-use remote_format::{Change, PartitionDeleteState, RemotePartition, SegmentState};
+use remote_format::{Change, PartitionDeleteState, RemotePartition, SegmentMetadata, SegmentState};
 use settings::RestoreSource;
 use tier_core::RemoteLog;
 use types::{Instant, PartitionIndex, TopicId};
@@ -28,6 +29,8 @@ const REMOVAL_MEMORY: Duration = Duration::from_secs(7 * 24 * 3600);
 const FIRST_SCAN_DELAY: Duration = Duration::from_secs(3600);
 /// The number of segments whose deletion is recorded together.
 const SEGMENTS_PER_STEP: usize = 50;
+/// The number of segments that may fail before a partition waits for the next pass.
+const FAILED_SEGMENTS_MAX: usize = 5;
 
 struct RemovedTopic {
     name: String,
@@ -147,7 +150,8 @@ impl Purge<'_> {
                     "cannot delete remote segments, and will try again: {}", problem.message);
             }
         }
-        self.scan_if_due(settings.orphan_scan_interval).await
+        self.scan_if_due(settings.orphan_scan_interval).await;
+        Ok(())
     }
 
     fn partitions(&self, is_wanted: impl Fn(&RemoteLog) -> bool) -> Vec<RemotePartition> {
@@ -208,39 +212,80 @@ impl Purge<'_> {
             .await
     }
 
+    /// Returns a copy of a partition's segments. A recorded deletion counts only if the topic is
+    /// gone.
+    fn log(&self, partition: &RemotePartition) -> Result<RemoteLog, TierProblem> {
+        let mut log = self
+            .task
+            .with_log(self.shard, partition, RemoteLog::clone)?;
+        if self
+            .task
+            .shared
+            .image
+            .load()
+            .topics()
+            .by_id(partition.topic_id)
+            .is_some()
+        {
+            log.forget_deletion();
+        }
+        Ok(log)
+    }
+
     /// Deletes the objects of a partition that are due, and finishes the deletion of the partition.
     async fn purge(&self, partition: &RemotePartition, delay: Duration) -> Result<(), TierProblem> {
-        let (task, writer) = (self.task, self.writer(partition));
-        let log = || task.with_log(self.shard, partition, RemoteLog::clone);
+        let task = self.task;
         if is_being_restored(&task.shared.image.load(), partition.topic_id) {
             return Ok(());
         }
-        if log()?.is_purge_due(delay, task.now().wall) {
+        if self.log(partition)?.is_purge_due(delay, task.now().wall) {
             self.mark(partition, PartitionDeleteState::Started).await?;
         }
-        let is_purging = log()?.is_purging();
-        if is_purging {
-            writer
-                .update(&log()?.live_segments(), SegmentState::DeleteStarted)
+        let log = self.log(partition)?;
+        if log.is_purging() {
+            self.writer(partition)
+                .update(&log.live_segments(), SegmentState::DeleteStarted)
                 .await?;
         }
-        for segments in log()?
-            .purgeable_segments(delay, task.now().wall)
-            .chunks(SEGMENTS_PER_STEP)
-        {
-            for segment in segments {
-                let keys = ObjectKind::ALL
-                    .map(|it| object_key(partition, segment.start_offset, segment.id, it));
-                self.delete(keys.into_iter().rev()).await?;
-            }
-            let ids: Vec<_> = segments.iter().map(|it| it.id).collect();
-            writer.update(&ids, SegmentState::DeleteFinished).await?;
-        }
-        if is_purging {
+        let due = self
+            .log(partition)?
+            .purgeable_segments(delay, task.now().wall);
+        self.delete_segments(partition, &due).await?;
+        if log.is_purging() {
             self.delete_orphans(partition, Duration::ZERO).await?;
             self.mark(partition, PartitionDeleteState::Finished).await?;
         }
         Ok(())
+    }
+
+    /// Deletes the objects of segments, and records that. Continues after a few failures, so that
+    /// one locked object does not keep all others.
+    async fn delete_segments(
+        &self,
+        partition: &RemotePartition,
+        segments: &[Arc<SegmentMetadata>],
+    ) -> Result<(), TierProblem> {
+        let mut problems = Vec::new();
+        for segments in segments.chunks(SEGMENTS_PER_STEP) {
+            let mut deleted = Vec::new();
+            for segment in segments {
+                if problems.len() == FAILED_SEGMENTS_MAX {
+                    break;
+                }
+                let key = |kind| object_key(partition, segment.start_offset, segment.id, kind);
+                match self
+                    .delete(ObjectKind::ALL.map(key).into_iter().rev())
+                    .await
+                {
+                    Ok(()) => deleted.push(segment.id),
+                    Err(problem) => problems.push(problem),
+                }
+            }
+            self.writer(partition)
+                .update(&deleted, SegmentState::DeleteFinished)
+                .await?;
+        }
+        problems.pop().map_or(Ok(()), Err)
     }
 
     async fn delete(&self, keys: impl Iterator<Item = String>) -> Result<(), TierProblem> {
@@ -256,7 +301,7 @@ impl Purge<'_> {
         Ok(())
     }
 
-    async fn scan_if_due(&self, interval: Duration) -> Result<(), TierProblem> {
+    async fn scan_if_due(&self, interval: Duration) {
         let (tiering, now) = (&self.task.tiering, self.task.now());
         let first = now.instant + interval.min(FIRST_SCAN_DELAY);
         if now.instant
@@ -264,7 +309,7 @@ impl Purge<'_> {
                 .entry(self.shard.index)
                 .or_insert(first)
         {
-            return Ok(());
+            return;
         }
         // An upload of a former leader can complete after its partition was purged.
         let forget_after = interval.max(FIRST_SCAN_DELAY).saturating_mul(3);
@@ -281,10 +326,12 @@ impl Purge<'_> {
         for partition in self
             .partitions(|log| !is_unknown(log) && !log.was_purged_before(forget_after, now.wall))
         {
-            self.delete_orphans(&partition, interval).await?;
+            if let Err(problem) = self.delete_orphans(&partition, interval).await {
+                tracing::warn!(topic = ?partition.topic, partition = partition.partition.0,
+                    "cannot delete orphaned objects until the next scan: {}", problem.message);
+            }
         }
         locked(&tiering.orphan_scans).insert(self.shard.index, now.instant + interval);
-        Ok(())
     }
 
     /// Deletes the objects of a partition that are at least `age` old and have no catalogue entry.
@@ -314,22 +361,21 @@ impl Purge<'_> {
             .0
             .saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
         let (mut orphans, mut unknown) = (Vec::new(), 0);
-        task.with_log(self.shard, partition, |log| {
-            for object in objects
-                .into_iter()
-                .filter(|it| age.is_zero() || it.modified_ms <= newest_ms)
+        let log = self.log(partition)?;
+        for object in objects
+            .into_iter()
+            .filter(|it| age.is_zero() || it.modified_ms <= newest_ms)
+        {
+            match object
+                .key
+                .strip_prefix(&directory)
+                .and_then(parse_file_name)
             {
-                match object
-                    .key
-                    .strip_prefix(&directory)
-                    .and_then(parse_file_name)
-                {
-                    Some((start, id, _)) if log.is_orphan(start, id) => orphans.push(object.key),
-                    Some((_, id, _)) if log.segment(id).is_none() => unknown += 1,
-                    _ => {}
-                }
+                Some((start, id, _)) if log.is_orphan(start, id) => orphans.push(object.key),
+                Some((_, id, _)) if log.segment(id).is_none() => unknown += 1,
+                _ => {}
             }
-        })?;
+        }
         if unknown > 0 {
             tracing::warn!(
                 ?directory,

@@ -104,7 +104,8 @@ impl Replicas {
             match self.try_remote_read(cx, hosted, request) {
                 Ok(read) => {
                     let was_read = |(at, problem): &mut (Offset, TierProblem)| {
-                        !problem.is_loss() || (request.offsets.start..read.next_offset).contains(at)
+                        problem.is_outage()
+                            || (request.offsets.start..read.next_offset).contains(at)
                     };
                     self.tiering
                         .with_partition(hosted, |it| it.read_problem.take_if(was_read));

@@ -78,6 +78,14 @@ impl TierProblem {
         }
     }
 
+    /// Returns whether the cause affects all reads, and usually goes away by itself.
+    pub(super) fn is_outage(&self) -> bool {
+        matches!(
+            self.kind,
+            TierProblemKind::Store | TierProblemKind::Catalogue
+        )
+    }
+
     /// Returns whether records are lost unless an operator restores objects.
     pub(super) fn is_loss(&self) -> bool {
         matches!(

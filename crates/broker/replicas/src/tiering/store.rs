@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use environment::{Output, StoreCall, StoreCallId, StoreError, StoreRequest, StoreResponse};
+use tier_core::CorruptObject;
 
 use super::status::{TierProblem, TierProblemKind};
 use super::task::Task;
@@ -35,14 +36,21 @@ impl Replicas {
 impl Task {
     /// Sends a request, and repeats it after brief failures. All requests are idempotent.
     pub(super) async fn store(&self, request: StoreRequest) -> Result<StoreResponse, TierProblem> {
+        let result = self.store_with_retries(&request).await;
+        result.map_err(|error| describe(&request, &error))
+    }
+
+    async fn store_with_retries(
+        &self,
+        request: &StoreRequest,
+    ) -> Result<StoreResponse, StoreError> {
         let mut attempt = 1;
         loop {
             match self.store_once(request.clone()).await {
-                Ok(response) => return Ok(response),
                 Err(StoreError::Failed(_)) if attempt < ATTEMPTS => {
-                    self.sleep(RETRY_DELAY * attempt).await;
+                    self.sleep(RETRY_DELAY * attempt).await
                 }
-                Err(error) => return Err(describe(&request, &error)),
+                result => return result,
             }
             attempt += 1;
         }
@@ -63,12 +71,30 @@ impl Task {
         .await
     }
 
+    /// Reads a range of an object, which must not end before the range.
     pub(super) async fn get(&self, key: &str, range: Range<u64>) -> Result<Bytes, TierProblem> {
-        let key = key.to_owned();
-        match self.store(StoreRequest::Get { key, range }).await? {
-            StoreResponse::Bytes(bytes) => Ok(bytes),
-            other => unreachable!("the response to Get is {other:?}"),
+        let start = range.start;
+        let request = StoreRequest::Get {
+            key: key.to_owned(),
+            range,
+        };
+        let error = match self.store_with_retries(&request).await {
+            Ok(StoreResponse::Bytes(bytes)) => return Ok(bytes),
+            Ok(other) => unreachable!("the response to Get is {other:?}"),
+            Err(error) => error,
+        };
+        if matches!(error, StoreError::Failed(_))
+            && let Ok(StoreResponse::Size(size)) = self
+                .store_once(StoreRequest::Head {
+                    key: key.to_owned(),
+                })
+                .await
+            && size <= start
+        {
+            let reason = CorruptObject(format!("it has only {size} bytes"));
+            return Err(TierProblem::corrupt(key, &reason));
         }
+        Err(describe(&request, &error))
     }
 
     pub(super) async fn size_of(&self, key: &str) -> Result<u64, TierProblem> {
