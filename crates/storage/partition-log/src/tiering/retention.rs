@@ -127,7 +127,7 @@ impl PartitionLog {
         if end > copied_end.min(self.recovery_point) {
             return Ok(None);
         }
-        self.save_open_transactions(end)?;
+        self.save_producers(end)?;
         self.delete_first_segment(DeletionCause::LocalRetention, now)?;
         self.remote_start = Some(self.log_start_offset()).filter(|start| *start < end);
         self.log_start = end;
@@ -139,17 +139,22 @@ impl PartitionLog {
         })))
     }
 
-    /// Makes the producer snapshot at `offset` durable (blocking) if a transaction is open there.
-    /// Recovery could not find the start of that transaction in the remaining segments.
-    fn save_open_transactions(&mut self, offset: Offset) -> Result<(), LogError> {
+    /// Makes the producer snapshot at `offset` durable (blocking). Recovery could not rebuild it
+    /// from the remaining segments.
+    fn save_producers(&mut self, offset: Offset) -> Result<(), LogError> {
         let producers = self.retry_skipping_corruption(|log| log.read_producers(offset))?;
-        if producers.oldest_transaction().is_none() {
+        if producers.is_empty() {
             return Ok(());
         }
         self.startup_snapshots = None;
         self.move_slot.note_rewrite(offset, u64::MAX);
-        let name = file_name(offset, FileKind::Snapshot);
-        self.files
-            .write_atomically(&name, &producers.encode_snapshot())
+        for (kind, content) in [
+            (FileKind::Window, producers.encode_windows()),
+            (FileKind::Snapshot, producers.encode_snapshot()),
+        ] {
+            self.files
+                .write_atomically(&file_name(offset, kind), &content)?;
+        }
+        Ok(())
     }
 }
