@@ -385,7 +385,7 @@ impl PartitionState {
         Ok(Some(LeaderView {
             term,
             lineage: self.lineage()?,
-            local_bytes: self.log.live_bytes(),
+            local_bytes: self.log.retained_local_bytes(),
             retention: TotalRetention {
                 time: config.retention_ms,
                 bytes: config.retention_bytes,

@@ -35,6 +35,20 @@ impl PartitionLog {
         live.map(|segment| segment.size).sum()
     }
 
+    /// Returns the size from the local start offset on. If that is inside a segment, the segment's
+    /// records are assumed to have equal sizes.
+    #[must_use]
+    pub fn retained_local_bytes(&self) -> u64 {
+        let index = self.first_live_segment();
+        let Some(first) = self.segments.get(index) else {
+            return 0;
+        };
+        let count_below = |end| u128::try_from(end - self.segment_base(index)).unwrap_or(0);
+        let deleted = u128::from(first.size) * count_below(self.log_start)
+            / count_below(self.segment_end(index)).max(1);
+        (self.live_bytes()).saturating_sub(u64::try_from(deleted).unwrap_or(u64::MAX))
+    }
+
     /// Applies the total retention as far as the local segments alone can tell, so that it works
     /// without the catalogue of remote segments. The age of a remote part is unknown here.
     pub(crate) fn advance_start_by_retention(
