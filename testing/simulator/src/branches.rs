@@ -30,6 +30,17 @@ pub(crate) const BRANCHES: [&str; 21] = [
     "a replica is copied again",
 ];
 
+/// The code paths of tiered storage.
+pub(crate) const TIERING_BRANCHES: [&str; 3] = [
+    "a follower skips remote records",
+    "a remote read fails",
+    "tiered storage fails",
+];
+
+pub(crate) fn is_branch(name: &str) -> bool {
+    BRANCHES.contains(&name) || TIERING_BRANCHES.contains(&name)
+}
+
 thread_local! {
     static COUNTS: RefCell<BTreeMap<&'static str, u64>> = const { RefCell::new(BTreeMap::new()) };
 }
@@ -39,7 +50,7 @@ pub(crate) fn take_counts() -> BTreeMap<&'static str, u64> {
     COUNTS.take()
 }
 
-/// The `tracing` layer that counts events by name. It must be filtered to [`BRANCHES`].
+/// The `tracing` layer that counts events by name. It must be filtered with [`is_branch`].
 pub(crate) struct BranchCounter;
 
 impl<S: Subscriber> Layer<S> for BranchCounter {

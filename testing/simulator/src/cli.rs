@@ -10,9 +10,11 @@ use std::time::{Duration, Instant};
 use clap::Parser;
 use group_workload::Check;
 
+use crate::checkers::TieringChecker;
 use crate::histories::{
-    FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, FIRST_SHARE_EDITION, Fault, LATEST_EDITION,
-    LIVENESS_CHECKED, LastingFault, Outcome, Plan, TopicChange, run, shrink,
+    FIRST_BALANCER_EDITION, FIRST_GROUPS_EDITION, FIRST_SHARE_EDITION, FIRST_TIERING_EDITION,
+    Fault, LATEST_EDITION, LIVENESS_CHECKED, LOSS_CHECKED, LastingFault, Outcome, Plan,
+    TopicChange, run, shrink,
 };
 use crate::{branches, logging};
 
@@ -278,6 +280,9 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
     let mut group_counters = Check::CONSUMER.map(Check::name).to_vec();
     group_counters.push(Fault::SubscribedTopic(TopicChange::Delete).class());
     let share_counters = Check::SHARE_AND_STREAMS.map(Check::name).into_iter();
+    let tiering_counters = (TieringChecker::COUNTERS.into_iter())
+        .chain(branches::TIERING_BRANCHES)
+        .chain([LOSS_CHECKED]);
     let unreached: Vec<&'static str> = Fault::classes()
         .into_iter()
         .filter(|class| {
@@ -286,6 +291,8 @@ fn print_summary(summary: &mut Summary, edition: u32, elapsed: Duration) -> Vec<
         .filter(|class| {
             edition >= FIRST_BALANCER_EDITION || !Fault::balancer_edition_classes().contains(class)
         })
+        .filter(|class| edition >= FIRST_TIERING_EDITION || !Fault::store_classes().contains(class))
+        .chain(tiering_counters.filter(|_| edition >= FIRST_TIERING_EDITION))
         .chain(branches::BRANCHES)
         .chain(Check::CONSUMER.map(Check::name))
         .chain(share_counters.filter(|_| edition >= FIRST_SHARE_EDITION))

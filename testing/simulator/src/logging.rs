@@ -8,7 +8,7 @@ use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 
 use crate::audit_log::AuditCaptureLayer;
-use crate::branches::{BRANCHES, BranchCounter};
+use crate::branches::{BranchCounter, is_branch};
 
 /// Installs the global subscriber, which counts recovery branches and captures audit events. It
 /// also prints the events that match `filter`, or else `RUST_LOG`. Only the first call has an
@@ -25,7 +25,7 @@ pub fn install(filter: Option<&str>) {
             .without_time()
             .with_ansi(false);
         tracing_subscriber::registry()
-            .with(BranchCounter.with_filter(filter_fn(|event| BRANCHES.contains(&event.name()))))
+            .with(BranchCounter.with_filter(filter_fn(|event| is_branch(event.name()))))
             .with(AuditCaptureLayer.with_filter(filter_fn(|event| event.target() == AUDIT)))
             .with(filter.map(|filter| print.with_filter(filter)))
             .init();

@@ -15,6 +15,7 @@ mod migration;
 mod permissions;
 mod share_and_streams;
 mod table;
+mod tiering;
 mod timeline;
 mod transactions;
 mod voters;
@@ -39,6 +40,7 @@ use migration::MIGRATION;
 use permissions::PERMISSIONS;
 use share_and_streams::SHARE_AND_STREAMS;
 use table::{MUTANTS, Mutant};
+use tiering::TIERING;
 use timeline::TIMELINE;
 use transactions::TRANSACTIONS;
 use voters::VOTERS;
@@ -74,6 +76,8 @@ const GROUPS_EDITION: &str = "18";
 const BALANCER_EDITION: &str = "19";
 /// The first simulator edition with share groups and streams groups.
 const SHARE_AND_STREAMS_EDITION: &str = "20";
+/// The first simulator edition with tiered storage.
+const TIERING_EDITION: &str = "21";
 
 /// Returns all bugs with their numbers, starting at 1.
 fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
@@ -91,6 +95,7 @@ fn all_mutants() -> impl Iterator<Item = (usize, &'static Mutant)> {
         VOTERS,
         MIGRATION,
         SHARE_AND_STREAMS,
+        TIERING,
     ];
     (1..).zip(tables.into_iter().flatten())
 }
@@ -164,6 +169,9 @@ fn edition_for(mutant: &Mutant) -> &'static str {
     }
     if is_in(SHARE_AND_STREAMS) {
         return SHARE_AND_STREAMS_EDITION;
+    }
+    if is_in(TIERING) {
+        return TIERING_EDITION;
     }
     if is_in(BALANCER) {
         return BALANCER_EDITION;

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 
 use environment::{ConnectionInfo, Output};
+use log_state::ProducerView;
 use replicas::runtime::context::Context;
 use replicas::runtime::controllers::{FollowedQuorum, Voter};
 use replicas::{Loss, ReplicaView};
 use timeline::Timeline;
-use types::Now;
+use types::{Now, PartitionIndex, TopicId};
 
 use crate::api::access;
 use crate::broker::Broker;
@@ -67,6 +68,22 @@ impl Broker {
     #[must_use]
     pub fn replica_views(&self) -> Vec<ReplicaView> {
         self.replicas.views()
+    }
+
+    /// Returns the producers of a replica, or `None` if it is not hosted or they are not loaded.
+    #[must_use]
+    pub fn producer_views(
+        &self,
+        topic: TopicId,
+        partition: PartitionIndex,
+    ) -> Option<Vec<ProducerView>> {
+        self.replicas.producer_views(topic, partition)
+    }
+
+    /// Returns the memory that counts against `highwater.remote.memory.bytes`.
+    #[must_use]
+    pub fn remote_memory_bytes(&self) -> u64 {
+        self.replicas.remote_memory_bytes()
     }
 
     /// Returns the most recent data losses since the process started, oldest first.

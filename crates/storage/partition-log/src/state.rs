@@ -213,6 +213,12 @@ impl PartitionLog {
             .write_atomically(LEADER_EPOCHS_FILE, text.as_bytes())
     }
 
+    /// Returns the producer state if it is loaded.
+    #[must_use]
+    pub fn loaded_producers(&self) -> Option<&Producers> {
+        self.producers.as_deref()
+    }
+
     /// Returns the producer state, loading it if necessary.
     pub fn producers(&mut self) -> Result<&Producers, LogError> {
         self.producers_mut().map(|producers| &*producers)

@@ -5,6 +5,7 @@
 //! reference log. Other checkers use it as the definition of what is committed.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use broker::ReplicaView;
 use metadata::LeaderRecoveryState;
@@ -110,6 +111,12 @@ impl CommittedLog {
         self.batches
             .iter()
             .filter(move |batch| start <= batch.base && batch.end <= end)
+    }
+
+    /// Returns the committed batches that overlap `offsets`.
+    pub(super) fn batches_in(&self, offsets: Range<i64>) -> &[BatchSummary] {
+        let below = &self.batches[..self.batches.partition_point(|it| it.base < offsets.end)];
+        &below[below.partition_point(|it| it.end <= offsets.start)..]
     }
 
     /// Returns the first difference between `batches` and the reference log.
@@ -219,6 +226,10 @@ impl CommittedNeverChanges {
                 self.unclean_elections += 1;
             }
         }
+    }
+
+    pub(super) fn forget(&mut self, topic: TopicId) {
+        self.logs.retain(|(id, _), _| *id != topic);
     }
 
     pub(super) fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&CommittedLog> {

@@ -57,7 +57,7 @@ fn is_unelectable_while_copying(
 
 /// Returns the offset from which a replica must have every committed record, normally its log start
 /// offset. If the broker is down, this is the first offset on disk for a topic with retention, and
-/// the highest `DeleteRecords` offset for other topics.
+/// the highest `DeleteRecords` offset for other topics. A tiered log may lack its oldest records.
 fn required_start_offset(
     node: &NodeView<'_>,
     topic: TopicId,
@@ -65,17 +65,17 @@ fn required_start_offset(
     view: &ClusterView<'_>,
 ) -> i64 {
     let start_if_down = || match view.has_retention(name.topic.as_str()) {
-        true => {
-            let batches = node.batches(name);
-            let log_end = || node.log_end_offset(name, &batches);
-            batches.first().map_or_else(log_end, |first| first.base)
-        }
+        true => node.local_start(name),
         false => view
             .deletions
             .highest_requested(name.topic.as_str(), name.partition.0),
     };
-    node.replica(topic, name)
-        .map_or_else(start_if_down, |view| view.log_start.0)
+    let replica = node.replica(topic, name);
+    let start = replica.map_or_else(start_if_down, |view| view.log_start.0);
+    match view.is_tiered(name.topic.as_str()) {
+        true => start.max(node.local_start(name)),
+        false => start,
+    }
 }
 
 impl IsrHasCommittedRecords {

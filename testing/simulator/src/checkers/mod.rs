@@ -28,6 +28,7 @@ mod recreated_topic_is_empty;
 mod replicas_agree;
 mod replicas_serve_same_data;
 mod serving_threads_never_flush;
+mod tiering;
 mod timeline;
 mod view;
 mod writes_resume;
@@ -45,9 +46,10 @@ pub use reads_never_change::reads_never_change;
 pub use recovery::{health_problems, replica_differences};
 pub use replicas_agree::{Logs, replicas_agree};
 pub use serving_threads_never_flush::serving_threads_never_flush;
+pub(crate) use tiering::TieringChecker;
 pub(crate) use timeline::{TimelineChecker, TimelineObservation};
 pub(crate) use view::is_being_copied;
-pub use view::{BatchSummary, ClusterView, NodeView, SegmentCache};
+pub use view::{BatchSummary, ClusterView, NodeView, ProducerSummary, SegmentCache};
 pub(crate) use writes_resume::{Impairment, Impairments, Topology, WritesResume};
 
 use cleaner_checkpoint_is_in_the_log::cleaner_checkpoint_is_in_the_log;
@@ -119,6 +121,11 @@ impl ClusterChecker {
             .check(view, &self.committed, violations);
         self.last_stable_offsets
             .check(view, &self.committed, violations);
+    }
+
+    /// Accepts that all replicas of a topic have lost all records.
+    pub(crate) fn forget_records(&mut self, topic: types::TopicId) {
+        self.committed.forget(topic);
     }
 
     #[must_use]

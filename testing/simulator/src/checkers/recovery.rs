@@ -73,7 +73,10 @@ pub fn replica_differences(view: &ClusterView<'_>) -> Vec<String> {
             let starts = replicas
                 .clone()
                 .filter_map(|node| node.replica(topic.id, &name));
-            let start = starts.map(|view| view.log_start.0).max().unwrap_or(0);
+            let local_starts = replicas.clone().map(|node| node.local_start(&name));
+            let local_starts = local_starts.filter(|_| view.is_tiered(name.topic.as_str()));
+            let starts = starts.map(|view| view.log_start.0).chain(local_starts);
+            let start = starts.max().unwrap_or(0);
             let mut first: Option<(i32, Vec<BatchSummary>)> = None;
             for node in replicas {
                 let mut batches = node.batches(&name).to_vec();

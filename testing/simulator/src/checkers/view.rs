@@ -35,6 +35,37 @@ pub struct BatchSummary {
     /// The size in bytes.
     pub bytes: usize,
     pub max_timestamp: Timestamp,
+    pub producer: Option<ProducerSummary>,
+}
+
+/// The header fields of an idempotent or transactional batch.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ProducerSummary {
+    pub id: i64,
+    pub epoch: i16,
+    pub last_sequence: i32,
+    pub is_transactional: bool,
+    pub is_marker: bool,
+}
+
+impl BatchSummary {
+    pub(super) fn of(header: &BatchHeader) -> Self {
+        Self {
+            base: header.base_offset.0,
+            end: header.next_offset().0,
+            epoch: header.leader_epoch.0,
+            crc: header.crc,
+            bytes: header.size_in_bytes(),
+            max_timestamp: header.max_timestamp,
+            producer: header.has_producer().then(|| ProducerSummary {
+                id: header.producer_id.0,
+                epoch: header.producer_epoch.0,
+                last_sequence: header.last_sequence(),
+                is_transactional: header.is_transactional(),
+                is_marker: header.is_control(),
+            }),
+        }
+    }
 }
 
 #[derive(Debug)]
@@ -79,6 +110,7 @@ pub struct ClusterView<'a> {
     pub deletions: Deletions,
     /// The retention limits, if the history has a topic with retention.
     pub retention: Option<Retention>,
+    pub tiered_topics: &'a [String],
 }
 
 const OFFSETS_TOPIC: &str = CONSUMER_OFFSETS;
@@ -177,6 +209,7 @@ impl NodeView<'_> {
             // Compaction may remove records from a batch, but preserves its offsets.
             for summary in &mut batches {
                 (summary.crc, summary.bytes, summary.max_timestamp) = (0, 0, Timestamp::NONE);
+                summary.producer = None;
             }
         }
         batches
@@ -204,13 +237,24 @@ impl NodeView<'_> {
     /// checkpointed log start offset is used.
     #[must_use]
     pub fn log_end_offset(&self, name: &TopicPartition, batches: &[BatchSummary]) -> i64 {
+        let last = batches.last().map_or(0, |batch| batch.end);
+        let end = self.active_segment_base(name).max(last);
+        end.max(self.checkpointed_start(name).unwrap_or(0))
+    }
+
+    pub(super) fn active_segment_base(&self, name: &TopicPartition) -> i64 {
         let directory = self.partition_path(name);
         let entries = self.disk.list(&directory).unwrap_or_default();
         let base = |name: &str| name.strip_suffix(".log")?.parse().ok();
         let bases = entries.iter().filter_map(|entry| base(&entry.name));
-        let last = batches.last().map_or(0, |batch| batch.end);
-        let end = bases.max().unwrap_or(0).max(last);
-        end.max(self.checkpointed_start(name).unwrap_or(0))
+        bases.max().unwrap_or(0)
+    }
+
+    /// Returns the first offset on disk, or the log end offset if there are no records.
+    pub(super) fn local_start(&self, name: &TopicPartition) -> i64 {
+        let batches = self.batches(name);
+        let log_end = || self.log_end_offset(name, &batches);
+        batches.first().map_or_else(log_end, |first| first.base)
     }
 
     fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
@@ -259,26 +303,24 @@ fn parse_changed_batches(cached: &mut Vec<(usize, BatchSummary)>, from: usize, b
         let Ok(header) = BatchHeader::parse(rest) else {
             return;
         };
-        let (size, end) = (header.size_in_bytes(), header.next_offset().0);
-        let base = header.base_offset.0;
+        let (size, base) = (header.size_in_bytes(), header.base_offset.0);
         let follows = cached.last().is_none_or(|(_, last)| last.end <= base);
         if size > rest.len() || size < HEADER_LEN || !follows {
             return;
         }
-        let summary = BatchSummary {
-            base,
-            end,
-            epoch: header.leader_epoch.0,
-            crc: header.crc,
-            bytes: size,
-            max_timestamp: header.max_timestamp,
-        };
-        cached.push((position, summary));
+        cached.push((position, BatchSummary::of(&header)));
         position += size;
     }
 }
 
 impl ClusterView<'_> {
+    /// Returns whether the logs of a topic may start below their first local record. The tiering
+    /// checker verifies the records in between.
+    #[must_use]
+    pub fn is_tiered(&self, topic: &str) -> bool {
+        self.tiered_topics.iter().any(|it| it == topic)
+    }
+
     /// Returns whether brokers delete records of a topic without a request, because of retention or
     /// because the share coordinator prunes it.
     #[must_use]

@@ -6,6 +6,7 @@
 
 mod acls;
 mod admin;
+mod cold_reader;
 mod deleter;
 mod fast_failover;
 mod group_members;

@@ -129,7 +129,7 @@ impl Reader {
     }
 }
 
-fn poll_operation(partition: &PartitionKey, offset: i64, last: bool) -> Operation {
+pub(super) fn poll_operation(partition: &PartitionKey, offset: i64, last: bool) -> Operation {
     Operation::Poll {
         topic: partition.0.clone(),
         partition: partition.1,

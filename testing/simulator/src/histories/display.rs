@@ -78,6 +78,9 @@ impl Plan {
         if let Some(directories) = &self.directories {
             writeln!(f, "  {directories:?}")?;
         }
+        if let Some(tiering) = &self.tiering {
+            writeln!(f, "  {tiering:?}")?;
+        }
         if let Some(availability) = &self.availability {
             writeln!(f, "  request memory: {:?}", availability.request_memory)?;
             for episode in &availability.episodes {

@@ -10,6 +10,7 @@ use environment_sim::{Crash, DiskOperation, Random};
 use super::balancer::BalancerEvent;
 use super::directories::DirectoryEvent;
 use super::lasting_fault::LastingFault;
+use super::tiering::StoreFault;
 
 /// The node that a fault affects. Roles are resolved to a node when the fault is injected.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -171,6 +172,9 @@ pub enum Fault {
     Directory(usize, DirectoryEvent),
     /// The node with this index checks whether it can stop.
     StopCheck(usize),
+    /// The object store has a fault for this duration. With a target, only that node's requests are
+    /// affected.
+    Store(Option<Target>, StoreFault, Duration),
 }
 
 impl Fault {
@@ -236,6 +240,7 @@ impl Fault {
             Self::Balancer(event) => event.class(),
             Self::Directory(_, event) => event.class(),
             Self::StopCheck(_) => "stop check",
+            Self::Store(_, fault, _) => fault.class(),
         }
     }
 
@@ -308,7 +313,15 @@ impl Fault {
             .chain(disk)
             .chain(zookeeper)
             .chain(LastingFault::CLASSES);
+        let all = all.chain(Self::store_classes());
         all.chain(Self::balancer_edition_classes()).collect()
+    }
+
+    /// Returns the names of the fault classes of the object store.
+    pub(crate) fn store_classes() -> Vec<&'static str> {
+        let mut classes = StoreFault::ALL.map(StoreFault::class).to_vec();
+        classes.dedup();
+        classes
     }
 
     /// Returns the names of the fault classes that were added together with the balancer.

@@ -20,6 +20,7 @@ use super::fault::{Fault, Target, TransientDiskFault, random_target};
 use super::lasting_fault::LastingFault;
 use super::retention::RetainedTopic;
 use super::table::TablePlan;
+use super::tiering::TieringPlan;
 use super::transactions::TransactionalProducerPlan;
 use super::{groups, memory, share_and_streams, zookeeper};
 
@@ -70,7 +71,7 @@ pub struct RecreatedTopicPlan {
 }
 
 /// The latest version of the plan generator, which is used by default.
-pub const LATEST_EDITION: u32 = 20;
+pub const LATEST_EDITION: u32 = 21;
 
 /// The cluster, clients and faults of a history.
 #[derive(Clone, PartialEq, Debug)]
@@ -134,6 +135,7 @@ pub struct Plan {
     pub balancer: Option<BalancerPlan>,
     /// The use of the second log directory, if the nodes have one.
     pub directories: Option<DirectoryPlan>,
+    pub tiering: Option<TieringPlan>,
     /// The faults, each with its injection time relative to the start of the clients.
     pub faults: Vec<(Duration, Fault)>,
 }
@@ -161,7 +163,9 @@ impl Plan {
         if edition >= LastingFault::FIRST_EDITION
             && seed.is_multiple_of(availability::SEED_INTERVAL)
         {
-            return plan.with_lasting_faults(random);
+            plan = plan.with_lasting_faults(random);
+            plan.add_tiering(edition, random);
+            return plan;
         }
         if edition >= 2 {
             plan.add_rare_faults(random);
@@ -217,6 +221,7 @@ impl Plan {
             plan.add_audited_requests(random);
         }
         plan.add_groups_and_maintenance(edition, random);
+        plan.add_tiering(edition, random);
         plan.faults.sort_by_key(|(at, _)| *at);
         plan
     }
@@ -290,6 +295,7 @@ impl Plan {
             availability: None,
             balancer: None,
             directories: None,
+            tiering: None,
             faults,
         }
     }

@@ -20,6 +20,7 @@ mod restarts;
 mod stale_expansion;
 mod stop_checks;
 mod table;
+mod tiering;
 mod timeline;
 mod zookeeper;
 
@@ -38,12 +39,15 @@ use super::permissions::PermissionTracker;
 use super::plan::Plan;
 use crate::checkers::{
     self, AuditChecker, BalancerChecker, ClusterChecker, ClusterView, DirectoryChecker, NodeView,
-    ReplicasServeSameData, SegmentCache, TimelineChecker,
+    ReplicasServeSameData, SegmentCache, TieringChecker, TimelineChecker,
 };
 use crate::clients::{Clients, GroupHandle, GroupWorkload, Recorder};
 use crate::{Cluster, ClusterSettings, audit_log, branches, logging};
 pub(crate) use availability::LIVENESS_CHECKED;
 use change_detector::ChangeDetector;
+pub(super) use phases::RECREATED_TOPIC;
+use tiering::ActiveStoreFault;
+pub(crate) use tiering::LOSS_CHECKED;
 
 /// The result of a history.
 #[derive(Clone, Debug, Default)]
@@ -76,6 +80,7 @@ enum Action {
     RestoreLinks(Vec<(ProcessId, ProcessId)>),
     RestoreNetwork,
     RestoreZookeeper,
+    EndStoreFaults,
     RestoreSpeed(usize),
     ClearDiskFaults(usize),
     DeleteTopic(Arc<str>),
@@ -122,6 +127,8 @@ pub struct Run {
     pub(super) audit_checker: Option<AuditChecker>,
     balancer_checker: Option<BalancerChecker>,
     directory_checker: Option<DirectoryChecker>,
+    tiering_checker: Option<TieringChecker>,
+    store_faults: Vec<ActiveStoreFault>,
     /// The nodes that have not joined yet or stay dead, and so must not be started.
     absent_nodes: BTreeSet<usize>,
     segment_caches: Vec<SegmentCache>,
@@ -164,30 +171,33 @@ pub fn run(plan: &Plan, keeps_trace: bool) -> Outcome {
     run.into_outcome()
 }
 
+fn new_cluster(plan: &Plan, keeps_trace: bool) -> Cluster {
+    let defaults = SimulationSettings::default();
+    let request_memory = plan.availability.as_ref().and_then(|it| it.request_memory);
+    let simulation = SimulationSettings {
+        seed: plan.seed,
+        network: plan.network.clone(),
+        flush: plan.flush_latency,
+        keeps_trace,
+        repeatable_apis: &[ALTER_PARTITION],
+        request_bytes_in_flight_max: request_memory.unwrap_or(defaults.request_bytes_in_flight_max),
+        ..defaults
+    };
+    let settings = ClusterSettings {
+        nodes: plan.nodes,
+        properties: plan.properties.join("\n"),
+        simulation,
+    };
+    match (plan.zookeeper, plan.memory_store_faults) {
+        (Some(zookeeper), _) => Cluster::on_zookeeper(&settings, zookeeper),
+        (None, Some(memory)) => Cluster::in_memory(&settings, plan.controllers, memory),
+        (None, None) => Cluster::with_controllers(&settings, plan.controllers),
+    }
+}
+
 impl Run {
     fn new(plan: &Plan, keeps_trace: bool) -> Self {
-        let defaults = SimulationSettings::default();
-        let request_memory = plan.availability.as_ref().and_then(|it| it.request_memory);
-        let simulation = SimulationSettings {
-            seed: plan.seed,
-            network: plan.network.clone(),
-            flush: plan.flush_latency,
-            keeps_trace,
-            repeatable_apis: &[ALTER_PARTITION],
-            request_bytes_in_flight_max: request_memory
-                .unwrap_or(defaults.request_bytes_in_flight_max),
-            ..defaults
-        };
-        let settings = ClusterSettings {
-            nodes: plan.nodes,
-            properties: plan.properties.join("\n"),
-            simulation,
-        };
-        let mut cluster = match (plan.zookeeper, plan.memory_store_faults) {
-            (Some(zookeeper), _) => Cluster::on_zookeeper(&settings, zookeeper),
-            (None, Some(memory)) => Cluster::in_memory(&settings, plan.controllers, memory),
-            (None, None) => Cluster::with_controllers(&settings, plan.controllers),
-        };
+        let mut cluster = new_cluster(plan, keeps_trace);
         let recorder = Recorder::default();
         let (clients_process, clients) = cluster.start_clients(recorder.clone());
         let random = cluster.simulation.random().fork(0x00fa_0175);
@@ -217,6 +227,8 @@ impl Run {
             directory_checker: plan
                 .directories
                 .map(|it| DirectoryChecker::new(it.cordoned_node.map(broker_id))),
+            tiering_checker: plan.tiering.as_ref().map(TieringChecker::new),
+            store_faults: Vec::new(),
             absent_nodes: BTreeSet::new(),
             segment_caches: (0..plan.nodes).map(|_| SegmentCache::default()).collect(),
             actions: BTreeMap::new(),
@@ -310,6 +322,7 @@ impl Run {
             max_clock_skew: self.max_clock_skew,
             deletions: self.clients.deletions(),
             retention: self.plan.retention_topic.as_ref().map(|it| it.limits),
+            tiered_topics: self.plan.tiering.as_ref().map_or(&[], |it| &it.topics),
         }
     }
 
@@ -379,6 +392,7 @@ impl Run {
         self.observe_timeline();
         self.check_moves();
         self.check_directories();
+        self.check_tiering();
         self.recreate_during_cleaning();
         self.track_permission();
         self.update_group_topics();
@@ -532,6 +546,7 @@ impl Run {
             }
         }
         outcome.counters.extend(branches::take_counts());
+        (outcome.counters).extend(self.tiering_checker.iter().flat_map(|it| it.counters()));
         outcome.errors = self.clients.errors();
         let trace = self.cluster.simulation.trace();
         outcome.digest = trace.digest();

@@ -71,7 +71,7 @@ impl Run {
                 topic: LEDGER_TOPIC.into(),
                 partitions: LEDGER_PARTITIONS,
                 replication_factor: 3,
-                configs: self.plan.ledger_configs(),
+                configs: (self.plan).with_tiering(LEDGER_TOPIC, self.plan.ledger_configs()),
             });
         }
     }

@@ -1,6 +1,9 @@
 //! Snapshots of replica state for external observers, such as the simulator's checkers.
 
-use types::{BrokerId, LeaderEpoch, Offset, PartitionEpoch, TopicId, TopicPartition};
+use log_state::ProducerView;
+use types::{
+    BrokerId, LeaderEpoch, Offset, PartitionEpoch, PartitionIndex, TopicId, TopicPartition,
+};
 
 use crate::Replicas;
 
@@ -25,6 +28,18 @@ pub struct ReplicaView {
 }
 
 impl Replicas {
+    /// Returns the producers of a replica, or `None` if it is not hosted or they are not loaded.
+    #[must_use]
+    pub fn producer_views(
+        &self,
+        topic: TopicId,
+        partition: PartitionIndex,
+    ) -> Option<Vec<ProducerView>> {
+        let hosted = self.partitions.get(topic, partition)?;
+        let state = hosted.lock();
+        Some(state.log.loaded_producers()?.iter().collect())
+    }
+
     #[must_use]
     pub fn views(&self) -> Vec<ReplicaView> {
         let all = self.partitions.all();

@@ -10,6 +10,10 @@ use super::super::{BatchSummary, ClusterView};
 use super::CommittedNeverChanges;
 use crate::histories::{RETENTION_TOPIC, Retention};
 
+/// The error of a tiered log's size. After an election its segments overlap, and the size of the
+/// overlap is estimated from the number of records.
+const TIERED_SIZE_ERROR: u64 = 3_000;
+
 /// Checks the single partition of the retention topic.
 #[derive(Debug, Default)]
 pub(super) struct RetentionChecker {
@@ -145,7 +149,8 @@ impl RetentionChecker {
         let apparent_age = u128::try_from(age).unwrap_or(0) + view.max_clock_skew.as_millis();
         let is_unexpired = latest.is_some() && apparent_age <= retention.age_max.as_millis();
         let remaining_bytes: u64 = self.batches.range(start..).map(|(_, it)| it.bytes).sum();
-        if is_unexpired && remaining_bytes < retention.bytes_max {
+        let error = u64::from(view.is_tiered(RETENTION_TOPIC)) * TIERED_SIZE_ERROR;
+        if is_unexpired && remaining_bytes + error < retention.bytes_max {
             violations.push(format!(
                 "retention respects its limits: {name} now starts at {start} instead of {}. The \
                  latest of the deleted records is {age} ms old, {remaining_bytes} bytes are left, \

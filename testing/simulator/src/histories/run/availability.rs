@@ -8,6 +8,7 @@ use types::{Instant, PartitionIndex};
 use super::Run;
 use crate::checkers::{Impairments, Topology, WritesResume, health_problems};
 use crate::clients::{PartitionKey, ProducerSettings};
+use crate::histories::StoreFault;
 use crate::histories::availability::Episode;
 
 /// Counter name: partitions whose write latency was checked during a lasting fault.
@@ -68,6 +69,9 @@ impl Run {
         let topology = self.topology();
         let pauses = episode.faults.iter().map(|(pause, _)| *pause);
         let end = self.now() + pauses.sum::<Duration>() + FAULT_DURATION;
+        if self.plan.tiering.is_some() {
+            self.inject_store_fault(None, StoreFault::Hung, end.since(self.now()));
+        }
         let mut impairments = Impairments::default();
         let mut period = Period {
             start: self.now(),

@@ -38,6 +38,7 @@ impl Run {
             }
             Action::RestoreNetwork => self.restore_network(),
             Action::RestoreZookeeper => self.restore_zookeeper(),
+            Action::EndStoreFaults => self.update_store_faults(self.now()),
             Action::RestoreSpeed(member) => {
                 let process = self.cluster.process(member);
                 self.cluster
@@ -196,6 +197,7 @@ impl Run {
             Fault::Balancer(event) => self.inject_balancer_event(*event),
             Fault::Directory(member, event) => self.inject_directory_event(*member, *event),
             Fault::StopCheck(member) => self.check_stop(*member),
+            Fault::Store(target, fault, time) => self.inject_store_fault(*target, *fault, *time),
             change => self.submit_admin_change(change),
         };
         if is_injected {

@@ -26,11 +26,12 @@ impl Run {
             self.clients.submit_in_order(operations);
         }
         if let Some(group) = self.plan.share_group {
+            let configs = self.plan.topic_configs_with(&[("retention.ms", "-1")]);
             self.clients.submit(AdminOperation::CreateTopic {
                 topic: group.topic.into(),
                 partitions: group.partition_count,
                 replication_factor: 3,
-                configs: self.plan.topic_configs_with(&[("retention.ms", "-1")]),
+                configs: self.plan.with_tiering(group.topic, configs),
             });
         }
     }

@@ -11,13 +11,13 @@ use super::{Action, Run};
 use crate::checkers::{COMPACTED_TOPIC, health_problems, replica_differences};
 use crate::clients::{AdminOperation, GroupSettings, PartitionKey, ProducerSettings};
 use crate::histories::RETENTION_TOPIC;
-use crate::histories::plan::RecreatedTopicPlan;
+use crate::histories::plan::{Plan, RecreatedTopicPlan};
 
 /// Maximum time for a cluster without faults to form or recover.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(90);
 
 /// The topic that is deleted and recreated.
-const RECREATED_TOPIC: &str = "again";
+pub(in crate::histories) const RECREATED_TOPIC: &str = "again";
 const RECREATED_PARTITIONS: i32 = 2;
 const FIRST_RECREATED_PRODUCER: u32 = 1000;
 /// The first producer numbers for the compacted topic and the retention topic.
@@ -27,12 +27,12 @@ const FIRST_RETAINED_PRODUCER: u32 = 3000;
 /// An upper bound on the time that a network partition delays a request.
 const REQUEST_DELAY_MAX: Duration = Duration::from_secs(20);
 
-fn create_recreated_topic_operation() -> AdminOperation {
+fn create_recreated_topic_operation(plan: &Plan) -> AdminOperation {
     AdminOperation::CreateTopic {
         topic: RECREATED_TOPIC.into(),
         partitions: RECREATED_PARTITIONS,
         replication_factor: 3,
-        configs: Vec::new(),
+        configs: plan.with_tiering(RECREATED_TOPIC, Vec::new()),
     }
 }
 
@@ -60,7 +60,9 @@ impl Run {
         self.advance(Duration::from_secs(2));
         self.await_group_convergence();
         self.read_and_verify();
+        self.await_tiering();
         self.check_timeline();
+        self.lose_remote_records();
     }
 
     /// Waits until `problems` returns nothing. On timeout, reports the remaining problems as
@@ -99,11 +101,12 @@ impl Run {
                 topic: topic.name.as_str().into(),
                 partitions: topic.partitions,
                 replication_factor: topic.replication_factor,
-                configs: topic.configs,
+                configs: self.plan.with_tiering(&topic.name, topic.configs),
             });
         }
         if self.plan.recreated_topic.is_some() {
-            self.clients.submit(create_recreated_topic_operation());
+            self.clients
+                .submit(create_recreated_topic_operation(&self.plan));
         }
         let retained = self
             .plan
@@ -120,7 +123,7 @@ impl Run {
                     topic: topic.into(),
                     partitions: 1,
                     replication_factor: 3,
-                    configs,
+                    configs: self.plan.with_tiering(topic, configs),
                 });
             }
         }
@@ -183,6 +186,7 @@ impl Run {
         self.start_table_clients();
         self.start_recreated_topic_producers();
         self.start_groups();
+        self.start_cold_readers();
         for (number, partition) in (1..).zip(self.partitions()) {
             let rack = self.plan.follower_reads.then(|| {
                 let node = self.random.below(self.plan.nodes as u64);
@@ -283,7 +287,7 @@ impl Run {
         let topic = Arc::from(RECREATED_TOPIC);
         self.clients.submit_in_order([
             AdminOperation::DeleteTopic { topic },
-            create_recreated_topic_operation(),
+            create_recreated_topic_operation(&self.plan),
         ]);
     }
 
@@ -293,6 +297,7 @@ impl Run {
         self.actions.clear();
         self.restore_network();
         self.restore_zookeeper();
+        self.update_store_faults(Instant::NEVER);
         self.cluster.simulation.heal();
         for member in 0..self.plan.nodes {
             let process = self.cluster.process(member);
