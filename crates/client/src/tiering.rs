@@ -53,8 +53,8 @@ impl Cluster {
         Ok(statuses)
     }
 
-    /// Passes all records of `__remote_log_metadata` and their headers to `accept`, in order for each
-    /// partition. Returns the number of records that could not be decoded.
+    /// Passes all records of `__remote_log_metadata` and their headers to `accept`, in order for
+    /// each partition. Returns the number of records that could not be decoded.
     pub fn read_catalogue(
         &mut self,
         mut accept: impl FnMut(Record, &[RecordHeader]),

@@ -19,6 +19,7 @@ pub struct PartitionSnapshot {
     pub(crate) removing: Vec<i32>,
     /// Keyed by broker ID.
     pub(crate) replicas: BTreeMap<i32, ReplicaSnapshot>,
+    pub(crate) is_tiered: bool,
     /// `None` if the topic is not tiered, or the leader does not report it.
     pub storage: Option<TieredPartition>,
 }

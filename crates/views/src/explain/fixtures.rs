@@ -77,6 +77,7 @@ pub fn snapshot_with_logs(
         unclean_enabled: false,
         removing: Vec::new(),
         replicas,
+        is_tiered: false,
         storage: None,
     }
 }

@@ -116,6 +116,7 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
         removing,
         replicas,
         state,
+        is_tiered: tiers.is_some(),
         storage: tiers.and_then(|tiers| tiers.get(&name.index).map(Into::into)),
     })
 }

@@ -353,7 +353,9 @@ fn estimate_loss(facts: &PartitionSnapshot, broker: i32) -> Option<EstimatedLoss
         loss.from = common_end(longest);
         loss.to = longest.end;
         loss.held_by = Some(id);
-        loss.bytes = estimate_lost_bytes(candidate_log, longest, loss.from);
+        // The size of a tiered log covers only some of its offsets.
+        let bytes = estimate_lost_bytes(candidate_log, longest, loss.from);
+        loss.bytes = bytes.filter(|_| !facts.is_tiered);
         // If the candidate's log is a prefix of the longer log, the lost records are newer than the
         // candidate's newest record.
         loss.after = candidate_log

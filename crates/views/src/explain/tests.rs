@@ -240,3 +240,12 @@ fn verdict_reflects_why_leader_cannot_be_queried() {
         );
     }
 }
+
+#[test]
+fn lost_bytes_are_not_estimated_for_tiered_partition() {
+    let logs = [Some(log(&[5, 5, 7, 7])), None, Some(log(&[5]))];
+    let mut facts = snapshot_with_logs(1, &[1], logs);
+    facts.is_tiered = true;
+    let loss = loss_of(&explain(&facts), 3);
+    assert_eq!((loss.from, loss.to, loss.bytes), (1, 4, None));
+}

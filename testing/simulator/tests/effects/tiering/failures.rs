@@ -4,6 +4,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use protocol::ErrorCode;
+use records::BatchBuilder;
+use remote_format::{Change, PartitionDeleteState, Record, RemotePartition, catalogue};
+use types::{BrokerId, Offset, PartitionIndex, Timestamp};
 
 use super::*;
 
@@ -103,4 +106,28 @@ fn lasting_upload_backlog_is_reported() {
     fixture.run_for_ms(550_000);
     assert_eq!(fixture.problems(), "");
     fixture.time_until(|it| it.problems().starts_with("0 upload_lag "));
+}
+
+#[test]
+fn deletion_record_for_existing_topic_deletes_nothing() {
+    let properties = "highwater.remote.keep.deleted.ms=0\n";
+    let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
+    let image = fixture.cluster.broker(0).expect("it runs").image();
+    let record = Record {
+        partition: RemotePartition {
+            topic: TOPIC.to_owned(),
+            topic_id: image.topic(TOPIC).expect("it exists").id,
+            partition: PartitionIndex(0),
+        },
+        broker: BrokerId(1),
+        time: Timestamp(START_TIME_MS),
+        change: Change::PartitionDelete(PartitionDeleteState::Marked),
+    };
+    let mut batch = BatchBuilder::new(Offset::ZERO);
+    batch.append(record.time, None, Some(&catalogue::encode(&record)), &[]);
+    // The broker may reject the record, or store and ignore it.
+    fixture.produce(catalogue::TOPIC, batch.build());
+    fixture.run_for_ms(3000);
+    assert_eq!(fixture.remote_segments(), 5);
+    assert!(fixture.fetches_records(TOPIC, 0));
 }

@@ -120,7 +120,9 @@ fn open_transaction_is_aborted_at_end_of_restore() {
             fixture.cluster.crash(1, Crash::Process);
             fixture.first_broker = 2;
         }
-        fixture.time_until(|it| it.fetch(TOPIC, 2).last_stable_offset == 3);
+        // The check for hanging transactions would abort it only much later.
+        let waited = fixture.time_until(|it| it.fetch(TOPIC, 2).last_stable_offset == 3);
+        assert!(waited < Duration::from_secs(10), "{waited:?}");
     }
 }
 
