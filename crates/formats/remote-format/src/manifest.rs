@@ -9,7 +9,7 @@ mod json;
 use std::ops::Range;
 
 use bytes::Bytes;
-use types::{BrokerId, LeaderEpoch, Offset, Timestamp};
+use types::{BrokerId, Timestamp};
 
 pub use chunks::Chunk;
 use chunks::Chunks;
@@ -214,26 +214,6 @@ impl Manifest {
         decoded
             .filter(|bytes| bytes.len() == size)
             .ok_or(ManifestError::CorruptChunk(chunk.original.start))
-    }
-
-    /// Returns the segment as the manifest describes it, without custom metadata. Returns `None`
-    /// if the description is missing or has an invalid ID.
-    pub fn segment(&self) -> Option<SegmentMetadata> {
-        let segment = self.document.remote_log_segment_metadata.as_ref()?;
-        let epochs = segment.segment_leader_epochs.iter();
-        let transactions = self.index_range(IndexKind::Transaction);
-        Some(SegmentMetadata {
-            id: segment.remote_log_segment_id.id.parse().ok()?,
-            start_offset: Offset(segment.start_offset),
-            end_offset: Offset(segment.end_offset),
-            max_timestamp: Timestamp(segment.max_timestamp_ms),
-            size: self.original_size(),
-            epochs: epochs
-                .map(|(&epoch, &offset)| (LeaderEpoch(epoch), Offset(offset)))
-                .collect(),
-            is_txn_index_empty: transactions.is_none_or(|range| range.is_empty()),
-            custom: None,
-        })
     }
 }
 

@@ -57,12 +57,11 @@ fn plain_manifest_has_exactly_the_fields_of_aiven_plugin() {
 }
 
 #[test]
-fn parsed_manifest_locates_indexes_and_describes_segment() {
+fn parsed_manifest_locates_indexes() {
     let manifest = Manifest::parse(&plain(100_500, Some(34)).to_bytes()).unwrap();
     assert_eq!(manifest.index_range(IndexKind::Time), Some(8..20));
     assert_eq!(manifest.index_range(IndexKind::Transaction), Some(35..69));
     assert_eq!(manifest.indexes_end(), 69);
-    assert_eq!(manifest.segment(), Some(segment()));
     let manifest = Manifest::parse(PLAIN.as_bytes()).unwrap();
     assert_eq!(manifest.index_range(IndexKind::Transaction), None);
     assert_eq!(manifest.indexes_end(), 35);
