@@ -15,7 +15,7 @@ use std::time::Duration;
 use metadata::Position;
 use remote_format::layout::ObjectKind;
 use remote_format::{Record, SegmentMetadata};
-use types::{BrokerId, Instant, PartitionIndex, Timestamp, TopicId};
+use types::{BrokerId, IncarnationId, Instant, PartitionIndex, Timestamp, TopicId};
 
 use super::{ClusterChecker, ClusterView};
 use crate::Cluster;
@@ -38,6 +38,8 @@ pub(crate) struct TieringChecker {
     logs: BTreeMap<PartitionId, RemoteLog>,
     /// The newest metadata position observed, and the topics at that position.
     topics: (Option<Position>, BTreeSet<TopicId>),
+    /// The tiered topics that each broker process has had in its metadata.
+    known_topics: BTreeSet<(IncarnationId, TopicId)>,
     /// The writes before this time have been checked.
     writes_checked_until: Instant,
     checked_deletion_count: usize,
@@ -94,7 +96,8 @@ impl TieringChecker {
         if self.is_stopped {
             return Ok(());
         }
-        self.observe_metadata_and_log_starts(view);
+        self.observe_metadata(view, cluster);
+        self.observe_log_starts(view);
         for (record, stamp) in self.reader.read_new_records(view)? {
             let log = self.log_mut(&record);
             let deleted = log.apply(&record, stamp, view.now);
@@ -134,12 +137,20 @@ impl TieringChecker {
         Ok(())
     }
 
-    fn observe_metadata_and_log_starts(&mut self, view: &ClusterView<'_>) {
+    fn observe_metadata(&mut self, view: &ClusterView<'_>, cluster: &Cluster) {
         let image = view.newest_image();
         if let Some(image) = image.filter(|it| Some(it.position()) > self.topics.0) {
             let ids = image.topics().iter().map(|it| it.id);
             self.topics = (Some(image.position()), ids.collect());
+            for broker in (0..cluster.len()).filter_map(|member| cluster.broker(member)) {
+                let (image, incarnation) = (broker.image(), broker.incarnation());
+                let tiered = view.tiered_topics.iter().filter_map(|it| image.topic(it));
+                (self.known_topics).extend(tiered.map(|topic| (incarnation, topic.id)));
+            }
         }
+    }
+
+    fn observe_log_starts(&mut self, view: &ClusterView<'_>) {
         for replica in view.nodes.iter().flat_map(|node| &node.replicas) {
             if view.is_tiered(replica.name.topic.as_str()) {
                 let log = self.logs.entry((replica.topic_id, replica.name.partition));

@@ -29,8 +29,7 @@ impl PartitionLog {
     }
 
     /// Returns the size of the segments that are not entirely below the log start offset.
-    #[must_use]
-    pub fn live_bytes(&self) -> u64 {
+    fn live_bytes(&self) -> u64 {
         let live = self.segments.iter().skip(self.first_live_segment());
         live.map(|segment| segment.size).sum()
     }

@@ -3,6 +3,7 @@
 
 use environment_sim::SimStore;
 use remote_format::SegmentState;
+use remote_format::catalogue::{TOPIC, partition_for};
 use types::Timestamp;
 
 use super::TieringChecker;
@@ -32,11 +33,31 @@ impl TieringChecker {
             let is_retained = self.topics.1.contains(&log.partition.topic_id)
                 && segment.state == SegmentState::CopyFinished
                 && segment.offsets().end > leader_start(view, log);
-            if !is_retained && !is_postponed(segment.deleted_at) && !is_postponed(log.marked_at) {
+            if !is_retained
+                && !self.is_unknown_topic(view, log)
+                && !is_postponed(segment.deleted_at)
+                && !is_postponed(log.marked_at)
+            {
                 problems.push(format!("{key} remains in state {:?}", segment.state));
             }
         }
         problems
+    }
+
+    /// Returns whether the topic was deleted before the leader of its catalogue partition started,
+    /// and the deletion was never recorded. Brokers keep the objects of such a topic on purpose.
+    fn is_unknown_topic(&self, view: &ClusterView<'_>, log: &RemoteLog) -> bool {
+        let (topic, index) = (log.partition.topic_id, log.partition.partition);
+        let leader_knew_topic = || {
+            let catalogue = view.newest_image()?.topic(TOPIC)?;
+            let index = partition_for(topic, index, catalogue.partition_count());
+            let leader = catalogue.partition(index)?.leader;
+            let incarnation = view.nodes.iter().find(|it| it.id == leader)?.incarnation?;
+            Some(self.known_topics.contains(&(incarnation, topic)))
+        };
+        !self.topics.1.contains(&topic)
+            && log.marked_at.is_none()
+            && leader_knew_topic() == Some(false)
     }
 
     /// Every record eventually exceeds the local retention, so each replica must end up empty. A

@@ -17,6 +17,12 @@ use crate::log_dirs;
 /// The counter of histories that end with the loss of remote records.
 pub(crate) const LOSS_CHECKED: &str = "tiering: a read of lost records fails";
 
+/// The files that record how far each log reached.
+const END_CHECKPOINTS: [&str; 2] = [
+    "/recovery-point-offset-checkpoint",
+    "/replication-offset-checkpoint",
+];
+
 /// A fault of the object store that has not ended.
 #[derive(Debug)]
 pub(super) struct ActiveStoreFault {
@@ -196,7 +202,8 @@ impl Run {
         checker.oldest_remote_record(&view, (topic.id, PartitionIndex(partition.1)))
     }
 
-    /// Deletes the records of all catalogue replicas. The nodes must be down.
+    /// Deletes the records of all catalogue replicas, and the checkpoints from which the brokers
+    /// would notice that. The nodes must be down.
     fn lose_catalogue(&mut self) {
         if let Some(topic) = self.tiering_checker.as_mut().and_then(TieringChecker::stop) {
             self.checker.forget_records(topic);
@@ -206,7 +213,8 @@ impl Run {
             let disk = self.cluster.simulation.disk(process);
             let files = log_dirs::BOTH.map(|it| disk.files_below(Path::new(it)));
             let is_lost = |path: &&String| {
-                path.contains(REMOTE_LOG_METADATA) && !path.ends_with("partition.metadata")
+                (path.contains(REMOTE_LOG_METADATA) && !path.ends_with("partition.metadata"))
+                    || END_CHECKPOINTS.iter().any(|name| path.ends_with(name))
             };
             for path in files.iter().flatten().filter(is_lost) {
                 if let Err(error) = self.cluster.simulation.lose_file(process, Path::new(path)) {
