@@ -224,6 +224,11 @@ impl CommittedNeverChanges {
                 let end = leader.log_end_offset(&name, &batches);
                 self.lost_records += log.reset_to_leader(epoch, &batches, end);
                 self.unclean_elections += 1;
+                if view.is_tiered(topic.name.as_str()) {
+                    // The leader's remote batches were not compared, and may be of another lineage.
+                    let local_start = leader.local_start(&name);
+                    log.batches.retain(|batch| batch.base >= local_start);
+                }
             }
         }
     }

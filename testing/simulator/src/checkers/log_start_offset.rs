@@ -38,6 +38,7 @@ pub(super) struct LogStartOffsetChecker {
 struct ReplicaState {
     incarnation: Option<IncarnationId>,
     start: i64,
+    end: i64,
     /// Whether the log is empty. An empty log adopts the start offset of a new leader, which is
     /// lower if that leader missed a deletion.
     is_empty: bool,
@@ -168,7 +169,12 @@ fn check_replicas(
         let before = before.filter(|state| state.incarnation == node.incarnation);
         let non_empty = before.as_ref().filter(|state| !state.is_empty);
         let lowest = non_empty.map_or(0, |state| state.start);
+        // A follower that skips remote records empties its log first.
+        let was_emptied = |state: &ReplicaState| {
+            view.is_tiered(topic.as_str()) && node.local_start(&replica.name) > state.end
+        };
         if start < lowest
+            && !non_empty.is_some_and(was_emptied)
             && !committed.is_unclean(replica.topic_id, partition)
             && !is_being_copied(node.disk, &replica.name.to_string())
         {
@@ -185,6 +191,7 @@ fn check_replicas(
         let state = ReplicaState {
             incarnation: node.incarnation,
             start,
+            end: replica.log_end.0,
             is_empty: replica.log_start == replica.log_end,
             in_sync_since: is_member.then(|| since.unwrap_or(view.now)),
         };

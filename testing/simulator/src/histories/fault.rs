@@ -39,6 +39,10 @@ pub enum Target {
     QueueLeader(i32),
     /// The leader of a partition of `__share_group_state`.
     ShareCoordinator(i32),
+    /// The leader of the tiered topic with two replicas.
+    ForkedLeader,
+    /// The follower of the same partition as [`Self::ForkedLeader`], if it is in sync.
+    ForkedFollower,
 }
 
 /// A change to the topics that the groups subscribe to.

@@ -2,16 +2,19 @@
 
 use std::time::Duration;
 
-use environment_sim::Random;
+use environment_sim::{Crash, Random};
 
 use super::fault::{Fault, Target, random_target};
-use super::plan::{Plan, random_choice, random_millis};
+use super::plan::{Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
 use super::retention::RETENTION_TOPIC;
 use super::run::RECREATED_TOPIC;
 use super::share_and_streams::QUEUE_TOPIC;
 use crate::clients::LEDGER_TOPIC;
 
 pub(crate) const FIRST_EDITION: u32 = 21;
+
+/// The topic whose two replicas diverge by whole remote segments.
+pub(super) const FORKED_TOPIC: &str = "two-lineages";
 
 /// The lowest value of `highwater.remote.memory.bytes`, which allows one upload at a time.
 const MEMORY_BYTES_MIN: u64 = 64 << 20;
@@ -112,6 +115,10 @@ impl Plan {
         let others = self.topics[1..].iter().map(|it| it.name.as_str());
         let others = others.chain([RETENTION_TOPIC, LEDGER_TOPIC, QUEUE_TOPIC, RECREATED_TOPIC]);
         topics.extend(others.filter(|_| random.below(4) > 0).map(str::to_owned));
+        if self.allows_unclean_election {
+            self.add_forked_topic(random);
+            topics.push(FORKED_TOPIC.to_owned());
+        }
         let (objects, catalogue) = (Some(RemoteLoss::Objects), Some(RemoteLoss::Catalogue));
         let tiering = TieringPlan {
             topics,
@@ -125,6 +132,39 @@ impl Plan {
         // With lasting faults, the store hangs during each episode instead.
         if self.availability.is_none() {
             self.add_store_faults(random);
+        }
+    }
+
+    /// Adds a topic whose leader uploads segments while its only follower is down, and fails just
+    /// before that returns. In half of the plans, the same happens again with the roles reversed.
+    fn add_forked_topic(&mut self, random: &mut Random) {
+        let mut configs = self.topic_configs_with(&[("segment.ms", "1500")]);
+        configs.retain(|(key, _)| key != "min.insync.replicas");
+        configs.push(("min.insync.replicas".to_owned(), "1".to_owned()));
+        self.producers.push(ProducerPlan {
+            topic: self.topics.len(),
+            partition: 0,
+            acks: -1,
+            idempotent: true,
+            pause_max: Duration::from_millis(400),
+            padding_max: 100,
+        });
+        self.topics.push(TopicPlan {
+            name: FORKED_TOPIC.to_owned(),
+            partitions: 1,
+            replication_factor: 2,
+            configs,
+        });
+        let (start, turn) = (
+            random_millis(random, 4_000, 15_000),
+            Duration::from_secs(12),
+        );
+        let crash =
+            |target| Fault::Crash(target, Crash::Process, turn + Duration::from_millis(200));
+        self.faults.push((start, crash(Target::ForkedFollower)));
+        for number in 1..=random_choice(random, &[1, 2]) {
+            let at = start + turn * number;
+            self.faults.push((at, crash(Target::ForkedLeader)));
         }
     }
 
@@ -151,6 +191,12 @@ impl Plan {
         let downtime = random_millis(random, 6_000, 12_000);
         self.faults
             .push((at, Fault::Stop(Target::Follower, downtime)));
+        // A leader that cannot reach the controller finishes an upload after it was replaced.
+        let at = random.between(Duration::from_secs(3), last - Duration::from_secs(15));
+        let hang = Fault::Store(Some(leader), StoreFault::Hung, Duration::from_secs(13));
+        let cut = Fault::Unheard(leader, Duration::from_secs(11));
+        self.faults
+            .extend([(at, hang), (at + Duration::from_secs(4), cut)]);
     }
 
     /// Returns `configs`, extended by the settings of tiered storage if the topic is tiered.

@@ -450,17 +450,3 @@ fn checker_accepts_truncation_by_unclean_leader_with_compacted_log() {
 fn retention_deletes_new_records_if_clock_is_far_ahead() {
     assert_seed_passes(16, 1_798_309_432_000_058);
 }
-
-/// Regression test: a machine crash lost the producer snapshot at the start of the local log, and
-/// the replica forgot the producers whose batches were all remote.
-#[test]
-fn producer_state_of_remote_records_survives_machine_crash() {
-    assert_seed_passes(21, 17);
-}
-
-/// Regression test: the log start offset was inside a local segment after an election, and the
-/// records before it counted towards `retention.bytes`.
-#[test]
-fn deleted_local_records_do_not_count_towards_tiered_retention() {
-    assert_seed_passes(21, 10);
-}

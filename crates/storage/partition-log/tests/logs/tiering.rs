@@ -91,6 +91,36 @@ fn unflushed_and_active_segments_are_kept_but_the_active_one_rolls() {
 }
 
 #[test]
+fn producers_of_remote_records_survive_a_machine_crash() {
+    for seed in 0..20 {
+        let mut fixture = Fixture::new(tiered_config());
+        let (batch, now) = (producer_batch(0, 7), fixture.now);
+        (fixture.log())
+            .append_as_leader(&[LeaderBatch::trusted(&batch)], LeaderEpoch(0), now)
+            .unwrap();
+        fill(&mut fixture, 60);
+        fixture.flush();
+        assert!(delete_copied(&mut fixture, 100) > Offset(0));
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        let producers = fixture.log().producers().unwrap();
+        assert!(producers.get(ProducerId(7)).is_some(), "seed {seed}");
+    }
+}
+
+#[test]
+fn retained_size_excludes_deleted_records_of_the_first_segment() {
+    let mut fixture = Fixture::new(tiered_config());
+    for _ in 0..4 {
+        fixture.append(0, &["record"]);
+    }
+    let (size, now) = (fixture.log().size_bytes(), fixture.now);
+    assert_eq!(fixture.log().retained_local_bytes(), size);
+    fixture.log().advance_log_start(Offset(3), now).unwrap();
+    assert_eq!(fixture.log().retained_local_bytes(), size / 4);
+}
+
+#[test]
 fn log_start_advances_inside_the_remote_part() {
     let mut fixture = filled(tiered_config());
     let (local_start, now) = (delete_copied(&mut fixture, 150), fixture.now);

@@ -70,7 +70,9 @@ impl Run {
         let pauses = episode.faults.iter().map(|(pause, _)| *pause);
         let end = self.now() + pauses.sum::<Duration>() + FAULT_DURATION;
         if self.plan.tiering.is_some() {
-            self.inject_store_fault(None, StoreFault::Hung, end.since(self.now()));
+            // Former leaders continue their uploads while they are still cut off.
+            let duration = end.since(self.now()) - Duration::from_secs(3);
+            self.inject_store_fault(None, StoreFault::Hung, duration);
         }
         let mut impairments = Impairments::default();
         let mut period = Period {

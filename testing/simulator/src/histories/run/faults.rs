@@ -16,6 +16,7 @@ use crate::clients::{AdminOperation, TABLE_TOPIC};
 use crate::histories::fault::{Fault, Target, TransientDiskFault};
 use crate::histories::plan::Durability;
 use crate::histories::share_and_streams::QUEUE_TOPIC;
+use crate::histories::tiering::FORKED_TOPIC;
 
 /// Time allowed for a graceful shutdown, after which the node is killed.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
@@ -98,6 +99,7 @@ impl Run {
             Target::Coordinator(index) => (CONSUMER_OFFSETS, index),
             Target::QueueLeader(index) => (QUEUE_TOPIC, index),
             Target::ShareCoordinator(index) => (SHARE_GROUP_STATE, index),
+            Target::ForkedLeader | Target::ForkedFollower => (FORKED_TOPIC, 0),
             _ => (self.plan.topics[0].name.as_str(), 0),
         };
         let topic = image.and_then(|image| image.topic(name));
@@ -108,11 +110,13 @@ impl Run {
             | Target::TableLeader(_)
             | Target::Coordinator(_)
             | Target::QueueLeader(_)
+            | Target::ForkedLeader
             | Target::ShareCoordinator(_) => partition.map(|it| it.leader),
-            Target::Follower | Target::TableFollower(_) => partition.and_then(|it| {
-                let follows = |id: &&BrokerId| **id != it.leader;
-                it.in_sync.iter().find(follows).copied()
-            }),
+            Target::Follower | Target::TableFollower(_) | Target::ForkedFollower => partition
+                .and_then(|it| {
+                    let follows = |id: &&BrokerId| **id != it.leader;
+                    it.in_sync.iter().find(follows).copied()
+                }),
             Target::Behind => partition.and_then(|it| {
                 let lags = |id: &&BrokerId| !it.in_sync.contains(*id);
                 it.replicas.iter().find(lags).copied()
