@@ -8,6 +8,7 @@ use controller_core::{
     decide_create_topics, decide_delete_topics, random_topic_id,
 };
 use metadata::internal_topics::CLUSTER_METADATA;
+use metadata::internal_topics::{BROKER_WRITTEN_TOPICS, REMOTE_LOG_METADATA};
 use metadata::{Config, ConfigResource};
 use protocol::messages::create_partitions::response::CreatePartitionsTopicResult;
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsResponse};
@@ -152,15 +153,20 @@ fn authorize_creations<'a>(
         let resource = Resource::topic(&topic.name);
         let mut keys = topic.configs.iter().map(|config| config.name.as_str());
         let is_restore = keys.any(|key| key == RestoreSource::KEY);
-        let (error, message) =
-            if !may_create_any && access.check(Operation::Create, resource).is_err() {
-                (ErrorCode::TopicAuthorizationFailed, "Authorization failed.")
-            } else if is_restore && access.check(Operation::Alter, Resource::CLUSTER).is_err() {
-                let message = "Restoring a topic requires the Alter permission on the cluster.";
-                (ErrorCode::ClusterAuthorizationFailed, message)
-            } else {
-                return true;
-            };
+        // Brokers create their own topics on demand.
+        let is_internal =
+            BROKER_WRITTEN_TOPICS.contains(&&*topic.name) || &*topic.name == REMOTE_LOG_METADATA;
+        let may_create = may_create_any
+            || (is_internal && access.may(Operation::ClusterAction, Resource::CLUSTER));
+        let (error, message) = if !may_create && access.check(Operation::Create, resource).is_err()
+        {
+            (ErrorCode::TopicAuthorizationFailed, "Authorization failed.")
+        } else if is_restore && access.check(Operation::Alter, Resource::CLUSTER).is_err() {
+            let message = "Restoring a topic requires the Alter permission on the cluster.";
+            (ErrorCode::ClusterAuthorizationFailed, message)
+        } else {
+            return true;
+        };
         denied.push(creation_error(&topic.name, error, Some(message.into())));
         false
     });
