@@ -94,13 +94,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     topic_creation::apply(&broker.discovery, cx, delta);
     broker.replicas.send_directory_assignments(cx);
     leader_queries::respond_to_ready(&broker.discovery, cx);
-    let is_in_controlled_shutdown = |id| {
-        let broker = image.broker(id);
-        broker.is_some_and(|broker| broker.in_controlled_shutdown && !broker.fenced)
-    };
-    if delta.brokers.keys().copied().any(is_in_controlled_shutdown) {
-        // A broker in controlled shutdown waits until all other brokers know the new leaders, so
-        // report this broker's metadata offset right away.
+    if has_controlled_shutdown(&image, delta) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     let affects_elections = !delta.brokers.is_empty() || !delta.topics.is_empty();
@@ -108,4 +102,11 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         broker.lifecycle.heartbeat_now(broker, cx);
     }
     broker.forwarding.send_ready_responses(cx);
+}
+
+/// A broker in controlled shutdown waits until all other brokers know the new leaders, so they
+/// report their metadata offsets right away.
+fn has_controlled_shutdown(image: &Image, delta: &Delta) -> bool {
+    let mut changed = delta.brokers.keys().filter_map(|id| image.broker(*id));
+    changed.any(|broker| broker.in_controlled_shutdown && !broker.fenced)
 }

@@ -66,7 +66,8 @@ pub enum LogError {
 }
 
 impl LogError {
-    pub(crate) fn storage(operation: impl fmt::Display, source: io::Error) -> Self {
+    /// Classifies the I/O error of an operation.
+    pub fn storage(operation: impl fmt::Display, source: io::Error) -> Self {
         let operation = operation.to_string();
         if matches!(source.kind(), StorageFull | QuotaExceeded) {
             Self::DiskFull { operation }

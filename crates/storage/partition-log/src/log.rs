@@ -132,6 +132,8 @@ pub struct PartitionLog {
     pub(crate) producers: Option<Box<Producers>>,
     /// Offsets of the producer snapshots found at startup. Cleared when a snapshot is written.
     pub(crate) startup_snapshots: Option<Box<[Offset]>>,
+    /// The snapshot that local retention has last had flushed, and the truncation count by then.
+    pub(crate) flushed_snapshot: (Offset, u64),
     /// Known corrupt ranges, sorted by offset.
     pub(crate) corrupt_ranges: Vec<CorruptRange>,
     /// Maps the start offset of a corrupt range to the first offset of the oldest transaction that
@@ -436,6 +438,7 @@ impl PartitionLog {
             epochs_unsaved: false,
             producers: None,
             startup_snapshots: None,
+            flushed_snapshot: (Offset::NONE, 0),
             corrupt_ranges: Vec::new(),
             open_transaction_cache: Vec::new(),
             segments_pending_removal: VecDeque::new(),

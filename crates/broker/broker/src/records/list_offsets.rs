@@ -61,6 +61,23 @@ struct Visibility {
     allows_followers: bool,
 }
 
+impl Visibility {
+    fn of(body: &ListOffsetsRequest) -> Self {
+        let allows_followers = body.replica_id == BrokerId::DEBUGGING.0;
+        let isolation = if body.replica_id >= 0 || allows_followers {
+            Isolation::Replica
+        } else if body.isolation_level == 1 {
+            Isolation::ReadCommitted
+        } else {
+            Isolation::ReadUncommitted
+        };
+        Self {
+            isolation,
+            allows_followers,
+        }
+    }
+}
+
 enum LookupError {
     Read(ReadFailure),
     NotAvailable,
@@ -108,14 +125,6 @@ pub(crate) fn list_offsets(
     body: ListOffsetsRequest,
 ) -> Reply {
     let image = shared.image.load();
-    let any_replica = body.replica_id == BrokerId::DEBUGGING.0;
-    let isolation = if body.replica_id >= 0 || any_replica {
-        Isolation::Replica
-    } else if body.isolation_level == 1 {
-        Isolation::ReadCommitted
-    } else {
-        Isolation::ReadUncommitted
-    };
     // A follower sends this request when it has fallen behind the leader's log start offset. It may
     // have only the ClusterAction permission.
     let access = request.access(&image);
@@ -127,10 +136,7 @@ pub(crate) fn list_offsets(
         access.topics()
     };
     let repeated = duplicate_partitions(&body);
-    let visibility = Visibility {
-        isolation,
-        allows_followers: any_replica,
-    };
+    let visibility = Visibility::of(&body);
     let version = request.version();
     let mut response = ListOffsetsResponse::default();
     let mut remote = Vec::new();
@@ -171,14 +177,8 @@ pub(crate) fn list_offsets(
         return request.reply(&response);
     }
     let timeout = u64::try_from(body.timeout_ms).ok().filter(|it| *it > 0);
-    query_remote(
-        replicas,
-        cx,
-        request,
-        response,
-        remote,
-        timeout.map(Duration::from_millis),
-    );
+    let timeout = timeout.map(Duration::from_millis);
+    query_remote(replicas, cx, request, response, remote, timeout);
     Reply::Later
 }
 

@@ -136,6 +136,21 @@ impl PartitionState {
         }
     }
 
+    /// Fails unless this replica serves the reader.
+    fn check_reader(&self, request: &ReadRequest) -> Result<(), ReadFailure> {
+        self.check_epoch(request.current_leader_epoch)?;
+        let is_leader = matches!(self.replica.role(), Role::Leader(_));
+        let is_served = match request.reader {
+            Reader::Follower(_) => is_leader,
+            // As in Kafka, a consumer that may fetch from followers can also read the committed
+            // records of a leaderless replica.
+            Reader::Consumer(it) => (is_leader || it.from_follower) && !self.is_restoring(),
+        };
+        (is_served && !self.is_retired)
+            .then_some(())
+            .ok_or(ReadFailure::NotLeader)
+    }
+
     fn read(
         &mut self,
         now: Now,
@@ -144,18 +159,9 @@ impl PartitionState {
         brokers: &dyn BrokerView,
         replica_effects: &mut ReplicaEffects,
     ) -> Result<ReadOutcome, ReadFailure> {
-        self.check_epoch(request.current_leader_epoch)?;
+        self.check_reader(request)?;
         let is_leader = matches!(self.replica.role(), Role::Leader(_));
-        let from_follower = matches!(request.reader, Reader::Consumer(c) if c.from_follower);
-        // As in Kafka, a consumer that may fetch from followers can also read the committed records
-        // of a leaderless replica.
-        if self.is_retired || (!is_leader && !from_follower) {
-            return Err(ReadFailure::NotLeader);
-        }
         let is_follower = matches!(request.reader, Reader::Follower(_));
-        if !is_follower && self.is_restoring() {
-            return Err(ReadFailure::NotLeader);
-        }
         let offsets = self.replica.offsets();
         if let Some(records) = self.read_previous_segments(request)? {
             return Ok(self.build_outcome(records, None, Vec::new()));

@@ -1,9 +1,11 @@
 //! The periodic task of a tiered replica. It deletes local segments that have remote copies, and on
 //! the leader also applies the total retention and copies segments.
 
+use std::io::ErrorKind;
 use std::sync::Arc;
 use std::time::Duration;
 
+use environment::File;
 use partition_log::{LogError, Retention, SealedSegment};
 use remote_format::{RemotePartition, SegmentState};
 use replica_core::ReplicaEffects;
@@ -292,15 +294,16 @@ impl<'a> TieredReplica<'a> {
                 let lineage = state.lineage()?;
                 let copied_end = |log: &RemoteLog| log.copied_end(lineage.local_start, &lineage);
                 let copied_end = tiering.catalogue.with_log(shard, &partition, copied_end);
-                let directory = state.delete_copied_segment(copied_end.unwrap_or_default(), now)?;
-                Ok((directory, state.log.take_removal(now.instant)))
+                let files = state.delete_copied_segment(copied_end.unwrap_or_default(), now)?;
+                Ok((files, state.log.take_removal(now.instant)))
             });
-            let (directory, removal) = deleted.await?;
+            let (files, removal) = deleted.await?;
             self.check_log_result(removal.run()).await?;
-            let Some(directory) = directory else {
+            if files.is_empty() {
                 return Ok(());
-            };
-            directory.sync_data().map_err(TierProblem::local)?;
+            }
+            let flushed = files.iter().try_for_each(|file| flush(&**file));
+            self.check_log_result(flushed).await?;
         }
     }
 
@@ -357,6 +360,16 @@ impl<'a> TieredReplica<'a> {
     }
 }
 
+/// Flushes a file. It is gone if its log was deleted or moved meanwhile, which is no disk failure.
+fn flush(file: &dyn File) -> Result<(), LogError> {
+    match file.sync_data() {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(LogError::storage("flushing a log's files", error))
+        }
+        _ => Ok(()),
+    }
+}
+
 impl PartitionState {
     pub fn lineage(&mut self) -> Result<Lineage, LogError> {
         Ok(Lineage {
@@ -407,10 +420,10 @@ impl PartitionState {
         &mut self,
         copied_end: Offset,
         now: Now,
-    ) -> Result<Option<Arc<dyn environment::File>>, LogError> {
+    ) -> Result<Vec<Arc<dyn File>>, LogError> {
         let remote = &self.settings.topic.remote;
         if !self.copies_segments() {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         let limits = Retention {
             time: (remote.local_retention_ms).map(|it| Duration::from_millis(it.unsigned_abs())),

@@ -1,13 +1,14 @@
 //! Retention of the local segments of a tiered log.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::File;
+use environment::{File, OpenMode};
 use types::{Now, Offset, Timestamp};
 
 use crate::deletion::DeletionCause;
-use crate::error::LogError;
+use crate::error::{IoContext as _, LogError};
 use crate::flush::DirectoryFile;
 use crate::log::{PartitionLog, RetentionOutcome};
 use crate::names::{FileKind, file_name};
@@ -121,53 +122,68 @@ impl PartitionLog {
     /// `copied_end`, up to which the log is in remote storage. An active segment that exceeds the
     /// retention is rolled instead, so that it can be copied.
     ///
-    /// If a segment was deleted, returns the directory. The caller must flush it before the next
-    /// call, or a crash could restore some of the segments and leave a gap after them.
+    /// Returns the files that the caller must flush before it calls again, or none if nothing is
+    /// left to do. Before a deletion these are the producer snapshot after the segment, which
+    /// recovery could not rebuild. After it they are the directory, or a crash could restore some
+    /// of the segments and leave a gap after them.
     pub fn delete_copied_segment(
         &mut self,
         copied_end: Offset,
         limits: Retention,
         now: Now,
-    ) -> Result<Option<Arc<dyn File>>, LogError> {
+    ) -> Result<Vec<Arc<dyn File>>, LogError> {
         assert!(self.config.tiered, "{} is not tiered", self.partition());
         self.delete_segments_below_start(now)?;
         if self.is_being_cleaned() || !self.exceeds(0, limits, now)? {
-            return Ok(None);
+            return Ok(Vec::new());
         }
         self.roll_if_active(0, now)?;
         let end = self.segment_end(0);
         // The leader epochs of the segment are durable only below the recovery point.
         if end > copied_end.min(self.recovery_point) {
-            return Ok(None);
+            return Ok(Vec::new());
         }
-        self.save_producers(end)?;
-        self.delete_first_segment(DeletionCause::LocalRetention, now)?;
-        self.remote_start = Some(self.log_start_offset()).filter(|start| *start < end);
-        self.log_start = end;
-        self.assert_invariants();
-        self.trim_corrupt_ranges()?;
-        Ok(Some(Arc::new(DirectoryFile {
+        let mut files = Vec::new();
+        if self.flushed_snapshot == (end, self.truncation_count) {
+            self.delete_first_segment(DeletionCause::LocalRetention, now)?;
+            self.remote_start = Some(self.log_start_offset()).filter(|start| *start < end);
+            self.log_start = end;
+            self.assert_invariants();
+            self.trim_corrupt_ranges()?;
+        } else {
+            files = self.open_snapshot(end)?;
+            self.flushed_snapshot = (end, self.truncation_count);
+        }
+        files.push(Arc::new(DirectoryFile {
             disk: Arc::clone(self.files.environment.file_cache.disk()),
             path: self.files.directory(),
-        })))
+        }));
+        Ok(files)
     }
 
-    /// Makes the producer snapshot at `offset` durable (blocking). Recovery could not rebuild it
-    /// from the remaining segments.
-    fn save_producers(&mut self, offset: Offset) -> Result<(), LogError> {
+    /// Returns the files of the producer snapshot at `offset`. If it is missing or corrupt, writes
+    /// it durably instead (blocking).
+    fn open_snapshot(&mut self, offset: Offset) -> Result<Vec<Arc<dyn File>>, LogError> {
+        let [snapshot, window] =
+            [FileKind::Snapshot, FileKind::Window].map(|it| file_name(offset, it));
+        if self.read_snapshot(offset)?.is_some() {
+            let paths = [snapshot, window].map(|name| self.files.path(&name));
+            let existing = paths.iter().filter(|path| self.files.disk().exists(path));
+            let open = |path: &PathBuf| {
+                let file = self.files.disk().open(path, OpenMode::ReadWrite);
+                file.context(|| format!("opening {}", path.display()))
+            };
+            return existing.map(open).collect();
+        }
         let producers = self.retry_skipping_corruption(|log| log.read_producers(offset))?;
-        if producers.is_empty() {
-            return Ok(());
-        }
-        self.startup_snapshots = None;
-        self.move_slot.note_rewrite(offset, u64::MAX);
-        for (kind, content) in [
-            (FileKind::Window, producers.encode_windows()),
-            (FileKind::Snapshot, producers.encode_snapshot()),
-        ] {
+        if !producers.is_empty() {
+            self.startup_snapshots = None;
+            self.move_slot.note_rewrite(offset, u64::MAX);
             self.files
-                .write_atomically(&file_name(offset, kind), &content)?;
+                .write_atomically(&window, &producers.encode_windows())?;
+            self.files
+                .write_atomically(&snapshot, &producers.encode_snapshot())?;
         }
-        Ok(())
+        Ok(Vec::new())
     }
 }

@@ -40,13 +40,15 @@ fn filled(config: LogConfig) -> Fixture {
 fn delete_copied(fixture: &mut Fixture, copied_end: i64) -> Offset {
     let now = fixture.now;
     let log = fixture.log();
-    while let Some(directory) = log
-        .delete_copied_segment(Offset(copied_end), KEEP_NOTHING, now)
-        .unwrap()
-    {
-        directory.sync_data().unwrap();
+    loop {
+        let files = log
+            .delete_copied_segment(Offset(copied_end), KEEP_NOTHING, now)
+            .unwrap();
+        if files.is_empty() {
+            return log.local_start_offset();
+        }
+        files.iter().for_each(|file| file.sync_data().unwrap());
     }
-    log.local_start_offset()
 }
 
 fn epoch_at(fixture: &mut Fixture, offset: i64) -> Option<i32> {

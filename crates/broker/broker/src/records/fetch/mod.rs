@@ -146,17 +146,29 @@ impl FetchHandler {
         match self.respond_or_park(cx, session, fetch) {
             Ok((_, response)) => request.reply(&response),
             Err(parked) => {
-                self.schedule_update(cx, session, parked.update);
-                let event = TimerEvent::Fetch(Arc::downgrade(session), parked.wait_number);
-                // As in Kafka, a remote read has its own time limit, even if the client wants none.
-                let wait = match parked.is_downloading {
-                    true => wait.max(self.replicas.remote_fetch_wait()),
-                    false => wait,
-                };
-                self.shared.deadlines.schedule(now + wait, event, cx.out);
+                self.schedule_timers(cx, session, &parked, wait);
                 Reply::Later
             }
         }
+    }
+
+    fn schedule_timers(
+        &self,
+        cx: &mut Context<'_>,
+        session: &Arc<FetchSession>,
+        parked: &ParkResult,
+        wait: Duration,
+    ) {
+        self.schedule_update(cx, session, parked.update);
+        // As in Kafka, a remote read has its own time limit, even if the client wants none.
+        let wait = match parked.is_downloading {
+            true => wait.max(self.replicas.remote_fetch_wait()),
+            false => wait,
+        };
+        let event = TimerEvent::Fetch(Arc::downgrade(session), parked.wait_number);
+        self.shared
+            .deadlines
+            .schedule(cx.now.instant + wait, event, cx.out);
     }
 
     /// Extracts the parameters that apply to all partitions of a request.
