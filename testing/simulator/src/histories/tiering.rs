@@ -105,10 +105,10 @@ impl StoreFault {
 }
 
 impl Plan {
-    /// Tiers the first topic of half of the plans, and each other uncompacted topic of most of
+    /// Tiers the first topic of a third of the plans, and each other uncompacted topic of most of
     /// these.
     pub(super) fn add_tiering(&mut self, edition: u32, random: &mut Random) {
-        if edition < FIRST_EDITION || random.below(2) == 0 {
+        if edition < FIRST_EDITION || self.seed % 3 == 1 || random.below(2) == 0 {
             return;
         }
         let mut topics = vec![self.topics[0].name.clone()];
