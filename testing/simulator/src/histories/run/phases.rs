@@ -53,6 +53,7 @@ impl Run {
         self.advance(self.plan.fault_duration);
         self.run_episodes();
         self.end_faults();
+        self.create_orphan();
         self.await_repairs();
         self.await_recovery();
         self.await_balance();

@@ -125,6 +125,14 @@ impl Run {
         }
     }
 
+    /// Restores the object that was deleted last, as a very late upload would.
+    pub(super) fn create_orphan(&mut self) {
+        if let Some(deletion) = self.cluster.simulation.store().deletions().last().cloned() {
+            let (key, bytes) = (deletion.key, deletion.object.bytes);
+            self.cluster.simulation.insert_object(&key, bytes);
+        }
+    }
+
     pub(super) fn start_cold_readers(&self) {
         let tiered = self.plan.tiering.iter().flat_map(|it| &it.topics);
         let mut partitions = self.partitions();
