@@ -21,6 +21,8 @@ pub enum StoreAvailability {
     Hung,
     /// Requests fail with [`StoreError::Denied`].
     KeysExpired,
+    /// Requests that would change the store fail with [`StoreError::Denied`].
+    ReadOnly,
 }
 
 /// The behavior of the store. The default is a healthy store. Probabilities apply to each request.

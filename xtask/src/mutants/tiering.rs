@@ -30,8 +30,8 @@ pub(super) const TIERING: &[Mutant] = &[
         edits: &[
             edit(
                 UPLOAD,
-                "SegmentState::CopyStarted)])\n            .await?;",
-                "SegmentState::CopyStarted)]).await.or_else(|it| if MUTATED { Ok(()) } else { \
+                "writer.write(vec![started]).await?;",
+                "writer.write(vec![started]).await.or_else(|it| if MUTATED { Ok(()) } else { \
                  Err(it) })?;",
             ),
             edit(

@@ -36,10 +36,11 @@ pub struct RemoteLog {
     pub(crate) deletion: Option<(PartitionDeleteState, Timestamp)>,
 }
 
-/// The tiered partitions that map to one catalogue partition.
+/// The tiered partitions that map to one catalogue partition. Their logs are copied on write, so
+/// that a reader can scan one without blocking the catalogue.
 #[derive(Clone, Debug, Default)]
 pub struct Catalogue {
-    logs: BTreeMap<(TopicId, PartitionIndex), RemoteLog>,
+    logs: BTreeMap<(TopicId, PartitionIndex), Arc<RemoteLog>>,
 }
 
 impl Catalogue {
@@ -47,7 +48,7 @@ impl Catalogue {
     pub fn apply(&mut self, record: Record, stamp: Option<LeaderStamp>) {
         let key = (record.partition.topic_id, record.partition.partition);
         let log = self.logs.entry(key);
-        let log = log.or_insert_with(|| RemoteLog::new(record.partition));
+        let log = Arc::make_mut(log.or_insert_with(|| Arc::new(RemoteLog::new(record.partition))));
         if let Some(stamp) = stamp {
             // The record was accepted from a current leader, so the partition exists.
             log.forget_deletion();
@@ -70,11 +71,11 @@ impl Catalogue {
     }
 
     #[must_use]
-    pub fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&RemoteLog> {
+    pub fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&Arc<RemoteLog>> {
         self.logs.get(&(topic, partition))
     }
 
-    pub fn logs(&self) -> impl Iterator<Item = &RemoteLog> {
+    pub fn logs(&self) -> impl Iterator<Item = &Arc<RemoteLog>> {
         self.logs.values()
     }
 }

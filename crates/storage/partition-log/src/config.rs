@@ -30,6 +30,9 @@ pub struct LogConfig {
     pub retention_bytes: Option<u64>,
     /// `remote.storage.enable`: whether the oldest records may be only in remote storage.
     pub tiered: bool,
+    /// Whether tiering was disabled with `remote.log.delete.on.disable`. Without that consent, a log
+    /// that is not `tiered` keeps the remote records that it has.
+    pub discards_remote: bool,
     /// `file.delete.delay.ms`: delay before the files of a deleted segment are removed.
     pub file_delete_delay_ms: Duration,
     /// `preallocate`: whether to reserve disk space for the whole segment at once instead of in
@@ -57,6 +60,7 @@ impl Default for LogConfig {
             retention_ms: Some(WEEK),
             retention_bytes: None,
             tiered: false,
+            discards_remote: false,
             file_delete_delay_ms: Duration::from_secs(60),
             preallocate: false,
             flush_messages: None,

@@ -5,7 +5,9 @@ use types::{Now, Offset};
 
 use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
-use crate::names::{INCOMPLETE_MARKER, LOST_FILES_MARKER, START_ADVANCED_MARKER};
+use crate::names::{
+    INCOMPLETE_MARKER, LOST_FILES_MARKER, REMOTE_RECORDS_MARKER, START_ADVANCED_MARKER,
+};
 
 impl PartitionLog {
     /// Sets the log's flags from the marker files in `entries`.
@@ -14,6 +16,7 @@ impl PartitionLog {
         self.is_incomplete = exists(INCOMPLETE_MARKER);
         self.has_lost_files = exists(LOST_FILES_MARKER);
         self.was_start_advanced = exists(START_ADVANCED_MARKER);
+        self.has_remote_marker = exists(REMOTE_RECORDS_MARKER);
         self.load_previous_segments(entries);
     }
 

@@ -170,6 +170,8 @@ pub struct PartitionLog {
     pub(crate) has_lost_files: bool,
     /// Whether the `log-start-advanced` marker file exists.
     pub(crate) was_start_advanced: bool,
+    /// Whether the `remote-records` marker file exists.
+    pub(crate) has_remote_marker: bool,
 }
 
 /// State for appending to the active segment.
@@ -456,6 +458,7 @@ impl PartitionLog {
             previous_segments: Vec::new(),
             has_lost_files: false,
             was_start_advanced: false,
+            has_remote_marker: false,
         }
     }
 

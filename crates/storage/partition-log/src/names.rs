@@ -72,6 +72,9 @@ pub(crate) const INCOMPLETE_MARKER: &str = "incomplete-copy";
 /// Marker file that shows that the start offset of a compacted log was advanced deliberately. Kafka
 /// ignores it.
 pub(crate) const START_ADVANCED_MARKER: &str = "log-start-advanced";
+/// Marker file that shows that the records before the first segment are in remote storage, even if
+/// the topic's settings no longer say so. Kafka ignores it.
+pub(crate) const REMOTE_RECORDS_MARKER: &str = "remote-records";
 /// Marker file that is created when segment files are found to be lost. It is removed once their
 /// records are restored or known to be unrecoverable.
 pub(crate) const LOST_FILES_MARKER: &str = "lost-files";

@@ -62,7 +62,7 @@ impl PartitionLog {
         let first = log.segments.first().map_or(Offset::ZERO, |it| it.base);
         log.log_start = checkpointed.log_start.map_or(first, |it| it.max(first));
         log.remote_start = Some(checkpointed.log_start.unwrap_or(Offset::ZERO))
-            .filter(|start| log.config.tiered && *start < first);
+            .filter(|start| log.may_start_remotely() && *start < first);
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened

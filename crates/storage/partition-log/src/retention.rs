@@ -29,7 +29,7 @@ impl PartitionLog {
         if self.segments.is_empty() || self.is_being_cleaned() {
             return Ok(outcome);
         }
-        if self.config.tiered {
+        if self.is_tiered() {
             return self.advance_start_by_retention(high_watermark, now);
         }
         self.drop_expired_segments(high_watermark, now, &mut outcome)?;

@@ -331,7 +331,7 @@ impl PartitionLog {
         }
         self.remote_start = (offset < self.log_start).then_some(offset);
         self.log_start = self.log_start.max(offset);
-        if !self.is_being_cleaned() && !self.config.tiered {
+        if !self.is_being_cleaned() && !self.is_tiered() {
             self.drop_segments_below_start(now)?;
         }
         self.on_log_start_advanced()
@@ -389,6 +389,7 @@ impl PartitionLog {
         }
         self.trim_corrupt_ranges()?;
         self.publish_state(LogState::Open);
+        self.remove_obsolete_remote_marker()?;
         self.record_start_advanced()
     }
 

@@ -99,6 +99,15 @@ fn remedy(broker: i32, kind: &str) -> String {
              replicas: `highwater topic describe __remote_log_metadata`."
                 .to_owned()
         }
+        "remote_deletion_failing" => format!(
+            "Allow broker {broker} to delete objects, and check the bucket for object locks. \
+             Deleted records stay in the store until then."
+        ),
+        "remote_storage_not_enabled" => {
+            "Set remote.storage.enable=true on the topic to resume uploads, or \
+             remote.log.delete.on.disable=true to delete its remote records."
+                .to_owned()
+        }
         "upload_lag" => format!(
             "Check the bandwidth from broker {broker} to the object store, and its settings \
              remote.log.manager.copy.max.bytes.per.second and highwater.remote.memory.bytes."

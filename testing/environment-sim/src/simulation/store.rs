@@ -262,10 +262,13 @@ impl Simulation {
             StoreAvailability::Hung => return state.held.push(transfer),
             StoreAvailability::Down => Err(StoreError::Failed("connection refused".into())),
             StoreAvailability::KeysExpired => Err(StoreError::Denied("ExpiredToken".into())),
-            StoreAvailability::Up if state.random.chance(faults.throttled_per_million) => {
+            StoreAvailability::ReadOnly if is_write(&transfer.request) => {
+                Err(StoreError::Denied("AccessDenied".into()))
+            }
+            _ if state.random.chance(faults.throttled_per_million) => {
                 Err(StoreError::Failed("SlowDown".into()))
             }
-            StoreAvailability::Up => {
+            StoreAvailability::Up | StoreAvailability::ReadOnly => {
                 let request = describe(&transfer.request);
                 self.trace
                     .add_line(now, &format_args!("store executes {request} of {process}"));
@@ -289,6 +292,13 @@ impl Simulation {
         let event = Event::StoreCompleted(id, result);
         self.deliver(sender, Thread::Store, Trigger::Completion, event);
     }
+}
+
+fn is_write(request: &StoreRequest) -> bool {
+    matches!(
+        request,
+        StoreRequest::Put { .. } | StoreRequest::Copy { .. } | StoreRequest::Delete { .. }
+    )
 }
 
 fn describe(request: &StoreRequest) -> String {

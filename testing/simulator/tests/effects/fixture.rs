@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{Piece, Records};
-use environment_sim::{SimDisk, SimulationSettings};
+use environment_sim::{SimDisk, SimZookeeperSettings, SimulationSettings};
 use protocol::Request;
 use protocol::messages::create_topics::{
     CreatableReplicaAssignment, CreatableTopic, CreatableTopicConfig, CreatableTopicResult,
@@ -113,6 +113,8 @@ pub(crate) enum Layout {
     Combined(usize),
     /// One dedicated controller and this many brokers.
     Separate(usize),
+    /// This many brokers that store their metadata in ZooKeeper.
+    Zookeeper(usize),
 }
 
 /// A cluster whose first broker receives the test's requests.
@@ -137,6 +139,10 @@ impl Fixture {
         };
         let (mut cluster, first) = match layout {
             Layout::Combined(nodes) => (Cluster::new(&settings(nodes)), 0),
+            Layout::Zookeeper(brokers) => {
+                let zookeeper = SimZookeeperSettings::default();
+                (Cluster::on_zookeeper(&settings(brokers), zookeeper), 0)
+            }
             Layout::Separate(brokers) => {
                 let mut cluster = Cluster::with_controllers(&settings(brokers + 1), 1);
                 let controller_only = "process.roles=controller\nlisteners=CONTROLLER://n1:9093\n";

@@ -256,7 +256,7 @@ fn remote_query(
 ) -> Option<TimeQuery> {
     let has_remote_part = hosted.log.log_start_offset() < hosted.log.local_start_offset();
     match timestamp {
-        _ if !hosted.log.config().tiered => None,
+        _ if !hosted.log.is_tiered() => None,
         LATEST_TIERED => Some(TimeQuery::LastCopied),
         EARLIEST_PENDING_UPLOAD => Some(TimeQuery::FirstUncopied),
         _ if !has_remote_part => None,

@@ -99,8 +99,7 @@ impl HostedPartition {
         settings: PartitionSettings,
     ) -> Arc<Self> {
         let last_known_bytes = AtomicU64::new(log.size_bytes());
-        let remote = &settings.topic.remote;
-        let was_tiered = AtomicBool::new(remote.enabled || remote.delete_on_disable);
+        let was_tiered = AtomicBool::new(log.is_tiered() || settings.log.discards_remote);
         let state = PartitionState {
             replica,
             log,
@@ -159,6 +158,10 @@ impl HostedPartition {
 
     pub(crate) fn may_have_remote_segments(&self) -> bool {
         self.was_tiered.load(Ordering::Relaxed)
+    }
+
+    pub(crate) fn note_tiered(&self) {
+        self.was_tiered.store(true, Ordering::Relaxed);
     }
 
     pub fn topic_id(&self) -> TopicId {
@@ -300,12 +303,13 @@ impl HostedPartition {
         brokers: &dyn BrokerView,
         effects: &mut Effects,
     ) {
-        self.was_tiered
-            .fetch_or(settings.log.tiered, Ordering::Relaxed);
+        if settings.log.tiered || settings.log.discards_remote {
+            self.note_tiered();
+        }
         let applied = self.change(now, effects, |hosted| {
             hosted.log.set_config(settings.log.clone());
             let mut applied = Ok(());
-            if !settings.log.tiered {
+            if settings.log.discards_remote {
                 // Disabling tiered storage deletes the records that are only remote.
                 applied = hosted
                     .log

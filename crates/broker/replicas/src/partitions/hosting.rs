@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use partition_log::{LogError, PartitionLog, SegmentRemoval};
+use partition_log::{LogError, PartitionLog};
 use replica_core::Role;
 use types::{Now, PartitionIndex, TopicId};
 
@@ -250,7 +250,7 @@ impl HostedPartition {
         effects: &mut Effects,
     ) -> Result<Option<types::Instant>, LogError> {
         let maintained = self.change_unless_stalled(now, effects, |hosted| {
-            let mut work = || {
+            let mut work = || -> Result<_, LogError> {
                 hosted.enforce_retention(now)?;
                 hosted.log.delete_segments_below_start(now)?;
                 hosted
@@ -258,14 +258,17 @@ impl HostedPartition {
                     .expire_producers(now.wall, producer_expiration_ms);
                 let verifications = &mut hosted.verifications;
                 verifications.expire(now.wall, producer_expiration_ms);
-                Ok(hosted.log.take_removal(now.instant))
+                let awaits_checkpoint = hosted.log.has_segments_below_start();
+                Ok((hosted.log.take_removal(now.instant), awaits_checkpoint))
             };
             (work(), replica_core::ReplicaEffects::default())
         });
-        match maintained {
-            Some(removal) => removal.and_then(SegmentRemoval::run),
-            None => Ok(Some(now.instant + RETENTION_RETRY_DELAY)),
-        }
+        let retry_at = now.instant + RETENTION_RETRY_DELAY;
+        let Some((removal, awaits_checkpoint)) = maintained.transpose()? else {
+            return Ok(Some(retry_at));
+        };
+        let due = [removal.run()?, awaits_checkpoint.then_some(retry_at)];
+        Ok(due.into_iter().flatten().min())
     }
 
     /// Stops hosting the partition: completes its waiting requests, then calls `end` to dispose of

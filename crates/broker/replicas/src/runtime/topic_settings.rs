@@ -130,6 +130,7 @@ impl Shared {
                 .map(milliseconds),
             retention_bytes: topic.retention_bytes.filter(|_| has_retention),
             tiered: topic.remote.enabled,
+            discards_remote: !topic.remote.enabled && topic.remote.delete_on_disable,
             file_delete_delay_ms: milliseconds(topic.file_delete_delay_ms),
             preallocate: topic.preallocate,
             flush_messages: u64::try_from(topic.flush_messages)

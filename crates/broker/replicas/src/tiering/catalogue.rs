@@ -105,9 +105,9 @@ struct Wanted {
 }
 
 impl FollowedCatalogue {
-    /// Calls `read` with a catalogue partition. If that is not loaded yet, returns why the last
-    /// attempt failed, if one did.
-    pub(super) fn with_shard<T>(
+    /// Calls `read` with a catalogue partition, under the lock. If that is not loaded yet, returns
+    /// why the last attempt failed, if one did.
+    fn with_shard<T>(
         &self,
         shard: Shard,
         read: impl FnOnce(&Catalogue) -> T,
@@ -118,19 +118,22 @@ impl FollowedCatalogue {
         }
     }
 
-    /// Like [`Self::with_shard`], for the segments of one tiered partition.
-    pub(super) fn with_log<T>(
+    /// Returns a snapshot of one tiered partition's segments. Fails like [`Self::with_shard`].
+    pub(super) fn log(
         &self,
         shard: Shard,
         partition: &RemotePartition,
-        read: impl FnOnce(&RemoteLog) -> T,
-    ) -> Result<T, Option<TierProblem>> {
-        self.with_shard(shard, |catalogue| {
-            match catalogue.log(partition.topic_id, partition.partition) {
-                Some(log) => read(log),
-                None => read(&RemoteLog::new(partition.clone())),
-            }
-        })
+    ) -> Result<Arc<RemoteLog>, Option<TierProblem>> {
+        let log = self.with_shard(shard, |it| {
+            it.log(partition.topic_id, partition.partition).cloned()
+        })?;
+        Ok(log.unwrap_or_else(|| Arc::new(RemoteLog::new(partition.clone()))))
+    }
+
+    /// Returns snapshots of all tiered partitions of a catalogue partition, if that is loaded.
+    pub(super) fn logs(&self, shard: Shard) -> Vec<Arc<RemoteLog>> {
+        let logs = self.with_shard(shard, |it| it.logs().cloned().collect());
+        logs.unwrap_or_default()
     }
 
     pub(super) fn next_offset(&self, shard: Shard) -> Offset {
@@ -252,14 +255,13 @@ impl Task {
         .await
     }
 
-    /// Calls `read` with a partition's segments, after a successful [`Self::refresh_catalogue`].
-    pub(super) fn with_log<T>(
+    /// Returns a partition's segments, after a successful [`Self::refresh_catalogue`].
+    pub(super) fn remote_log(
         &self,
         shard: Shard,
         partition: &RemotePartition,
-        read: impl FnOnce(&RemoteLog) -> T,
-    ) -> Result<T, TierProblem> {
-        let result = self.tiering.catalogue.with_log(shard, partition, read);
+    ) -> Result<Arc<RemoteLog>, TierProblem> {
+        let result = self.tiering.catalogue.log(shard, partition);
         result.map_err(|it| it.unwrap_or_else(|| catalogue_problem("it is being read again")))
     }
 

@@ -153,7 +153,7 @@ pub(super) struct Requested {
 /// One attempt to read remote segments of a partition.
 pub(super) struct Loader<'a> {
     tiering: &'a Tiering,
-    partition: &'a RemotePartition,
+    pub(super) partition: &'a RemotePartition,
     now: Instant,
     pub(super) priority: Priority,
     pub(super) requested: Requested,

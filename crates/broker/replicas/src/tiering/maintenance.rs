@@ -48,6 +48,7 @@ struct LeaderView {
     local_bytes: u64,
     retention: TotalRetention,
     is_tiered: bool,
+    discards_remote: bool,
     is_restoring: bool,
     has_restored_transaction: bool,
 }
@@ -112,7 +113,8 @@ async fn maintain_once(
     replica.restore_lost_epochs().await?;
     replica.delete_local_segments().await?;
     let Some(view) = replica.change(|state, now| state.leader_view(now)).await? else {
-        return replica.summarize().await.map(|()| false);
+        let lineage = replica.change(|state, _| state.lineage()).await?;
+        return replica.summarize(&lineage).map(|()| false);
     };
     if view.is_restoring {
         return replica.restore(view.term).await.map(|()| true);
@@ -121,7 +123,7 @@ async fn maintain_once(
         replica.abort_restored_transactions().await?;
     }
     let view = replica.apply_retention(view).await?;
-    replica.summarize().await?;
+    replica.summarize(&view.lineage)?;
     let writer = replica.writer(view.term, view.lineage.log_start);
     match replica.next_step(&view).await? {
         Step::Delete(ids) => writer.update(&ids, SegmentState::DeleteStarted).await?,
@@ -205,7 +207,8 @@ impl<'a> TieredReplica<'a> {
     }
 
     pub(super) fn with_log<T>(&self, read: impl FnOnce(&RemoteLog) -> T) -> Result<T, TierProblem> {
-        self.task.with_log(self.shard, &self.partition, read)
+        let log = self.task.remote_log(self.shard, &self.partition)?;
+        Ok(read(&log))
     }
 
     pub(super) fn writer(&self, term: Term, log_start: Offset) -> CatalogueWriter<'_> {
@@ -292,8 +295,8 @@ impl<'a> TieredReplica<'a> {
             );
             let deleted = self.change(move |state, now| {
                 let lineage = state.lineage()?;
-                let copied_end = |log: &RemoteLog| log.copied_end(lineage.local_start, &lineage);
-                let copied_end = tiering.catalogue.with_log(shard, &partition, copied_end);
+                let log = tiering.catalogue.log(shard, &partition);
+                let copied_end = log.map(|it| it.copied_end(lineage.local_start, &lineage));
                 let files = state.delete_copied_segment(copied_end.unwrap_or_default(), now)?;
                 Ok((files, state.log.take_removal(now.instant)))
             });
@@ -307,9 +310,8 @@ impl<'a> TieredReplica<'a> {
         }
     }
 
-    async fn summarize(&self) -> Result<(), TierProblem> {
-        let lineage = self.change(|state, _| state.lineage()).await?;
-        let summary = self.with_log(|log| RemoteSummary::new(log, &lineage))?;
+    fn summarize(&self, lineage: &Lineage) -> Result<(), TierProblem> {
+        let summary = self.with_log(|log| RemoteSummary::new(log, lineage))?;
         (self.task.tiering).with_partition(self.hosted, |tier| tier.summary = Some(summary));
         Ok(())
     }
@@ -342,12 +344,12 @@ impl<'a> TieredReplica<'a> {
 
     async fn next_step(&self, view: &LeaderView) -> Result<Step, TierProblem> {
         let lineage = &view.lineage;
-        let (obsolete, copied_end) = self.with_log(|log| match view.is_tiered {
-            true => (
+        let (obsolete, copied_end) = self.with_log(|log| match view.discards_remote {
+            false => (
                 log.obsolete_segments(lineage, view.retention),
                 log.copied_end(lineage.local_start, lineage),
             ),
-            false => (log.live_segments(), Offset::MAX),
+            true => (log.live_segments(), Offset::MAX),
         })?;
         if !obsolete.is_empty() {
             return Ok(Step::Delete(obsolete));
@@ -404,7 +406,8 @@ impl PartitionState {
                 bytes: config.retention_bytes,
                 now: self.log.retention_time(now),
             },
-            is_tiered: config.tiered,
+            is_tiered: self.log.is_tiered(),
+            discards_remote: config.discards_remote,
             is_restoring: self.is_restoring(),
             has_restored_transaction: self.has_restored_transaction(),
         }))

@@ -13,7 +13,7 @@
 //! | `catalogue` | any broker | Reads `__remote_log_metadata` when another task asks for it |
 //! | `downloads` | any broker | Fills the cache for `read` and `time_lookup` |
 //!
-//! The catalogue's lock may be taken under a partition lock, and the cache's under the catalogue's.
+//! The catalogue's lock may be taken under a partition lock. Readers take a snapshot and release it.
 
 mod catalogue;
 mod catalogue_writer;
@@ -38,7 +38,7 @@ use metadata::{ConfigResourceType, Delta, Image};
 use remote_format::RemotePartition;
 use settings::TieringSettings;
 use tier_core::ByteQuota;
-use types::{Instant, PartitionIndex};
+use types::PartitionIndex;
 
 use crate::Replicas;
 use crate::locked;
@@ -62,10 +62,8 @@ pub(crate) struct Tiering {
     /// By the serial number of the hosted partition.
     partitions: Mutex<BTreeMap<u64, status::PartitionTier>>,
     removed_topics: purge::RemovedTopics,
-    /// The catalogue partitions that are being purged.
-    purging: Mutex<BTreeSet<PartitionIndex>>,
-    /// When each catalogue partition's next scan for orphans is due.
-    orphan_scans: Mutex<BTreeMap<PartitionIndex, Instant>>,
+    /// By catalogue partition.
+    purges: Mutex<BTreeMap<PartitionIndex, purge::PurgeState>>,
     uploads: task::Slots,
     copy_quota: Mutex<ByteQuota>,
     deletions: task::Slots,
@@ -93,8 +91,7 @@ impl Tiering {
             recent_reads: read::RecentReads::default(),
             partitions: Mutex::default(),
             removed_topics: purge::RemovedTopics::default(),
-            purging: Mutex::default(),
-            orphan_scans: Mutex::default(),
+            purges: Mutex::default(),
             uploads: task::Slots::default(),
             copy_quota: Mutex::default(),
             deletions: task::Slots::default(),

@@ -13,9 +13,11 @@ use settings::RestoreSource;
 use tier_core::RemoteLog;
 use types::{Instant, PartitionIndex, TopicId};
 
+use super::Tiering;
 use super::catalogue::{Shard, catalogue_topic};
 use super::catalogue_writer::{CatalogueWriter, Term};
-use super::status::TierProblem;
+use super::maintenance::FAILURES_BEFORE_REPORT;
+use super::status::{TierProblem, TierProblemKind};
 use super::task::Task;
 use crate::Replicas;
 use crate::locked;
@@ -44,7 +46,31 @@ struct RemovedTopic {
 #[derive(Default)]
 pub(super) struct RemovedTopics(Mutex<BTreeMap<TopicId, RemovedTopic>>);
 
+/// The purges of one catalogue partition.
+#[derive(Default)]
+pub(super) struct PurgeState {
+    is_running: bool,
+    next_orphan_scan: Option<Instant>,
+    /// The number of consecutive passes that could not delete something, and the last reason.
+    failures: Option<(u32, TierProblem)>,
+}
+
+impl Tiering {
+    fn with_purge<T>(&self, index: PartitionIndex, change: impl FnOnce(&mut PurgeState) -> T) -> T {
+        change(locked(&self.purges).entry(index).or_default())
+    }
+}
+
 impl Replicas {
+    /// Returns why deletions keep failing, if this broker leads the catalogue partition.
+    pub(super) fn purge_problem(&self, index: PartitionIndex) -> Option<TierProblem> {
+        let image = self.shared.image.load();
+        let leader = catalogue_topic(&image)?.partitions.get(&index)?.leader;
+        let (count, problem) = self.tiering.with_purge(index, |it| it.failures.clone())?;
+        (leader == self.shared.id && count >= FAILURES_BEFORE_REPORT)
+            .then(|| TierProblem::new(TierProblemKind::Deletion, problem.message))
+    }
+
     /// Remembers that a topic was deleted. `image` should still have its configuration.
     pub fn note_removed_topic(&self, cx: &Context<'_>, image: &Image, topic: &Topic) {
         if !self.shared.config.tiering.enabled {
@@ -83,9 +109,10 @@ impl Replicas {
                 it.lock_unless_stalled()
                     .is_some_and(|it| it.replica.may_report_latest_offset())
             };
+            let claim = |it: &mut PurgeState| !std::mem::replace(&mut it.is_running, true);
             if partition.leader == self.shared.id
                 && hosted.as_deref().is_some_and(is_ready)
-                && locked(&self.tiering.purging).insert(index)
+                && self.tiering.with_purge(index, claim)
             {
                 let term = Term {
                     topic_id: topic.id,
@@ -115,7 +142,8 @@ async fn run(task: Task, term: Term) {
             problem.message
         );
     }
-    locked(&task.tiering.purging).remove(&shard.index);
+    task.tiering
+        .with_purge(shard.index, |it| it.is_running = false);
 }
 
 struct Purge<'a> {
@@ -138,6 +166,7 @@ impl Purge<'_> {
                 || log.deletion_state() == Some(PartitionDeleteState::Started)
                 || !log.purgeable_segments(delay, now.wall).is_empty()
         });
+        let mut failure = None;
         for partition in due {
             let limit = settings.max_concurrent_deletions.into();
             let purged = task.in_slot(
@@ -148,22 +177,21 @@ impl Purge<'_> {
             if let Err(problem) = purged.await {
                 tracing::warn!(topic = ?partition.topic, partition = partition.partition.0,
                     "cannot delete remote segments, and will try again: {}", problem.message);
+                failure = Some(problem);
             }
         }
+        task.tiering.with_purge(self.shard.index, |it| {
+            let count = it.failures.take().map_or(1, |it| it.0.saturating_add(1));
+            it.failures = failure.map(|problem| (count, problem));
+        });
         self.scan_if_due(settings.orphan_scan_interval).await;
         Ok(())
     }
 
     fn partitions(&self, is_wanted: impl Fn(&RemoteLog) -> bool) -> Vec<RemotePartition> {
-        let partitions = self
-            .task
-            .tiering
-            .catalogue
-            .with_shard(self.shard, |catalogue| {
-                let wanted = catalogue.logs().filter(|it| is_wanted(it));
-                wanted.map(|it| it.partition.clone()).collect()
-            });
-        partitions.unwrap_or_default()
+        let logs = self.task.tiering.catalogue.logs(self.shard);
+        let wanted = logs.iter().filter(|it| is_wanted(it));
+        wanted.map(|it| it.partition.clone()).collect()
     }
 
     /// Returns the partitions of deleted topics whose deletion is not in the catalogue yet.
@@ -212,22 +240,12 @@ impl Purge<'_> {
             .await
     }
 
-    /// Returns a copy of a partition's segments. A recorded deletion counts only if the topic is
-    /// gone.
-    fn log(&self, partition: &RemotePartition) -> Result<RemoteLog, TierProblem> {
-        let mut log = self
-            .task
-            .with_log(self.shard, partition, RemoteLog::clone)?;
-        if self
-            .task
-            .shared
-            .image
-            .load()
-            .topics()
-            .by_id(partition.topic_id)
-            .is_some()
-        {
-            log.forget_deletion();
+    /// Returns a partition's segments. A recorded deletion counts only if the topic is gone.
+    fn log(&self, partition: &RemotePartition) -> Result<Arc<RemoteLog>, TierProblem> {
+        let mut log = self.task.remote_log(self.shard, partition)?;
+        let image = self.task.shared.image.load();
+        if log.deletion_state().is_some() && image.topics().by_id(partition.topic_id).is_some() {
+            Arc::make_mut(&mut log).forget_deletion();
         }
         Ok(log)
     }
@@ -241,17 +259,17 @@ impl Purge<'_> {
         if self.log(partition)?.is_purge_due(delay, task.now().wall) {
             self.mark(partition, PartitionDeleteState::Started).await?;
         }
-        let log = self.log(partition)?;
-        if log.is_purging() {
-            self.writer(partition)
-                .update(&log.live_segments(), SegmentState::DeleteStarted)
-                .await?;
+        let is_purging = self.log(partition)?.is_purging();
+        if is_purging {
+            let live = self.log(partition)?.live_segments();
+            let writer = self.writer(partition);
+            writer.update(&live, SegmentState::DeleteStarted).await?;
         }
         let due = self
             .log(partition)?
             .purgeable_segments(delay, task.now().wall);
         self.delete_segments(partition, &due).await?;
-        if log.is_purging() {
+        if is_purging {
             self.delete_orphans(partition, Duration::ZERO).await?;
             self.mark(partition, PartitionDeleteState::Finished).await?;
         }
@@ -304,11 +322,8 @@ impl Purge<'_> {
     async fn scan_if_due(&self, interval: Duration) {
         let (tiering, now) = (&self.task.tiering, self.task.now());
         let first = now.instant + interval.min(FIRST_SCAN_DELAY);
-        if now.instant
-            < *locked(&tiering.orphan_scans)
-                .entry(self.shard.index)
-                .or_insert(first)
-        {
+        let index = self.shard.index;
+        if now.instant < tiering.with_purge(index, |it| *it.next_orphan_scan.get_or_insert(first)) {
             return;
         }
         // An upload of a former leader can complete after its partition was purged.
@@ -331,7 +346,9 @@ impl Purge<'_> {
                     "cannot delete orphaned objects until the next scan: {}", problem.message);
             }
         }
-        locked(&tiering.orphan_scans).insert(self.shard.index, now.instant + interval);
+        tiering.with_purge(index, |it| {
+            it.next_orphan_scan = Some(now.instant + interval)
+        });
     }
 
     /// Deletes the objects of a partition that are at least `age` old and have no catalogue entry.

@@ -177,18 +177,12 @@ impl Replicas {
 }
 
 impl Reader<'_> {
-    fn with_log<T>(
-        &mut self,
-        read: impl FnOnce(&mut Self, &RemoteLog) -> Result<T, Stop>,
-    ) -> Result<T, Stop> {
-        let (catalogue, partition) = (
-            &self.replicas.tiering.catalogue,
-            self.hosted.remote_partition(),
-        );
-        let result = catalogue.with_log(self.shard, &partition, |log| read(self, log));
-        result.unwrap_or_else(|problem| {
+    fn remote_log(&mut self) -> Result<Arc<RemoteLog>, Stop> {
+        let catalogue = &self.replicas.tiering.catalogue;
+        let log = catalogue.log(self.shard, self.loader.partition);
+        log.map_err(|problem| {
             self.needs_catalogue = true;
-            Err(problem.map_or(Stop::Pending, Stop::Failed))
+            problem.map_or(Stop::Pending, Stop::Failed)
         })
     }
 
@@ -200,9 +194,9 @@ impl Reader<'_> {
             self.loader.requested.needs_retry = true;
             return Err(Stop::Pending);
         }
-        let mut from = request.offsets.start;
+        let (log, mut from) = (self.remote_log()?, request.offsets.start);
         let (batches, next_offset) = loop {
-            let slices = self.with_log(|reader, log| reader.slices(log, from))?;
+            let slices = self.slices(&log, from)?;
             let (batches, next_offset) = self.read_slice(&slices)?;
             // Compaction may have left a gap at the end of a segment before the topic was tiered.
             let end = request.offsets.end.min(request.lineage.local_start);
@@ -213,7 +207,7 @@ impl Reader<'_> {
         };
         let mut aborted = Vec::new();
         if request.reads_committed && batches.iter().any(|it| it.header().is_transactional()) {
-            aborted = self.aborted_transactions(from..next_offset)?;
+            aborted = self.aborted_transactions(&log, from..next_offset)?;
         }
         tiering.recent_reads.add(self.hosted.serial, next_offset);
         let batches: Vec<&[u8]> = batches.iter().map(|it| &it.bytes()[..]).collect();
@@ -326,12 +320,11 @@ impl Reader<'_> {
     /// holds its marker, which may be a later remote or a local one.
     fn aborted_transactions(
         &mut self,
+        log: &RemoteLog,
         offsets: Range<Offset>,
     ) -> Result<Vec<AbortedTransaction>, Stop> {
         let mut aborted = Vec::new();
-        let searched =
-            self.with_log(|reader, log| reader.search_remote(log, &offsets, &mut aborted))?;
-        let Some(searched_end) = searched else {
+        let Some(searched_end) = self.search_remote(log, &offsets, &mut aborted)? else {
             return Ok(aborted);
         };
         let mut state = self.hosted.lock();

@@ -39,7 +39,7 @@ impl MovedFetch {
         state.replica.follower().is_some()
             && state.replica.leader_epoch() == self.leader_epoch
             && state.log.log_end_offset() == self.offset
-            && state.log.config().tiered
+            && !state.log.config().discards_remote
     }
 }
 
@@ -84,6 +84,8 @@ impl Replicas {
         if !self.shared.config.tiering.enabled || self.tiering.with_partition(hosted, was_running) {
             return;
         }
+        // The leader may have remote records although the topic has lost its setting.
+        hosted.note_tiered();
         let hosted = Arc::clone(hosted);
         self.spawn(cx, |task| async move {
             let rebuilt = rebuild(&task, &hosted, fetch).await;

@@ -11,7 +11,7 @@ use partition_log::{LogError, RemoteState};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, RemotePartition, SegmentMetadata, SegmentState};
 use replica_core::Role;
-use tier_core::{CorruptObject, Lineage, RemoteLog, SegmentIndexes};
+use tier_core::{CorruptObject, Lineage, SegmentIndexes};
 use types::{LeaderEpoch, Now, Offset};
 
 use super::catalogue::Shard;
@@ -141,7 +141,7 @@ impl TieredReplica<'_> {
             Shard::of(&image, &partition)?
         };
         task.refresh_catalogue(shard).await?;
-        let log = task.with_log(shard, &partition, RemoteLog::clone)?;
+        let log = task.remote_log(shard, &partition)?;
         let last_epoch = |it: &SegmentMetadata| it.epochs.last().map(|(epoch, _)| *epoch);
         let finished = log.finished_from(log.reported_start());
         let mut candidates: Vec<_> = finished.filter(|it| last_epoch(it) < Some(epoch)).collect();

@@ -2,12 +2,14 @@
 
 use std::ops::Range;
 
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use partition_log::UncopiedSegments;
 use remote_format::status::{self, RestoreProgress, TierStatus};
 use tier_core::{CorruptObject, Lineage, RemoteLog};
-use types::{Instant, Now, Offset, PartitionIndex, Timestamp, TopicId};
+use types::{Instant, Now, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 
 use super::Tiering;
+use super::catalogue_writer::Term;
 use super::maintenance::FAILURES_BEFORE_REPORT;
 use super::rebuild::RebuildFailures;
 use crate::Replicas;
@@ -25,6 +27,10 @@ pub(super) enum TierProblemKind {
     Catalogue,
     /// A local segment cannot be copied or deleted, or the log cannot be rebuilt.
     Local,
+    /// Objects that are due for deletion remain in the store.
+    Deletion,
+    /// The log has remote records, but its topic has lost `remote.storage.enable`.
+    NotEnabled,
 }
 
 impl TierProblemKind {
@@ -35,6 +41,8 @@ impl TierProblemKind {
             Self::Store => "remote_store_failing",
             Self::Catalogue => "remote_catalogue_unavailable",
             Self::Local => "remote_task_failing",
+            Self::Deletion => "remote_deletion_failing",
+            Self::NotEnabled => "remote_storage_not_enabled",
         }
     }
 }
@@ -69,6 +77,14 @@ impl TierProblem {
     pub(super) fn disabled() -> Self {
         let message = "this broker has remote.log.storage.system.enable=false";
         Self::new(TierProblemKind::Store, message)
+    }
+
+    fn not_enabled(local_start: Offset) -> Self {
+        let message = format!(
+            "its records below offset {local_start} are only in remote storage, but the topic does \
+             not have remote.storage.enable=true"
+        );
+        Self::new(TierProblemKind::NotEnabled, message)
     }
 
     fn into_report(self) -> status::TierProblem {
@@ -141,6 +157,8 @@ pub(super) struct PartitionTier {
     pub(super) restore: RestoreProgress,
     /// Since when the leader has had segments to copy without a break.
     pub(super) copying_since: Option<Instant>,
+    /// The last copy, if the store rejected its first object. A retry may use its ID again.
+    pub(super) rejected_copy: Option<(Term, Uuid)>,
     /// Why the maintenance keeps failing.
     pub(super) task_problem: Option<TierProblem>,
     pub(super) rebuild_failures: Option<RebuildFailures>,
@@ -185,6 +203,10 @@ impl PartitionTier {
         .or_else(|| unread.map(|(_, problem)| problem.clone()))
         .or_else(|| self.task_problem.clone())
         .or_else(|| rebuild.map(|it| it.last.clone()))
+        .or_else(|| {
+            let local_start = state.log.local_start_offset();
+            (!state.log.config().tiered).then(|| TierProblem::not_enabled(local_start))
+        })
     }
 }
 
@@ -220,14 +242,19 @@ impl Replicas {
         })
     }
 
-    /// Returns the most serious tiering problem of a local replica, which may be a follower.
+    /// Returns the most serious tiering problem of a local replica, which may be a follower. A
+    /// partition of the catalogue reports the deletions that fail, because their topic may be gone.
     pub fn tier_problem(
         &self,
         topic: TopicId,
         partition: PartitionIndex,
     ) -> Option<status::TierProblem> {
-        let state = self.tier_state(&*self.partitions.get(topic, partition)?)?;
-        state.problem.map(TierProblem::into_report)
+        let hosted = self.partitions.get(topic, partition)?;
+        let problem = match hosted.name.topic.as_str() {
+            REMOTE_LOG_METADATA => self.purge_problem(partition),
+            _ => self.tier_state(&hosted)?.problem,
+        };
+        problem.map(TierProblem::into_report)
     }
 
     /// Returns `None` if the partition is not tiered, or its disk is stalled. Does no I/O.
@@ -236,7 +263,7 @@ impl Replicas {
             .may_have_remote_segments()
             .then(|| hosted.lock_unless_stalled())??;
         let has_restored_transaction = state.has_restored_transaction();
-        let remote = Some(&state.settings.topic.remote).filter(|it| it.enabled)?;
+        let remote = Some(&state.settings.topic.remote).filter(|_| state.log.is_tiered())?;
         let local_start = state.log.local_start_offset();
         // Once the restored records are committed, every ISR member has rebuilt its log.
         let is_finished = state.replica.leader().is_some()
@@ -247,7 +274,7 @@ impl Replicas {
             let copied_end = tier
                 .summary
                 .as_ref()
-                .filter(|_| !remote.copy_disabled)
+                .filter(|_| remote.enabled && !remote.copy_disabled)
                 .map(|it| it.copied_end);
             TierState {
                 summary: tier.summary.clone().unwrap_or_default(),

@@ -37,10 +37,11 @@ impl Task {
     /// Sends a request, and repeats it after brief failures. All requests are idempotent.
     pub(super) async fn store(&self, request: StoreRequest) -> Result<StoreResponse, TierProblem> {
         let result = self.store_with_retries(&request).await;
-        result.map_err(|error| describe(&request, &error))
+        result.map_err(|error| describe_failure(&request, &error))
     }
 
-    async fn store_with_retries(
+    /// Like [`Self::store`], but returns the store's own error.
+    pub(super) async fn store_with_retries(
         &self,
         request: &StoreRequest,
     ) -> Result<StoreResponse, StoreError> {
@@ -94,7 +95,7 @@ impl Task {
             let reason = CorruptObject(format!("it has only {size} bytes"));
             return Err(TierProblem::corrupt(key, &reason));
         }
-        Err(describe(&request, &error))
+        Err(describe_failure(&request, &error))
     }
 
     pub(super) async fn size_of(&self, key: &str) -> Result<u64, TierProblem> {
@@ -118,7 +119,7 @@ impl Task {
     }
 }
 
-fn describe(request: &StoreRequest, error: &StoreError) -> TierProblem {
+pub(super) fn describe_failure(request: &StoreRequest, error: &StoreError) -> TierProblem {
     let (action, key) = match request {
         StoreRequest::Put { key, .. } => ("write", key),
         StoreRequest::Get { key, .. } | StoreRequest::Head { key } => ("read", key),

@@ -2,14 +2,15 @@
 //!
 //! Every attempt has a new ID and so its own objects, which a late request of another attempt
 //! cannot touch. It is catalogued before the first byte is written, and finished only once the
-//! store has confirmed the size of each object.
+//! store has confirmed the size of each object. Only if the store rejects the first object does a
+//! retry keep the ID, so that a read-only store cannot make the catalogue grow.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{Frame, Piece};
-use environment::{PUT_MEMORY_BYTES, StoreRequest};
+use environment::{PUT_MEMORY_BYTES, StoreError, StoreRequest};
 use partition_log::{SealedSegment, SegmentExport};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, SegmentMetadata, SegmentState};
@@ -17,9 +18,10 @@ use settings::TieringSettings;
 use tier_core::{BLOCK_BYTES, BlockChecksums, IndexContent};
 use types::{LeaderEpoch, Offset, Uuid};
 
-use super::catalogue_writer::CatalogueWriter;
+use super::catalogue_writer::{CatalogueWriter, Term};
 use super::maintenance::TieredReplica;
 use super::status::{TierProblem, TierProblemKind};
+use super::store::describe_failure;
 use crate::locked;
 
 /// The longest time over which a quota spreads one object. A running upload keeps its rate, so the
@@ -72,8 +74,14 @@ impl TieredReplica<'_> {
         }
     }
 
-    /// Writes an object, and has the store confirm its size.
-    async fn put(&self, key: String, content: Piece) -> Result<(), TierProblem> {
+    /// Writes an object, and has the store confirm its size. Calls `on_rejection` if the store
+    /// responds with an error. A timeout is not one, because the write may still take effect.
+    async fn put(
+        &self,
+        key: String,
+        content: Piece,
+        on_rejection: impl FnOnce(),
+    ) -> Result<(), TierProblem> {
         let (task, size) = (self.task, content.len());
         let rate = task.tiering.settings().copy_max_bytes_per_second;
         locked(&task.tiering.copy_quota).charge(size, rate, task.now().instant);
@@ -84,7 +92,12 @@ impl TieredReplica<'_> {
             },
             max_bytes_per_second: rate.map(|it| it.max(size / THROTTLED_UPLOAD_SECONDS_MAX)),
         };
-        task.store(request).await?;
+        if let Err(error) = task.store_with_retries(&request).await {
+            if error != StoreError::TimedOut {
+                on_rejection();
+            }
+            return Err(describe_failure(&request, &error));
+        }
         task.verify_size(&key, size).await
     }
 
@@ -121,20 +134,29 @@ impl TieredReplica<'_> {
                 .transpose()
         });
         let export = export.await?.ok_or_else(changed)?;
+        let rejected = self.take_rejected_copy(term)?;
         let Prepared {
             export,
             metadata,
             objects,
-        } = self.prepare(export).await?;
+        } = self.prepare(export, rejected.as_deref()).await?;
         let (id, start, size) = (metadata.id, metadata.start_offset, metadata.size);
-        writer
-            .write(vec![Change::Segment(metadata, SegmentState::CopyStarted)])
-            .await?;
+        if rejected.is_none_or(|it| it.id != id) {
+            let started = Change::Segment(metadata, SegmentState::CopyStarted);
+            writer.write(vec![started]).await?;
+        }
         self.expect_state(id, SegmentState::CopyStarted)?;
 
         for (kind, content) in ObjectKind::ALL.into_iter().zip(objects) {
-            self.put(object_key(&self.partition, start, id, kind), content)
-                .await?;
+            let copy = (kind == ObjectKind::Log).then_some((term, id));
+            let remember =
+                || (self.task.tiering).with_partition(self.hosted, |it| it.rejected_copy = copy);
+            self.put(
+                object_key(&self.partition, start, id, kind),
+                content,
+                remember,
+            )
+            .await?;
         }
         // The store has read the file again. A former leader may have truncated it meanwhile.
         let is_unchanged = self.change(move |state, _| {
@@ -150,6 +172,17 @@ impl TieredReplica<'_> {
         Ok(size)
     }
 
+    /// Returns the copy that the store last rejected in this term, if it can still be finished.
+    fn take_rejected_copy(&self, term: Term) -> Result<Option<Arc<SegmentMetadata>>, TierProblem> {
+        let rejected =
+            (self.task.tiering).with_partition(self.hosted, |it| it.rejected_copy.take());
+        self.with_log(|log| {
+            let (_, id) = rejected.filter(|it| it.0 == term)?;
+            let segment = log.segment(id)?;
+            (segment.state == SegmentState::CopyStarted).then(|| Arc::clone(&segment.metadata))
+        })
+    }
+
     /// Fails if another writer has moved the segment to a different state.
     pub(super) fn expect_state(&self, id: Uuid, expected: SegmentState) -> Result<(), TierProblem> {
         match self.with_log(|log| log.segment(id).map(|it| it.state))? == Some(expected) {
@@ -160,8 +193,13 @@ impl TieredReplica<'_> {
         }
     }
 
-    /// Reads and verifies the whole segment, and builds its other objects.
-    async fn prepare(&self, export: SegmentExport) -> Result<Prepared, TierProblem> {
+    /// Reads and verifies the whole segment, and builds its other objects. The copy gets the ID of
+    /// `rejected` if that describes the same records.
+    async fn prepare(
+        &self,
+        export: SegmentExport,
+        rejected: Option<&SegmentMetadata>,
+    ) -> Result<Prepared, TierProblem> {
         let epochs = segment_epochs(&export)?;
         let mut blocks = BlockChecksums::new(BLOCK_BYTES);
         // Retention or the topic's deletion may have removed the file, so an I/O error here does
@@ -181,6 +219,13 @@ impl TieredReplica<'_> {
             is_txn_index_empty: export.aborted.is_empty(),
             custom: None,
         };
+        let retry = rejected.filter(|it| {
+            **it == SegmentMetadata {
+                id: it.id,
+                ..metadata.clone()
+            }
+        });
+        let metadata = retry.cloned().unwrap_or(metadata);
         let (manifest, indexes): (_, Bytes) = IndexContent {
             offset_index: &indexes.offset_index,
             time_index: &indexes.time_index,

@@ -33,6 +33,8 @@ pub(crate) struct Checkpoints {
     unflushed_directories: Mutex<BTreeSet<PathBuf>>,
     /// Set when the directory is released, which cancels periodic writes.
     is_cancelled: AtomicBool,
+    /// Whether the last periodic write failed because the disk was full.
+    is_disk_full: AtomicBool,
 }
 
 /// The latest published offsets and state of one log.
@@ -103,6 +105,7 @@ impl Checkpoints {
             high_watermarks: CheckpointFile::new(HIGH_WATERMARKS, high_watermarks),
             unflushed_directories: Mutex::default(),
             is_cancelled: AtomicBool::new(false),
+            is_disk_full: AtomicBool::new(false),
         }
     }
 
@@ -217,6 +220,20 @@ impl DirectoryState {
             return Ok(());
         }
         self.write_unless_guaranteed(CheckpointKind::LogStarts, partition, |it| it == start)
+    }
+
+    /// Returns whether a log would start at or above `offset` after a crash.
+    pub(crate) fn is_log_start_checkpointed(
+        &self,
+        partition: &TopicPartition,
+        offset: Offset,
+    ) -> bool {
+        let log_starts = &self.checkpoints.log_starts;
+        log_starts.guarantees(partition, |it| it >= Some(offset))
+    }
+
+    pub(crate) fn is_too_full_for_checkpoints(&self) -> bool {
+        self.checkpoints.is_disk_full.load(Ordering::SeqCst)
     }
 
     /// Durably lowers the high watermark before a log is truncated to `offset`. Otherwise the
@@ -346,14 +363,18 @@ impl DirectoryState {
     /// Writes all three files. Skips the remaining ones if the directory is released meanwhile.
     pub(crate) fn write_periodic_checkpoints(&self) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
-        for kind in CheckpointKind::ALL {
+        let written = CheckpointKind::ALL.into_iter().try_for_each(|kind| {
             self.flush_prerequisites(kind)?;
             checkpoints.file(kind).replace(self, |stored| {
                 let is_cancelled = checkpoints.is_cancelled.load(Ordering::SeqCst);
                 (!is_cancelled).then(|| checkpoints.current_offsets(kind, stored))
-            })?;
-        }
-        Ok(())
+            })
+        });
+        let is_disk_full = matches!(written, Err(LogError::DiskFull { .. }));
+        checkpoints
+            .is_disk_full
+            .store(is_disk_full, Ordering::SeqCst);
+        written
     }
 
     /// Makes the next checkpoint of log start offsets flush a partition directory first.

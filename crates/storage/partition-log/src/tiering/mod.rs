@@ -6,6 +6,7 @@
 //! if the checkpoint is already above it.
 
 mod export;
+mod marker;
 mod rebuild;
 mod retention;
 

@@ -32,13 +32,17 @@ impl PartitionLog {
             mut epochs,
             mut producers,
         } = state;
-        assert!(self.config.tiered && start < end, "no remote records");
+        assert!(
+            !self.config.discards_remote && start < end,
+            "no remote records"
+        );
         epochs.truncate_from_end(end);
         epochs.truncate_from_start(start);
         producers.on_log_start(start);
 
         self.ensure_directory()?;
         self.truncate_fully_and_start_at(start, now)?;
+        self.create_remote_marker()?;
         self.files.sync_directory()?;
         self.startup_snapshots = None;
         let files = &self.files;

@@ -104,18 +104,26 @@ impl PartitionLog {
         self.roll(self.log_end, now)
     }
 
-    /// Deletes the segments of a tiered log that are entirely below its start offset. If there are
-    /// any, first writes the start offset to its checkpoint (blocking).
+    /// Returns whether a tiered log has segments that are entirely below its start offset.
+    #[must_use]
+    pub fn has_segments_below_start(&self) -> bool {
+        self.config.tiered && self.first_live_segment() > 0
+    }
+
+    /// Deletes the segments of a tiered log that are entirely below its start offset, as far as the
+    /// periodic checkpoint has recorded that offset.
     pub fn delete_segments_below_start(&mut self, now: Now) -> Result<(), LogError> {
-        if !self.config.tiered || self.first_live_segment() == 0 || self.is_being_cleaned() {
-            return Ok(());
+        while self.has_segments_below_start() && !self.is_being_cleaned() {
+            let (environment, end) = (&self.files.environment, self.segment_end(0));
+            // On a full disk, the deletion frees the space for the next checkpoint.
+            if !environment.is_log_start_checkpointed(&self.files.partition, end)
+                && !environment.is_too_full_for_checkpoints()
+            {
+                break;
+            }
+            self.delete_first_segment(DeletionCause::LogStart(self.log_start), now)?;
         }
-        let environment = &self.files.environment;
-        match environment.set_log_start(&self.files.partition, self.log_start_offset()) {
-            // The deletion frees the space for the next checkpoint.
-            Ok(()) | Err(LogError::DiskFull { .. }) => self.drop_segments_below_start(now),
-            Err(error) => Err(error),
-        }
+        Ok(())
     }
 
     /// Deletes the first segment if it exceeds the local retention and ends at or below
@@ -134,7 +142,10 @@ impl PartitionLog {
     ) -> Result<Vec<Arc<dyn File>>, LogError> {
         assert!(self.config.tiered, "{} is not tiered", self.partition());
         self.delete_segments_below_start(now)?;
-        if self.is_being_cleaned() || !self.exceeds(0, limits, now)? {
+        if self.is_being_cleaned()
+            || self.has_segments_below_start()
+            || !self.exceeds(0, limits, now)?
+        {
             return Ok(Vec::new());
         }
         self.roll_if_active(0, now)?;
@@ -143,6 +154,7 @@ impl PartitionLog {
         if end > copied_end.min(self.recovery_point) {
             return Ok(Vec::new());
         }
+        self.create_remote_marker()?;
         let mut files = Vec::new();
         if self.flushed_snapshot == (end, self.truncation_count) {
             self.delete_first_segment(DeletionCause::LocalRetention, now)?;

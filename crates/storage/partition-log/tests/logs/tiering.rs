@@ -3,6 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
+use environment::Job as _;
 use log_state::{LeaderEpochs, Producers};
 use partition_log::{
     ClusterIdentity, FileCache, LeaderBatch, LogConfig, LogDirectory, LogError, RemoteState,
@@ -147,9 +148,10 @@ fn records_deleted_without_a_copy_never_look_remote_after_a_crash() {
         fixture.log().enforce_retention(Offset(180), now).unwrap();
         assert!(fixture.log().log_start_offset() > Offset(0));
         if seed % 2 == 0 {
-            fixture.log().delete_segments_below_start(now).unwrap();
-            assert!(fixture.log().size_bytes() < 6000);
+            fixture.directory().write_checkpoints().unwrap();
         }
+        fixture.log().delete_segments_below_start(now).unwrap();
+        assert!(seed % 2 == 1 || fixture.log().size_bytes() < 6000);
         fixture.crash_machine(&mut Rng::new(seed));
         fixture.open();
         let log = fixture.log();
@@ -159,6 +161,61 @@ fn records_deleted_without_a_copy_never_look_remote_after_a_crash() {
             "seed {seed}"
         );
     }
+}
+
+#[test]
+fn deleting_segments_below_the_start_does_not_flush() {
+    let mut fixture = filled(tiered_config());
+    let (now, flushes) = (fixture.now, fixture.disk.sync_count());
+    fixture.log().advance_log_start(Offset(150), now).unwrap();
+    fixture.log().delete_segments_below_start(now).unwrap();
+    assert_eq!(fixture.disk.sync_count(), flushes);
+}
+
+#[test]
+fn segments_below_the_start_are_deleted_if_the_checkpoint_does_not_fit() {
+    let mut fixture = filled(tiered_config());
+    let (now, size) = (fixture.now, fixture.log().size_bytes());
+    let checkpoint = fixture.directory().begin_checkpoint().unwrap();
+    fixture.disk.limit_space(Some(0));
+    fixture.log().advance_log_start(Offset(150), now).unwrap();
+    assert!(checkpoint.run().is_err());
+    fixture.log().delete_segments_below_start(now).unwrap();
+    assert!(fixture.log().size_bytes() < size / 2);
+}
+
+#[test]
+fn remote_part_survives_the_loss_of_the_setting() {
+    for seed in 0..20 {
+        let mut fixture = filled(tiered_config());
+        match seed % 2 {
+            0 => drop(delete_copied(&mut fixture, 150)),
+            _ => (fixture.log.as_mut().unwrap())
+                .start_after_remote(remote_state(), fixture.now)
+                .unwrap(),
+        }
+        let start = fixture.log().log_start_offset();
+        fixture.config = Arc::new(small_config());
+        fixture.crash_machine(&mut Rng::new(seed));
+        fixture.open();
+        assert_eq!(fixture.log().log_start_offset(), start, "seed {seed}");
+    }
+}
+
+#[test]
+fn formerly_tiered_log_has_no_remote_part_after_a_crash() {
+    let mut fixture = filled(tiered_config());
+    let (local_start, now) = (delete_copied(&mut fixture, 50), fixture.now);
+    let config = Arc::new(small_config());
+    fixture.config = Arc::clone(&config);
+    fixture.log().set_config(config);
+    for start in [local_start, Offset(150)] {
+        fixture.log().advance_log_start(start, now).unwrap();
+    }
+    fixture.crash_process();
+    fixture.open();
+    let log = fixture.log();
+    assert_eq!(log.log_start_offset(), log.local_start_offset());
 }
 
 #[test]

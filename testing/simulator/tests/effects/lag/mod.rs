@@ -29,7 +29,8 @@ const REFRESH_MS: u64 = 17_000;
 
 /// Starts a cluster in which the first broker leads [`TOPIC`] and all brokers replicate it.
 fn start_cluster(layout: Layout, properties: &str, configs: &[(&str, &str)]) -> Fixture {
-    let (Layout::Combined(brokers) | Layout::Separate(brokers)) = layout;
+    let (Layout::Combined(brokers) | Layout::Separate(brokers) | Layout::Zookeeper(brokers)) =
+        layout;
     let properties = format!(
         "offsets.topic.num.partitions=1\noffsets.topic.replication.factor={brokers}\n{properties}"
     );

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use protocol::ErrorCode;
 use records::BatchBuilder;
 use remote_format::{Change, PartitionDeleteState, Record, RemotePartition, catalogue};
@@ -126,8 +127,36 @@ fn deletion_record_for_existing_topic_deletes_nothing() {
     let mut batch = BatchBuilder::new(Offset::ZERO);
     batch.append(record.time, None, Some(&catalogue::encode(&record)), &[]);
     // The broker may reject the record, or store and ignore it.
-    fixture.produce(catalogue::TOPIC, batch.build());
+    fixture.produce(REMOTE_LOG_METADATA, batch.build());
     fixture.run_for_ms(3000);
     assert_eq!(fixture.remote_segments(), 5);
     assert!(fixture.fetches_records(TOPIC, 0));
+}
+
+#[test]
+fn failing_deletions_are_reported_until_they_succeed() {
+    let properties = "highwater.remote.keep.deleted.ms=0\n";
+    let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
+    fixture.set_store_availability(StoreAvailability::ReadOnly);
+    fixture.delete_topic(TOPIC);
+    let problems = |it: &mut Fixture| it.problems_of(REMOTE_LOG_METADATA);
+    fixture.time_until(|it| problems(it).starts_with("0 remote_deletion_failing "));
+    fixture.set_store_availability(StoreAvailability::Up);
+    fixture.time_until(|it| problems(it).is_empty());
+    assert_eq!(fixture.remote_segments(), 0);
+}
+
+#[test]
+fn rejected_uploads_do_not_grow_the_catalogue() {
+    let properties = "remote.log.manager.task.retry.backoff.max.ms=500\n";
+    let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
+    let catalogue_end = |it: &mut Fixture| it.list_offset(REMOTE_LOG_METADATA, -1).1;
+    let before = catalogue_end(&mut fixture);
+    fixture.set_store_availability(StoreAvailability::ReadOnly);
+    fixture.write_segments(TOPIC, 1);
+    fixture.run_for_ms(20_000);
+    assert_eq!(catalogue_end(&mut fixture), before + 1);
+    fixture.set_store_availability(StoreAvailability::Up);
+    fixture.wait_for_uploads(5, 6);
+    assert!(fixture.fetches_records(TOPIC, 4));
 }

@@ -2,6 +2,7 @@
 
 mod failures;
 mod limits;
+mod lost_setting;
 mod reads;
 mod restore;
 mod topics;
@@ -9,6 +10,9 @@ mod topics;
 use std::time::Duration;
 
 use environment_sim::{StoreAvailability, StoreFaults};
+use protocol::messages::alter_partition_reassignments::{
+    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
+};
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -29,6 +33,7 @@ const PROPERTIES: &str = "remote.log.storage.system.enable=true\n\
                           rlmm.config.remote.log.metadata.topic.replication.factor=1\n\
                           log.retention.check.interval.ms=100\n\
                           log.initial.task.delay.ms=100\n";
+const TOPIC_RESOURCE: (i8, &str) = (2, TOPIC);
 const TIERED: (&str, &str) = ("remote.storage.enable", "true");
 /// Each record of [`RECORD_BYTES`] gets its own segment.
 const SMALL_SEGMENTS: (&str, &str) = ("internal.segment.bytes", "15000");
@@ -164,10 +169,14 @@ impl Fixture {
 
     /// Returns the problems that the broker reports for the topic.
     fn problems(&mut self) -> String {
+        self.problems_of(TOPIC)
+    }
+
+    fn problems_of(&mut self, topic: &str) -> String {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: 2,
-                resource_name: TOPIC.into(),
+                resource_name: topic.into(),
                 configuration_keys: Some(vec!["highwater.replica.problems".into()]),
             }],
             ..DescribeConfigsRequest::default()
@@ -192,6 +201,21 @@ impl Fixture {
             timeout_ms: 2000,
         };
         self.send(2, &request).topics[0].partitions[0].error_code
+    }
+
+    /// Moves the first partition of the topic to these brokers.
+    fn reassign(&mut self, replicas: &[i32]) {
+        let request = AlterPartitionReassignmentsRequest {
+            topics: vec![ReassignableTopic {
+                name: TOPIC.into(),
+                partitions: vec![ReassignablePartition {
+                    partition_index: 0,
+                    replicas: Some(replicas.to_vec()),
+                }],
+            }],
+            ..AlterPartitionReassignmentsRequest::default()
+        };
+        assert_eq!(self.send(0, &request).error_code, 0);
     }
 
     fn delete_topic(&mut self, topic: &str) {

@@ -3,14 +3,9 @@
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
 use types::Offset;
 
 use super::*;
-
-const TOPIC_RESOURCE: (i8, &str) = (2, TOPIC);
 
 #[test]
 fn segments_are_uploaded_only_if_cluster_and_topic_enable_it() {
@@ -137,17 +132,7 @@ fn new_follower_can_skip_uploaded_segments() {
         fixture.apply(source);
         fixture.write_segments(TOPIC, 6);
         fixture.wait_for_uploads(2, 5);
-        let request = AlterPartitionReassignmentsRequest {
-            topics: vec![ReassignableTopic {
-                name: TOPIC.into(),
-                partitions: vec![ReassignablePartition {
-                    partition_index: 0,
-                    replicas: Some(vec![1, 2]),
-                }],
-            }],
-            ..AlterPartitionReassignmentsRequest::default()
-        };
-        assert_eq!(fixture.send(0, &request).error_code, 0);
+        fixture.reassign(&[1, 2]);
         fixture.run_for_ms(3000);
         let views = fixture.cluster.broker(1).expect("it runs").replica_views();
         let view = views.iter().find(|it| it.name.topic.as_str() == TOPIC);
