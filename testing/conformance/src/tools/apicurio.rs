@@ -2,7 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require_program, tool_dir};
+use super::maven::run_maven;
+use super::{Missing, announce_download, install_once, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 
 pub const APICURIO_VERSION: &str = "3.3.3";
@@ -33,29 +34,27 @@ pub fn apicurio() -> Result<Apicurio, Missing> {
     let home = homes.find(|home| java_version(home) >= Some(JAVA_VERSION_MIN));
     let home = home.ok_or_else(|| Missing(format!("no Java {JAVA_VERSION_MIN} or later")))?;
     let dir = tool_dir(&format!("apicurio-{APICURIO_VERSION}"))?;
-    if !dir.join("ready").is_file() {
-        require_program("mvn")?;
-        announce_download("Apicurio Registry");
-        download(&dir).map_err(Missing)?;
-    }
+    install_once(&dir, || download(&dir))?;
     Ok(Apicurio {
         java: home.join("bin/java"),
         jar: dir.join("quarkus-run.jar"),
     })
 }
 
-fn download(dir: &Path) -> Result<(), String> {
-    let artifact = format!("io.apicurio:apicurio-registry-app:{APICURIO_VERSION}:tar.gz:all");
-    let copy = Run::new("mvn")
-        .args(["-q", "-B", "dependency:copy"])
-        .args([format!("-Dartifact={artifact}")])
-        .args([format!("-DoutputDirectory={}", dir.display())]);
+fn download(dir: &Path) -> Result<(), Missing> {
+    require_program("mvn")?;
+    announce_download("Apicurio Registry");
+    let artifact =
+        format!("-Dartifact=io.apicurio:apicurio-registry-app:{APICURIO_VERSION}:tar.gz:all");
+    let output_directory = format!("-DoutputDirectory={}", dir.display());
+    run_maven(dir, &["dependency:copy", &artifact, &output_directory])?;
     let archive = format!("apicurio-registry-app-{APICURIO_VERSION}-all.tar.gz");
-    for run in [copy, Run::new("tar").args(["-xzf", &archive])] {
-        let run = run.current_dir(dir).timeout_seconds(900);
-        run.output().and_then(Output::require_success)?;
-    }
-    std::fs::write(dir.join("ready"), "").map_err(|error| error.to_string())
+    let unpack = Run::new("tar").args(["-xzf", &archive]).current_dir(dir);
+    let unpacked = unpack.timeout_seconds(900).output();
+    unpacked
+        .and_then(Output::require_success)
+        .map_err(Missing)?;
+    Ok(())
 }
 
 fn java_version(home: &Path) -> Option<u32> {

@@ -2,8 +2,8 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require_program, tool_dir};
-use crate::harness::process::{Output, Run};
+use super::{Missing, announce_download, install_once, require_program, tool_dir};
+use crate::harness::process::Run;
 
 /// Maven coordinates: group, name and version.
 pub(super) type Artifact<'a> = [&'a str; 3];
@@ -17,29 +17,34 @@ pub(super) fn download_jars(
     files: &[(&str, &str)],
 ) -> Result<PathBuf, Missing> {
     let dir = tool_dir(name)?;
-    if dir.join("ready").is_file() {
-        return Ok(dir);
-    }
-    require_program("mvn")?;
-    announce_download(description);
-    write(&dir.join("pom.xml"), &render_pom(artifacts))?;
-    for (file, text) in files {
-        write(&dir.join(file), text)?;
-    }
-    Run::new("mvn")
-        .args([
-            "-q",
-            "-B",
-            "dependency:copy-dependencies",
-            "-DoutputDirectory=lib",
-        ])
-        .current_dir(&dir)
-        .timeout_seconds(900)
-        .output()
-        .and_then(Output::require_success)
-        .map_err(|reason| Missing(format!("mvn: {reason}")))?;
-    write(&dir.join("ready"), "")?;
+    install_once(&dir, || {
+        require_program("mvn")?;
+        announce_download(description);
+        write(&dir.join("pom.xml"), &render_pom(artifacts))?;
+        for (file, text) in files {
+            write(&dir.join(file), text)?;
+        }
+        run_maven(
+            &dir,
+            &["dependency:copy-dependencies", "-DoutputDirectory=lib"],
+        )
+    })?;
     Ok(dir)
+}
+
+/// Runs Maven in `dir`. A failure is described by its first error, because the last lines of
+/// Maven's output are only general advice.
+pub(super) fn run_maven(dir: &Path, arguments: &[&str]) -> Result<(), Missing> {
+    let run = Run::new("mvn").args(["-q", "-B"]).args(arguments);
+    let output = run.current_dir(dir).timeout_seconds(900).output();
+    let output = output.map_err(Missing)?;
+    if output.is_success() {
+        return Ok(());
+    }
+    let text = output.combined_text();
+    let error = text.lines().find(|line| line.contains("ERROR"));
+    let reason = error.map_or_else(|| output.failure_message(), str::to_owned);
+    Err(Missing(format!("mvn: {reason}")))
 }
 
 fn render_pom(artifacts: &[Artifact<'_>]) -> String {

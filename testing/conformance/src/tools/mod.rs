@@ -20,7 +20,8 @@ mod strace;
 mod tree;
 mod zookeeper;
 
-use std::path::PathBuf;
+use std::fs::File;
+use std::path::{Path, PathBuf};
 
 pub use aiven::{AIVEN_KAFKA_VERSION, aiven_plugin};
 pub use apicurio::{APICURIO_VERSION, Apicurio, apicurio};
@@ -60,6 +61,20 @@ fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
     Ok(dir)
 }
 
+/// Calls `install` unless it has succeeded for `dir` before. Concurrent callers wait for it, also
+/// those in other processes: two installers that write the same files make each other fail.
+fn install_once(dir: &Path, install: impl FnOnce() -> Result<(), Missing>) -> Result<(), Missing> {
+    let failed = |error| Missing(format!("{}: {error}", dir.display()));
+    let lock = File::open(dir).map_err(failed)?;
+    lock.lock().map_err(failed)?;
+    let ready = dir.join("ready");
+    if ready.is_file() {
+        return Ok(());
+    }
+    install()?;
+    std::fs::write(ready, "").map_err(failed)
+}
+
 fn is_on_path(program: &str) -> bool {
     let paths = std::env::var_os("PATH").unwrap_or_default();
     std::env::split_paths(&paths).any(|dir| dir.join(program).is_file())
@@ -76,4 +91,32 @@ fn require_program(program: &str) -> Result<(), Missing> {
 /// Prints a progress message before a slow download.
 fn announce_download(description: &str) {
     eprintln!("fetching {description} …");
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs::TryLockError;
+
+    use super::*;
+
+    #[test]
+    fn installation_excludes_other_installers() {
+        let dir = tempfile::tempdir().unwrap();
+        let try_lock = || File::open(dir.path()).unwrap().try_lock();
+        let install = || {
+            assert!(matches!(try_lock(), Err(TryLockError::WouldBlock)));
+            Ok(())
+        };
+        install_once(dir.path(), install).unwrap();
+    }
+
+    #[test]
+    fn only_a_failed_installation_is_repeated() {
+        let dir = tempfile::tempdir().unwrap();
+        let fail = || Err(Missing("no network".to_owned()));
+        assert!(install_once(dir.path(), fail).is_err());
+        assert!(install_once(dir.path(), fail).is_err());
+        install_once(dir.path(), || Ok(())).unwrap();
+        install_once(dir.path(), fail).unwrap();
+    }
 }

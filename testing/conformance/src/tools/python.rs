@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, require_program, tool_dir};
+use super::{Missing, announce_download, install_once, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -58,7 +58,7 @@ fn virtual_env(name: &str, description: &str, packages: &[&str]) -> Result<Pytho
     require_program("python3")?;
     let dir = tool_dir(name)?;
     let program = dir.join("venv/bin/python");
-    if !dir.join("ready").is_file() {
+    install_once(&dir, || {
         announce_download(description);
         let make = Run::new("python3")
             .args(["-m", "venv", "venv"])
@@ -75,8 +75,8 @@ fn virtual_env(name: &str, description: &str, packages: &[&str]) -> Result<Pytho
             .output()
             .and_then(Output::require_success)
             .map_err(|reason| Missing(format!("pip: {reason}")))?;
-        std::fs::write(dir.join("ready"), "").map_err(|error| Missing(error.to_string()))?;
-    }
+        Ok(())
+    })?;
     let main_packages: Vec<&str> = packages.iter().take(2).copied().collect();
     let version = main_packages.join(", ").replace("==", " ");
     Ok(Python { program, version })

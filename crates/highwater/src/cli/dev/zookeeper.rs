@@ -164,7 +164,7 @@ fn find_or_download_jars() -> Result<PathBuf, Failure> {
     let tools = tools.unwrap_or_else(std::env::temp_dir);
     let dir = tools.join(format!("zookeeper-{VERSION}"));
     let jars = dir.join("lib");
-    if dir.join("ready").exists() && has_server_jar(&jars) {
+    if is_downloaded(&dir) {
         return Ok(jars);
     }
     download_jars(&dir).map_err(|reason| {
@@ -179,12 +179,22 @@ fn find_or_download_jars() -> Result<PathBuf, Failure> {
     Ok(jars)
 }
 
+fn is_downloaded(dir: &Path) -> bool {
+    dir.join("ready").exists() && has_server_jar(&dir.join("lib"))
+}
+
 fn download_jars(dir: &Path) -> Result<(), String> {
     let text = |error: io::Error| error.to_string();
     if !is_installed("mvn") {
         return Err("`mvn` is not on PATH".to_owned());
     }
     fs::create_dir_all(dir).map_err(text)?;
+    // Two Maven processes that write the same jars make each other fail.
+    let lock = File::open(dir).map_err(text)?;
+    lock.lock().map_err(text)?;
+    if is_downloaded(dir) {
+        return Ok(());
+    }
     let server = [["org.apache.zookeeper", "zookeeper", VERSION]];
     let dependencies =
         server
