@@ -12,14 +12,10 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
 use protocol::messages::metadata::MetadataResponseTopic;
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 
 use crate::cluster::AutoCreate;
 use crate::{ClientError, Cluster};
-
-/// The ListOffsets timestamp that selects the log start offset.
-pub(crate) const EARLIEST_TIMESTAMP: i64 = -2;
-/// The ListOffsets timestamp that selects the end of the log.
-pub(crate) const LATEST_TIMESTAMP: i64 = -1;
 
 /// The parameters of a CreateTopics request.
 #[derive(Clone, Debug)]
@@ -268,24 +264,20 @@ impl Cluster {
     ) -> Result<BTreeMap<i32, i64>, ClientError> {
         match spec {
             OffsetSpec::At(offset) => Ok(partitions.iter().map(|&index| (index, offset)).collect()),
-            OffsetSpec::Earliest => {
-                self.list_offsets(topic, partitions, EARLIEST_TIMESTAMP, isolation)
-            }
-            OffsetSpec::Latest => self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation),
+            OffsetSpec::Earliest => self.list_offsets(topic, partitions, EARLIEST, isolation),
+            OffsetSpec::Latest => self.list_offsets(topic, partitions, LATEST, isolation),
             OffsetSpec::AtTime(time) => {
                 // Search beyond the last stable offset, which may precede older records. Get the
                 // end first, so that a record appended between the requests is not skipped.
                 let isolation = IsolationLevel::ReadUncommitted;
-                let mut offsets =
-                    self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation)?;
+                let mut offsets = self.list_offsets(topic, partitions, LATEST, isolation)?;
                 let found = self.list_offsets(topic, partitions, time, isolation)?;
                 offsets.extend(found.into_iter().filter(|(_, offset)| *offset >= 0));
                 Ok(offsets)
             }
             OffsetSpec::BeforeEnd(count) => {
-                let first = self.list_offsets(topic, partitions, EARLIEST_TIMESTAMP, isolation)?;
-                let mut found =
-                    self.list_offsets(topic, partitions, LATEST_TIMESTAMP, isolation)?;
+                let first = self.list_offsets(topic, partitions, EARLIEST, isolation)?;
+                let mut found = self.list_offsets(topic, partitions, LATEST, isolation)?;
                 for (index, offset) in &mut found {
                     let first = first.get(index).copied().unwrap_or(0);
                     *offset = offset.saturating_sub(count).max(first);

@@ -5,10 +5,9 @@ use std::collections::BTreeMap;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
+use protocol::offset_timestamps::LATEST;
 
 use crate::{Cluster, TopicOffsets, TopicState};
-
-const LATEST_TIMESTAMP: i64 = -1;
 
 impl Cluster {
     /// Returns the high watermarks of `topics`, without retries. A partition is omitted if it has
@@ -22,7 +21,7 @@ impl Cluster {
                     .or_default()
                     .push(ListOffsetsPartition {
                         partition_index: partition.index,
-                        timestamp: LATEST_TIMESTAMP,
+                        timestamp: LATEST,
                         ..Default::default()
                     });
             }

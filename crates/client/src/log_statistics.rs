@@ -7,8 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use protocol::messages::describe_log_dirs::{DescribableLogDirTopic, DescribeLogDirsRequest};
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 
-use crate::admin::{EARLIEST_TIMESTAMP, LATEST_TIMESTAMP, check_error_code, offsets_request};
+use crate::admin::{check_error_code, offsets_request};
 use crate::connection::Connection;
 use crate::{ClientError, Cluster, PartitionState, TopicPartitions, TopicState};
 
@@ -77,8 +78,8 @@ impl Cluster {
         }
         let leaders: Vec<i32> = led.keys().copied().collect();
         let results = self.query_in_parallel(&leaders, |leader, connection| {
-            let starts = query_offsets(connection, &topic.name, &led[&leader], EARLIEST_TIMESTAMP)?;
-            let ends = query_offsets(connection, &topic.name, &led[&leader], LATEST_TIMESTAMP)?;
+            let starts = query_offsets(connection, &topic.name, &led[&leader], EARLIEST)?;
+            let ends = query_offsets(connection, &topic.name, &led[&leader], LATEST)?;
             let range = |(index, start): (i32, i64)| Some((index, start..*ends.get(&index)?));
             Ok(starts.into_iter().filter_map(range).collect::<Vec<_>>())
         });

@@ -14,6 +14,7 @@ use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, Partit
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
+use protocol::offset_timestamps::{EARLIEST, LATEST, MAX_TIMESTAMP};
 
 use crate::admin::{check_error_code, empty_response_error};
 use crate::connection::Connection;
@@ -23,9 +24,6 @@ use crate::{Broker, ClientError, Cluster, PartitionName};
 
 /// The config resource type for topics.
 pub(crate) const TOPIC_RESOURCE_TYPE: i8 = 2;
-const LATEST_TIMESTAMP: i64 = -1;
-const EARLIEST_TIMESTAMP: i64 = -2;
-const MAX_TIMESTAMP: i64 = -3;
 /// The last Fetch version that identifies topics by name, and the first with diverging epochs.
 const FETCH_VERSION: i16 = 12;
 /// Maximum number of leader epochs to query.
@@ -79,11 +77,11 @@ impl Cluster {
             partition,
         };
         let stored = probe.query_stored_replica()?;
-        let end = match probe.query_offset(LATEST_TIMESTAMP) {
+        let end = match probe.query_offset(LATEST) {
             Err(error) if is_replica_absent(&error) && stored.is_none() => return Ok(None),
             response => response?.offset,
         };
-        let start = probe.query_offset(EARLIEST_TIMESTAMP)?.offset;
+        let start = probe.query_offset(EARLIEST)?.offset;
         let newest = probe.query_offset(MAX_TIMESTAMP)?;
         // Without epochs, replicas can still be compared by their offsets.
         let EpochHistory {

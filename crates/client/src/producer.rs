@@ -17,7 +17,7 @@ use protocol::{ErrorCode, Records};
 use records::{BatchBuilder, Compression};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::{ClientError, Cluster, partitioner};
+use crate::{ClientError, Cluster};
 
 /// The last Produce version that identifies topics by name.
 const PRODUCE_VERSION: i16 = 12;
@@ -155,7 +155,7 @@ impl<'c> Producer<'c> {
     pub fn send(&mut self, record: NewRecord<'_>) -> Result<(), ClientError> {
         let index = match (record.partition, record.key) {
             (Some(partition), _) => partition,
-            (None, Some(key)) => partitioner::partition_for_key(key, self.open_batches.len()),
+            (None, Some(key)) => types::partition_for_key(key, self.open_batches.len()),
             (None, None) => self.sticky_partition,
         };
         let size = record.estimated_size();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
 use records::RecordHeader;
 use remote_format::status::{self, TierStatus};
@@ -59,11 +60,14 @@ impl Cluster {
         &mut self,
         mut accept: impl FnMut(Record, &[RecordHeader]),
     ) -> Result<u64, ClientError> {
-        let count = self.find_topic(catalogue::TOPIC)?;
+        let count = self.find_topic(REMOTE_LOG_METADATA)?;
         let partitions: Vec<i32> = (0..).take(count).collect();
         let offsets = |cluster: &mut Self, spec| {
-            let offsets = cluster.offsets(catalogue::TOPIC, &partitions, spec)?;
-            Ok::<_, ClientError>(TopicOffsets::from([(catalogue::TOPIC.to_owned(), offsets)]))
+            let offsets = cluster.offsets(REMOTE_LOG_METADATA, &partitions, spec)?;
+            Ok::<_, ClientError>(TopicOffsets::from([(
+                REMOTE_LOG_METADATA.to_owned(),
+                offsets,
+            )]))
         };
         let start = offsets(self, OffsetSpec::Earliest)?;
         let mut fetcher =
@@ -89,7 +93,7 @@ impl Cluster {
                 last_progress = Instant::now();
             } else if last_progress.elapsed() >= self.timeout() {
                 let code = protocol::ErrorCode::RequestTimedOut.code();
-                return Err(ClientError::rejected(catalogue::TOPIC, code, None));
+                return Err(ClientError::rejected(REMOTE_LOG_METADATA, code, None));
             }
         }
         Ok(undecodable)

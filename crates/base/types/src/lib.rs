@@ -7,6 +7,7 @@ mod epochs;
 mod escaping;
 mod ids;
 mod offsets;
+mod partitioner;
 mod principal;
 mod time;
 
@@ -17,5 +18,6 @@ pub use ids::{
     TopicName, TopicNameError, TopicPartition, Uuid,
 };
 pub use offsets::Offset;
+pub use partitioner::partition_for_key;
 pub use principal::{Principal, PrincipalError};
 pub use time::{Instant, Now, Timestamp};

@@ -44,30 +44,12 @@ pub struct Catalogue {
 }
 
 impl Catalogue {
-    /// Applies the next record. As in Kafka, an invalid state transition has no effect.
+    /// Applies the next record to the log that it concerns.
     pub fn apply(&mut self, record: Record, stamp: Option<LeaderStamp>) {
         let key = (record.partition.topic_id, record.partition.partition);
         let log = self.logs.entry(key);
-        let log = Arc::make_mut(log.or_insert_with(|| Arc::new(RemoteLog::new(record.partition))));
-        if let Some(stamp) = stamp {
-            // The record was accepted from a current leader, so the partition exists.
-            log.forget_deletion();
-            log.reported_start = stamp.log_start;
-            log.deleted_below = log.deleted_below.max(stamp.log_start);
-        }
-        match record.change {
-            Change::Segment(metadata, SegmentState::CopyStarted) => log.add(metadata, record.time),
-            Change::Segment(..) => {}
-            Change::Update { id, state, .. } => log.update(id, state, record.time),
-            Change::PartitionDelete(state) => {
-                if log
-                    .deletion
-                    .is_none_or(|(old, _)| (old as u8) < state as u8)
-                {
-                    log.deletion = Some((state, record.time));
-                }
-            }
-        }
+        let log = log.or_insert_with(|| Arc::new(RemoteLog::new(record.partition)));
+        Arc::make_mut(log).apply(record.change, record.time, stamp);
     }
 
     #[must_use]
@@ -91,6 +73,26 @@ impl RemoteLog {
             deleted_below: Offset::ZERO,
             reported_start: Offset::ZERO,
             deletion: None,
+        }
+    }
+
+    /// Applies the next record. As in Kafka, an invalid state transition has no effect.
+    pub fn apply(&mut self, change: Change, time: Timestamp, stamp: Option<LeaderStamp>) {
+        if let Some(stamp) = stamp {
+            // The record was accepted from a current leader, so the partition exists.
+            self.forget_deletion();
+            self.reported_start = stamp.log_start;
+            self.deleted_below = self.deleted_below.max(stamp.log_start);
+        }
+        match change {
+            Change::Segment(metadata, SegmentState::CopyStarted) => self.add(metadata, time),
+            Change::Segment(..) => {}
+            Change::Update { id, state, .. } => self.update(id, state, time),
+            Change::PartitionDelete(state) => {
+                if (self.deletion).is_none_or(|(old, _)| (old as u8) < state as u8) {
+                    self.deletion = Some((state, time));
+                }
+            }
         }
     }
 

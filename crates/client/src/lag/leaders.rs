@@ -9,6 +9,7 @@ use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 use types::{Offset, PartitionIndex};
 
 use super::figures::{PartitionLog, Unavailable};
@@ -210,13 +211,11 @@ impl Cluster {
         partitions: &[&PartitionName],
         boundary: LogBoundary,
     ) -> Result<Offsets, ClientError> {
-        const EARLIEST_TIMESTAMP: i64 = -2;
-        const LATEST_TIMESTAMP: i64 = -1;
         let build_partition = |partition: &&PartitionName| ListOffsetsPartition {
             partition_index: partition.index,
             timestamp: match boundary {
-                LogBoundary::Start => EARLIEST_TIMESTAMP,
-                LogBoundary::LastStable | LogBoundary::HighWatermark => LATEST_TIMESTAMP,
+                LogBoundary::Start => EARLIEST,
+                LogBoundary::LastStable | LogBoundary::HighWatermark => LATEST,
             },
             ..Default::default()
         };

@@ -17,6 +17,7 @@ mod framing;
     reason = "all generated messages share one set of imports and arguments"
 )]
 mod generated;
+pub mod offset_timestamps;
 mod principal;
 mod throttle_time;
 

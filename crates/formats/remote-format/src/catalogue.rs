@@ -7,9 +7,6 @@ use bytes::Bytes;
 use codec::{DecodeError, EncodeError, Problem, Reader, Struct, Writer};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 
-/// The name of the topic that holds the catalogue.
-pub const TOPIC: &str = "__remote_log_metadata";
-
 const FRAME_VERSION: u32 = 1;
 const RECORD_VERSION: u32 = 0;
 const SEGMENT: u32 = 0;
@@ -87,9 +84,6 @@ pub enum Change {
 
 /// Returns the catalogue partition that holds a partition's records, if the catalogue has `count`
 /// partitions.
-///
-/// # Panics
-/// If `count` is zero.
 pub fn partition_for(topic_id: TopicId, partition: PartitionIndex, count: usize) -> PartitionIndex {
     // Java's `Objects.hash(low half, high half, partition)`.
     let word = |index: usize| u32::from_be_bytes(topic_id.0.as_chunks().0[index]);
@@ -99,18 +93,8 @@ pub fn partition_for(topic_id: TopicId, partition: PartitionIndex, count: usize)
         partition.0.cast_unsigned(),
     ];
     let combine = |hash: u32, field| hash.wrapping_mul(31).wrapping_add(field);
-    let hash = murmur2(fields.into_iter().fold(1, combine).to_be_bytes()) & 0x7fff_ffff;
-    PartitionIndex((hash % u32::try_from(count).unwrap_or(u32::MAX)).cast_signed())
-}
-
-/// Computes Kafka's murmur2 hash of exactly four bytes.
-fn murmur2(data: [u8; 4]) -> u32 {
-    const M: u32 = 0x5bd1_e995;
-    const SEED: u32 = 0x9747_b28c;
-    let word = u32::from_le_bytes(data).wrapping_mul(M);
-    let hash = (SEED ^ 4).wrapping_mul(M) ^ (word ^ (word >> 24)).wrapping_mul(M);
-    let hash = (hash ^ (hash >> 13)).wrapping_mul(M);
-    hash ^ (hash >> 15)
+    let key = fields.into_iter().fold(1, combine).to_be_bytes();
+    PartitionIndex(i32::try_from(types::partition_for_key(&key, count)).unwrap_or(i32::MAX))
 }
 
 /// Encodes a record value.

@@ -48,7 +48,7 @@ impl RecordDraft {
             None => Ok(self
                 .key
                 .as_ref()
-                .map(|key| client::partition_for_key(key, count))),
+                .map(|key| types::partition_for_key(key, count))),
         }
     }
 

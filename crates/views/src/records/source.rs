@@ -1,16 +1,12 @@
 //! The requests that a scan sends, as a trait so that tests can substitute a model.
 
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 use std::borrow::BorrowMut;
 use std::ops::Range;
 
 use client::{
     ClientError, Cluster, FetchedBatches, PartitionFetch, ResultsByPartition, TopicReader,
 };
-
-/// The ListOffsets timestamp for the log start offset.
-pub(super) const EARLIEST: i64 = -2;
-/// The ListOffsets timestamp for the high watermark or last stable offset.
-pub(super) const LATEST: i64 = -1;
 
 /// The partitions of one topic. See [`TopicReader`] for the methods.
 pub(super) trait Source {

@@ -4,6 +4,7 @@
 //! does not reach are counted as skipped, so a tail never falls behind and its cost does not grow
 //! with the topic's throughput.
 
+use protocol::offset_timestamps::LATEST;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
 use std::sync::{Mutex, PoisonError};
@@ -17,7 +18,7 @@ use super::filter::Filter;
 use super::query::{RecordOrder, RecordQuery};
 use super::record::RecordView;
 use super::scan::{INLINE_BYTES_MAX, Limits, Scan, ScanStop, SkippedBatch, UnavailablePartitions};
-use super::source::{LATEST, Source};
+use super::source::Source;
 use crate::Failure;
 use crate::failure::REJECTED;
 

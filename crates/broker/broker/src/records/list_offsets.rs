@@ -12,6 +12,9 @@ use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsResponse,
     ListOffsetsTopicResponse,
 };
+use protocol::offset_timestamps::{
+    EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD, LATEST, LATEST_TIERED, MAX_TIMESTAMP,
+};
 use replica_core::{Isolation, Role};
 use replicas::partitions::{PartitionState, ReadFailure};
 use replicas::runtime::context::Context;
@@ -25,19 +28,6 @@ use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp};
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::error_map;
 use crate::api::request::Request;
-
-/// The end offset that is visible at the request's isolation level.
-const LATEST: i64 = -1;
-/// The log start offset.
-const EARLIEST: i64 = -2;
-/// The record with the largest timestamp (KIP-734).
-const MAX_TIMESTAMP: i64 = -3;
-/// The local log start offset (KIP-405).
-const EARLIEST_LOCAL: i64 = -4;
-/// The last offset in tiered storage (KIP-1005).
-const LATEST_TIERED: i64 = -5;
-/// The first offset that has not been uploaded to tiered storage (KIP-1023).
-const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// Returns whether `version` supports `timestamp`. Each special negative value is valid only from
 /// the version that introduced it.

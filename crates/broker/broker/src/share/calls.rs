@@ -11,6 +11,7 @@ use protocol::messages::{
     produce, read_share_group_state as read, read_share_group_state_summary as summary,
     write_share_group_state as write,
 };
+use protocol::offset_timestamps::LATEST;
 use share_core::{StateBatch, StateUpdate};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
@@ -26,8 +27,6 @@ pub(super) use read::ReadShareGroupStateRequest as ReadState;
 pub(super) use summary::ReadShareGroupStateSummaryRequest as ReadSummary;
 pub(super) use write::WriteShareGroupStateRequest as WriteState;
 
-/// The ListOffsets timestamp that selects the end of a partition.
-const LATEST: i64 = -1;
 const TIMEOUT_MS: i32 = 5000;
 
 type Inputs<T> = BTreeMap<PartitionKey, T>;

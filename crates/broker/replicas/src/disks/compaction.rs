@@ -378,11 +378,8 @@ impl Replicas {
             let until = cx.now.instant + FAILURE_BACKOFF;
             state.backoff_until.insert(hosted.serial, until);
         }
-        if cx.effects.note_disk_failure(hosted, error) {
+        if cx.effects.note_log_error(hosted, error) {
             return;
-        }
-        if matches!(error, LogError::Corrupt { .. }) {
-            cx.effects.corrupt_replicas.push(Arc::clone(hosted));
         }
         tracing::warn!(
             name: "a partition cannot be compacted", partition = %hosted.name, %error,

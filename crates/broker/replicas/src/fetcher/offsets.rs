@@ -11,6 +11,7 @@ use protocol::ErrorCode;
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsResponse, ListOffsetsTopic,
 };
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 use replica_core::FetchRejection;
 use types::{Offset, PartitionIndex};
 
@@ -19,9 +20,6 @@ use super::{PartitionKey, RequestedPosition, SessionId};
 use crate::Replicas;
 use crate::runtime::calls::{LANE_CONTROL, Target};
 use crate::runtime::context::Context;
-
-const LATEST_TIMESTAMP: i64 = -1;
-const EARLIEST_TIMESTAMP: i64 = -2;
 
 /// A query for the partitions whose fetch offset was out of range.
 #[derive(Debug)]
@@ -59,9 +57,9 @@ impl Replicas {
             return;
         };
         let timestamp = if query.end_offsets.is_none() {
-            LATEST_TIMESTAMP
+            LATEST
         } else {
-            EARLIEST_TIMESTAMP
+            EARLIEST
         };
         let mut topics: Vec<ListOffsetsTopic> = Vec::new();
         for ((topic, partition), requested) in &query.partitions {

@@ -86,4 +86,12 @@ impl Effects {
         }
         is_disk_failure
     }
+
+    /// Like [`Self::note_disk_failure`], and also queues a corrupt replica for repair.
+    pub fn note_log_error(&mut self, partition: &Arc<HostedPartition>, error: &LogError) -> bool {
+        if matches!(error, LogError::Corrupt { .. }) {
+            self.corrupt_replicas.push(Arc::clone(partition));
+        }
+        self.note_disk_failure(partition, error)
+    }
 }

@@ -15,6 +15,7 @@ use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, Partit
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
+use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
 use remote_format::{RemotePartition, catalogue};
 use tier_core::{Catalogue, LeaderStamp, RemoteLog};
@@ -30,7 +31,6 @@ use crate::runtime::sync::Mutex;
 
 const FETCH_BYTES_MAX: i32 = 1 << 20;
 pub(super) const DECOMPRESSED_BYTES_MAX: u64 = 64 << 20;
-pub(super) const EARLIEST: i64 = -2;
 
 pub(super) fn catalogue_topic(image: &Image) -> Option<&Arc<Topic>> {
     image

@@ -10,10 +10,11 @@ use partition_log::RemoteState;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
+use protocol::offset_timestamps::{EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPLOAD};
 use remote_format::SegmentMetadata;
 use types::{BrokerId, LeaderEpoch, Offset};
 
-use super::catalogue::{EARLIEST, error_name};
+use super::catalogue::error_name;
 use super::maintenance::{FAILURES_BEFORE_REPORT, TieredReplica};
 use super::status::{PartitionTier, TierProblem};
 use super::task::Task;
@@ -21,9 +22,6 @@ use crate::Replicas;
 use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::calls::describe_call_error;
 use crate::runtime::context::Context;
-
-const EARLIEST_LOCAL: i64 = -4;
-const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
 /// The fetch that the leader has rejected with `OFFSET_MOVED_TO_TIERED_STORAGE`.
 #[derive(Clone, Copy, Debug)]

@@ -3,10 +3,11 @@
 use client::{ClientError, FetchedBatches, PartitionFetch, ResultsByPartition};
 use protocol::ErrorCode;
 use protocol::messages::fetch::AbortedTransaction;
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 use records::{Batch, BatchBuilder};
 use types::{Offset, Timestamp};
 
-use crate::records::source::{EARLIEST, LATEST, Source};
+use crate::records::source::Source;
 
 /// A linear congruential generator.
 pub(super) struct Random(pub(super) u64);

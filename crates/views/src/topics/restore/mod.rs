@@ -9,8 +9,8 @@ mod archive;
 mod tests;
 
 use client::{ChangeMode, ClientError, Cluster, ConfigChange, NewTopic, Resource, TopicState};
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use protocol::ErrorCode;
-use remote_format::catalogue;
 use schemars::JsonSchema;
 use serde::Serialize;
 use settings::{RemoteTopicSettings, RestoreSource};
@@ -234,11 +234,9 @@ fn find_if_exists(cluster: &mut Cluster, name: &str) -> Result<Option<TopicState
 
 /// Reads the catalogue's entries for a topic name. Also returns the number of undecodable records.
 fn read_archive(cluster: &mut Cluster, name: &str) -> Result<(Archive, u64), Failure> {
-    if find_if_exists(cluster, catalogue::TOPIC)?.is_none() {
-        let message = format!(
-            "the cluster has no remote segments: {} does not exist",
-            catalogue::TOPIC
-        );
+    if find_if_exists(cluster, REMOTE_LOG_METADATA)?.is_none() {
+        let message =
+            format!("the cluster has no remote segments: {REMOTE_LOG_METADATA} does not exist");
         let remedy = "Only a topic that had remote.storage.enable=true can be restored.";
         return Err(Failure::new(REJECTED, message, remedy));
     }

@@ -157,3 +157,12 @@ fn records_below_reported_log_start_are_not_restorable() {
     let partition = archive.0[&id(7)].describe(0);
     assert_eq!((partition.ranges(), partition.bytes), (vec![(15, 20)], 100));
 }
+
+#[test]
+fn transition_that_brokers_ignore_removes_no_segment() {
+    let archive = archive([
+        (7, 0, segment(1, 0, 9, CopyFinished)),
+        (7, 0, update(1, SegmentState::DeleteFinished)),
+    ]);
+    assert_eq!(archive.0[&id(7)].describe(0).ranges(), [(0, 10)]);
+}

@@ -1,5 +1,6 @@
 //! Compares the objects in the store with the records of `__remote_log_metadata`.
 
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use std::collections::{BTreeMap, BTreeSet};
 
 use remote_format::layout::{ObjectKind, object_key};
@@ -17,7 +18,7 @@ pub(super) fn wait_until_none(
     cluster: &mut Cluster,
     server: &MinioServer,
 ) -> Result<usize, Failure> {
-    let mut client = Client::new(cluster, catalogue::TOPIC)?;
+    let mut client = Client::new(cluster, REMOTE_LOG_METADATA)?;
     until(TIMEOUT, "the store matches the catalogue", || {
         let (stored, expected) = (list_bucket(server)?, finished_keys(&mut client)?);
         match (

@@ -2,8 +2,9 @@
 //! objects of retained segments remain.
 
 use environment_sim::SimStore;
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use remote_format::SegmentState;
-use remote_format::catalogue::{TOPIC, partition_for};
+use remote_format::catalogue::partition_for;
 use types::Timestamp;
 
 use super::TieringChecker;
@@ -49,7 +50,7 @@ impl TieringChecker {
     fn is_unknown_topic(&self, view: &ClusterView<'_>, log: &RemoteLog) -> bool {
         let (topic, index) = (log.partition.topic_id, log.partition.partition);
         let leader_knew_topic = || {
-            let catalogue = view.newest_image()?.topic(TOPIC)?;
+            let catalogue = view.newest_image()?.topic(REMOTE_LOG_METADATA)?;
             let index = partition_for(topic, index, catalogue.partition_count());
             let leader = catalogue.partition(index)?.leader;
             let incarnation = view.nodes.iter().find(|it| it.id == leader)?.incarnation?;

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use authorizer_core::Requester;
 use metadata::{Image, Topic};
-use partition_log::LogError;
 use protocol::ErrorCode;
 use protocol::messages::fetch::LeaderIdAndEpoch;
 use replica_core::ReplicaSelector;
@@ -160,10 +159,7 @@ impl FetchHandler {
                 Ok(outcome) => PartitionRead::read(key, requested, outcome, fetch.isolation),
                 Err(failure) => {
                     if let ReadFailure::Log(error) = &failure {
-                        cx.effects.note_disk_failure(&hosted, error);
-                    }
-                    if matches!(failure, ReadFailure::Log(LogError::Corrupt { .. })) {
-                        cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+                        cx.effects.note_log_error(&hosted, error);
                     }
                     let mut partition_read =
                         PartitionRead::failed(key, error_map::read_error(&failure));
