@@ -1,10 +1,11 @@
 //! Decides which objects may be deleted from the store. This is the only irreversible step.
 
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use remote_format::{PartitionDeleteState, SegmentMetadata, SegmentState};
-use types::{Offset, Timestamp, Uuid};
+use types::{Offset, Timestamp};
 
 use crate::catalogue::RemoteLog;
 
@@ -49,23 +50,18 @@ impl RemoteLog {
         })
     }
 
-    /// Returns whether an object is left over from a late upload. This log must have been read to
-    /// its end after the object was listed.
-    ///
-    /// An object without an entry is kept if its offsets are not accounted for. It may be the only
-    /// copy of its records, if the catalogue has lost entries.
+    /// Returns whether these offsets are deleted or have finished copies, and the catalogue has no
+    /// hole after them. If not, objects without an entry may be the only copy of their records,
+    /// because the catalogue may have lost entries.
     #[must_use]
-    pub fn is_orphan(&self, start_offset: Offset, id: Uuid) -> bool {
-        if self.segment(id).is_some() {
-            return false;
-        }
-        let mut covered_end = start_offset.max(self.deleted_below);
+    pub fn accounts_for(&self, offsets: RangeInclusive<Offset>) -> bool {
+        let mut covered_end = self.deleted_below.max(*offsets.start());
         for segment in self.finished_from(covered_end) {
             if segment.start_offset > covered_end {
-                return self.is_purging();
+                return false;
             }
             covered_end = covered_end.max(segment.end_offset.next());
         }
-        self.is_purging() || covered_end > start_offset
+        covered_end > *offsets.end().max(offsets.start())
     }
 }

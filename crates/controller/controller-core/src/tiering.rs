@@ -20,6 +20,13 @@ const CATALOGUE_SETTINGS: [(&str, &str); 3] = [
     ("retention.ms", "-1"),
 ];
 
+/// The settings that protect the catalogue's committed records. The brokers' defaults are weaker.
+const DURABILITY_KEYS: [&str; 3] = [
+    "flush.messages",
+    "min.insync.replicas",
+    "unclean.leader.election.enable",
+];
+
 /// A configuration that would break tiered storage.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum TieringError {
@@ -35,6 +42,11 @@ pub enum TieringError {
         key: &'static str,
         required: &'static str,
     },
+    #[error(
+        "{0} cannot be removed from {REMOTE_LOG_METADATA}, because tiered topics depend on its \
+         durability. Keep the setting, or give it another value."
+    )]
+    CatalogueLosesSetting(&'static str),
     #[error(
         "The tiered topic {0} would become compacted. Set cleanup.policy=delete on that topic \
          first."
@@ -137,6 +149,10 @@ fn check_topic<'a>(
     if dependent_topic(cluster.image, name).is_some() {
         let catalogue = TopicConfig::resolve(after, dynamic, broker);
         check_catalogue(&catalogue, |key| before(key) != after(key))?;
+        let is_removed = |key: &&str| before(key).is_some() && after(key).is_none();
+        if let Some(key) = DURABILITY_KEYS.into_iter().find(is_removed) {
+            return Err(TieringError::CatalogueLosesSetting(key));
+        }
     }
     if is_enabled && !was_enabled && cluster.image.topic(REMOTE_LOG_METADATA).is_some() {
         let catalogue = resolve(cluster.image, REMOTE_LOG_METADATA, &dynamic, broker);

@@ -30,8 +30,8 @@ pub struct LogConfig {
     pub retention_bytes: Option<u64>,
     /// `remote.storage.enable`: whether the oldest records may be only in remote storage.
     pub tiered: bool,
-    /// Whether tiering was disabled with `remote.log.delete.on.disable`. Without that consent, a log
-    /// that is not `tiered` keeps the remote records that it has.
+    /// Whether tiering was disabled with `remote.log.delete.on.disable`. Without that consent, a
+    /// log that is not `tiered` keeps the remote records that it has.
     pub discards_remote: bool,
     /// `file.delete.delay.ms`: delay before the files of a deleted segment are removed.
     pub file_delete_delay_ms: Duration,

@@ -137,6 +137,8 @@ fn delete_from_partition(
     let (old_start, log_start, is_waiting) =
         started.map_err(|failure| error_map::read_error(&failure))?;
     if log_start > old_start {
+        // Record the new start in the catalogue, so that a restore omits the deleted records.
+        replicas.start_tier_maintenance(cx, &hosted);
         let change = Change::of(
             "delete_records",
             Resource::topic(hosted.name.topic.as_str()),

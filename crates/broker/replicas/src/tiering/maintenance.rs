@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use environment::File;
 use partition_log::{LogError, Retention, SealedSegment};
+use remote_format::layout::partition_directory;
 use remote_format::{RemotePartition, SegmentState};
 use replica_core::ReplicaEffects;
 use tier_core::{LeaderStamp, Lineage, RemoteLog, TotalRetention};
@@ -49,17 +50,14 @@ struct LeaderView {
     retention: TotalRetention,
     is_tiered: bool,
     discards_remote: bool,
+    has_unconfirmed_remote_part: bool,
     is_restoring: bool,
     has_restored_transaction: bool,
 }
 
 impl Replicas {
     /// Starts the maintenance of a partition that may have remote segments, unless it is running.
-    pub(crate) fn start_tier_maintenance(
-        &self,
-        cx: &mut Context<'_>,
-        hosted: &Arc<HostedPartition>,
-    ) {
+    pub fn start_tier_maintenance(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         let claim = |tier: &mut PartitionTier| !std::mem::replace(&mut tier.is_maintaining, true);
         if self.shared.config.tiering.enabled
             && hosted.may_have_remote_segments()
@@ -258,10 +256,7 @@ impl<'a> TieredReplica<'a> {
         };
         let hosted = Arc::clone(self.hosted);
         let report = move |_: &Replicas, cx: &mut Context<'_>| {
-            cx.effects.note_disk_failure(&hosted, &error);
-            if matches!(error, LogError::Corrupt { .. }) {
-                cx.effects.corrupt_replicas.push(hosted);
-            }
+            cx.effects.note_log_error(&hosted, &error);
             TierProblem::local(error)
         };
         Err(self.task.with(report).await)
@@ -320,7 +315,10 @@ impl<'a> TieredReplica<'a> {
     async fn apply_retention(&self, view: LeaderView) -> Result<LeaderView, TierProblem> {
         let retained =
             |log: &RemoteLog| log.retained_start(&view.lineage, view.local_bytes, view.retention);
-        let start = self.with_log(retained)?;
+        let mut start = self.with_log(retained)?;
+        if view.has_unconfirmed_remote_part && self.was_never_uploaded().await? {
+            start = view.lineage.local_start;
+        }
         if !view.is_tiered || start <= view.lineage.log_start {
             return Ok(view);
         }
@@ -340,6 +338,13 @@ impl<'a> TieredReplica<'a> {
         advanced
             .await?
             .ok_or_else(|| TierProblem::local("the leader or the retention has changed"))
+    }
+
+    /// Returns whether neither the catalogue nor the store has anything of this partition.
+    async fn was_never_uploaded(&self) -> Result<bool, TierProblem> {
+        let directory = partition_directory(&self.partition);
+        Ok(self.with_log(RemoteLog::segment_count)? == 0
+            && self.task.list(&directory).await?.is_empty())
     }
 
     async fn next_step(&self, view: &LeaderView) -> Result<Step, TierProblem> {
@@ -408,6 +413,7 @@ impl PartitionState {
             },
             is_tiered: self.log.is_tiered(),
             discards_remote: config.discards_remote,
+            has_unconfirmed_remote_part: self.log.has_unconfirmed_remote_part(),
             is_restoring: self.is_restoring(),
             has_restored_transaction: self.has_restored_transaction(),
         }))

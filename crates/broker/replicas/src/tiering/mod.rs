@@ -13,7 +13,7 @@
 //! | `catalogue` | any broker | Reads `__remote_log_metadata` when another task asks for it |
 //! | `downloads` | any broker | Fills the cache for `read` and `time_lookup` |
 //!
-//! The catalogue's lock may be taken under a partition lock. Readers take a snapshot and release it.
+//! The catalogue's lock may be taken under a partition lock. Readers only take snapshots.
 
 mod catalogue;
 mod catalogue_writer;

@@ -1,13 +1,15 @@
 //! Deletes objects from the store. The leader of a catalogue partition does this for all tiered
 //! partitions that map to it, because it outlives their topics.
 
+mod orphans;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{StoreRequest, StoreResponse};
+use environment::StoreRequest;
 use metadata::{Image, Topic};
-use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
+use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, PartitionDeleteState, RemotePartition, SegmentMetadata, SegmentState};
 use settings::RestoreSource;
 use tier_core::RemoteLog;
@@ -27,8 +29,6 @@ use crate::runtime::sync::Mutex;
 
 /// How long a broker remembers a deleted topic, in case it comes to lead its catalogue partitions.
 const REMOVAL_MEMORY: Duration = Duration::from_secs(7 * 24 * 3600);
-/// The longest wait for the first scan for orphans, so that frequent restarts cannot prevent scans.
-const FIRST_SCAN_DELAY: Duration = Duration::from_secs(3600);
 /// The number of segments whose deletion is recorded together.
 const SEGMENTS_PER_STEP: usize = 50;
 /// The number of segments that may fail before a partition waits for the next pass.
@@ -317,91 +317,6 @@ impl Purge<'_> {
             deleted?;
         }
         Ok(())
-    }
-
-    async fn scan_if_due(&self, interval: Duration) {
-        let (tiering, now) = (&self.task.tiering, self.task.now());
-        let first = now.instant + interval.min(FIRST_SCAN_DELAY);
-        let index = self.shard.index;
-        if now.instant < tiering.with_purge(index, |it| *it.next_orphan_scan.get_or_insert(first)) {
-            return;
-        }
-        // An upload of a former leader can complete after its partition was purged.
-        let forget_after = interval.max(FIRST_SCAN_DELAY).saturating_mul(3);
-        let image = self.task.shared.image.load_full();
-        let is_unknown = |log: &RemoteLog| {
-            log.deletion_state().is_none() && image.topics().by_id(log.partition.topic_id).is_none()
-        };
-        for unknown in self.partitions(|log| is_unknown(log) && log.segment_count() > 0) {
-            tracing::warn!(topic = ?unknown.topic, id = %unknown.topic_id,
-                partition = unknown.partition.0,
-                "keeping the remote segments of an unknown topic: restore it with `highwater \
-                 topic restore`, or delete its objects");
-        }
-        for partition in self
-            .partitions(|log| !is_unknown(log) && !log.was_purged_before(forget_after, now.wall))
-        {
-            if let Err(problem) = self.delete_orphans(&partition, interval).await {
-                tracing::warn!(topic = ?partition.topic, partition = partition.partition.0,
-                    "cannot delete orphaned objects until the next scan: {}", problem.message);
-            }
-        }
-        tiering.with_purge(index, |it| {
-            it.next_orphan_scan = Some(now.instant + interval)
-        });
-    }
-
-    /// Deletes the objects of a partition that are at least `age` old and have no catalogue entry.
-    async fn delete_orphans(
-        &self,
-        partition: &RemotePartition,
-        age: Duration,
-    ) -> Result<(), TierProblem> {
-        let (task, directory) = (self.task, partition_directory(partition));
-        let request = StoreRequest::List {
-            directory: directory.clone(),
-        };
-        let StoreResponse::Objects(objects) = task.store(request).await? else {
-            unreachable!("the response to List is not a listing");
-        };
-        // A copy is catalogued before its objects exist, so the catalogue must be read second.
-        task.refresh_catalogue(self.shard).await?;
-        if !self
-            .term
-            .is_current(&task.shared.image.load(), task.shared.id)
-        {
-            return Ok(());
-        }
-        let newest_ms = task
-            .now()
-            .wall
-            .0
-            .saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
-        let (mut orphans, mut unknown) = (Vec::new(), 0);
-        let log = self.log(partition)?;
-        for object in objects
-            .into_iter()
-            .filter(|it| age.is_zero() || it.modified_ms <= newest_ms)
-        {
-            match object
-                .key
-                .strip_prefix(&directory)
-                .and_then(parse_file_name)
-            {
-                Some((start, id, _)) if log.is_orphan(start, id) => orphans.push(object.key),
-                Some((_, id, _)) if log.segment(id).is_none() => unknown += 1,
-                _ => {}
-            }
-        }
-        if unknown > 0 {
-            tracing::warn!(
-                ?directory,
-                objects = unknown,
-                "keeping objects that are not in the catalogue, because they may be the only copy \
-                 of their records"
-            );
-        }
-        self.delete(orphans.into_iter()).await
     }
 }
 

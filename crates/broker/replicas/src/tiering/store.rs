@@ -4,7 +4,9 @@ use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
-use environment::{Output, StoreCall, StoreCallId, StoreError, StoreRequest, StoreResponse};
+use environment::{
+    ObjectInfo, Output, StoreCall, StoreCallId, StoreError, StoreRequest, StoreResponse,
+};
 use tier_core::CorruptObject;
 
 use super::status::{TierProblem, TierProblemKind};
@@ -96,6 +98,14 @@ impl Task {
             return Err(TierProblem::corrupt(key, &reason));
         }
         Err(describe_failure(&request, &error))
+    }
+
+    pub(super) async fn list(&self, directory: &str) -> Result<Vec<ObjectInfo>, TierProblem> {
+        let directory = directory.to_owned();
+        match self.store(StoreRequest::List { directory }).await? {
+            StoreResponse::Objects(objects) => Ok(objects),
+            other => unreachable!("the response to List is {other:?}"),
+        }
     }
 
     pub(super) async fn size_of(&self, key: &str) -> Result<u64, TierProblem> {

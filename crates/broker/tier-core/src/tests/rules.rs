@@ -171,14 +171,11 @@ fn objects_are_kept_for_the_delay() {
 fn uncatalogued_object_is_an_orphan_only_if_it_cannot_fill_a_hole() {
     let mut fixture = Fixture::default();
     fixture.copy(2, &[(0, 100)], 200);
-    let is_orphan =
-        |it: &Fixture, start, id| it.log().is_orphan(Offset(start), Uuid::from_u128(id));
-    assert!(is_orphan(&fixture, 100, 9));
-    assert!(!is_orphan(&fixture, 100, 2));
-    assert!(!is_orphan(&fixture, 0, 9));
-    assert!(!is_orphan(&fixture, 200, 9));
-    fixture.apply(Change::PartitionDelete(PartitionDeleteState::Started));
-    assert!(is_orphan(&fixture, 0, 9));
+    let accounts_for = |first, last| fixture.log().accounts_for(Offset(first)..=Offset(last));
+    assert!(accounts_for(100, 199));
+    assert!(!accounts_for(150, 200));
+    assert!(!accounts_for(0, 0));
+    assert!(!accounts_for(200, 200));
 }
 
 #[test]

@@ -191,6 +191,20 @@ fn catalogue_is_protected_while_a_topic_is_tiered() {
 }
 
 #[test]
+fn durability_settings_of_the_catalogue_can_be_changed_but_not_removed() {
+    let simulation = &mut cluster();
+    create(simulation, "t", TIERED).unwrap();
+    let settings = "flush.messages=1 min.insync.replicas=2 unclean.leader.election.enable=false";
+    create(simulation, CATALOGUE, settings).unwrap();
+    for (key, _) in parse(settings) {
+        assert_rejected(alter(simulation, CATALOGUE, &key), "cannot be removed");
+    }
+    alter(simulation, CATALOGUE, "min.insync.replicas=1").unwrap();
+    delete(simulation, "t").unwrap();
+    alter(simulation, CATALOGUE, "flush.messages").unwrap();
+}
+
+#[test]
 fn restored_topic_starts_at_given_leader_epoch() {
     let simulation = &mut cluster();
     assert_rejected(create(simulation, "t", RESTORE), "requires remote.storage");

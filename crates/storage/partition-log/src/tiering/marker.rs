@@ -16,6 +16,13 @@ impl PartitionLog {
         self.config.tiered || self.remote_start.is_some()
     }
 
+    /// Returns whether only the checkpoint suggests that there are remote records. Either Kafka has
+    /// tiered the log, or it deleted records shortly before tiering was enabled and then crashed.
+    #[must_use]
+    pub fn has_unconfirmed_remote_part(&self) -> bool {
+        self.remote_start.is_some() && !self.has_remote_marker
+    }
+
     /// Returns whether a checkpointed start offset below the first segment means remote records.
     pub(crate) fn may_start_remotely(&self) -> bool {
         self.config.tiered || (self.has_remote_marker && !self.config.discards_remote)

@@ -224,6 +224,12 @@ impl RemoteLog {
                 self.marked_at.get_or_insert(record.time);
                 return Ok(None);
             }
+            // A scan for orphans confirms its leadership with this record.
+            Change::Update {
+                id,
+                state: DeleteFinished,
+                ..
+            } if id.is_zero() => return Ok(None),
             Change::Segment(metadata, state) => (self.add(record, metadata)?, *state),
             Change::Update { id, state, .. } => (*id, *state),
         };

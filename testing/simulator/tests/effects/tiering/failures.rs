@@ -1,8 +1,7 @@
-//! Timeouts, retries and orphan removal, and how failures are reported.
+//! Timeouts and retries, and how failures are reported.
 
 use std::time::Duration;
 
-use bytes::Bytes;
 use metadata::internal_topics::REMOTE_LOG_METADATA;
 use protocol::ErrorCode;
 use records::BatchBuilder;
@@ -61,29 +60,6 @@ fn maximum_backoff_limits_delay_after_long_outage() {
     };
     assert!(slowest("") > Some(limit));
     assert!(slowest("remote.log.manager.task.retry.backoff.max.ms=500\n") < Some(limit));
-}
-
-#[test]
-fn orphan_is_deleted_after_scan_interval() {
-    let key = "highwater.remote.orphan.scan.interval.ms";
-    assert_effect(ConfigSource::for_broker_setting(key, "10000"), |source| {
-        let mut fixture = start_with_remote_records("highwater.remote.keep.deleted.ms=0\n", source);
-        let simulation = &mut fixture.cluster.simulation;
-        let key = simulation
-            .store()
-            .objects()
-            .keys()
-            .next()
-            .expect("uploaded");
-        let (directory, _) = key.rsplit_once('/').expect("a directory");
-        let orphan = format!("{directory}/00000000000000000000-adh9f8BMS4anaUnD8KWfWg.log");
-        simulation.insert_object(&orphan, Bytes::from_static(b"partial"));
-        fixture.run_for_ms(5000);
-        assert!(fixture.cluster.simulation.store().get(&orphan).is_some());
-        fixture.run_for_ms(30_000);
-        assert_eq!(fixture.remote_segments(), 5);
-        fixture.cluster.simulation.store().get(&orphan).is_none()
-    });
 }
 
 #[test]

@@ -3,6 +3,7 @@
 mod failures;
 mod limits;
 mod lost_setting;
+mod orphans;
 mod reads;
 mod restore;
 mod topics;

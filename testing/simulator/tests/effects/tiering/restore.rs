@@ -77,6 +77,17 @@ fn records_deleted_inside_segment_are_not_restored() {
     assert_eq!(fixture.list_offset(TOPIC, -2), (0, 1));
 }
 
+#[test]
+fn records_deleted_just_before_their_topic_are_not_restored() {
+    let properties = "remote.log.manager.task.interval.ms=30000\n";
+    let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
+    assert_eq!(fixture.delete_records(TOPIC, 3), 0);
+    fixture.run_for_ms(100);
+    delete_and_restore(&mut fixture, 1);
+    fixture.time_until(|it| it.list_offset(TOPIC, -1) == (0, 5));
+    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 3));
+}
+
 /// Starts two brokers. Offsets 0 and 1 of the topic are uploaded, but not the marker that commits
 /// the transaction at offset 0.
 fn start_with_local_marker() -> Fixture {

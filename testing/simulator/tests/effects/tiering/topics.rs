@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use environment_sim::Crash;
 use protocol::ErrorCode;
 use types::Offset;
 
@@ -148,4 +149,22 @@ fn records_of_catalogue_cannot_be_deleted() {
     let error = fixture.delete_records("__remote_log_metadata", 1);
     assert_eq!(error, ErrorCode::PolicyViolation.code());
     assert_eq!(fixture.list_offset("__remote_log_metadata", -2), (0, 0));
+}
+
+#[test]
+fn records_deleted_before_tiering_do_not_look_remote_after_a_crash() {
+    let properties = format!("{PROPERTIES}replica.high.watermark.checkpoint.interval.ms=3600000\n");
+    let mut fixture = Fixture::start_new(Layout::Combined(1), &properties);
+    fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS, ("retention.bytes", "25000")]);
+    fixture.write_segments(TOPIC, 6);
+    fixture.time_until(|it| it.list_offset(TOPIC, -2) == (0, 3));
+    fixture.try_alter_config(TOPIC_RESOURCE, "retention.bytes", "-1");
+    fixture.set_store_availability(StoreAvailability::Down);
+    fixture.try_alter_config(TOPIC_RESOURCE, TIERED.0, TIERED.1);
+    fixture.cluster.crash(0, Crash::Process);
+    fixture.set_store_availability(StoreAvailability::Up);
+    fixture.start();
+    fixture.wait_for_uploads(3, 5);
+    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 3));
+    assert_eq!(fixture.problems(), "");
 }
