@@ -106,7 +106,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &["remote.log.manager.task.retry.backoff.max.ms"],
     ),
     static_settings(
-        test!("failures.rs::orphan_is_deleted_after_scan_interval"),
+        test!("orphans.rs::orphan_is_deleted_after_scan_interval"),
         &["highwater.remote.orphan.scan.interval.ms"],
     ),
     static_settings(

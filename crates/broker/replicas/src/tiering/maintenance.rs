@@ -7,7 +7,6 @@ use std::time::Duration;
 
 use environment::File;
 use partition_log::{LogError, Retention, SealedSegment};
-use remote_format::layout::partition_directory;
 use remote_format::{RemotePartition, SegmentState};
 use replica_core::ReplicaEffects;
 use tier_core::{LeaderStamp, Lineage, RemoteLog, TotalRetention};
@@ -108,7 +107,7 @@ async fn maintain_once(
     is_retry: bool,
 ) -> Result<bool, TierProblem> {
     let replica = TieredReplica::open(task, hosted).await?;
-    replica.restore_lost_epochs().await?;
+    replica.verify_remote_part().await?;
     replica.delete_local_segments().await?;
     let Some(view) = replica.change(|state, now| state.leader_view(now)).await? else {
         let lineage = replica.change(|state, _| state.lineage()).await?;
@@ -262,24 +261,6 @@ impl<'a> TieredReplica<'a> {
         Err(self.task.with(report).await)
     }
 
-    /// Takes the leader epochs of the remote records from the store if their checkpoint was lost.
-    async fn restore_lost_epochs(&self) -> Result<(), TierProblem> {
-        let lineage = self.change(|state, _| state.lineage()).await?;
-        let Some(source) = self.with_log(|log| log.source_of_lost_epochs(&lineage).cloned())?
-        else {
-            return Ok(());
-        };
-        let epochs = self
-            .task
-            .read_indexes(&self.partition, &source, |it| it.epochs())
-            .await?;
-        self.change(move |state, _| match state.lineage()? == lineage {
-            true => state.log.prepend_epochs(&epochs),
-            false => Ok(()),
-        })
-        .await
-    }
-
     /// Deletes the local segments that exceed the local retention and have verified copies.
     async fn delete_local_segments(&self) -> Result<(), TierProblem> {
         loop {
@@ -316,7 +297,7 @@ impl<'a> TieredReplica<'a> {
         let retained =
             |log: &RemoteLog| log.retained_start(&view.lineage, view.local_bytes, view.retention);
         let mut start = self.with_log(retained)?;
-        if view.has_unconfirmed_remote_part && self.was_never_uploaded().await? {
+        if view.has_unconfirmed_remote_part && self.was_never_uploaded(&view.lineage).await? {
             start = view.lineage.local_start;
         }
         if !view.is_tiered || start <= view.lineage.log_start {
@@ -338,13 +319,6 @@ impl<'a> TieredReplica<'a> {
         advanced
             .await?
             .ok_or_else(|| TierProblem::local("the leader or the retention has changed"))
-    }
-
-    /// Returns whether neither the catalogue nor the store has anything of this partition.
-    async fn was_never_uploaded(&self) -> Result<bool, TierProblem> {
-        let directory = partition_directory(&self.partition);
-        Ok(self.with_log(RemoteLog::segment_count)? == 0
-            && self.task.list(&directory).await?.is_empty())
     }
 
     async fn next_step(&self, view: &LeaderView) -> Result<Step, TierProblem> {

@@ -30,6 +30,7 @@ mod store;
 mod task;
 mod time_lookup;
 mod upload;
+mod verification;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

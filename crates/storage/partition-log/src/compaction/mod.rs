@@ -58,6 +58,10 @@ impl PartitionLog {
         if !self.config.compacted || self.segments.len() < 2 || self.move_slot.is_copying() {
             return Ok(None);
         }
+        if self.remote_start.is_some() {
+            // Removing a tombstone would bring back the remote value of its key.
+            return Ok(None);
+        }
         let mut end = stable_end.min(self.recovery_point).min(active);
         let dirty = self.segment_index_for(from).unwrap_or(0)..self.segments.len() - 1;
         if let Some(protected_from) = self.first_segment_within_min_lag(dirty.clone(), wall)? {

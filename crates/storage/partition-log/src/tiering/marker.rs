@@ -23,6 +23,15 @@ impl PartitionLog {
         self.remote_start.is_some() && !self.has_remote_marker
     }
 
+    /// Records that the catalogue has confirmed the remote part, without waiting for a flush.
+    pub fn confirm_remote_part(&mut self) -> Result<(), LogError> {
+        if self.has_unconfirmed_remote_part() {
+            self.create_remote_marker()?;
+            self.flush_state.directory_changed = true;
+        }
+        Ok(())
+    }
+
     /// Returns whether a checkpointed start offset below the first segment means remote records.
     pub(crate) fn may_start_remotely(&self) -> bool {
         self.config.tiered || (self.has_remote_marker && !self.config.discards_remote)

@@ -104,24 +104,28 @@ impl PartitionLog {
         self.roll(self.log_end, now)
     }
 
-    /// Returns whether a tiered log has segments that are entirely below its start offset.
+    /// Returns whether segments are entirely below the log start offset. A tiered log keeps them
+    /// for a while, also if tiering is disabled meanwhile.
     #[must_use]
     pub fn has_segments_below_start(&self) -> bool {
-        self.config.tiered && self.first_live_segment() > 0
+        self.first_live_segment() > 0
     }
 
-    /// Deletes the segments of a tiered log that are entirely below its start offset, as far as the
-    /// periodic checkpoint has recorded that offset.
+    /// Deletes the segments that are entirely below the log start offset, as far as the periodic
+    /// checkpoint has recorded that offset.
     pub fn delete_segments_below_start(&mut self, now: Now) -> Result<(), LogError> {
         while self.has_segments_below_start() && !self.is_being_cleaned() {
             let (environment, end) = (&self.files.environment, self.segment_end(0));
-            // On a full disk, the deletion frees the space for the next checkpoint.
-            if !environment.is_log_start_checkpointed(&self.files.partition, end)
-                && !environment.is_too_full_for_checkpoints()
-            {
+            let is_checkpointed = environment.is_log_start_checkpointed(&self.files.partition, end);
+            if !is_checkpointed && !environment.is_too_full_for_checkpoints() {
                 break;
             }
             self.delete_first_segment(DeletionCause::LogStart(self.log_start), now)?;
+            if !is_checkpointed {
+                // The next checkpoint needs this space, so the files are removed without a delay.
+                let pending = self.segments_pending_removal.iter_mut();
+                pending.for_each(|(due, _)| *due = now.instant);
+            }
         }
         Ok(())
     }

@@ -182,6 +182,38 @@ fn segments_below_the_start_are_deleted_if_the_checkpoint_does_not_fit() {
     assert!(checkpoint.run().is_err());
     fixture.log().delete_segments_below_start(now).unwrap();
     assert!(fixture.log().size_bytes() < size / 2);
+    // The space is freed without `file.delete.delay.ms`, because the checkpoint needs it.
+    fixture.log().take_removal(now.instant).run().unwrap();
+    let names = fixture.disk.file_names(&log_path());
+    assert!(
+        names.iter().all(|it| !it.ends_with(".deleted")),
+        "{names:?}"
+    );
+}
+
+#[test]
+fn segments_below_the_start_are_deleted_after_tiering_is_disabled() {
+    let mut fixture = filled(tiered_config());
+    let (now, size) = (fixture.now, fixture.log().size_bytes());
+    fixture.log().advance_log_start(Offset(150), now).unwrap();
+    fixture.log().set_config(Arc::new(small_config()));
+    fixture.directory().write_checkpoints().unwrap();
+    fixture.log().delete_segments_below_start(now).unwrap();
+    assert!(fixture.log().size_bytes() < size / 2);
+}
+
+#[test]
+fn log_is_not_compacted_while_it_has_remote_records() {
+    let mut fixture = filled(tiered_config());
+    let (local_start, now) = (delete_copied(&mut fixture, 50), fixture.now);
+    let log = fixture.log();
+    log.set_config(Arc::new(LogConfig {
+        compacted: true,
+        ..small_config()
+    }));
+    assert!(log.cleanable(Offset(180), now).unwrap().is_none());
+    log.advance_log_start(local_start, now).unwrap();
+    assert!(log.cleanable(Offset(180), now).unwrap().is_some());
 }
 
 #[test]

@@ -74,8 +74,10 @@ fn segment_is_deleted_only_if_all_of_its_offsets_have_another_copy() {
     let mut fixture = start_with_remote_records(FREQUENT_SCANS, &ConfigSource::Unset);
     let [copied, partly_copied] = [3..5, 4..6].map(|it| fixture.insert_segment(it));
     fixture.time_until(|it| !it.has_object(&copied));
+    let catalogue_end = fixture.list_offset(REMOTE_LOG_METADATA, -1);
     fixture.run_for_ms(20_000);
     assert!(fixture.has_object(&partly_copied));
+    assert_eq!(fixture.list_offset(REMOTE_LOG_METADATA, -1), catalogue_end);
 }
 
 #[test]

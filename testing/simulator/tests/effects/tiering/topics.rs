@@ -154,17 +154,29 @@ fn records_of_catalogue_cannot_be_deleted() {
 #[test]
 fn records_deleted_before_tiering_do_not_look_remote_after_a_crash() {
     let properties = format!("{PROPERTIES}replica.high.watermark.checkpoint.interval.ms=3600000\n");
-    let mut fixture = Fixture::start_new(Layout::Combined(1), &properties);
-    fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS, ("retention.bytes", "25000")]);
-    fixture.write_segments(TOPIC, 6);
-    fixture.time_until(|it| it.list_offset(TOPIC, -2) == (0, 3));
-    fixture.try_alter_config(TOPIC_RESOURCE, "retention.bytes", "-1");
-    fixture.set_store_availability(StoreAvailability::Down);
-    fixture.try_alter_config(TOPIC_RESOURCE, TIERED.0, TIERED.1);
-    fixture.cluster.crash(0, Crash::Process);
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.start();
-    fixture.wait_for_uploads(3, 5);
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 3));
-    assert_eq!(fixture.problems(), "");
+    for was_tiered_before in [false, true] {
+        let mut fixture = Fixture::start_new(Layout::Combined(1), &properties);
+        let consent = ("remote.log.delete.on.disable", "true");
+        fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS, consent]);
+        fixture.write_segments(TOPIC, 6);
+        let set = |it: &mut Fixture, key, value| it.try_alter_config(TOPIC_RESOURCE, key, value);
+        if was_tiered_before {
+            set(&mut fixture, TIERED.0, "true");
+            fixture.wait_for_uploads(0, 5);
+            set(&mut fixture, TIERED.0, "false");
+            fixture.run_for_ms(1000);
+        }
+        fixture.write_segments(TOPIC, 6);
+        set(&mut fixture, "retention.bytes", "25000");
+        fixture.time_until(|it| it.list_offset(TOPIC, -2) == (0, 9));
+        set(&mut fixture, "retention.bytes", "-1");
+        fixture.set_store_availability(StoreAvailability::Down);
+        set(&mut fixture, TIERED.0, "true");
+        fixture.cluster.crash(0, Crash::Process);
+        fixture.set_store_availability(StoreAvailability::Up);
+        fixture.start();
+        fixture.wait_for_uploads(9, 11);
+        assert_eq!(fixture.list_offset(TOPIC, -2), (0, 9));
+        assert_eq!(fixture.problems(), "");
+    }
 }

@@ -1,6 +1,7 @@
 //! Finds and deletes objects that have no catalogue entry, such as those of a late upload.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use environment::ObjectInfo;
@@ -70,23 +71,15 @@ impl Purge<'_> {
         let is_old = |it: &ObjectInfo| age.is_zero() || it.modified_ms <= newest_ms;
         let log = self.log(partition)?;
         copies.retain(|it| log.segment(it.id).is_none() && it.objects.iter().all(is_old));
-        if copies.is_empty() {
-            return Ok(());
-        }
-        // A copy is catalogued before its objects exist, so the catalogue must be read after the
-        // listing. A former leader would read its own stale replica, but it cannot commit a record.
-        // This one has no effect, because no segment has that ID.
-        let writer = self.writer(partition);
-        writer
-            .update(&[Uuid::default()], SegmentState::DeleteFinished)
-            .await?;
-        let (log, mut kept) = (self.log(partition)?, 0);
-        for copy in copies.into_iter().filter(|it| log.segment(it.id).is_none()) {
-            if log.is_purging() || self.is_redundant(&log, &copy).await? {
-                self.delete(copy.objects.into_iter().map(|it| it.key))
-                    .await?;
-            } else {
-                kept += copy.objects.len();
+        let (mut orphans, mut kept) = (Vec::new(), 0);
+        for copy in copies {
+            let offsets = match log.is_purging() {
+                true => None,
+                false => self.offsets_of(partition, &copy).await?,
+            };
+            match is_redundant(&log, offsets.as_ref()) {
+                true => orphans.push((copy, offsets)),
+                false => kept += copy.objects.len(),
             }
         }
         if kept > 0 {
@@ -97,12 +90,32 @@ impl Purge<'_> {
                  of their records"
             );
         }
-        Ok(())
+        if orphans.is_empty() {
+            return Ok(());
+        }
+        // A copy is catalogued before its objects exist, so the catalogue must be read after the
+        // listing. A former leader would read its own stale replica, but it cannot commit a record.
+        // This one has no effect, because no segment has that ID.
+        let writer = self.writer(partition);
+        writer
+            .update(&[Uuid::default()], SegmentState::DeleteFinished)
+            .await?;
+        let log = self.log(partition)?;
+        orphans.retain(|(it, offsets)| {
+            log.segment(it.id).is_none() && is_redundant(&log, offsets.as_ref())
+        });
+        let objects = orphans.into_iter().flat_map(|(it, _)| it.objects);
+        let keys: Vec<String> = objects.map(|it| it.key).collect();
+        self.delete(keys.into_iter()).await
     }
 
-    /// Returns whether no replica can depend on a copy that the catalogue does not have.
-    async fn is_redundant(&self, log: &RemoteLog, copy: &StoredCopy) -> Result<bool, TierProblem> {
-        let key = |kind| object_key(&log.partition, copy.start, copy.id, kind);
+    /// Returns the offsets for which a replica may depend on a copy, or `None` if they are unknown.
+    async fn offsets_of(
+        &self,
+        partition: &RemotePartition,
+        copy: &StoredCopy,
+    ) -> Result<Option<RangeInclusive<Offset>>, TierProblem> {
+        let key = |kind| object_key(partition, copy.start, copy.id, kind);
         let exists = |kind| {
             copy.objects
                 .iter()
@@ -110,13 +123,17 @@ impl Purge<'_> {
         };
         // A finished copy has both of these objects.
         if !exists(ObjectKind::Log) || !exists(ObjectKind::Manifest) {
-            return Ok(log.accounts_for(copy.start..=copy.start));
+            return Ok(Some(copy.start..=copy.start));
         }
         let key = key(ObjectKind::Manifest);
         let manifest = Manifest::parse(&self.task.get(&key, 0..MANIFEST_BYTES_MAX).await?);
         let last_offset = manifest.ok().and_then(|it| it.last_offset());
-        Ok(last_offset.is_some_and(|last| log.accounts_for(copy.start..=last)))
+        Ok(last_offset.map(|last| copy.start..=last))
     }
+}
+
+fn is_redundant(log: &RemoteLog, offsets: Option<&RangeInclusive<Offset>>) -> bool {
+    log.is_purging() || offsets.is_some_and(|it| log.accounts_for(it.clone()))
 }
 
 /// Groups a listing of `directory` by segment ID, and ignores objects with other names.

@@ -1,0 +1,63 @@
+//! Compares what a replica's own files say about its remote records with the catalogue.
+
+use remote_format::SegmentState;
+use remote_format::layout::{parse_file_name, partition_directory};
+use tier_core::{Lineage, RemoteLog};
+
+use super::maintenance::TieredReplica;
+use super::status::TierProblem;
+
+impl TieredReplica<'_> {
+    /// Marks a remote part that the catalogue confirms, and restores its leader epochs if needed.
+    pub(super) async fn verify_remote_part(&self) -> Result<(), TierProblem> {
+        let (lineage, is_unconfirmed) = self
+            .change(|state, _| Ok((state.lineage()?, state.log.has_unconfirmed_remote_part())))
+            .await?;
+        if is_unconfirmed && self.with_log(|log| has_copy_of_remote_part(log, &lineage))? {
+            self.change(|state, _| state.log.confirm_remote_part())
+                .await?;
+        }
+        self.restore_lost_epochs(lineage).await
+    }
+
+    /// Returns whether neither the catalogue nor the store has any record below the local start
+    /// offset, apart from segments that are being deleted.
+    pub(super) async fn was_never_uploaded(&self, lineage: &Lineage) -> Result<bool, TierProblem> {
+        if self.with_log(|log| has_copy_of_remote_part(log, lineage))? {
+            return Ok(false);
+        }
+        let directory = partition_directory(&self.partition);
+        let objects = self.task.list(&directory).await?;
+        let names = objects
+            .iter()
+            .filter_map(|it| it.key.strip_prefix(&directory));
+        self.with_log(|log| {
+            names.filter_map(parse_file_name).all(|(start, id, _)| {
+                let state = log.segment(id).map(|it| it.state);
+                start >= lineage.local_start || state == Some(SegmentState::DeleteStarted)
+            })
+        })
+    }
+
+    /// Takes the leader epochs of the remote records from the store if their checkpoint was lost.
+    async fn restore_lost_epochs(&self, lineage: Lineage) -> Result<(), TierProblem> {
+        let Some(source) = self.with_log(|log| log.source_of_lost_epochs(&lineage).cloned())?
+        else {
+            return Ok(());
+        };
+        let epochs = self
+            .task
+            .read_indexes(&self.partition, &source, |it| it.epochs())
+            .await?;
+        self.change(move |state, _| match state.lineage()? == lineage {
+            true => state.log.prepend_epochs(&epochs),
+            false => Ok(()),
+        })
+        .await
+    }
+}
+
+fn has_copy_of_remote_part(log: &RemoteLog, lineage: &Lineage) -> bool {
+    let first = log.finished_from(lineage.log_start).next();
+    first.is_some_and(|it| it.start_offset < lineage.local_start)
+}
