@@ -14,6 +14,7 @@ use super::{TIERING_SETTINGS, TIMEOUT, temporary_directory, tiered_topic};
 use crate::Failure;
 use crate::clients::producer::now_ms;
 use crate::harness::brokers::BrokerKind;
+use crate::harness::cluster::NewTopic;
 use crate::harness::cluster::{Cluster, Layout};
 use crate::harness::goal::{Goal, Verdict};
 use crate::report::Outcome;
@@ -23,6 +24,9 @@ use crate::tools::{Minio, MinioServer};
 const COLD: &str = "cold";
 /// The tiered topic whose produce latency is measured.
 const HOT: &str = "hot";
+/// An untiered topic, which shows what the same reads cost without tiering.
+const LOCAL: &str = "local";
+const LOCAL_BYTES: u64 = 100_000_000;
 const STORE_LATENCY: Duration = Duration::from_millis(50);
 const SEGMENT_BYTES_MAX: u64 = 64 << 20;
 const COLD_READ_BYTES_MAX: u64 = 2_000_000_000;
@@ -137,23 +141,24 @@ fn measure_produce(
     let topic = tiered_topic(HOT, &[0, 1, 2], 1 << 20, 1 << 20);
     cluster.admin().create_topic(&topic)?;
     let (mut producer, mut reader) = (Client::new(cluster, HOT)?, Client::new(cluster, COLD)?);
+    cluster
+        .admin()
+        .create_topic(&NewTopic::with_assignment(LOCAL, &[&[0]]))?;
+    let (mut local, local_end) = (Writer::new(cluster, LOCAL)?, record_count(LOCAL_BYTES));
+    local.write_until(local_end)?;
+    rustix::fs::sync();
     produce_round(&mut producer)?;
-    let (mut baseline, mut reading, mut hung) = (Vec::new(), Vec::new(), Vec::new());
+    let [mut baseline, mut control, mut reading, mut hung] = <[Vec<Duration>; 4]>::default();
     for _ in 0..ROUNDS {
         baseline.extend(produce_round(&mut producer)?);
-        let mut beside_reads = || {
-            let is_done = AtomicBool::new(false);
-            thread::scope(|scope| {
-                let reads =
-                    scope.spawn(|| read_paced(&mut reader, &mut unread, remote_end, &is_done));
-                let latencies = produce_round(&mut producer);
-                is_done.store(true, Ordering::Relaxed);
-                reads
-                    .join()
-                    .map_err(|_| "the reader panicked")?
-                    .and(latencies)
-            })
-        };
+        control.extend(produce_beside(
+            &mut producer,
+            &mut local.client,
+            &mut 0,
+            local_end,
+        )?);
+        let mut beside_reads =
+            || produce_beside(&mut producer, &mut reader, &mut unread, remote_end);
         reading.extend(beside_reads()?);
         server.pause()?;
         hung.extend(beside_reads()?);
@@ -162,6 +167,10 @@ fn measure_produce(
         produce_round(&mut producer)?;
     }
     let baseline = p99(baseline);
+    println!(
+        "produce p99 beside the same rate of local reads: {:.2?}",
+        p99(control)
+    );
     Ok([
         ("beside cold reads", reading),
         ("while the store hangs", hung),
@@ -173,6 +182,23 @@ fn measure_produce(
         let figure = format!("produce p99 {name} over the usual");
         Goal::new(figure, "≤ 1.2", measured, Verdict::from_bool(ratio <= 1.2))
     }))
+}
+
+/// Runs [`produce_round`] and [`read_paced`] at the same time.
+fn produce_beside(
+    producer: &mut Client,
+    reader: &mut Client,
+    offset: &mut i64,
+    end: i64,
+) -> Result<Vec<Duration>, Failure> {
+    let is_done = AtomicBool::new(false);
+    thread::scope(|scope| {
+        let reads = scope.spawn(|| read_paced(reader, offset, end, &is_done));
+        let latencies = produce_round(producer);
+        is_done.store(true, Ordering::Relaxed);
+        let reads = reads.join().map_err(|_| "the reader panicked")?;
+        reads.and(latencies)
+    })
 }
 
 /// Returns the latency of each of a series of 1 kB records with `acks=all`.
