@@ -12,7 +12,7 @@ use types::Instant;
 /// How long a download waits for its first reader.
 const UNREAD_PROTECTION: Duration = Duration::from_secs(2);
 /// How long an entry waits for its reader's next request.
-const READ_PROTECTION: Duration = Duration::from_millis(100);
+pub const READ_PROTECTION: Duration = Duration::from_millis(100);
 /// How long a failure is reported before the download is tried again.
 const FAILURE_LIFETIME: Duration = Duration::from_secs(1);
 /// The least that an entry counts. It limits the number of entries.

@@ -27,7 +27,7 @@ mod stamp;
 mod tests;
 mod trailer;
 
-pub use cache::{Cache, Lookup, Priority};
+pub use cache::{Cache, Lookup, Priority, READ_PROTECTION};
 pub use catalogue::{Catalogue, RemoteLog, RemoteSegment};
 pub use cursor::{BatchCursor, CursorError};
 pub use indexes::{CorruptObject, IndexContent, SegmentIndexes};

@@ -14,6 +14,12 @@ pub trait External: Send + Sync + fmt::Debug {
     /// exist.
     fn read_exact_at(&self, buffer: &mut [u8], position: u64) -> io::Result<()>;
 
+    /// Returns the first parts of a range if they are in memory, so that they can be sent without a
+    /// copy. The caller must not keep them.
+    fn parts_in_memory(&self, _position: u64, _len: u64) -> Vec<Bytes> {
+        Vec::new()
+    }
+
     /// Allows downcasting, so that the OS environment can get the file descriptor for a zero-copy
     /// send.
     fn as_any(&self) -> &dyn Any;

@@ -339,6 +339,12 @@ async fn run_download(
         source,
     }: Download,
 ) {
+    // The memory for this download may come from blocks that responses still refer to.
+    let responses = &task.tiering.responses;
+    if responses.may_hold_evicted_blocks(task.now().instant) {
+        task.offload().await;
+        responses.release_evicted_blocks(task.now().instant);
+    }
     let (part, _, range) = source.location();
     let mut attempt = 1;
     let result = loop {

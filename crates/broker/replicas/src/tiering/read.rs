@@ -210,9 +210,9 @@ impl Reader<'_> {
             aborted = self.aborted_transactions(&log, from..next_offset)?;
         }
         tiering.recent_reads.add(self.hosted.serial, next_offset);
-        let batches: Vec<&[u8]> = batches.iter().map(|it| &it.bytes()[..]).collect();
+        let batches = batches.iter().map(|it| it.bytes().clone()).collect();
         Ok(RemoteRecords {
-            records: responses.build(&batches, quota, self.now),
+            records: responses.build(batches, quota, self.now),
             next_offset,
             aborted,
         })

@@ -159,7 +159,18 @@ impl PlaintextSocket {
             }
             Outgoing::File { range, written } => match as_os_file(range) {
                 Some(file) => poll_send_file(&self.socket, cx, file, range, written),
-                None => poll_copy(&mut self.socket, cx, writer, COPIED_RANGE_BYTES_MAX),
+                None => {
+                    let (position, len) = (range.position + written, range.len - written);
+                    let parts = range.source.parts_in_memory(position, len);
+                    if parts.is_empty() {
+                        return poll_copy(&mut self.socket, cx, writer, COPIED_RANGE_BYTES_MAX);
+                    }
+                    let slices: Vec<IoSlice<'_>> =
+                        parts.iter().map(|it| IoSlice::new(it)).collect();
+                    Pin::new(&mut self.socket)
+                        .poll_write_vectored(cx, &slices)
+                        .map(require_progress)
+                }
             },
         }
     }
