@@ -24,7 +24,7 @@ use crate::locked;
 use crate::runtime::context::Context;
 use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
 
-pub(super) const MANIFEST_BYTES_MAX: u64 = 256 << 10;
+const MANIFEST_BYTES_MAX: u64 = 256 << 10;
 /// How soon readers try again when they wait for memory or a quota. Longer than the time for which
 /// the cache protects what they have just used, or they could block each other forever.
 const RETRY_DELAY: Duration = Duration::from_millis(150);
@@ -208,6 +208,17 @@ impl<'a> Loader<'a> {
         Err(Stop::Pending)
     }
 
+    /// Uses only the ID and the start offset of `segment`.
+    pub(super) fn manifest(
+        &mut self,
+        segment: &Arc<SegmentMetadata>,
+    ) -> Result<Arc<Manifest>, Stop> {
+        let Cached::Manifest(manifest) = self.load(segment, Source::Manifest)? else {
+            unreachable!("a manifest is cached as another part");
+        };
+        Ok(manifest)
+    }
+
     pub(super) fn indexes(
         &mut self,
         segment: &Arc<SegmentMetadata>,
@@ -217,9 +228,7 @@ impl<'a> Loader<'a> {
             Lookup::Failed(problem) => return Err(Stop::Failed(problem)),
             _ => {}
         }
-        let Cached::Manifest(manifest) = self.load(segment, Source::Manifest)? else {
-            unreachable!("a manifest is cached as another part");
-        };
+        let manifest = self.manifest(segment)?;
         let Cached::Indexes(indexes) = self.load(segment, Source::Indexes(manifest))? else {
             unreachable!("indexes are cached as another part");
         };

@@ -2,17 +2,16 @@
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
+use std::sync::Arc;
 use std::time::Duration;
 
 use environment::ObjectInfo;
 use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
-use remote_format::manifest::Manifest;
-use remote_format::{RemotePartition, SegmentState};
+use remote_format::{RemotePartition, SegmentMetadata, SegmentState};
 use tier_core::RemoteLog;
-use types::{Offset, Uuid};
+use types::{Offset, Timestamp, Uuid};
 
 use super::Purge;
-use crate::tiering::downloads::MANIFEST_BYTES_MAX;
 use crate::tiering::status::TierProblem;
 
 /// The longest wait for the first scan, so that frequent restarts cannot prevent scans.
@@ -125,10 +124,22 @@ impl Purge<'_> {
         if !exists(ObjectKind::Log) || !exists(ObjectKind::Manifest) {
             return Ok(Some(copy.start..=copy.start));
         }
-        let key = key(ObjectKind::Manifest);
-        let manifest = Manifest::parse(&self.task.get(&key, 0..MANIFEST_BYTES_MAX).await?);
-        let last_offset = manifest.ok().and_then(|it| it.last_offset());
-        Ok(last_offset.map(|last| copy.start..=last))
+        let segment = Arc::new(SegmentMetadata {
+            id: copy.id,
+            start_offset: copy.start,
+            end_offset: copy.start,
+            max_timestamp: Timestamp::NONE,
+            size: 0,
+            epochs: Vec::new(),
+            is_txn_index_empty: true,
+            custom: None,
+        });
+        // The cache keeps the download within `highwater.remote.memory.bytes`.
+        match self.task.load(partition, |it| it.manifest(&segment)).await {
+            Ok(manifest) => Ok(manifest.last_offset().map(|last| copy.start..=last)),
+            Err(problem) if problem.is_loss() => Ok(None),
+            Err(problem) => Err(problem),
+        }
     }
 }
 
