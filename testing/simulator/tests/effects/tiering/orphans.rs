@@ -23,7 +23,7 @@ impl Fixture {
             partition: PartitionIndex(0),
         };
         let segment = SegmentMetadata {
-            id: Uuid::from_u128(77),
+            id: Uuid::from_u128(offsets.end.unsigned_abs().into()),
             start_offset: Offset(offsets.start),
             end_offset: Offset(offsets.end - 1),
             max_timestamp: Timestamp(START_TIME_MS),
