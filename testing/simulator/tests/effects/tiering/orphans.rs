@@ -112,3 +112,15 @@ fn isolated_leader_of_the_catalogue_deletes_nothing() {
     fixture.cluster.simulation.heal();
     fixture.time_until(|it| !it.has_object(&orphan));
 }
+
+#[test]
+fn purge_of_a_deleted_topic_also_deletes_the_only_copy_of_records() {
+    let properties = format!("{FREQUENT_SCANS}highwater.remote.keep.deleted.ms=0\n");
+    let mut fixture = start_with_remote_records(&properties, &ConfigSource::Unset);
+    let only_copy = fixture.insert_segment(20..30);
+    fixture.run_for_ms(20_000);
+    assert!(fixture.has_object(&only_copy));
+    assert_eq!(fixture.remote_segments(), 6);
+    fixture.delete_topic(TOPIC);
+    fixture.time_until(|it| it.cluster.simulation.store().objects().is_empty());
+}
