@@ -59,7 +59,7 @@ const LAYERS: [&[&str]; 12] = [
     &["broker", "controller"],
     &["node"],
     &["highwater", "simulator"],
-    &["conformance", "fuzz"],
+    &["conformance", "fuzz", "scenarios"],
     &["benches"],
     &["xtask"],
 ];
@@ -68,7 +68,7 @@ const LAYERS: [&[&str]; 12] = [
 /// it.
 const ENVIRONMENT_USERS: [(&str, &[&str]); 2] = [
     ("environment-os", &["highwater", "benches"]),
-    ("environment-sim", &["simulator", "fuzz"]),
+    ("environment-sim", &["simulator", "scenarios", "fuzz"]),
 ];
 
 /// Checks all dependencies between workspace crates, except dev-dependencies.

@@ -404,7 +404,7 @@ fn own_histories(mutant: &Mutant) -> Option<[&'static str; 3]> {
         (
             MIGRATION,
             [
-                "highwater-simulator",
+                "highwater-scenarios",
                 "clusters",
                 "cluster_migrates_amid_random_faults",
             ],

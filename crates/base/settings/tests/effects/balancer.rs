@@ -6,7 +6,7 @@ use super::proof::Coverage;
 macro_rules! covered {
     ($levels:expr, $key:literal, $test:literal) => {
         Coverage {
-            tests: &[concat!("testing/simulator/tests/effects/balancer/", $test)],
+            tests: &[concat!("testing/scenarios/tests/effects/balancer/", $test)],
             levels: $levels,
             keys: &[concat!("highwater.balancer.", $key)],
         }

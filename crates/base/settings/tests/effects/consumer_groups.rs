@@ -5,13 +5,13 @@ use super::proof::{Coverage, group_overrides, static_settings};
 pub(super) const COVERAGE: &[Coverage] = &[
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::consumer_protocol_can_be_disabled_in_the_properties_file",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::consumer_protocol_can_be_disabled_in_the_properties_file",
         ],
         &["group.coordinator.rebalance.protocols"],
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::silent_member_is_removed_after_the_session_timeout",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::silent_member_is_removed_after_the_session_timeout",
         ],
         &[
             "consumer.session.timeout.ms",
@@ -20,7 +20,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::members_receive_the_configured_heartbeat_interval",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::members_receive_the_configured_heartbeat_interval",
         ],
         &[
             "consumer.heartbeat.interval.ms",
@@ -29,7 +29,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::next_assignment_waits_for_the_assignment_interval",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::next_assignment_waits_for_the_assignment_interval",
         ],
         &[
             "consumer.assignment.interval.ms",
@@ -38,7 +38,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::broker_limits_determine_the_valid_group_overrides",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::broker_limits_determine_the_valid_group_overrides",
         ],
         &[
             "group.consumer.min.session.timeout.ms",
@@ -51,25 +51,25 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::full_consumer_group_rejects_new_members",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::full_consumer_group_rejects_new_members",
         ],
         &["group.consumer.max.size"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::member_can_select_only_an_enabled_assignor",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::member_can_select_only_an_enabled_assignor",
         ],
         &["group.consumer.assignors"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::migration_policy_decides_whether_a_classic_group_is_upgraded",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::migration_policy_decides_whether_a_classic_group_is_upgraded",
         ],
         &["group.consumer.migration.policy"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/consumer_group_settings.rs::subscription_pattern_is_resolved_again_at_the_refresh_interval",
+            "testing/scenarios/tests/effects/consumer_group_settings.rs::subscription_pattern_is_resolved_again_at_the_refresh_interval",
         ],
         &["group.consumer.regex.refresh.interval.ms"],
     ),

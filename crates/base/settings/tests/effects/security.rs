@@ -7,10 +7,10 @@ pub(super) const COVERAGE: &[Coverage] = &[
     Coverage {
         tests: &[
             "crates/base/settings/src/tls.rs::tls_settings_apply_from_file_and_dynamically",
-            "crates/highwater/tests/tls.rs::client_verifies_listener_certificate_before_and_after_replacement",
-            "crates/highwater/tests/tls.rs::nodes_connect_to_each_other_over_tls",
-            "crates/highwater/tests/tls.rs::required_client_auth_accepts_only_trusted_certificates",
-            "crates/highwater/tests/tls.rs::changed_revocation_list_applies_without_a_restart",
+            "crates/highwater/tests/process/tls.rs::client_verifies_listener_certificate_before_and_after_replacement",
+            "crates/highwater/tests/process/tls.rs::nodes_connect_to_each_other_over_tls",
+            "crates/highwater/tests/process/tls.rs::required_client_auth_accepts_only_trusted_certificates",
+            "crates/highwater/tests/process/tls.rs::changed_revocation_list_applies_without_a_restart",
         ],
         levels: &[File, OneBroker],
         keys: &[
@@ -32,7 +32,9 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     },
     Coverage {
-        tests: &["crates/highwater/tests/tls.rs::dn_or_san_change_is_rejected_unless_enabled"],
+        tests: &[
+            "crates/highwater/tests/process/tls.rs::dn_or_san_change_is_rejected_unless_enabled",
+        ],
         levels: &[File],
         keys: &["ssl.allow.dn.changes", "ssl.allow.san.changes"],
     },
@@ -41,8 +43,8 @@ pub(super) const COVERAGE: &[Coverage] = &[
             "crates/base/settings/src/sasl/tests.rs::sasl_settings_apply_from_file_and_dynamically",
             "crates/base/settings/src/sasl/tests.rs::inter_broker_credentials_come_from_listener_login_module",
             "crates/base/settings/src/sasl/tests.rs::missing_empty_or_conflicting_sasl_settings_are_rejected",
-            "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
-            "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
+            "crates/highwater/tests/process/sasl.rs::plain_accepts_only_valid_credentials",
+            "crates/highwater/tests/process/sasl.rs::nodes_authenticate_to_each_other_with_scram",
         ],
         levels: &[File, OneBroker],
         keys: &[
@@ -53,8 +55,8 @@ pub(super) const COVERAGE: &[Coverage] = &[
     },
     static_settings(
         &[
-            "testing/simulator/tests/clusters/dynamic_security.rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
-            "testing/simulator/tests/clusters/dynamic_security.rs::old_encoder_secret_is_needed_for_one_restart_only",
+            "testing/scenarios/tests/clusters/dynamic_security.rs::zookeeper_passwords_are_encrypted_with_per_broker_secret",
+            "testing/scenarios/tests/clusters/dynamic_security.rs::old_encoder_secret_is_needed_for_one_restart_only",
         ],
         &[
             "password.encoder.cipher.algorithm",
@@ -67,8 +69,8 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "crates/highwater/tests/sasl.rs::plain_accepts_only_valid_credentials",
-            "crates/highwater/tests/sasl.rs::nodes_authenticate_to_each_other_with_scram",
+            "crates/highwater/tests/process/sasl.rs::plain_accepts_only_valid_credentials",
+            "crates/highwater/tests/process/sasl.rs::nodes_authenticate_to_each_other_with_scram",
             "crates/security/logins/src/tests.rs::session_expires_unless_same_user_reauthenticates",
             "crates/runtime/server/src/connection/tests.rs::unauthenticated_client_has_size_and_time_limits",
         ],
@@ -133,7 +135,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "crates/highwater/tests/sasl.rs::principal_mapping_rules_and_config_providers_are_applied",
+            "crates/highwater/tests/process/sasl.rs::principal_mapping_rules_and_config_providers_are_applied",
         ],
         &["config.providers", "ssl.principal.mapping.rules"],
     ),

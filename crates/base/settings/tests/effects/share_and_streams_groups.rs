@@ -5,7 +5,7 @@ use super::proof::{Coverage, dynamic_settings, group_overrides, static_settings,
 pub(super) const COVERAGE: &[Coverage] = &[
     group_overrides(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_membership_follows_the_settings",
+            "testing/scenarios/tests/effects/share/settings.rs::share_membership_follows_the_settings",
         ],
         &[
             "share.heartbeat.interval.ms",
@@ -18,7 +18,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     group_overrides(
-        &["testing/simulator/tests/effects/share/settings.rs::share_delivery_follows_the_settings"],
+        &["testing/scenarios/tests/effects/share/settings.rs::share_delivery_follows_the_settings"],
         &[
             "share.record.lock.duration.ms",
             "group.share.record.lock.duration.ms",
@@ -32,19 +32,19 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::new_share_group_starts_where_the_offset_reset_says",
+            "testing/scenarios/tests/effects/share/settings.rs::new_share_group_starts_where_the_offset_reset_says",
         ],
         &["share.auto.offset.reset"],
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_group_skips_aborted_records_with_read_committed",
+            "testing/scenarios/tests/effects/share/settings.rs::share_group_skips_aborted_records_with_read_committed",
         ],
         &["share.isolation.level"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_overrides_are_limited_by_the_broker",
+            "testing/scenarios/tests/effects/share/settings.rs::share_overrides_are_limited_by_the_broker",
         ],
         &[
             "group.share.min.session.timeout.ms",
@@ -63,7 +63,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_state_is_written_as_configured",
+            "testing/scenarios/tests/effects/share/settings.rs::share_state_is_written_as_configured",
         ],
         &[
             "share.coordinator.snapshot.update.records.per.snapshot",
@@ -72,7 +72,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_state_survives_pruning_and_a_restart",
+            "testing/scenarios/tests/effects/share/settings.rs::share_state_survives_pruning_and_a_restart",
         ],
         &[
             "share.coordinator.state.topic.prune.interval.ms",
@@ -81,13 +81,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/share/settings.rs::share_state_write_fails_after_the_write_timeout",
+            "testing/scenarios/tests/effects/share/settings.rs::share_state_write_fails_after_the_write_timeout",
         ],
         &["share.coordinator.write.timeout.ms"],
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/share/dead_letters.rs::dead_letter_names_the_record_and_may_copy_it",
+            "testing/scenarios/tests/effects/share/dead_letters.rs::dead_letter_names_the_record_and_may_copy_it",
         ],
         &[
             "errors.deadletterqueue.topic.name",
@@ -96,25 +96,25 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     topic_overrides(
         &[
-            "testing/simulator/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
+            "testing/scenarios/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
         ],
         &["errors.deadletterqueue.group.enable"],
     ),
     dynamic_settings(
         &[
-            "testing/simulator/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
+            "testing/scenarios/tests/effects/share/dead_letters.rs::dead_letter_topic_must_be_enabled_and_have_the_prefix",
         ],
         &["errors.deadletterqueue.topic.name.prefix"],
     ),
     dynamic_settings(
         &[
-            "testing/simulator/tests/effects/share/dead_letters.rs::missing_dead_letter_topic_is_created_if_allowed",
+            "testing/scenarios/tests/effects/share/dead_letters.rs::missing_dead_letter_topic_is_created_if_allowed",
         ],
         &["errors.deadletterqueue.auto.create.topics.enable"],
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/streams_groups.rs::large_state_is_warmed_up_before_its_task_moves",
+            "testing/scenarios/tests/effects/streams_groups.rs::large_state_is_warmed_up_before_its_task_moves",
         ],
         &[
             "streams.num.warmup.replicas",
@@ -124,7 +124,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     group_overrides(
-        &["testing/simulator/tests/effects/streams_groups.rs::standby_tasks_follow_the_settings"],
+        &["testing/scenarios/tests/effects/streams_groups.rs::standby_tasks_follow_the_settings"],
         &[
             "streams.num.standby.replicas",
             "group.streams.num.standby.replicas",
@@ -134,7 +134,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     group_overrides(
         &[
-            "testing/simulator/tests/effects/streams_groups.rs::streams_membership_follows_the_settings",
+            "testing/scenarios/tests/effects/streams_groups.rs::streams_membership_follows_the_settings",
         ],
         &[
             "streams.heartbeat.interval.ms",
@@ -152,7 +152,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/streams_groups.rs::streams_overrides_are_limited_by_the_broker",
+            "testing/scenarios/tests/effects/streams_groups.rs::streams_overrides_are_limited_by_the_broker",
         ],
         &[
             "group.streams.min.session.timeout.ms",

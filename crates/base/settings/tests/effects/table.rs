@@ -7,13 +7,13 @@
 use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
 
 const TOPICS_TEST: &str =
-    "testing/simulator/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
-const COMPACTION_TEST: &str = "testing/simulator/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
-const CLEANER_TEST: &str = "testing/simulator/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
+    "testing/scenarios/tests/effects/topics.rs::topic_settings_apply_from_every_config_source";
+const COMPACTION_TEST: &str = "testing/scenarios/tests/effects/compaction.rs::compaction_settings_apply_from_every_config_source";
+const CLEANER_TEST: &str = "testing/scenarios/tests/effects/compaction.rs::log_cleaner_settings_apply_from_every_config_source";
 const MIN_ISR_TEST: &str =
-    "testing/simulator/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
-const UNCLEAN_ELECTION_TEST: &str = "testing/simulator/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
-const CONNECTION_LIMITS_TEST: &str = "testing/simulator/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
+    "testing/scenarios/tests/effects/replication.rs::min_isr_applies_from_every_config_source";
+const UNCLEAN_ELECTION_TEST: &str = "testing/scenarios/tests/effects/replication.rs::unclean_election_setting_applies_from_every_config_source";
+const CONNECTION_LIMITS_TEST: &str = "testing/scenarios/tests/effects/dynamic_configs.rs::connection_limits_apply_from_every_config_source";
 
 const NETWORK_SETTINGS_TEST: &str =
     "crates/highwater/src/server/wiring.rs::network_settings_are_passed_to_driver";
@@ -121,7 +121,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/groups.rs::join_is_rejected_for_invalid_session_timeout_or_full_group",
+            "testing/scenarios/tests/effects/groups.rs::join_is_rejected_for_invalid_session_timeout_or_full_group",
         ],
         &[
             "group.min.session.timeout.ms",
@@ -130,22 +130,22 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.rs::new_group_waits_for_initial_rebalance_delay"],
+        &["testing/scenarios/tests/effects/groups.rs::new_group_waits_for_initial_rebalance_delay"],
         &["group.initial.rebalance.delay.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/groups.rs::oversized_offset_metadata_is_rejected"],
+        &["testing/scenarios/tests/effects/groups.rs::oversized_offset_metadata_is_rejected"],
         &["offset.metadata.max.bytes"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/groups.rs::offsets_topic_uses_configured_compression_codec",
+            "testing/scenarios/tests/effects/groups.rs::offsets_topic_uses_configured_compression_codec",
         ],
         &["offsets.topic.compression.codec"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/groups.rs::offsets_of_empty_group_expire_at_retention_check",
+            "testing/scenarios/tests/effects/groups.rs::offsets_of_empty_group_expire_at_retention_check",
         ],
         &[
             "offsets.retention.minutes",
@@ -154,19 +154,19 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/groups.rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size",
+            "testing/scenarios/tests/effects/groups.rs::coordinator_loads_offsets_in_chunks_of_load_buffer_size",
         ],
         &["offsets.load.buffer.size"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/groups.rs::offset_commit_times_out_waiting_for_replicas",
+            "testing/scenarios/tests/effects/groups.rs::offset_commit_times_out_waiting_for_replicas",
         ],
         &["offsets.commit.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/topic_creation.rs::internal_topics_use_configured_settings",
+            "testing/scenarios/tests/effects/topic_creation.rs::internal_topics_use_configured_settings",
         ],
         &[
             "offsets.topic.num.partitions",
@@ -184,48 +184,48 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/topic_creation.rs::new_topic_uses_default_partition_count_and_replication_factor",
+            "testing/scenarios/tests/effects/topic_creation.rs::new_topic_uses_default_partition_count_and_replication_factor",
         ],
         &["num.partitions", "default.replication.factor"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/topic_creation.rs::unknown_topic_is_auto_created_unless_disabled",
+            "testing/scenarios/tests/effects/topic_creation.rs::unknown_topic_is_auto_created_unless_disabled",
         ],
         &["auto.create.topics.enable"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/topic_creation.rs::topic_can_be_deleted_unless_disabled",
+            "testing/scenarios/tests/effects/topic_creation.rs::topic_can_be_deleted_unless_disabled",
         ],
         &["delete.topic.enable"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/limits.rs::fetch_response_is_limited_by_fetch_max_bytes",
+            "testing/scenarios/tests/effects/limits.rs::fetch_response_is_limited_by_fetch_max_bytes",
         ],
         &["fetch.max.bytes"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/limits.rs::fetch_session_is_not_created_without_cache_slots",
+            "testing/scenarios/tests/effects/limits.rs::fetch_session_is_not_created_without_cache_slots",
         ],
         &["max.incremental.fetch.session.cache.slots"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/limits.rs::describe_topic_partitions_response_respects_partition_limit",
+            "testing/scenarios/tests/effects/limits.rs::describe_topic_partitions_response_respects_partition_limit",
         ],
         &["max.request.partition.size.limit"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/limits.rs::forwarded_request_fails_after_request_timeout",
+            "testing/scenarios/tests/effects/limits.rs::forwarded_request_fails_after_request_timeout",
         ],
         &["request.timeout.ms"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/replication.rs::follower_fetches_use_configured_limits"],
+        &["testing/scenarios/tests/effects/replication.rs::follower_fetches_use_configured_limits"],
         &[
             "replica.fetch.max.bytes",
             "replica.fetch.min.bytes",
@@ -235,31 +235,31 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/replication.rs::follower_backs_off_between_connections_to_dead_leader",
+            "testing/scenarios/tests/effects/replication.rs::follower_backs_off_between_connections_to_dead_leader",
         ],
         &["replica.fetch.backoff.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/replication.rs::follower_fetch_times_out_on_unresponsive_leader",
+            "testing/scenarios/tests/effects/replication.rs::follower_fetch_times_out_on_unresponsive_leader",
         ],
         &["replica.socket.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/replication.rs::lagging_follower_leaves_isr_after_max_lag_time",
+            "testing/scenarios/tests/effects/replication.rs::lagging_follower_leaves_isr_after_max_lag_time",
         ],
         &["replica.lag.time.max.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/replication.rs::high_watermark_is_checkpointed_at_configured_interval",
+            "testing/scenarios/tests/effects/replication.rs::high_watermark_is_checkpointed_at_configured_interval",
         ],
         &["replica.high.watermark.checkpoint.interval.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/replication.rs::auto_rebalance_restores_preferred_leader_if_enabled",
+            "testing/scenarios/tests/effects/replication.rs::auto_rebalance_restores_preferred_leader_if_enabled",
         ],
         &[
             "auto.leader.rebalance.enable",
@@ -268,49 +268,49 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/unclean_election.rs::enabling_unclean_election_takes_effect_at_next_check",
+            "testing/scenarios/tests/clusters/unclean_election.rs::enabling_unclean_election_takes_effect_at_next_check",
         ],
         &["unclean.leader.election.interval.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/follower_reads.rs::follower_serves_only_committed_records",
+            "testing/scenarios/tests/clusters/follower_reads.rs::follower_serves_only_committed_records",
         ],
         &["replica.selector.class"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::unresponsive_active_controller_is_replaced_after_fetch_timeout",
+            "testing/scenarios/tests/effects/controllers.rs::unresponsive_active_controller_is_replaced_after_fetch_timeout",
         ],
         &["controller.quorum.fetch.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/metadata_fetches.rs::metadata_fetches_use_configured_max_bytes",
+            "testing/scenarios/tests/effects/metadata_fetches.rs::metadata_fetches_use_configured_max_bytes",
         ],
         &["controller.quorum.fetch.max.bytes"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/metadata_fetches.rs::snapshot_fetches_use_configured_max_bytes",
+            "testing/scenarios/tests/effects/metadata_fetches.rs::snapshot_fetches_use_configured_max_bytes",
         ],
         &["controller.quorum.fetch.snapshot.max.bytes"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::candidate_retries_after_election_timeout_if_no_voter_responds",
+            "testing/scenarios/tests/effects/controllers.rs::candidate_retries_after_election_timeout_if_no_voter_responds",
         ],
         &["controller.quorum.election.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::controller_backs_off_before_reconnecting_to_voter",
+            "testing/scenarios/tests/effects/controllers.rs::controller_backs_off_before_reconnecting_to_voter",
         ],
         &["controller.quorum.retry.backoff.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::metadata_snapshot_is_triggered_by_size_or_time",
+            "testing/scenarios/tests/effects/controllers.rs::metadata_snapshot_is_triggered_by_size_or_time",
         ],
         &[
             "metadata.log.max.record.bytes.between.snapshots",
@@ -318,44 +318,44 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/controllers.rs::metadata_segment_rolls_by_time_or_size"],
+        &["testing/scenarios/tests/effects/controllers.rs::metadata_segment_rolls_by_time_or_size"],
         &["metadata.log.segment.ms", "metadata.log.segment.bytes"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::paused_broker_is_fenced_only_after_session_timeout",
+            "testing/scenarios/tests/effects/controllers.rs::paused_broker_is_fenced_only_after_session_timeout",
         ],
         &["broker.session.timeout.ms", "highwater.fence.on.refused"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",
+            "testing/scenarios/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",
         ],
         &["broker.heartbeat.interval.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/bootstrap.rs::unregistered_broker_exits_after_registration_timeout",
+            "testing/scenarios/tests/clusters/bootstrap.rs::unregistered_broker_exits_after_registration_timeout",
         ],
         &["initial.broker.registration.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/bootstrap.rs::broker_without_controlled_shutdown_stops_immediately",
+            "testing/scenarios/tests/clusters/bootstrap.rs::broker_without_controlled_shutdown_stops_immediately",
         ],
         &["controlled.shutdown.enable"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.rs::broker_uses_configured_id_and_rack"],
+        &["testing/scenarios/tests/effects/identity.rs::broker_uses_configured_id_and_rack"],
         &["node.id", "broker.id", "broker.rack"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.rs::node_runs_configured_roles"],
+        &["testing/scenarios/tests/effects/identity.rs::node_runs_configured_roles"],
         &["process.roles"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/identity.rs::metadata_returns_advertised_address_of_the_listener_used",
+            "testing/scenarios/tests/effects/identity.rs::metadata_returns_advertised_address_of_the_listener_used",
         ],
         &[
             "listeners",
@@ -365,7 +365,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/identity.rs::replication_uses_configured_inter_broker_listener",
+            "testing/scenarios/tests/effects/identity.rs::replication_uses_configured_inter_broker_listener",
         ],
         &[
             "inter.broker.listener.name",
@@ -374,18 +374,18 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/voters/mod.rs::controllers_join_automatically_but_not_after_their_removal",
+            "testing/scenarios/tests/clusters/voters/mod.rs::controllers_join_automatically_but_not_after_their_removal",
         ],
         &["controller.quorum.auto.join.enable"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/migration/mod.rs::migration_needs_a_matching_quorum_that_every_broker_reaches",
+            "testing/scenarios/tests/clusters/migration/mod.rs::migration_needs_a_matching_quorum_that_every_broker_reaches",
         ],
         &["zookeeper.metadata.migration.enable"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/identity.rs::quorum_consists_of_configured_voters"],
+        &["testing/scenarios/tests/effects/identity.rs::quorum_consists_of_configured_voters"],
         &[
             "controller.listener.names",
             "controller.quorum.voters",
@@ -394,13 +394,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/identity.rs::logs_and_metadata_are_stored_in_configured_directories",
+            "testing/scenarios/tests/effects/identity.rs::logs_and_metadata_are_stored_in_configured_directories",
         ],
         &["log.dir", "log.dirs", "metadata.log.dir"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/disk_space.rs::retention_keeps_running_with_short_check_interval",
+            "testing/scenarios/tests/clusters/disk_space.rs::retention_keeps_running_with_short_check_interval",
         ],
         &[
             "log.retention.check.interval.ms",
@@ -409,56 +409,62 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/log_directories.rs::broker_exits_if_directory_failure_cannot_be_reported_in_time",
+            "testing/scenarios/tests/clusters/log_directories.rs::broker_exits_if_directory_failure_cannot_be_reported_in_time",
         ],
         &["log.dir.failure.timeout.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/clusters/storage_faults.rs::metadata_changes_succeed_on_full_disk_by_using_reserved_space",
+            "testing/scenarios/tests/clusters/storage_faults.rs::metadata_changes_succeed_on_full_disk_by_using_reserved_space",
         ],
         &["highwater.disk.reserve.bytes"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/disks.rs::scrubber_uses_configured_interval_and_rate"],
+        &["testing/scenarios/tests/effects/disks.rs::scrubber_uses_configured_interval_and_rate"],
         &[
             "highwater.scrub.interval.ms",
             "highwater.scrub.bytes.per.second",
         ],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/disks.rs::stray_log_is_kept_for_configured_retention"],
+        &["testing/scenarios/tests/effects/disks.rs::stray_log_is_kept_for_configured_retention"],
         &["highwater.stray.retention.ms"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/zookeeper.rs::metadata_is_stored_under_configured_chroot",
+            "testing/scenarios/tests/effects/zookeeper.rs::metadata_is_stored_under_configured_chroot",
         ],
         &["zookeeper.connect"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/zookeeper.rs::unresponsive_controller_is_replaced_after_session_timeout",
+            "testing/scenarios/tests/effects/zookeeper.rs::unresponsive_controller_is_replaced_after_session_timeout",
         ],
         &["zookeeper.session.timeout.ms"],
     ),
     static_settings(
-        &["crates/highwater/tests/running.rs::metric_names_match_kafka_dashboards"],
+        &["crates/highwater/tests/process/running.rs::metric_names_match_kafka_dashboards"],
         &["highwater.metrics.listener"],
     ),
     static_settings(
-        &["crates/highwater/tests/console/broker_listener.rs::console_uses_selected_listener"],
+        &[
+            "crates/highwater/tests/process/console/broker_listener.rs::console_uses_selected_listener",
+        ],
         &[
             "highwater.console.client.listener",
             "highwater.console.listener",
         ],
     ),
     static_settings(
-        &["crates/highwater/tests/console/broker_listener.rs::proxied_console_uses_public_url"],
+        &[
+            "crates/highwater/tests/process/console/broker_listener.rs::proxied_console_uses_public_url",
+        ],
         &["highwater.console.insecure", "highwater.console.url"],
     ),
     static_settings(
-        &["crates/highwater/tests/console/broker_listener.rs::read_only_console_rejects_changes"],
+        &[
+            "crates/highwater/tests/process/console/broker_listener.rs::read_only_console_rejects_changes",
+        ],
         &["highwater.console.read.only"],
     ),
     static_settings(
@@ -482,7 +488,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     dynamic_settings(
         &[
-            "testing/simulator/tests/effects/disks.rs::producer_id_expiration_applies_from_every_config_source",
+            "testing/scenarios/tests/effects/disks.rs::producer_id_expiration_applies_from_every_config_source",
         ],
         &["producer.id.expiration.ms"],
     ),
@@ -509,24 +515,24 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/controllers.rs::election_backoff_max_is_read_from_config",
+            "testing/scenarios/tests/effects/controllers.rs::election_backoff_max_is_read_from_config",
             "crates/controller/quorum-core/tests/quorum.rs::election_backoff_grows_up_to_its_limit",
         ],
         &["controller.quorum.election.backoff.max.ms"],
     ),
     dynamic_settings(
         &[
-            "testing/simulator/tests/effects/disks.rs::recovery_thread_count_applies_from_every_config_source",
+            "testing/scenarios/tests/effects/disks.rs::recovery_thread_count_applies_from_every_config_source",
         ],
         &["num.recovery.threads.per.data.dir"],
     ),
     static_settings(
-        &["testing/simulator/tests/effects/disks.rs::open_log_files_stay_below_configured_limit"],
+        &["testing/scenarios/tests/effects/disks.rs::open_log_files_stay_below_configured_limit"],
         &["highwater.open.files.max"],
     ),
     static_settings(
         &[
-            "testing/simulator/tests/effects/zookeeper.rs::zookeeper_client_uses_configured_timeout_and_tls_protocols",
+            "testing/scenarios/tests/effects/zookeeper.rs::zookeeper_client_uses_configured_timeout_and_tls_protocols",
             "crates/runtime/environment-os/src/driver/zookeeper/tests.rs::session_fails_when_initial_connection_times_out",
         ],
         &["zookeeper.connection.timeout.ms"],
@@ -539,19 +545,23 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
     ),
     static_settings(
-        &["crates/highwater/tests/effects.rs::zookeeper_client_offers_only_enabled_tls_versions"],
+        &[
+            "crates/highwater/tests/process/effects.rs::zookeeper_client_offers_only_enabled_tls_versions",
+        ],
         &["zookeeper.ssl.enabled.protocols"],
     ),
     static_settings(
-        &["crates/highwater/tests/effects.rs::generated_broker_id_is_above_reserved_range"],
+        &["crates/highwater/tests/process/effects.rs::generated_broker_id_is_above_reserved_range"],
         &["broker.id.generation.enable", "reserved.broker.max.id"],
     ),
     static_settings(
-        &["crates/highwater/tests/effects.rs::request_above_max_bytes_is_rejected"],
+        &["crates/highwater/tests/process/effects.rs::request_above_max_bytes_is_rejected"],
         &["socket.request.max.bytes"],
     ),
     static_settings(
-        &["crates/highwater/tests/effects.rs::idle_connection_is_closed_after_max_idle_time"],
+        &[
+            "crates/highwater/tests/process/effects.rs::idle_connection_is_closed_after_max_idle_time",
+        ],
         &["connections.max.idle.ms"],
     ),
     static_settings(

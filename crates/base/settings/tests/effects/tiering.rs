@@ -4,7 +4,7 @@ use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides}
 
 macro_rules! test {
     ($name:literal) => {
-        &[concat!("testing/simulator/tests/effects/tiering/", $name)]
+        &[concat!("testing/scenarios/tests/effects/tiering/", $name)]
     };
 }
 

@@ -1,0 +1,6 @@
+//! Tests of the encoding and replay of metadata records.
+
+mod golden;
+mod kafka;
+mod levels;
+mod replay;

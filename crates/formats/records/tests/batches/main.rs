@@ -1,0 +1,5 @@
+//! Tests of the encoding, filtering and validation of record batches.
+
+mod golden;
+mod retain;
+mod validation;

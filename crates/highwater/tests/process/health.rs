@@ -1,0 +1,158 @@
+//! `cluster health`, `cluster describe` and `explain` against real nodes with faults.
+
+use std::fs;
+use std::io::Write as _;
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use crate::nodes::{self, Node, free_port};
+use rustix::process::Signal;
+
+/// Maximum number of times that a command is repeated while the cluster changes.
+const ATTEMPTS: usize = 3000;
+
+fn spawn_node(settings: &str, data: &Path) -> Node {
+    let dir = tempfile::tempdir().expect("a directory");
+    let text = format!("{settings}\nlog.dirs={}\n", data.display());
+    fs::write(dir.path().join("server.properties"), text).expect("written");
+    Node::run_in(dir)
+}
+
+fn wait_until_ready(mut node: Node) -> Node {
+    let line = node.wait_for("is ready for clients on PLAINTEXT://");
+    let (_, address) = line.split_once("PLAINTEXT://").expect("an address");
+    address.clone_into(&mut node.address);
+    node
+}
+
+fn single_node(data: &Path) -> Node {
+    let settings = "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:0";
+    wait_until_ready(spawn_node(settings, data))
+}
+
+/// Returns the exit code and all output.
+fn run(node: &Node, arguments: &str, input: &str) -> (i32, String) {
+    let mut command = nodes::highwater();
+    command.args(["-b", &node.address, "--request-timeout", "10"]);
+    command.args(arguments.split(' ')).stdin(Stdio::piped());
+    let piped = command.stdout(Stdio::piped()).stderr(Stdio::piped());
+    let mut child = piped.spawn().expect("a process");
+    let mut stdin = child.stdin.take().expect("piped");
+    stdin.write_all(input.as_bytes()).expect("written");
+    drop(stdin);
+    let output = child.wait_with_output().expect("it ends");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    (output.status.code().expect("an exit code"), text)
+}
+
+/// Repeats a command until its output contains `expected`.
+fn run_until_output_contains(node: &Node, arguments: &str, expected: &str) -> (i32, String) {
+    let mut result = run(node, arguments, "");
+    for _ in 0..ATTEMPTS {
+        if result.1.contains(expected) {
+            return result;
+        }
+        result = run(node, arguments, "");
+    }
+    panic!("no \"{expected}\" in {result:?}");
+}
+
+/// Writes one record to each of three segments of `orders-0`, and shuts the node down cleanly.
+fn write_three_segments(data: &Path) -> Vec<PathBuf> {
+    let node = single_node(data);
+    let create = "topic create orders --partitions 1 --config segment.bytes=1048576";
+    assert_eq!(run(&node, create, "").0, 0);
+    for _ in 0..3 {
+        let (code, text) = run(&node, "produce orders", &"x".repeat(600_000));
+        assert_eq!(code, 0, "{text}");
+    }
+    run_until_output_contains(&node, "cluster health", "is healthy");
+    node.stop(Signal::TERM);
+    let segment = |base| data.join(format!("orders-0/{base:020}.log"));
+    (0..3).map(segment).collect()
+}
+
+#[test]
+fn dead_controllers_are_reported() {
+    let data = tempfile::tempdir().expect("a directory");
+    let ports = [free_port(), free_port(), free_port()];
+    let voters = (1..).zip(ports);
+    let voters: Vec<String> = voters
+        .map(|(id, it)| format!("{id}@127.0.0.1:{it}"))
+        .collect();
+    let start = |id: i32, role: &str, listener: &str| {
+        let settings = format!(
+            "node.id={id}\n\
+             process.roles={role}\n\
+             listeners={listener}\n\
+             controller.listener.names=CONTROLLER\n\
+             controller.quorum.voters={}",
+            voters.join(",")
+        );
+        spawn_node(&settings, &data.path().join(id.to_string()))
+    };
+    let controller =
+        |(id, port)| start(id, "controller", &format!("CONTROLLER://127.0.0.1:{port}"));
+    let mut controllers: Vec<Node> = (1..).zip(ports).map(controller).collect();
+    let broker = wait_until_ready(start(4, "broker", "PLAINTEXT://127.0.0.1:0"));
+    run_until_output_contains(&broker, "cluster health", "is healthy");
+
+    drop(controllers.pop());
+    let (code, text) = run_until_output_contains(&broker, "cluster health", "silent: controller 3");
+    assert_eq!(code, 1, "{text}");
+    run_until_output_contains(
+        &broker,
+        "cluster health",
+        "Controller failures tolerated: 0",
+    );
+
+    drop(controllers.pop());
+    let (code, text) =
+        run_until_output_contains(&broker, "cluster health", "no controller is active");
+    assert_eq!(code, 1, "{text}");
+    let (code, text) = run(&broker, "cluster describe", "");
+    assert!(text.contains("there is no active controller"), "{text}");
+    assert_eq!(code, 0, "{text}");
+
+    controllers.extend([(2, ports[1]), (3, ports[2])].map(controller));
+    let (code, text) = run_until_output_contains(&broker, "cluster health", "is healthy");
+    assert!(text.contains("Controller failures tolerated: 1"), "{text}");
+    assert_eq!(code, 0, "{text}");
+}
+
+#[test]
+fn lost_segment_of_the_only_replica_is_reported() {
+    let data = tempfile::tempdir().expect("a directory");
+    fs::remove_file(&write_three_segments(data.path())[1]).expect("removed");
+    let node = single_node(data.path());
+    let (code, text) = run(&node, "cluster health", "");
+    let finding = "corrupt: orders-0 on broker 1; offsets 1 to 1 are corrupt or missing";
+    assert!(text.contains(finding), "{text}");
+    assert_eq!(code, 1, "{text}");
+    let (_, text) = run(&node, "cluster describe", "");
+    assert!(
+        text.contains(finding) && !text.contains("healthy"),
+        "{text}"
+    );
+    let (_, text) = run(&node, "explain orders-0", "");
+    assert!(text.starts_with("orders-0: corrupt"), "{text}");
+}
+
+#[test]
+fn leader_that_rejects_writes_is_reported() {
+    let data = tempfile::tempdir().expect("a directory");
+    let active = &write_three_segments(data.path())[2];
+    let mut bytes = fs::read(active).expect("read");
+    // Corrupt the magic byte. After a clean shutdown, only the first append detects this.
+    bytes[16] = 0x7f;
+    fs::write(active, bytes).expect("written");
+    let node = single_node(data.path());
+    let (produced, error) = run(&node, "produce orders", "y");
+    assert_ne!(produced, 0, "{error}");
+    let (code, text) = run(&node, "cluster health", "");
+    assert!(
+        text.contains("rejects writes: orders-0 on broker 1"),
+        "{text}"
+    );
+    assert_eq!(code, 1, "{text}");
+}

@@ -1,0 +1,21 @@
+//! Tests that run the `highwater` binary as a user would.
+
+mod balancer;
+mod console;
+mod consumer_groups;
+mod deployments;
+mod dynamic_security;
+mod effects;
+mod failed_logins;
+mod health;
+mod maintenance;
+mod nodes;
+mod open_files;
+mod permissions;
+mod record_commands;
+mod refused_starts;
+mod routine_tasks;
+mod running;
+mod sasl;
+mod tls;
+mod version;

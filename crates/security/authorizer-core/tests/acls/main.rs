@@ -1,0 +1,4 @@
+//! Tests of ACL changes and authorization decisions.
+
+mod change;
+mod model;

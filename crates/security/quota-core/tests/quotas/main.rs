@@ -1,0 +1,4 @@
+//! Tests of quota changes and enforcement.
+
+mod change;
+mod usage;
