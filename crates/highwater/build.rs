@@ -1,7 +1,7 @@
 //! Sets `HIGHWATER_VERSION` to the package version and, if it is known, the commit being built.
 //!
-//! The commit comes from `HIGHWATER_COMMIT`, or else from Git. Neither is required. Only this crate
-//! reads the variable, so a new commit does not rebuild any other crate.
+//! The commit comes from `HIGHWATER_COMMIT`, or in the `dist` profile from Git. Neither is
+//! required. The other profiles ignore Git, because every commit would rebuild the binary.
 
 use std::env;
 use std::path::{Path, PathBuf};
@@ -16,11 +16,17 @@ fn main() {
     let given = env::var("HIGHWATER_COMMIT").ok();
     match given
         .filter(|commit| !commit.is_empty())
-        .or_else(head_commit)
+        .or_else(|| is_dist_profile().then(head_commit)?)
     {
         Some(commit) => println!("cargo::rustc-env=HIGHWATER_VERSION={version} ({commit})"),
         None => println!("cargo::rustc-env=HIGHWATER_VERSION={version}"),
     }
+}
+
+/// Cargo reports the name of a custom profile only in the path `PROFILE/build/PACKAGE/out`.
+fn is_dist_profile() -> bool {
+    let out_dir = PathBuf::from(env::var_os("OUT_DIR").unwrap_or_default());
+    out_dir.ancestors().any(|path| path.ends_with("dist/build"))
 }
 
 /// Returns the abbreviated commit that is checked out.

@@ -8,6 +8,8 @@
 //! the properties file, and finally the built-in default. This crate performs no I/O: files and
 //! environment variables are read through [`HostEnvironment`].
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod authorization_server;
 mod balancer;
 mod broker;

@@ -3,6 +3,8 @@
 //! This crate performs no I/O and does not depend on the wire format. A type that only one crate
 //! uses belongs in that crate.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod epochs;
 mod escaping;
 mod ids;

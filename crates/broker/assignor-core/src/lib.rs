@@ -8,6 +8,8 @@
 //! the second step only to account for racks. Both steps are network flow problems (`flow`).
 //! If all members are interchangeable, the second step takes a shortcut (`quotas`).
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod assignment;
 mod balance;
 mod flow;

@@ -8,6 +8,8 @@
 //!
 //! This crate contains no serialization, networking, locking or clock access.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod coordinator;
 mod shard;
 mod step;

@@ -13,6 +13,8 @@
 //! This crate contains no record serialization, clock access or randomness; member IDs are derived
 //! from a [`types::Uuid`] that the caller supplies.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod classic;
 mod cluster;
 mod consumer;

@@ -17,6 +17,8 @@
 //!
 //! The command line and the metrics both derive their figures with [`LagSummary`], so they agree.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod fields;
 mod partition;
 mod progress;

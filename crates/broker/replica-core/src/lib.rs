@@ -14,6 +14,8 @@
 //! through the controller), KIP-841 and KIP-903 (eligibility for the ISR), and KIP-966 (no commits
 //! while the ISR is below `min.insync.replicas`).
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod assignment;
 mod follower;
 mod in_sync;

@@ -11,6 +11,8 @@
 //! The members of share groups and their assignments are in `group-core`. This crate contains no
 //! serialization, clock access or I/O.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod partition;
 mod state;
 mod store;

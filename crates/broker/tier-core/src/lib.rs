@@ -14,6 +14,8 @@
 //! | `indexes`, `trailer`, `cursor` | Verify and read the objects of a segment |
 //! | `cache`, `quota` | Keep transfers within a memory limit and a rate |
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod cache;
 mod catalogue;
 mod cursor;

@@ -10,6 +10,8 @@
 //! This crate contains no serialization, networking or clock access. The broker sends the markers
 //! and supplies producer IDs.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod ending;
 mod ids;
 mod invariants;

@@ -4,6 +4,8 @@
 //! steps, and the command line prints its moves. `docs/decisions/0017-balancer.md` explains the
 //! rules.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod cluster;
 mod counts;
 mod disk;

@@ -9,6 +9,8 @@
 //! error codes. Broker sessions and heartbeats are tracked by the `controller` crate, which passes
 //! in the liveness information that a decision needs.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod activation;
 mod balancer;
 mod brokers;

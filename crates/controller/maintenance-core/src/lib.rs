@@ -11,6 +11,8 @@
 //!
 //! The answer is not a lock. Two nodes that ask at the same time can both be told yes.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod stop;
 #[cfg(test)]
 mod tests;

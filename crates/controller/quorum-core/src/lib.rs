@@ -14,6 +14,8 @@
 //! - A voter that may have lost its disk neither votes nor counts towards a majority until it has
 //!   recovered every record that it may have held.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod action;
 mod discovery;
 mod election;

@@ -5,6 +5,8 @@
 //! [`Writer`] produces a [`Frame`] of buffers and file ranges, so log data can be sent without
 //! being copied. The generated code in the `protocol` crate builds on both.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod error;
 pub mod framing;
 mod message;

@@ -8,6 +8,8 @@
 //!
 //! The crate is deterministic: it uses no clock, randomness or I/O, and iterates in sorted order.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod delta;
 mod features;
 mod framing;

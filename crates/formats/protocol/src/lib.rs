@@ -4,6 +4,8 @@
 //! [`messages`], [`records`] and the table behind [`ApiKey`]. This crate covers the whole protocol;
 //! each server decides which APIs and versions it supports.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod api_key;
 mod api_versions;
 mod coordinator;

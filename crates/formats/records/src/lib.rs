@@ -5,6 +5,8 @@
 //! does not use wire error codes: [`BatchError::kind`] classifies an error, and the caller maps
 //! that to a code.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod batch;
 mod builder;
 mod compression;

@@ -5,6 +5,8 @@
 //! - [`manifest`]: the JSON object that describes a segment's other objects, also Aiven's.
 //! - [`status`]: the state of a tiered partition, as its leader reports it to clients.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 pub mod catalogue;
 pub mod layout;
 pub mod manifest;

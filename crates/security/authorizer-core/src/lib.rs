@@ -5,6 +5,8 @@
 //! the settings. Denials and administrative changes are emitted as `tracing` events, which the
 //! binary timestamps and writes.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod access;
 mod audit;
 mod authorizer;

@@ -7,6 +7,8 @@
 //!
 //! The crate does no I/O: limits come from the metadata image, and callers pass in the time.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod change;
 mod connections;
 mod filter;

@@ -6,6 +6,8 @@
 //! encodings match Kafka's state files, so that Kafka and Highwater can open each other's log
 //! directories.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod aborted;
 mod activity;
 mod leader_epochs;

@@ -9,6 +9,8 @@
 //! Journals hold events as encoded [`Line`]s. This makes their size exact, and lets a node relay
 //! kinds and causes that only a later release knows.
 
+#![deny(clippy::disallowed_methods, clippy::disallowed_types)]
+
 mod event;
 mod incident;
 mod journal;

@@ -1,5 +1,6 @@
 //! Compares the encoding byte for byte with the independent `kafka-protocol` crate.
 
+#[path = "../../../crates/formats/protocol/tests/seeds/mod.rs"]
 mod seeds;
 
 use bytes::{Bytes, BytesMut};
