@@ -340,8 +340,12 @@ fn own_certificate_check_rejects_only_what_every_peer_would_reject() {
         ("expired", "v1-root", Server, Some("has expired")),
         ("sha1", "root", Server, Some("SHA-1")),
     ] {
-        let result =
-            tls::check_own_certificate(&identity(name), chain(trusted), role, handshake::NOW);
+        let result = tls::check_own_certificate(
+            &identity(name),
+            chain(trusted),
+            role,
+            crate::handshake::NOW,
+        );
         match (result, reason) {
             (Ok(()), None) => {}
             (Err(message), Some(reason)) if message.contains(reason) => {}
