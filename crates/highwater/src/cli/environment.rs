@@ -1,5 +1,7 @@
 //! Reads settings from environment variables, following the conventions of Kafka's container image.
 
+mod other_images;
+
 use std::path::Path;
 
 use environment::Disk as _;
@@ -8,6 +10,7 @@ use partition_log::LogDirectory;
 use settings::{BrokerConfig, Properties};
 
 use super::arguments::ServerCommand;
+use super::connection::variable;
 use super::failure::USAGE;
 use super::{Failure, broker_id, log, server};
 use crate::server::wiring;
@@ -15,6 +18,9 @@ use crate::server::wiring;
 const PREFIX: &str = "KAFKA_";
 /// The variable that sets the ID of a new cluster.
 const CLUSTER_ID: &str = "CLUSTER_ID";
+const ROOT_LOG_LEVEL: &str = "KAFKA_LOG4J_ROOT_LOGLEVEL";
+/// Variables that configure Kafka's loggers, which Highwater does not have.
+const LOGGER_VARIABLES: [&str; 2] = ["KAFKA_LOG4J_LOGGERS", "KAFKA_LOG4J_OPTS"];
 
 /// Variables that configure the JVM and logging in Kafka's image. They are not broker settings.
 const IGNORED_VARIABLES: [&str; 13] = [
@@ -68,8 +74,22 @@ const DATA_DIRECTORY: &str = "/var/lib/highwater";
 /// Runs a node with the settings from its optional file and from the environment, which takes
 /// precedence.
 pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
-    let _finish = log::start("info");
+    let level = root_log_level();
+    let _finish = log::start(level.unwrap_or("info"));
     server::log_start("variables");
+    if level.is_none() {
+        tracing::warn!(
+            "{ROOT_LOG_LEVEL} has no effect: use OFF, ERROR, WARN, INFO, DEBUG or TRACE"
+        );
+    }
+    for name in LOGGER_VARIABLES
+        .into_iter()
+        .filter(|it| variable(it).is_some())
+    {
+        tracing::warn!(
+            "{name} has no effect: set the levels of individual loggers in HIGHWATER_LOG"
+        );
+    }
     let properties = read(command.file.as_deref(), &command.overrides)?;
     let mut properties = server::resolve(&properties, "the environment")?;
     broker_id::generate_if_missing(&mut properties)?;
@@ -77,6 +97,19 @@ pub(super) fn run(command: &ServerCommand) -> Result<(), Failure> {
     let cluster_id = std::env::var(CLUSTER_ID).unwrap_or_default();
     format_storage(&config, cluster_id.trim())?;
     wiring::run(config).map_err(Failure::failed)
+}
+
+/// Returns the log level that the environment selects, or `None` if it is not a Log4j level.
+fn root_log_level() -> Option<&'static str> {
+    let level = std::env::var(ROOT_LOG_LEVEL).unwrap_or_default();
+    match level.trim().to_lowercase().as_str() {
+        "" => Some("info"),
+        "fatal" => Some("error"),
+        "all" => Some("trace"),
+        level => ["off", "error", "warn", "info", "debug", "trace"]
+            .into_iter()
+            .find(|it| *it == level),
+    }
 }
 
 /// Merges the file, if it exists, the environment and `overrides`, in rising order of precedence.
@@ -98,6 +131,7 @@ pub(super) fn read(
     for (key, value) in overrides {
         properties.set(key, value);
     }
+    other_images::reject_unsupported(variables(), &properties)?;
     Ok(properties)
 }
 

@@ -3,6 +3,7 @@
 mod balancer;
 mod console;
 mod consumer_groups;
+mod container_variables;
 mod deployments;
 mod dynamic_security;
 mod effects;

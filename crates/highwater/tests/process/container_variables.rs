@@ -1,0 +1,60 @@
+//! Tests of `server --from-environment` with the variables of Kafka's container images.
+
+use std::net::TcpListener;
+
+use crate::nodes::highwater;
+
+/// Returns the exit code and log of a node. Its port is in use, so it exits with code 1 if it
+/// accepts its configuration.
+fn start_node(variables: &[(&str, &str)]) -> (Option<i32>, String) {
+    let directory = tempfile::tempdir().expect("a directory");
+    let listener = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = listener.local_addr().expect("an address");
+    let output = highwater()
+        .args(["server", "--from-environment"])
+        .env_clear()
+        .env("KAFKA_LISTENERS", format!("PLAINTEXT://{address}"))
+        .env("KAFKA_LOG_DIRS", directory.path())
+        .envs(variables.iter().copied())
+        .output()
+        .expect("a process");
+    (
+        output.status.code(),
+        String::from_utf8_lossy(&output.stderr).into_owned(),
+    )
+}
+
+#[test]
+fn variables_of_other_images_prevent_startup() {
+    for (name, remedy) in [
+        ("KAFKA_CFG_LISTENERS", "KAFKA_LISTENERS"),
+        ("KAFKA_CFG_AUTHORIZER_CLASS_NAME", "KAFKA_AUTHORIZER_CLASS"),
+        ("KAFKA_CLIENT_PASSWORDS", "SASL_JAAS_CONFIG"),
+        ("KAFKA_INTER_BROKER_PASSWORD_FILE", "SASL_JAAS_CONFIG"),
+        ("KAFKA_TLS_EXTERNAL_CLIENT_AUTH", "KAFKA_SSL_CLIENT_AUTH"),
+        ("KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_SSL_TRUSTSTORE"),
+        ("KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_SSL"),
+        ("KAFKA_CREATE_TOPICS", "topic create"),
+    ] {
+        let (code, log) = start_node(&[(name, "hunter2")]);
+        assert_eq!(code, Some(2), "{log}");
+        assert!(log.contains(name) && log.contains(remedy), "{log}");
+        assert!(!log.contains("hunter2"), "{log}");
+    }
+}
+
+#[test]
+fn log4j_variables_are_applied_or_reported() {
+    let (root, loggers) = ("KAFKA_LOG4J_ROOT_LOGLEVEL", "KAFKA_LOG4J_LOGGERS");
+    let (code, log) = start_node(&[(root, "WARN"), (loggers, "kafka=DEBUG")]);
+    assert_eq!(code, Some(1), "{log}");
+    assert!(
+        !log.contains("starts with variables") && log.contains(loggers),
+        "{log}"
+    );
+    let (_, log) = start_node(&[(root, "LOUD")]);
+    assert!(
+        log.contains("starts with variables") && log.contains(root),
+        "{log}"
+    );
+}
