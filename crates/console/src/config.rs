@@ -8,11 +8,14 @@ use std::sync::Arc;
 use authentication::{Credentials, Mechanism};
 use axum::http::Uri;
 use tls::rustls::ServerConfig;
+use views::command::CommandTarget;
 
 pub struct Config {
     /// Returns the options for a new Kafka client. The console sets the client ID and the timeout,
     /// and with [`Login::Sasl`] the credentials.
     pub client: Box<dyn Fn() -> client::Options + Send + Sync>,
+    /// The cluster that pages name and that their commands connect to.
+    pub target: CommandTarget,
     pub login: Login,
     /// Returns the TLS configuration for a new connection. Without it, the console uses HTTP.
     pub tls: Option<Box<dyn Fn() -> Arc<ServerConfig> + Send + Sync>>,

@@ -43,6 +43,7 @@ impl Console {
     /// Serves the console on its own threads until the process exits. It connects to the cluster
     /// only while it has users.
     pub fn start(listener: TcpListener, config: Config) -> io::Result<Self> {
+        ui::target::set(&config.target);
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.thread_name("console-worker").enable_all().build()?;
         let server = Arc::new(http::Server::new(config, listener.local_addr()?));

@@ -10,6 +10,7 @@
 pub mod acl;
 pub mod certificate;
 pub mod cluster;
+pub mod command;
 pub mod configs;
 pub mod explain;
 pub mod failure;

@@ -76,7 +76,8 @@ pageTest("copy button copies the equivalent command", async (page) => {
   await page.goto("topics");
   await clickButton(page, "Copy");
   await waitForText(page, "Copied");
-  assert.match(await page.evaluate(() => navigator.clipboard.readText()), /^highwater topic list/);
+  const command = await page.evaluate(() => navigator.clipboard.readText());
+  assert.match(command, /^highwater -b 127\.0\.0\.1:\d+\S* topic list/);
 });
 
 test("detectors report every kind of planted defect", async () => {

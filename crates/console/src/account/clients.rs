@@ -20,6 +20,7 @@ pub(crate) struct Connector {
     /// The last known broker addresses, which keep the console working if its bootstrap broker
     /// is down.
     brokers: Mutex<Vec<String>>,
+    cluster_id: Mutex<Option<String>>,
 }
 
 impl Connector {
@@ -27,6 +28,7 @@ impl Connector {
         Self {
             config,
             brokers: Mutex::default(),
+            cluster_id: Mutex::default(),
         }
     }
 
@@ -48,15 +50,16 @@ impl Connector {
         }
         let mut cluster = Cluster::connect(options)?;
         cluster.disable_internal_topic_creation();
-        self.remember_brokers(&cluster);
+        self.remember_cluster(&cluster);
         Ok(cluster)
     }
 
-    fn remember_brokers(&self, cluster: &Cluster) {
+    fn remember_cluster(&self, cluster: &Cluster) {
         let addresses = cluster
             .brokers()
             .map(|it| format!("{}:{}", it.host, it.port));
         *lock(&self.brokers) = addresses.collect();
+        *lock(&self.cluster_id) = Some(cluster.cluster_id().to_owned());
     }
 }
 
@@ -74,6 +77,11 @@ impl Clients {
             credentials,
             idle: Mutex::default(),
         }
+    }
+
+    /// Returns `None` until the console has reached the cluster.
+    pub(crate) fn cluster_id(&self) -> Option<String> {
+        lock(&self.connector.cluster_id).clone()
     }
 
     /// Opens a client that is not pooled.
@@ -102,7 +110,7 @@ impl Clients {
     }
 
     fn put_back(&self, cluster: Cluster) {
-        self.connector.remember_brokers(&cluster);
+        self.connector.remember_cluster(&cluster);
         let mut idle = lock(&self.idle);
         if idle.len() < IDLE_CLIENTS_MAX {
             idle.push((Instant::now(), cluster));

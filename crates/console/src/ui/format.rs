@@ -3,16 +3,13 @@
 use std::fmt::Display;
 
 use maud::{Markup, Render, html};
-use types::is_unsafe_in_log;
+use views::command::{is_invisible, quote};
 use views::humanize;
+
+use super::target;
 
 const NAME_CHARACTERS_MAX: usize = 300;
 const SENTENCE_CHARACTERS_MAX: usize = 2000;
-
-fn is_invisible(character: char) -> bool {
-    is_unsafe_in_log(character)
-        || matches!(character, '\u{200b}' | '\u{200e}' | '\u{200f}' | '\u{feff}')
-}
 
 /// Replaces invisible characters in a name with escape sequences, and shortens it if it is long.
 pub(crate) fn visible(name: &str) -> String {
@@ -63,7 +60,7 @@ pub(crate) fn sentence(message: &str) -> Markup {
     }
     html! {
         @for (index, part) in message.split('`').enumerate() {
-            @if index % 2 == 1 { code { (part) } } @else { (part) }
+            @if index % 2 == 1 { code { (target::apply(part)) } } @else { (part) }
         }
     }
 }
@@ -88,8 +85,8 @@ pub(crate) fn time(milliseconds: i64) -> Markup {
     html! { time datetime=(timestamp) { (timestamp.replace('T', " ").replace('Z', " UTC")) } }
 }
 
-/// Returns a command that is safe to paste into a shell. `words` is trusted, like `topic describe`.
-/// An option with an empty value is a flag.
+/// Returns a command for the console's cluster that is safe to paste into a shell. `words` is
+/// trusted, like `topic describe`. An option with an empty value is a flag.
 pub(crate) fn command(
     words: &'static str,
     operands: &[&str],
@@ -107,26 +104,11 @@ pub(crate) fn command(
         .iter()
         .map(|it| format!(" {}", quote(it)))
         .collect();
-    match operands.iter().any(|operand| operand.starts_with('-')) {
+    let command = match operands.iter().any(|operand| operand.starts_with('-')) {
         true => format!("highwater {words}{options} --{quoted}"),
         false => format!("highwater {words}{quoted}{options}"),
-    }
-}
-
-/// Quotes one word for a shell.
-pub(crate) fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_ascii_alphanumeric() || "._-:,/@=".contains(c);
-    if word.contains(is_invisible) || word.contains('\\') {
-        let escape = |byte: u8| match is_plain(byte.into()) {
-            true => char::from(byte).to_string(),
-            false => format!("\\{byte:03o}"),
-        };
-        format!("$'{}'", word.bytes().map(escape).collect::<String>())
-    } else if !word.is_empty() && word.chars().all(is_plain) {
-        word.to_owned()
-    } else {
-        format!("'{}'", word.replace('\'', r"'\''"))
-    }
+    };
+    target::apply(&command)
 }
 
 #[cfg(test)]

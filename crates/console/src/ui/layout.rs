@@ -7,7 +7,7 @@ use axum::response::Response;
 use maud::{DOCTYPE, Markup, html};
 
 use super::components::headline;
-use super::{Page, Section, Tone, notice, problem, sentence, text, visible};
+use super::{Page, Section, Tone, notice, problem, sentence, target, text, visible};
 use crate::context::{Context, Freshness};
 use crate::error::Error;
 use crate::http::{asset_url, response};
@@ -33,6 +33,7 @@ pub(crate) fn respond(context: &Context, page: &Page) -> Response {
             .notice.bad #offline role="alert" hidden data-keep {
                 "The console is unreachable, so this page is out of date. Reconnecting…"
             }
+            (target::label(context.account().clients.cluster_id().as_deref()))
             (heading(page, freshness))
             .notices role="status" {
                 @if let Some((_, message)) = completed { (notice(Tone::Good, sentence(&message))) }
@@ -89,7 +90,11 @@ pub(crate) fn respond_with_rejection(root: &str, error: &Error) -> Response {
 /// Renders a page without navigation.
 pub(crate) fn standalone(root: &str, title: &str, content: &Markup) -> Markup {
     let body = html! {
-        main.standalone { (brand(root)) .card.stack { h1 { (title) } (content) } }
+        main.standalone {
+            (brand(root))
+            .card.stack { h1 { (title) } (content) }
+            (target::label(None))
+        }
     };
     document(root, title, &body)
 }

@@ -10,6 +10,7 @@ mod inputs;
 pub(crate) mod layout;
 mod page;
 mod paging;
+pub(crate) mod target;
 
 pub(crate) use chart::{Unit, chart};
 pub(crate) use components::{
@@ -17,7 +18,7 @@ pub(crate) use components::{
     stream, table, tabs,
 };
 pub(crate) use format::{
-    command, number, or_unknown, quote, sentence, text, time, visible, visible_lines,
+    command, number, or_unknown, sentence, text, time, visible, visible_lines,
 };
 pub(crate) use inputs::Input;
 pub(crate) use page::{Page, Section};

@@ -68,7 +68,8 @@ const GLOBAL_OPTIONS: &str = "Global options";
 )]
 pub(crate) struct Arguments {
     /// Bootstrap brokers, as a comma-separated list of HOST:PORT. Defaults to
-    /// $HIGHWATER_BOOTSTRAP_SERVER, or else to localhost:9092.
+    /// $HIGHWATER_BOOTSTRAP_SERVER, then to bootstrap.servers in the client properties file, then
+    /// to localhost:9092.
     #[arg(
         short = 'b',
         long,

@@ -1,5 +1,5 @@
-//! `--command-config`: reads TLS and SASL settings from a client properties file, as Kafka's tools
-//! do.
+//! `--command-config`: reads the address and the TLS and SASL settings from a client properties
+//! file.
 
 use std::path::Path;
 use std::sync::Arc;
@@ -16,20 +16,22 @@ use super::server::OsHostEnvironment;
 /// An error message, which is printed after the file name.
 type ErrorMessage = String;
 
-/// The client's security settings. The default is plaintext without authentication.
+/// The settings of a client properties file. The default is plaintext without authentication.
 #[derive(Debug, Default)]
-pub(super) struct ClientSecurity {
+pub(super) struct ClientSettings {
+    /// The addresses of the brokers. Empty if the file refers to a cluster but lists no broker.
+    pub(super) bootstrap: Option<String>,
     pub(super) encryption: Option<Arc<ClientConfig>>,
     pub(super) login: Option<Credentials>,
 }
 
 /// `source` is the option or the environment variable that names the file.
-pub(super) fn read(path: &Path, source: &str) -> Result<ClientSecurity, Failure> {
+pub(super) fn read(path: &Path, source: &str) -> Result<ClientSettings, Failure> {
     let read = environment_os::read_text(path).map_err(|error| error.to_string());
     let parsed = read.and_then(|text| Properties::parse(&text).map_err(|error| error.to_string()));
     parsed
         .and_then(|properties| resolve_references(&properties))
-        .and_then(|properties| parse_security(&properties))
+        .and_then(|properties| parse_settings(&properties))
         .map_err(|reason| {
             Failure::new(
                 USAGE,
@@ -52,7 +54,7 @@ fn non_empty_value<'a>(properties: &'a Properties, key: &str) -> Option<&'a str>
     text.filter(|text| !text.is_empty())
 }
 
-fn parse_security(properties: &Properties) -> Result<ClientSecurity, ErrorMessage> {
+fn parse_settings(properties: &Properties) -> Result<ClientSettings, ErrorMessage> {
     let name = non_empty_value(properties, "security.protocol").unwrap_or("PLAINTEXT");
     let protocol = SecurityProtocol::parse(name).ok_or_else(|| {
         format!(
@@ -61,7 +63,13 @@ fn parse_security(properties: &Properties) -> Result<ClientSecurity, ErrorMessag
         )
     })?;
     let (has_tls, has_sasl) = (protocol.has_tls(), protocol.has_sasl());
-    Ok(ClientSecurity {
+    // librdkafka also accepts the second key.
+    let bootstrap = ["bootstrap.servers", "metadata.broker.list"]
+        .into_iter()
+        .find_map(|key| properties.get(key))
+        .or(properties.get("bootstrap.controllers").map(|_| ""));
+    Ok(ClientSettings {
+        bootstrap: bootstrap.map(str::to_owned),
         encryption: has_tls.then(|| build_tls_config(properties)).transpose()?,
         login: has_sasl
             .then(|| parse_credentials(properties))

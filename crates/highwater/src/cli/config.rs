@@ -1,11 +1,13 @@
 //! `highwater config` and `highwater topic config`.
 
 use client::{ChangeMode, Cluster, ConfigChange, Resource};
-use views::configs::{self, DescribeOptions, SettingChanges};
+use views::configs::{self, DescribeOptions};
 
 use super::Failure;
 use super::arguments::ConfigCommand;
+use super::failure::USAGE;
 use super::output::{self, Output};
+use super::usage::hide_value;
 
 pub(crate) fn run(
     command: &ConfigCommand,
@@ -20,8 +22,8 @@ pub(crate) fn run(
             explain,
         } => {
             let (resource, rest) = parse_resource(whose)?;
-            if !rest.is_empty() {
-                return Err(Failure::usage(format!("unexpected {}", rest.join(" "))));
+            if let Some(word) = rest.first() {
+                return Err(Failure::usage(format!("unexpected {}", hide_value(word))));
             }
             let detail = DescribeOptions {
                 include_defaults: *all,
@@ -34,11 +36,20 @@ pub(crate) fn run(
             dry_run,
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
-            let change = |pair: &String| match pair.split_once('=') {
+            // An invalid argument is not quoted, because it may be part of a password.
+            let change = |(pair, number): (&String, usize)| match pair.split_once('=') {
                 Some((key, value)) => Ok(ConfigChange::Set(key.to_owned(), value.to_owned())),
-                None => Err(Failure::usage(format!("{pair} is not KEY=VALUE"))),
+                None => Err(Failure::new(
+                    USAGE,
+                    format!("setting {number} of {} is not KEY=VALUE", rest.len()),
+                    "Put no spaces around =, and quote a value that contains spaces.",
+                )),
             };
-            let changes = rest.iter().map(change).collect::<Result<Vec<_>, _>>()?;
+            let changes = rest
+                .iter()
+                .zip(1..)
+                .map(change)
+                .collect::<Result<Vec<_>, _>>()?;
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
         ConfigCommand::Delete {
@@ -46,6 +57,12 @@ pub(crate) fn run(
             dry_run,
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
+            if let Some(pair) = rest.iter().find(|key| key.contains('=')) {
+                let pair = hide_value(pair);
+                return Err(Failure::usage(format!(
+                    "expected a key without a value: {pair}"
+                )));
+            }
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
@@ -65,7 +82,7 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
         ("broker", [id, rest @ ..]) => {
             let id = id
                 .parse()
-                .map_err(|_| Failure::usage(format!("invalid broker ID: {id}")))?;
+                .map_err(|_| Failure::usage(format!("invalid broker ID: {}", hide_value(id))))?;
             Ok((Resource::Broker(id), rest))
         }
         _ => Err(Failure::usage(
@@ -114,13 +131,12 @@ pub(crate) fn alter_settings(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    cluster.alter_configs(resource, changes, mode)?;
-    let result = SettingChanges::new(changes, mode);
+    let result = configs::alter(cluster, resource, changes, mode)?;
     let unknown = changes
         .iter()
         .filter_map(|change| match (resource, change) {
             (Resource::Topic(_) | Resource::Group(_), _) => None,
-            (_, ConfigChange::Set(key, _)) => settings::broker_setting(key)
+            (_, ConfigChange::Set(key, _)) => configs::find_broker_setting(key)
                 .is_none()
                 .then_some(key.as_str()),
             _ => None,

@@ -7,6 +7,7 @@ use client::Cluster;
 use rustix::process::{getpgrp, getpid, getsid};
 
 use super::Failure;
+use super::output::with_target;
 
 /// Maximum number of detail lines in a prompt.
 const DETAILS_MAX: usize = 20;
@@ -89,7 +90,7 @@ pub(crate) fn ask(
         cluster.cluster_id(),
         cluster.bootstrap_addresses()
     );
-    write!(io::stderr(), "{}", prompt.format(&name))?;
+    write!(io::stderr(), "{}", with_target(&prompt.format(&name)))?;
     let mut answer = String::new();
     if io::stdin().lock().read_line(&mut answer)? == 0 {
         writeln!(io::stderr())?;

@@ -10,9 +10,10 @@ use std::time::Duration;
 use client::{ClientError, Cluster, Options};
 use console::{Config, Console, Login};
 use serde_json::json;
+use views::command::CommandTarget;
 
 use super::arguments::ConsoleCommand;
-use super::connection::resolve_target;
+use super::connection::{Target, resolve_target};
 use super::output::{Output, print_text, print_warning};
 use super::signals::{StopSignal, watch_enter_key};
 use super::{Arguments, Failure};
@@ -30,7 +31,9 @@ pub(super) fn run(
     output: &Output,
 ) -> Result<(), Failure> {
     let stop = StopSignal::listen();
-    let options = resolve_target(arguments, CONNECT_TIMEOUT)?.options;
+    let Target {
+        options, commands, ..
+    } = resolve_target(arguments, CONNECT_TIMEOUT)?;
     let listener = command.port.map(|port| bind(port, "--port")).transpose()?;
     match Cluster::connect(options.clone()) {
         Ok(_) => {}
@@ -41,7 +44,7 @@ pub(super) fn run(
     let bootstrap = options.bootstrap.clone();
     let config = Config {
         read_only: command.read_only,
-        ..local_config(options, Login::Link)
+        ..local_config(options, commands, Login::Link)
     };
     let console = start(listener, config)?;
     print_link(&console, &bootstrap, output)?;
@@ -82,9 +85,10 @@ pub(super) fn bind(port: u16, option: &str) -> Result<TcpListener, Failure> {
 }
 
 /// Returns the configuration of a console that only this machine can reach.
-pub(super) fn local_config(options: Options, login: Login) -> Config {
+pub(super) fn local_config(options: Options, target: CommandTarget, login: Login) -> Config {
     Config {
         client: Box::new(move || options.clone()),
+        target,
         login,
         tls: None,
         hosts: Vec::new(),

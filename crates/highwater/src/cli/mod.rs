@@ -34,6 +34,7 @@ mod storage;
 mod token;
 mod topic;
 mod transaction;
+mod usage;
 mod user;
 mod zookeeper_client;
 mod zookeeper_tree;
@@ -51,7 +52,7 @@ use output::Output;
 
 /// Runs the command given on the command line, and returns the exit code.
 pub(crate) fn run() -> u8 {
-    let arguments = match Arguments::try_parse() {
+    let arguments = match Arguments::try_parse().map_err(usage::hide_secrets) {
         Ok(arguments) => arguments,
         Err(error) => {
             // Clap also returns `--help` and `--version` as errors, which go to stdout. A failure

@@ -1,15 +1,32 @@
 //! Prints results as tables or as JSON.
 
 use std::io::{self, Write as _};
+use std::sync::OnceLock;
 
 use serde::Serialize;
 use serde_json::{Map, Value};
+use views::command::CommandTarget;
 
 use super::Failure;
 use super::arguments::OutputFormat;
 
 /// The width above which a cell overflows instead of widening its column. Every topic name fits.
 const COLUMN_WIDTH_MAX: usize = 256;
+
+/// The cluster of this process's command. Unset if it uses the default connection, or none.
+static TARGET: OnceLock<CommandTarget> = OnceLock::new();
+
+/// Directs the commands that later messages suggest to `target`. Only the first call has an effect.
+pub(super) fn set_target(target: &CommandTarget) {
+    TARGET.get_or_init(|| target.clone());
+}
+
+/// Adds the connection options to the commands that a message suggests.
+pub(super) fn with_target(message: &str) -> String {
+    TARGET
+        .get()
+        .map_or_else(|| message.to_owned(), |it| it.apply_to_message(message))
+}
 
 /// Prints results in the format selected by `--output`.
 #[derive(Clone, Copy, Debug)]
@@ -30,12 +47,12 @@ impl Output {
     pub(crate) fn print_rows(self, columns: &[&str], rows: Vec<Vec<Value>>) -> Result<(), Failure> {
         match self.format {
             OutputFormat::Json => self.print_json(&Value::Array(rows_to_objects(columns, rows))),
-            OutputFormat::Table => print_text(&format_table(columns, &rows)),
+            OutputFormat::Table => print_data(&format_table(columns, &rows)),
         }
     }
 
     pub(crate) fn print_json(self, value: &Value) -> Result<(), Failure> {
-        print_text(&format!("{value:#}\n"))
+        print_data(&format!("{value:#}\n"))
     }
 
     /// Prints a view as JSON, with sorted keys.
@@ -52,16 +69,21 @@ impl Output {
     }
 }
 
+/// Prints text that may suggest commands.
+pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
+    print_data(&with_target(text))
+}
+
 /// Prints text unchanged. A closed pipe is not an error, so the command continues and its exit code
 /// reflects its own result.
-pub(crate) fn print_text(text: &str) -> Result<(), Failure> {
+fn print_data(text: &str) -> Result<(), Failure> {
     write_text(&mut io::stdout().lock(), text)
 }
 
 /// Prints a warning to standard error.
 pub(crate) fn print_warning(message: &str) {
     // A failure to write to standard error cannot be reported.
-    let _ = writeln!(io::stderr(), "warning: {message}");
+    let _ = writeln!(io::stderr(), "warning: {}", with_target(message));
 }
 
 fn write_text(out: &mut dyn io::Write, text: &str) -> Result<(), Failure> {

@@ -141,5 +141,5 @@ impl WaitProgress {
 
 fn print_line(line: &str) {
     // A failure to show progress must not fail the command.
-    let _ = writeln!(io::stderr(), "{line}");
+    let _ = writeln!(io::stderr(), "{}", super::output::with_target(line));
 }

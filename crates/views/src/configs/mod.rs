@@ -48,19 +48,28 @@ pub struct SettingChanges {
     pub dry_run: bool,
 }
 
-impl SettingChanges {
-    pub fn new(changes: &[ConfigChange], mode: ChangeMode) -> Self {
-        let describe = |change: &ConfigChange| match change {
-            ConfigChange::Set(key, value) => format!("{key}={value}"),
-            ConfigChange::Delete(key) => format!("{key} deleted"),
-            ConfigChange::Append(key, element) => format!("{element} added to {key}"),
-            ConfigChange::Subtract(key, element) => format!("{element} removed from {key}"),
-        };
-        Self {
-            changed: changes.iter().map(describe).collect(),
-            dry_run: mode == ChangeMode::ValidateOnly,
-        }
-    }
+/// Changes settings. Sensitive values are hidden in the result.
+pub fn alter(
+    cluster: &mut Cluster,
+    resource: &Resource,
+    changes: &[ConfigChange],
+    mode: ChangeMode,
+) -> Result<SettingChanges, Failure> {
+    cluster.alter_configs(resource, changes, mode)?;
+    let show = |key: &str, value: &str| match is_sensitive(resource, key) {
+        true => HIDDEN.to_owned(),
+        false => value.to_owned(),
+    };
+    let describe = |change: &ConfigChange| match change {
+        ConfigChange::Set(key, value) => format!("{key}={}", show(key, value)),
+        ConfigChange::Delete(key) => format!("{key} deleted"),
+        ConfigChange::Append(key, it) => format!("{} added to {key}", show(key, it)),
+        ConfigChange::Subtract(key, it) => format!("{} removed from {key}", show(key, it)),
+    };
+    Ok(SettingChanges {
+        changed: changes.iter().map(describe).collect(),
+        dry_run: mode == ChangeMode::ValidateOnly,
+    })
 }
 
 pub fn describe(
@@ -98,13 +107,17 @@ pub fn describe(
 /// Returns whether a value must be hidden. As in Kafka, this includes unknown broker settings,
 /// which may belong to a plugin.
 pub fn is_sensitive(resource: &Resource, key: &str) -> bool {
+    let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
+    find_broker_setting(key).map_or(is_broker, settings::Setting::is_sensitive)
+}
+
+/// Returns the definition of a broker setting, whose key may have a listener prefix.
+pub fn find_broker_setting(key: &str) -> Option<&'static settings::Setting> {
     let listener_key = key
         .strip_prefix("listener.name.")
         .and_then(|rest| rest.split_once('.'));
-    let setting = settings::broker_setting(listener_key.map_or(key, |(_, key)| key))
-        .or_else(|| settings::security_setting(key));
-    let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
-    setting.map_or(is_broker, settings::Setting::is_sensitive)
+    settings::broker_setting(listener_key.map_or(key, |(_, key)| key))
+        .or_else(|| settings::security_setting(key))
 }
 
 /// Returns why the broker ignores a setting, or `None` if it does not. Only Highwater brokers are

@@ -73,7 +73,6 @@ fn page(context: &Context, query: MapQuery) -> Result<Page, Error> {
     let subtitle = html! {
         (humanize::count(placement.topics.len(), "topic")) " · "
         (humanize::count(placement.partitions().count(), "partition"))
-        @if let Some(description) = description { " · ID " (ui::text(&description.cluster_id)) }
     };
     let page = Page::new(Section::Cluster, "Cluster", body).subtitle(subtitle);
     Ok(page

@@ -65,7 +65,7 @@ fn render(status: &Status) -> Markup {
         @if let Some(request) = &status.request {
             p { "A " (ui::text(request)) " request is pending." }
         } @else if status.advised_moves > 0 {
-            p { code { "highwater cluster balance" } " makes the advised moves." }
+            p { (ui::sentence("`highwater cluster balance` makes the advised moves.")) }
         }
         @for drain in status.drains.iter().map(describe_drain) {
             .notice.info { @for line in drain.lines() { p { (ui::sentence(line.trim())) } } }

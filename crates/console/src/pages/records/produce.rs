@@ -4,6 +4,7 @@ use client::{AclOperation, ChangeMode, Cluster};
 use maud::{Markup, html};
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
+use views::command::quote;
 use views::records::{
     HeaderView, INLINE_BYTES_MAX, Payload, ProduceSummary, RecordDraft, decode_hex,
 };
@@ -82,7 +83,7 @@ impl ProduceRecord {
         let command = ui::command("produce", &[&self.topic.0], &options);
         match views::to_json(self).to_string() {
             line if line.len() > COMMAND_INPUT_BYTES_MAX => format!("{command} < record.jsonl"),
-            line => format!("printf '%s\\n' {} | {command}", ui::quote(&line)),
+            line => format!("printf '%s\\n' {} | {command}", quote(&line)),
         }
     }
 }

@@ -99,7 +99,7 @@ fn details(record: &RecordView<'_>) -> Markup {
         @if let Some(count) = record.header_count {
             p.muted {
                 "Not shown: " (humanize::count(count, "header")) " above the limit of 64 KiB. Use "
-                code { "highwater consume -o json" } "."
+                code { (ui::command("consume -o json", &[], &[])) } "."
             }
         }
         .actions {
@@ -180,7 +180,7 @@ pub(super) fn skipped_batches(batches: &[SkippedBatch]) -> Markup {
                         }
                     }
                 }
-                p { code { "highwater consume" } " can read larger batches." }
+                p { (ui::sentence("`highwater consume` can read larger batches.")) }
             }
         }
     }

@@ -178,15 +178,7 @@ fn alter(
             None => ConfigChange::Delete(key.clone()),
         });
     }
-    cluster.alter_configs(resource, &changes, mode)?;
-    for change in &mut changes {
-        if let ConfigChange::Set(key, value) = change
-            && configs::is_sensitive(resource, key)
-        {
-            configs::HIDDEN.clone_into(value);
-        }
-    }
-    Ok(SettingChanges::new(&changes, mode))
+    Ok(configs::alter(cluster, resource, &changes, mode)?)
 }
 
 /// `name` must be typed if the change can delete records.

@@ -1,7 +1,6 @@
 //! `highwater cluster features`: shows, raises and lowers the cluster's feature levels.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write as _};
 
 use client::{ChangeMode, Cluster, ClusterFeatures, FeatureDirection, ListedGroup};
 use metadata::{
@@ -45,8 +44,7 @@ pub(super) fn run(
             let changes = match all {
                 true => {
                     for reason in blocked_upgrades(&features) {
-                        // A failure to write to standard error cannot be reported.
-                        let _ = writeln!(io::stderr(), "warning: {reason}");
+                        output::print_warning(&reason.to_string());
                     }
                     available_upgrades(&features)
                 }
@@ -164,7 +162,7 @@ fn features_as_table(features: &ClusterFeatures) -> String {
         .collect();
     if !upgrades.is_empty() {
         text.push_str(&format!(
-            "\nThe listed nodes support: highwater cluster features upgrade{upgrades}\n"
+            "\nThe listed nodes support: `highwater cluster features upgrade{upgrades}`\n"
         ));
     }
     text
@@ -368,7 +366,8 @@ mod tests {
              kraft.version        0      0-1        1,2      2\n\
              transaction.version  1      0-2        1,2      2\n\
              \n\
-             The listed nodes support: highwater cluster features upgrade transaction.version=2\n"
+             The listed nodes support: `highwater cluster features upgrade \
+             transaction.version=2`\n"
         );
     }
 

@@ -10,7 +10,7 @@ use settings::Properties;
 
 use crate::cli::Failure;
 use crate::cli::arguments::DevCommand;
-use crate::cli::command_config::{self, ClientSecurity};
+use crate::cli::command_config::{self, ClientSettings};
 use crate::cli::failure::FAILED;
 
 use super::secure::SecurityFiles;
@@ -152,7 +152,9 @@ impl Layout {
     pub(super) fn client_options(&self, timeout: Duration) -> Result<Options, Failure> {
         let security = self.secure.as_ref();
         let security = security.map(|it| command_config::read(&it.client, "client properties"));
-        let ClientSecurity { encryption, login } = security.transpose()?.unwrap_or_default();
+        let ClientSettings {
+            encryption, login, ..
+        } = security.transpose()?.unwrap_or_default();
         Ok(Options {
             bootstrap: self.bootstrap(),
             client_id: "highwater".to_owned(),

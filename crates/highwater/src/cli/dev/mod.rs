@@ -10,6 +10,7 @@ mod zookeeper;
 use std::fmt::Write as _;
 use std::io::{self, IsTerminal as _, Write as _};
 use std::net::TcpListener;
+use std::path::Path;
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -23,6 +24,7 @@ use console::{Console, Login};
 use layout::Layout;
 use nodes::{Nodes, RunningBroker};
 use serde_json::{Value, json};
+use views::command::CommandTarget;
 use zookeeper::Zookeeper;
 
 /// Timeout for all brokers to become ready.
@@ -98,7 +100,10 @@ fn start_console(layout: &Layout, listener: Option<TcpListener>) -> Result<Conso
         Some(_) => Login::Sasl(secure::MECHANISMS.to_vec()),
         None => Login::None,
     };
-    super::console::start(listener, super::console::local_config(options, login))
+    super::console::start(
+        listener,
+        super::console::local_config(options, command_target(layout), login),
+    )
 }
 
 /// Waits until all brokers are ready. Returns `false` if the user interrupts the wait.
@@ -201,15 +206,12 @@ fn as_json(
 
 /// Returns the options that direct a command to this cluster, even if the environment variables
 /// name another one.
-fn connection_options(layout: &Layout) -> String {
+fn command_target(layout: &Layout) -> CommandTarget {
     let command_config = match &layout.secure {
-        Some(secure) => format!(" --command-config {}", secure.client.display()),
-        None if variable(COMMAND_CONFIG_VARIABLE).is_some() => {
-            " --command-config /dev/null".to_owned()
-        }
-        None => String::new(),
+        Some(secure) => Some(secure.client.as_path()),
+        None => variable(COMMAND_CONFIG_VARIABLE).map(|_| Path::new("/dev/null")),
     };
-    format!(" -b {}{command_config}", layout.bootstrap())
+    CommandTarget::new(&layout.bootstrap(), command_config)
 }
 
 fn startup_message(
@@ -218,7 +220,8 @@ fn startup_message(
     zookeeper: Option<&Zookeeper>,
     console: Option<&Console>,
 ) -> String {
-    let option = connection_options(layout);
+    let target = command_target(layout);
+    let highwater = target.prefix();
     let kept = if layout.keeps_data() {
         "kept"
     } else {
@@ -257,7 +260,7 @@ fn startup_message(
     let _ = write!(
         text,
         "\nData and logs are in {}, {kept}. Ctrl-C stops everything.\n\nTry, in another \
-         terminal:\n  seq 1000 | highwater{option} produce numbers\n  highwater{option} topic \
+         terminal:\n  seq 1000 | {highwater} produce numbers\n  {highwater} topic \
          describe numbers\n",
         layout.directory().display(),
     );
@@ -271,7 +274,7 @@ fn startup_message(
     }
     let _ = writeln!(
         text,
-        "  highwater{option} consume numbers --from-beginning --exit-at-end"
+        "  {highwater} consume numbers --from-beginning --exit-at-end"
     );
     text
 }

@@ -74,8 +74,10 @@ pub(super) fn print_reports(
 fn print_refresh(content: &Content) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
     match content {
-        Content::Text(text) if stdout.is_terminal() => write!(stdout, "{CLEAR_SCREEN}{text}")?,
-        Content::Text(text) => writeln!(stdout, "{text}")?,
+        Content::Text(text) if stdout.is_terminal() => {
+            write!(stdout, "{CLEAR_SCREEN}{}", output::with_target(text))?;
+        }
+        Content::Text(text) => writeln!(stdout, "{}", output::with_target(text))?,
         Content::Json(value) => writeln!(stdout, "{value}")?,
     }
     stdout.flush()

@@ -80,6 +80,14 @@ impl Report {
             store: None,
             tiering_enabled: None,
         };
+        for difference in report
+            .changed
+            .iter_mut()
+            .filter(|it| it.key.ends_with(".url"))
+        {
+            // The user information and the query may contain credentials.
+            difference.value.take_if(|url| url.contains(['@', '?']));
+        }
         if properties.iter().next().is_none() {
             let empty = "the file contains no settings. With the defaults, the node starts its own \
                          cluster, stores its data in /tmp, and accepts unauthenticated \

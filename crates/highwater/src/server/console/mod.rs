@@ -14,6 +14,7 @@ use broker::Broker;
 use client::Options;
 use console::{Config, Console, Login};
 use settings::{BrokerConfig, format_address};
+use views::command::CommandTarget;
 
 use self::policy::BrokerPolicy;
 use self::validation::{LISTENER_KEY, ValidatedConfig, validate};
@@ -79,6 +80,7 @@ impl BoundConsole {
         let (server_tls, client_tls) = tls.map(|tls| (tls.server, tls.client)).unzip();
         let bootstrap = format_address(&kafka.host, kafka.port);
         let config = Config {
+            target: CommandTarget::new(&bootstrap, None),
             client: Box::new(move || Options {
                 bootstrap: bootstrap.clone(),
                 client_id: String::new(),

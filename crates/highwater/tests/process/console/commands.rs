@@ -105,3 +105,31 @@ fn console_command_fails_with_wrong_password() {
     assert!(!output.status.success() && output.stdout.is_empty());
     assert!(String::from_utf8_lossy(&output.stderr).contains("Invalid username or password"));
 }
+
+#[test]
+fn pages_name_their_cluster_and_commands_connect_to_it() {
+    let cluster = TestCluster::start_secure(1, &[]);
+    cluster.run(&["topic", "create", "orders"]);
+    let mut process = Process::spawn(&mut cluster.command(&["console", "--port=0", "-o", "json"]));
+    let details = process.read_json();
+    let browser = Browser::new(text(&details, "console"));
+    let (address, file) = (cluster.bootstrap(), cluster.path("client.properties"));
+    let login = browser.get("login").assert_text(address);
+    assert!(!login.text().contains("client.properties"));
+    browser.get(text(&details, "link")).assert_status(303);
+
+    let description = cluster.json(&["cluster", "describe"]);
+    let label = format!("Cluster {} at {address}", text(&description, "cluster_id"));
+    let prefix = format!("highwater -b {address} --command-config {}", file.display());
+    for (page, command) in [
+        (
+            browser.preview("delete-topic?topic=orders", &[]),
+            "topic delete orders",
+        ),
+        (browser.page("topics"), "topic list"),
+        (browser.page("security?tab=quotas"), "quota set"),
+    ] {
+        page.assert_text(&label)
+            .assert_text(&format!("{prefix} {command}"));
+    }
+}

@@ -93,7 +93,7 @@ fn tabs_and_api_match_the_commands_and_require_permission() {
     ] {
         let url = format!("security?{query}");
         wait_for_text(&admin, &url, text);
-        let denied = wait_for_text(&bob, &url, "highwater acl add User:bob describe");
+        let denied = wait_for_text(&bob, &url, "client.properties acl add User:bob describe");
         assert!(!denied.text().contains(text) && links(&denied, "add-acls").is_empty());
     }
     let certificate = &bob.api("certificates")[0];
@@ -132,7 +132,7 @@ fn forms_add_and_remove_exactly_the_previewed_acls() {
     let preview = admin
         .preview("add-acls", &fields)
         .assert_text("User:alice allow write topic:orders Any New")
-        .assert_text("highwater acl add User:alice read,write topic:orders");
+        .assert_text("client.properties acl add User:alice read,write topic:orders");
     assert_eq!(admin.api("acls"), json!([]));
     admin.apply(&preview, "").assert_text("Added 2 ACLs");
     wait_for_acls(&cluster, 2);

@@ -5,6 +5,8 @@ mod consume;
 mod groups;
 mod messages;
 mod produce;
+mod secrets;
+mod targets;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;

@@ -170,7 +170,8 @@ impl Fixture {
 
     /// Replaces local addresses and paths with those of the page, keeping columns aligned.
     pub(super) fn delocalize(&self, text: &str) -> String {
-        let mut text = text.to_owned();
+        // Suggested commands repeat the option that the wrapper script adds.
+        let mut text = text.replace(&format!("`highwater -b {} ", self.brokers), "`highwater ");
         for (name, local) in &self.substitutions {
             let padding = " ".repeat(local.len().saturating_sub(name.len()));
             text = text.replace(&format!("{local}  "), &format!("{name}{padding}  "));

@@ -1,0 +1,51 @@
+//! Tests that commands do not print the secrets in their arguments.
+
+use super::*;
+
+#[test]
+fn config_set_hides_only_sensitive_values() {
+    let broker = TestBroker::start();
+    let set = "config set broker 1 plugin.token=hunter2 log.retention.ms=7";
+    for options in ["", " --dry-run", " -o json", " --dry-run -o json"] {
+        let output = broker.run(&format!("{set}{options}"));
+        assert!(!output.contains("hunter2"), "{output}");
+        assert!(output.contains("plugin.token=(hidden)"), "{output}");
+        assert!(output.contains("log.retention.ms=7"), "{output}");
+    }
+    let setting = "listener.name.clients.max.connections=90";
+    let output = broker.run(&format!("config set broker 1 {setting}"));
+    assert_eq!(output, format!("changed: {setting}\n"));
+}
+
+#[test]
+fn usage_errors_hide_secrets() {
+    let broker = TestBroker::start();
+    for arguments in [
+        "config set broker 1 ssl.key.password= hunter2",
+        "config set broker ssl.key.password=hunter2",
+        "config delete broker 1 ssl.key.password=hunter2",
+        "config describe broker 1 ssl.key.password=hunter2",
+        "config ssl.key.password=hunter2",
+        "config check file ssl.key.password=hunter2",
+        "config check file --override ssl.key.password:hunter2",
+        "user add alice hunter2",
+    ] {
+        let output = broker.run_with_input(arguments, "");
+        assert_eq!(output.status.code(), Some(USAGE), "{output:?}");
+        assert!(!format!("{output:?}").contains("hunter2"), "{output:?}");
+    }
+}
+
+#[test]
+fn config_check_hides_url_credentials_and_stray_pem_lines() {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    let settings = "listeners=PLAINTEXT://127.0.0.1:0\n\
+                    sasl.oauthbearer.token.endpoint.url=https://a:hunter2@b.invalid\n\
+                    ssl.keystore.key=-----BEGIN KEY-----\nhunter2\n-----END KEY-----";
+    std::fs::write(&file, settings).expect("written");
+    let mut command = nodes::highwater();
+    command.args(["config", "check"]).arg(file.path());
+    let output = format!("{:?}", command.output().expect("a process"));
+    assert!(!output.contains("hunter2"), "{output}");
+    assert!(output.contains("backslash"), "{output}");
+}

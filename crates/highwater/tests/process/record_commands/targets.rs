@@ -1,0 +1,74 @@
+//! Tests of the cluster that a command connects to, and of the commands that it suggests.
+
+use super::*;
+
+/// Lists the topics with a client properties file, an address variable and further options.
+fn list_topics(settings: &str, variable: &str, options: &[&str]) -> Output {
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    std::fs::write(&file, settings).expect("written");
+    nodes::highwater()
+        .args(["topic", "list", "--command-config"])
+        .arg(file.path())
+        .args(options)
+        .env("HIGHWATER_BOOTSTRAP_SERVER", variable)
+        .output()
+        .expect("a process")
+}
+
+#[test]
+fn client_file_selects_cluster_unless_option_or_variable_does() {
+    let brokers = [TestBroker::start(), TestBroker::start()];
+    brokers[0].run("topic create first");
+    brokers[1].run("topic create second");
+    let [first, second] = brokers.each_ref().map(|it| it.0.address.as_str());
+    let file = format!("bootstrap.servers=PLAINTEXT://{first}");
+    let alias = format!("metadata.broker.list={first}");
+    for (output, topic, warns) in [
+        (list_topics(&file, "", &[]), "first", false),
+        (list_topics(&alias, "", &[]), "first", false),
+        (list_topics(&file, second, &[]), "second", true),
+        (list_topics(&file, first, &["-b", second]), "second", false),
+    ] {
+        assert!(
+            String::from_utf8_lossy(&output.stdout).contains(topic),
+            "{output:?}"
+        );
+        assert_eq!(output.stderr.starts_with(b"warning"), warns, "{output:?}");
+    }
+}
+
+#[test]
+fn client_file_with_unusable_address_is_rejected() {
+    for file in ["bootstrap.servers=", "bootstrap.controllers=a.invalid:1"] {
+        let output = list_topics(file, "", &[]);
+        assert_eq!(output.status.code(), Some(USAGE), "{output:?}");
+    }
+}
+
+#[test]
+fn errors_warnings_and_results_suggest_commands_for_same_cluster() {
+    let broker = TestBroker::start();
+    let prefix = format!("`highwater -b {}", broker.0.address);
+    broker.assert_fails(
+        "topic describe orders --command-config /dev/null",
+        "",
+        REJECTED,
+        &format!("{prefix} --command-config /dev/null topic list`"),
+    );
+    let record = "`highwater topic list`\n";
+    let (_, warning) = broker.run_successfully("produce orders", record);
+    assert!(warning.contains(&format!("{prefix} topic ")), "{warning}");
+    assert_eq!(broker.run("consume orders --from-beginning -e"), record);
+    broker.run("topic create old");
+    broker.run_successfully(
+        "produce old --input json",
+        r#"{"value": "a", "timestamp": 1000000000000}"#,
+    );
+    broker.run("group reset-offsets billing --topic old --to earliest");
+    let report = broker.run_with_input("group explain billing", "").stdout;
+    let report = String::from_utf8_lossy(&report);
+    assert!(
+        report.contains(&format!("{prefix} group delete billing`")),
+        "{report}"
+    );
+}
