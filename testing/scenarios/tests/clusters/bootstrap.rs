@@ -5,35 +5,21 @@ use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, SimulationSettings};
-use simulator::{Cluster, ClusterSettings};
+use environment_sim::Crash;
+use scenarios::{Fixture, Layout};
 use types::BrokerId;
 
 const NODES: usize = 3;
 const META_PROPERTIES: &str = "/data/meta.properties";
 
-fn new_cluster(seed: u64) -> Cluster {
-    let simulation = SimulationSettings {
-        seed,
-        ..SimulationSettings::default()
-    };
-    Cluster::new(&ClusterSettings {
-        nodes: NODES,
-        properties: String::new(),
-        simulation,
-    })
-}
-
-fn start_all(cluster: &mut Cluster) {
-    for member in 0..NODES {
-        cluster.start(member).expect("the node starts");
-    }
+fn new_cluster(seed: u64) -> Fixture {
+    Fixture::with_seed(seed, Layout::Combined(NODES), "")
 }
 
 /// Returns whether every controller sees all brokers as unfenced.
-fn all_brokers_unfenced(cluster: &Cluster) -> bool {
+fn all_brokers_unfenced(fixture: &Fixture) -> bool {
     (0..NODES).all(|member| {
-        let image = cluster.controller(member).map(|it| it.image());
+        let image = fixture.cluster.controller(member).map(|it| it.image());
         let serves = |image: &metadata::Image, id: i32| {
             let broker = image.broker(BrokerId(id));
             broker.is_some_and(|broker| !broker.fenced)
@@ -42,18 +28,14 @@ fn all_brokers_unfenced(cluster: &Cluster) -> bool {
     })
 }
 
-fn run_until_unfenced(cluster: &mut Cluster, seed: u64) {
-    for _ in 0..1_000 {
-        cluster.simulation.run_for(Duration::from_millis(10));
-        if all_brokers_unfenced(cluster) {
-            return;
-        }
-    }
-    panic!("seed {seed}: not all brokers were unfenced");
+fn run_until_unfenced(fixture: &mut Fixture) {
+    fixture.timeout = Duration::from_secs(10);
+    fixture.run_for_ms(10);
+    fixture.wait_until("unfenced brokers", |it| all_brokers_unfenced(it));
 }
 
-fn read_meta_properties(cluster: &Cluster, member: usize) -> String {
-    let disk = cluster.simulation.disk(cluster.process(member));
+fn read_meta_properties(fixture: &Fixture, member: usize) -> String {
+    let disk = fixture.disk(member);
     let content = disk
         .read(Path::new(META_PROPERTIES))
         .expect("meta.properties");
@@ -68,11 +50,11 @@ fn cluster_id(meta: &str) -> Option<&str> {
 #[test]
 fn new_nodes_persist_the_same_cluster_id() {
     for seed in 0..20 {
-        let mut cluster = new_cluster(seed);
-        start_all(&mut cluster);
-        run_until_unfenced(&mut cluster, seed);
+        let mut fixture = new_cluster(seed);
+        fixture.start_nodes();
+        run_until_unfenced(&mut fixture);
         let metas: Vec<_> = (0..NODES)
-            .map(|member| read_meta_properties(&cluster, member))
+            .map(|member| read_meta_properties(&fixture, member))
             .collect();
         let ids: BTreeSet<_> = metas.iter().map(|meta| cluster_id(meta)).collect();
         assert_eq!(ids.len(), 1, "seed {seed}: {metas:?}");
@@ -83,18 +65,18 @@ fn new_nodes_persist_the_same_cluster_id() {
 #[test]
 fn crashes_during_bootstrap_still_produce_one_cluster_id() {
     for seed in 0..20 {
-        let mut cluster = new_cluster(seed);
-        start_all(&mut cluster);
+        let mut fixture = new_cluster(seed);
+        fixture.start_nodes();
         for round in 0..3_usize {
-            let delay_ms = cluster.simulation.random().below(60);
-            cluster.simulation.run_for(Duration::from_millis(delay_ms));
+            let delay_ms = fixture.cluster.simulation.random().below(60);
+            fixture.run_for_ms(delay_ms);
             let member = (seed as usize + round) % NODES;
-            cluster.crash(member, Crash::Machine);
-            cluster.start(member).expect("the node restarts");
+            fixture.cluster.crash(member, Crash::Machine);
+            fixture.start_node(member);
         }
-        run_until_unfenced(&mut cluster, seed);
+        run_until_unfenced(&mut fixture);
         let metas: Vec<_> = (0..NODES)
-            .map(|member| read_meta_properties(&cluster, member))
+            .map(|member| read_meta_properties(&fixture, member))
             .collect();
         let ids: BTreeSet<_> = metas.iter().map(|meta| cluster_id(meta)).collect();
         assert_eq!(ids.len(), 1, "seed {seed}: {metas:?}");
@@ -103,39 +85,39 @@ fn crashes_during_bootstrap_still_produce_one_cluster_id() {
 
 #[test]
 fn new_cluster_does_not_bootstrap_until_all_voters_have_started() {
-    let mut cluster = new_cluster(1);
-    cluster.start(0).expect("the node starts");
-    cluster.start(1).expect("the node starts");
-    cluster.simulation.run_for(Duration::from_secs(30));
-    assert_eq!(cluster_id(&read_meta_properties(&cluster, 0)), None);
-    cluster.start(2).expect("the node starts");
-    run_until_unfenced(&mut cluster, 1);
+    let mut fixture = new_cluster(1);
+    fixture.start_node(0);
+    fixture.start_node(1);
+    fixture.run_for_secs(30);
+    assert_eq!(cluster_id(&read_meta_properties(&fixture, 0)), None);
+    fixture.start_node(2);
+    run_until_unfenced(&mut fixture);
 }
 
 #[test]
 fn log_directory_of_another_cluster_is_rejected() {
-    let mut cluster = new_cluster(2);
-    start_all(&mut cluster);
-    run_until_unfenced(&mut cluster, 2);
-    cluster.crash(2, Crash::Process);
-    let other = read_meta_properties(&cluster, 2).replace("cluster.id=", "cluster.id=other-");
-    let disk = cluster.simulation.disk(cluster.process(2));
+    let mut fixture = new_cluster(2);
+    fixture.start_nodes();
+    run_until_unfenced(&mut fixture);
+    fixture.cluster.crash(2, Crash::Process);
+    let other = read_meta_properties(&fixture, 2).replace("cluster.id=", "cluster.id=other-");
+    let disk = fixture.disk(2);
     disk.write_atomically(Path::new(META_PROPERTIES), other.as_bytes())
         .expect("written");
-    let error = cluster.start(2).expect_err("startup fails");
+    let error = fixture.cluster.start(2).expect_err("startup fails");
     assert!(error.contains("cluster"), "{error}");
 }
 
 #[test]
 fn all_nodes_shut_down_one_by_one() {
     for seed in 0..5 {
-        let mut cluster = new_cluster(seed);
-        start_all(&mut cluster);
-        run_until_unfenced(&mut cluster, seed);
+        let mut fixture = new_cluster(seed);
+        fixture.start_nodes();
+        run_until_unfenced(&mut fixture);
         for member in 0..NODES {
             // When the last two nodes stop, there is no controller majority to transfer their
             // leaderships.
-            let stopped = cluster.stop(member, Duration::from_secs(10));
+            let stopped = fixture.cluster.stop(member, Duration::from_secs(10));
             assert!(stopped, "seed {seed}: node {member} did not stop");
         }
     }
@@ -143,56 +125,45 @@ fn all_nodes_shut_down_one_by_one() {
 
 #[test]
 fn unregistered_broker_exits_after_registration_timeout() {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: NODES,
-        properties: "initial.broker.registration.timeout.ms=5000\n".to_owned(),
-        simulation: SimulationSettings::default(),
-    });
+    let mut fixture = Fixture::new(
+        Layout::Combined(NODES),
+        "initial.broker.registration.timeout.ms=5000\n",
+    );
     // One of three controllers cannot form a quorum.
-    cluster.start(0).expect("the node starts");
-    cluster.simulation.run_for(Duration::from_millis(4_900));
-    let process = cluster.process(0);
-    assert_eq!(cluster.simulation.exited(process), None);
-    cluster.simulation.run_for(Duration::from_millis(200));
-    let reason = cluster
-        .simulation
-        .exited(process)
-        .expect("the node has exited");
+    fixture.start_node(0);
+    fixture.run_for_ms(4_900);
+    assert_eq!(fixture.exit_reason(0), None);
+    fixture.run_for_ms(200);
+    let reason = fixture.exit_reason(0).expect("the node has exited");
     let setting = "initial.broker.registration.timeout.ms=5000";
     assert!(reason.contains(setting), "{reason}");
 }
 
 #[test]
 fn registered_broker_keeps_running_without_controller_quorum() {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: NODES,
-        properties: "initial.broker.registration.timeout.ms=5000\n".to_owned(),
-        simulation: SimulationSettings::default(),
-    });
-    start_all(&mut cluster);
-    run_until_unfenced(&mut cluster, 0);
+    let mut fixture = Fixture::new(
+        Layout::Combined(NODES),
+        "initial.broker.registration.timeout.ms=5000\n",
+    );
+    fixture.start_nodes();
+    run_until_unfenced(&mut fixture);
     for member in [1, 2] {
-        cluster.crash(member, Crash::Process);
+        fixture.cluster.crash(member, Crash::Process);
     }
-    cluster.simulation.run_for(Duration::from_secs(20));
-    let process = cluster.process(0);
-    assert_eq!(cluster.simulation.exited(process), None);
+    fixture.run_for_secs(20);
+    assert_eq!(fixture.exit_reason(0), None);
 }
 
 /// Crashes two of three nodes, and returns whether the third shuts down within `limit`.
 fn last_node_stops_within(properties: &str, limit: Duration) -> bool {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: NODES,
-        properties: properties.to_owned(),
-        simulation: SimulationSettings::default(),
-    });
-    start_all(&mut cluster);
-    run_until_unfenced(&mut cluster, 0);
+    let mut fixture = Fixture::new(Layout::Combined(NODES), properties);
+    fixture.start_nodes();
+    run_until_unfenced(&mut fixture);
     for member in [1, 2] {
-        cluster.crash(member, Crash::Process);
+        fixture.cluster.crash(member, Crash::Process);
     }
-    cluster.simulation.run_for(Duration::from_millis(100));
-    cluster.stop(0, limit)
+    fixture.run_for_ms(100);
+    fixture.cluster.stop(0, limit)
 }
 
 #[test]

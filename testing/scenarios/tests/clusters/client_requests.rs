@@ -1,17 +1,8 @@
 //! Details of client responses: leader endpoints, fetch sessions, size limits and error precedence.
 
-use std::time::Duration;
-
-use crate::test_client::{send_request, start_request};
 use codec::Records;
-use environment_sim::{Crash, SimulationSettings};
+use environment_sim::Crash;
 use protocol::ErrorCode;
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
-use protocol::messages::create_topics::{
-    CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
-};
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
 use protocol::messages::fetch::{
     FetchPartition, FetchRequest, FetchResponse, FetchTopic, ForgottenTopic,
@@ -19,12 +10,13 @@ use protocol::messages::fetch::{
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
-use protocol::messages::produce::{
-    PartitionProduceData, ProduceRequest, ProduceResponse, TopicProduceData,
-};
+use protocol::messages::metadata::MetadataRequest;
+use protocol::messages::produce::{ProduceRequest, ProduceResponse};
 use records::{Batch, BatchBuilder};
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{
+    Fixture, Layout, assigned_topic_request, list_offsets_request, metadata_request,
+    produce_request,
+};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp, Uuid};
 
 const CLIENT_PORT: u16 = 9092;
@@ -36,12 +28,8 @@ const FETCH_VERSION: i16 = 16;
 
 /// Starts nodes with separate client and inter-broker listeners, and creates a topic with the given
 /// assignment.
-fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes,
-        properties: String::new(),
-        simulation: SimulationSettings::default(),
-    });
+fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Fixture, Uuid) {
+    let mut fixture = Fixture::new(Layout::Combined(nodes), "");
     for member in 0..nodes {
         let host = format!("n{}", member + 1);
         let lines = format!(
@@ -49,38 +37,22 @@ fn start_cluster(nodes: usize, replicas: &[&[i32]]) -> (Cluster, Uuid) {
              listener.security.protocol.map=CLIENTS:PLAINTEXT,BROKERS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\
              inter.broker.listener.name=BROKERS\n"
         );
-        cluster.configure(member, &lines);
-        cluster.start(member).expect("the node starts");
+        fixture.cluster.configure(member, &lines);
+        fixture.start_node(member);
     }
-    let assignments = replicas.iter().zip(0..);
-    let assignments = assignments.map(|(replicas, index)| CreatableReplicaAssignment {
-        partition_index: index,
-        broker_ids: replicas.to_vec(),
-    });
-    let topic = CreatableTopic {
-        name: "read".into(),
-        num_partitions: -1,
-        replication_factor: -1,
-        assignments: assignments.collect(),
-        ..CreatableTopic::default()
-    };
-    let request = CreateTopicsRequest {
-        topics: vec![topic],
-        timeout_ms: 10_000,
-        ..CreateTopicsRequest::default()
-    };
+    let request = assigned_topic_request("read", replicas, &[]);
     // The assignment is rejected until all brokers are registered.
-    let mut created = send_request(&mut cluster, 0, 7, &request).topics.remove(0);
+    let mut created = fixture.send(7, &request).topics.remove(0);
     for _ in 0..100 {
         if created.error_code == 0 {
             break;
         }
-        cluster.simulation.run_for(Duration::from_millis(100));
-        created = send_request(&mut cluster, 0, 7, &request).topics.remove(0);
+        fixture.run_for_ms(100);
+        created = fixture.send(7, &request).topics.remove(0);
     }
     assert_eq!(created.error_code, 0, "{:?}", created.error_message);
-    cluster.simulation.run_for(Duration::from_secs(1));
-    (cluster, created.topic_id)
+    fixture.run_for_secs(1);
+    (fixture, created.topic_id)
 }
 
 fn batch_of_size(bytes: usize) -> Records {
@@ -90,38 +62,31 @@ fn batch_of_size(bytes: usize) -> Records {
 }
 
 fn produce(
-    cluster: &mut Cluster,
+    fixture: &mut Fixture,
     at: (usize, u16),
     partition: i32,
     bytes: usize,
 ) -> ProduceResponse {
-    let mut request = produce_request(1, "read", batch_of_size(bytes));
+    let mut request = request_with_acks(1, "read", batch_of_size(bytes));
     request.topic_data[0].partition_data[0].index = partition;
-    start_request(cluster, at, PRODUCE_VERSION, &request).wait::<ProduceRequest>(cluster)
+    fixture.send_to(at, PRODUCE_VERSION, &request)
 }
 
 /// Returns a Produce request for partition 0 of a topic.
-fn produce_request(acks: i16, topic: &str, records: Records) -> ProduceRequest {
-    let data = PartitionProduceData {
-        index: 0,
-        records: Some(records),
-    };
-    let topic = TopicProduceData {
-        name: topic.into(),
-        partition_data: vec![data],
-        ..TopicProduceData::default()
-    };
+fn request_with_acks(acks: i16, topic: &str, records: Records) -> ProduceRequest {
     ProduceRequest {
         acks,
-        timeout_ms: 3000,
-        topic_data: vec![topic],
-        ..ProduceRequest::default()
+        ..produce_request(topic, 0, records)
     }
 }
 
 /// Returns a consumer's Fetch request in a session. `from` lists partitions and their fetch
 /// offsets.
-fn fetch_request(topic: Uuid, (id, epoch): (i32, i32), from: &[(i32, i64)]) -> FetchRequest {
+fn session_fetch_request(
+    topic: Uuid,
+    (id, epoch): (i32, i32),
+    from: &[(i32, i64)],
+) -> FetchRequest {
     let partition = |&(partition, offset): &(i32, i64)| FetchPartition {
         partition,
         fetch_offset: offset,
@@ -157,9 +122,9 @@ fn next_offsets(response: FetchResponse) -> Vec<(i32, i64)> {
 
 #[test]
 fn leader_hint_uses_same_listener_as_request() {
-    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
+    let (mut fixture, topic) = start_cluster(2, &[&[1]]);
     for port in [CLIENT_PORT, INTER_BROKER_PORT] {
-        let response = produce(&mut cluster, (1, port), 0, 10);
+        let response = produce(&mut fixture, (1, port), 0, 10);
         let partition_response = &response.responses[0].partition_responses[0];
         assert_eq!(
             partition_response.error_code,
@@ -167,9 +132,8 @@ fn leader_hint_uses_same_listener_as_request() {
         );
         let ports: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
         assert_eq!(ports, [i32::from(port)]);
-        let request = fetch_request(topic, (0, -1), &[(0, 0)]);
-        let response = start_request(&mut cluster, (1, port), FETCH_VERSION, &request);
-        let response = response.wait::<FetchRequest>(&mut cluster);
+        let request = session_fetch_request(topic, (0, -1), &[(0, 0)]);
+        let response = fixture.send_to((1, port), FETCH_VERSION, &request);
         let ports: Vec<_> = response.node_endpoints.iter().map(|it| it.port).collect();
         assert_eq!(ports, [i32::from(port)]);
     }
@@ -177,28 +141,15 @@ fn leader_hint_uses_same_listener_as_request() {
 
 #[test]
 fn waiting_fetch_reports_new_leader_after_reassignment() {
-    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
+    let (mut fixture, topic) = start_cluster(2, &[&[1]]);
     let request = FetchRequest {
         max_wait_ms: 600_000,
-        ..fetch_request(topic, (0, -1), &[(0, 0)])
+        ..session_fetch_request(topic, (0, -1), &[(0, 0)])
     };
-    let pending = start_request(&mut cluster, (0, CLIENT_PORT), FETCH_VERSION, &request);
-    cluster.simulation.run_for(Duration::from_secs(1));
-    let partition = ReassignablePartition {
-        partition_index: 0,
-        replicas: Some(vec![2]),
-    };
-    let moved = ReassignableTopic {
-        name: "read".into(),
-        partitions: vec![partition],
-    };
-    let request = AlterPartitionReassignmentsRequest {
-        topics: vec![moved],
-        ..AlterPartitionReassignmentsRequest::default()
-    };
-    let response = send_request(&mut cluster, 0, 0, &request);
-    assert_eq!(response.responses[0].partitions[0].error_code, 0);
-    let response = pending.wait::<FetchRequest>(&mut cluster);
+    let pending = fixture.begin_send((0, CLIENT_PORT), FETCH_VERSION, &request);
+    fixture.run_for_secs(1);
+    fixture.reassign("read", &[2]);
+    let response = fixture.receive(pending);
     let partition_response = &response.responses[0].partitions[0];
     assert_eq!(
         partition_response.error_code,
@@ -210,19 +161,19 @@ fn waiting_fetch_reports_new_leader_after_reassignment() {
 
 #[test]
 fn oversized_batches_are_not_starved_by_other_partitions() {
-    let (mut cluster, topic) = start_cluster(1, &[&[1][..]; 5]);
+    let (mut fixture, topic) = start_cluster(1, &[&[1][..]; 5]);
     for partition in 0..5 {
         let is_large = [1, 2].contains(&partition);
         let (times, bytes) = if is_large { (1, 60_000) } else { (60, 10_000) };
         for _ in 0..times {
-            produce(&mut cluster, (0, CLIENT_PORT), partition, bytes);
+            produce(&mut fixture, (0, CLIENT_PORT), partition, bytes);
         }
     }
     let mut next = vec![(0, 0), (1, 0), (2, 0), (3, 0), (4, 0)];
     let (mut session, mut fetched) = (0, Vec::new());
     for epoch in 0..8 {
-        let request = fetch_request(topic, (session, epoch), &next);
-        let response = send_request(&mut cluster, 0, FETCH_VERSION, &request);
+        let request = session_fetch_request(topic, (session, epoch), &next);
+        let response = fixture.send(FETCH_VERSION, &request);
         session = response.session_id;
         next = next_offsets(response);
         fetched.extend(next.iter().map(|(partition, _)| *partition));
@@ -232,9 +183,9 @@ fn oversized_batches_are_not_starved_by_other_partitions() {
 
 #[test]
 fn fetch_returns_early_if_min_bytes_exceeds_its_size_limits() {
-    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
+    let (mut fixture, topic) = start_cluster(1, &[&[1]]);
     for _ in 0..6 {
-        produce(&mut cluster, (0, CLIENT_PORT), 0, 20_000);
+        produce(&mut fixture, (0, CLIENT_PORT), 0, 20_000);
     }
     // Two batches fit into the partition's 50,000 bytes.
     for (min_bytes, max_bytes, read_to) in
@@ -244,21 +195,19 @@ fn fetch_returns_early_if_min_bytes_exceeds_its_size_limits() {
             max_wait_ms: 600_000,
             min_bytes,
             max_bytes,
-            ..fetch_request(topic, (0, -1), &[(0, 0)])
+            ..session_fetch_request(topic, (0, -1), &[(0, 0)])
         };
-        let response = send_request(&mut cluster, 0, FETCH_VERSION, &request);
+        let response = fixture.send(FETCH_VERSION, &request);
         assert_eq!(next_offsets(response), [(0, read_to)]);
     }
 }
 
 #[test]
 fn fetch_session_closes_when_last_partition_is_removed() {
-    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
-    let opened = send_request(
-        &mut cluster,
-        0,
+    let (mut fixture, topic) = start_cluster(1, &[&[1]]);
+    let opened = fixture.send(
         FETCH_VERSION,
-        &fetch_request(topic, (0, 0), &[(0, 0)]),
+        &session_fetch_request(topic, (0, 0), &[(0, 0)]),
     );
     let request = FetchRequest {
         max_wait_ms: 600_000,
@@ -267,18 +216,18 @@ fn fetch_session_closes_when_last_partition_is_removed() {
             partitions: vec![0],
             ..ForgottenTopic::default()
         }],
-        ..fetch_request(topic, (opened.session_id, 1), &[])
+        ..session_fetch_request(topic, (opened.session_id, 1), &[])
     };
-    let ended = send_request(&mut cluster, 0, FETCH_VERSION, &request);
+    let ended = fixture.send(FETCH_VERSION, &request);
     assert_eq!((ended.error_code, ended.session_id), (0, 0));
-    let request = fetch_request(topic, (opened.session_id, 2), &[(0, 0)]);
-    let error_code = send_request(&mut cluster, 0, FETCH_VERSION, &request).error_code;
+    let request = session_fetch_request(topic, (opened.session_id, 2), &[(0, 0)]);
+    let error_code = fixture.send(FETCH_VERSION, &request).error_code;
     assert_eq!(error_code, ErrorCode::FetchSessionIdNotFound.code());
 }
 
 #[test]
 fn list_offsets_rejects_duplicate_partition() {
-    let (mut cluster, _) = start_cluster(1, &[&[1], &[1]]);
+    let (mut fixture, _) = start_cluster(1, &[&[1], &[1]]);
     let partition = |(partition_index, timestamp)| ListOffsetsPartition {
         partition_index,
         timestamp,
@@ -293,7 +242,7 @@ fn list_offsets_rejects_duplicate_partition() {
         topics: vec![topic],
         ..ListOffsetsRequest::default()
     };
-    let response = send_request(&mut cluster, 0, 5, &request);
+    let response = fixture.send(5, &request);
     let errors = response.topics[0].partitions.iter().map(|it| it.error_code);
     let invalid = ErrorCode::InvalidRequest.code();
     assert_eq!(errors.collect::<Vec<_>>(), [invalid, invalid, 0]);
@@ -301,41 +250,34 @@ fn list_offsets_rejects_duplicate_partition() {
 
 #[test]
 fn dead_broker_stays_in_metadata_until_session_timeout() {
-    let (mut cluster, _) = start_cluster(3, &[&[1, 2, 3]]);
-    let topic = MetadataRequestTopic {
-        name: Some("read".into()),
-        ..MetadataRequestTopic::default()
-    };
-    let request = MetadataRequest {
-        topics: Some(vec![topic]),
-        ..MetadataRequest::default()
-    };
-    let listed = |cluster: &mut Cluster| {
-        let response = send_request(cluster, 1, 12, &request);
+    let (mut fixture, _) = start_cluster(3, &[&[1, 2, 3]]);
+    let request = metadata_request("read");
+    let listed = |fixture: &mut Fixture| {
+        let response = fixture.send_to(1, 12, &request);
         let brokers = response.brokers.iter().map(|broker| broker.node_id);
         let leader = response.topics[0].partitions[0].leader_id;
         (leader, brokers.collect::<Vec<_>>())
     };
-    assert_eq!(listed(&mut cluster), (1, vec![1, 2, 3]));
-    cluster.crash(0, Crash::Process);
-    let mut after = listed(&mut cluster);
+    assert_eq!(listed(&mut fixture), (1, vec![1, 2, 3]));
+    fixture.cluster.crash(0, Crash::Process);
+    let mut after = listed(&mut fixture);
     for _ in 0..100 {
         if ![1, -1].contains(&after.0) {
             break;
         }
-        cluster.simulation.run_for(Duration::from_millis(20));
-        after = listed(&mut cluster);
+        fixture.run_for_ms(20);
+        after = listed(&mut fixture);
     }
     assert_eq!(after, (2, vec![1, 2, 3]), "leadership has moved");
     let brokers_only = MetadataRequest {
         topics: Some(Vec::new()),
         ..MetadataRequest::default()
     };
-    let live = send_request(&mut cluster, 1, 12, &brokers_only).brokers;
+    let live = fixture.send_to(1, 12, &brokers_only).brokers;
     assert!(live.iter().all(|broker| broker.node_id != 1));
-    cluster.simulation.run_for(Duration::from_secs(4));
+    fixture.run_for_secs(4);
     assert_eq!(
-        listed(&mut cluster).1,
+        listed(&mut fixture).1,
         [2, 3],
         "the broker is omitted after one session"
     );
@@ -343,14 +285,14 @@ fn dead_broker_stays_in_metadata_until_session_timeout() {
 
 #[test]
 fn fetch_session_with_topic_names_rejects_topic_ids() {
-    let (mut cluster, topic) = start_cluster(1, &[&[1]]);
-    let mut by_name = fetch_request(topic, (0, 0), &[(0, 0)]);
+    let (mut fixture, topic) = start_cluster(1, &[&[1]]);
+    let mut by_name = session_fetch_request(topic, (0, 0), &[(0, 0)]);
     by_name.topics[0].topic = "read".into();
     by_name.topics[0].topic_id = Uuid([0; 16]);
-    let opened = send_request(&mut cluster, 0, 12, &by_name);
+    let opened = fixture.send(12, &by_name);
     assert_eq!(opened.error_code, 0);
-    let by_id = fetch_request(topic, (opened.session_id, 1), &[(0, 0)]);
-    let mixed = send_request(&mut cluster, 0, FETCH_VERSION, &by_id);
+    let by_id = session_fetch_request(topic, (opened.session_id, 1), &[(0, 0)]);
+    let mixed = fixture.send(FETCH_VERSION, &by_id);
     let rejected = (ErrorCode::FetchSessionTopicIdError.code(), 0);
     assert_eq!((mixed.error_code, mixed.session_id), rejected);
 }
@@ -358,11 +300,11 @@ fn fetch_session_with_topic_names_rejects_topic_ids() {
 #[test]
 fn rejected_batch_response_includes_log_start_offset() {
     const FAR_FUTURE: Timestamp = Timestamp(i64::MAX / 2);
-    let (mut cluster, _) = start_cluster(1, &[&[1]]);
+    let (mut fixture, _) = start_cluster(1, &[&[1]]);
     let mut batch = BatchBuilder::new(Offset(0));
     batch.append(FAR_FUTURE, None, Some(b"late"), &[]);
-    let request = produce_request(1, "read", batch.build().into());
-    let rejected = send_request(&mut cluster, 0, PRODUCE_VERSION, &request);
+    let request = request_with_acks(1, "read", batch.build().into());
+    let rejected = fixture.send(PRODUCE_VERSION, &request);
     let rejected = &rejected.responses[0].partition_responses[0];
     assert_eq!(rejected.error_code, ErrorCode::InvalidTimestamp.code());
     assert_eq!(rejected.log_start_offset, 0);
@@ -370,16 +312,14 @@ fn rejected_batch_response_includes_log_start_offset() {
 
 #[test]
 fn unknown_topic_takes_precedence_over_invalid_acks() {
-    let (mut cluster, _) = start_cluster(1, &[&[1]]);
+    let (mut fixture, _) = start_cluster(1, &[&[1]]);
     for (topic, error) in [
         ("read", ErrorCode::InvalidRequiredAcks),
         ("missing", ErrorCode::UnknownTopicOrPartition),
     ] {
-        let response = send_request(
-            &mut cluster,
-            0,
+        let response = fixture.send(
             PRODUCE_VERSION,
-            &produce_request(2, topic, batch_of_size(1)),
+            &request_with_acks(2, topic, batch_of_size(1)),
         );
         let response = &response.responses[0].partition_responses[0];
         assert_eq!(response.error_code, error.code(), "{topic}");
@@ -388,23 +328,11 @@ fn unknown_topic_takes_precedence_over_invalid_acks() {
 
 #[test]
 fn unsupported_timestamp_error_takes_precedence_over_unknown_topic_error() {
-    let (mut cluster, _) = start_cluster(1, &[&[1]]);
+    let (mut fixture, _) = start_cluster(1, &[&[1]]);
     // `MAX_TIMESTAMP` (-3) needs version 7, and no special value is below -6.
     for (version, timestamp) in [(6, -3), (10, -7)] {
-        let partition = ListOffsetsPartition {
-            timestamp,
-            ..ListOffsetsPartition::default()
-        };
-        let topic = ListOffsetsTopic {
-            name: "missing".into(),
-            partitions: vec![partition],
-        };
-        let request = ListOffsetsRequest {
-            replica_id: -1,
-            topics: vec![topic],
-            ..ListOffsetsRequest::default()
-        };
-        let response = send_request(&mut cluster, 0, version, &request);
+        let request = list_offsets_request("missing", timestamp);
+        let response = fixture.send(version, &request);
         let error = response.topics[0].partitions[0].error_code;
         assert_eq!(error, ErrorCode::UnsupportedVersion.code(), "{timestamp}");
     }
@@ -412,14 +340,12 @@ fn unsupported_timestamp_error_takes_precedence_over_unknown_topic_error() {
 
 #[test]
 fn follower_describes_producers_of_partition() {
-    let (mut cluster, _) = start_cluster(2, &[&[1, 2]]);
+    let (mut fixture, _) = start_cluster(2, &[&[1, 2]]);
     let mut batch = BatchBuilder::new(Offset(0)).producer(ProducerId(77), ProducerEpoch(3), 0);
     batch.append(Timestamp(1), None, Some(b"one"), &[]);
-    let stored = send_request(
-        &mut cluster,
-        0,
+    let stored = fixture.send(
         PRODUCE_VERSION,
-        &produce_request(-1, "read", batch.build().into()),
+        &request_with_acks(-1, "read", batch.build().into()),
     );
     assert_eq!(stored.responses[0].partition_responses[0].error_code, 0);
     let topic = TopicRequest {
@@ -430,7 +356,7 @@ fn follower_describes_producers_of_partition() {
         topics: vec![topic],
     };
     for node in [0, 1] {
-        let response = send_request(&mut cluster, node, 0, &request);
+        let response = fixture.send_to(node, 0, &request);
         let partition = &response.topics[0].partitions[0];
         let listed = partition.active_producers.iter().map(|it| it.producer_id);
         let listed: Vec<i64> = listed.collect();
@@ -440,17 +366,12 @@ fn follower_describes_producers_of_partition() {
 
 #[test]
 fn invalid_batch_takes_precedence_over_not_leader_error() {
-    let (mut cluster, _) = start_cluster(2, &[&[1]]);
+    let (mut fixture, _) = start_cluster(2, &[&[1]]);
     for (records, error) in [
         (batch_of_size(1), ErrorCode::NotLeaderOrFollower),
         (Records::default(), ErrorCode::InvalidRecord),
     ] {
-        let response = send_request(
-            &mut cluster,
-            1,
-            PRODUCE_VERSION,
-            &produce_request(1, "read", records),
-        );
+        let response = fixture.send_to(1, PRODUCE_VERSION, &request_with_acks(1, "read", records));
         let response = &response.responses[0].partition_responses[0];
         assert_eq!(response.error_code, error.code());
     }
@@ -458,17 +379,16 @@ fn invalid_batch_takes_precedence_over_not_leader_error() {
 
 #[test]
 fn fetch_error_for_existing_partition_returns_null_aborted_transactions() {
-    let (mut cluster, topic) = start_cluster(2, &[&[1]]);
+    let (mut fixture, topic) = start_cluster(2, &[&[1]]);
     let missing = Uuid([7; 16]);
     for (topic, error, is_null) in [
         (topic, ErrorCode::NotLeaderOrFollower, true),
         (missing, ErrorCode::UnknownTopicId, false),
     ] {
-        let response = send_request(
-            &mut cluster,
+        let response = fixture.send_to(
             1,
             FETCH_VERSION,
-            &fetch_request(topic, (0, -1), &[(0, 0)]),
+            &session_fetch_request(topic, (0, -1), &[(0, 0)]),
         );
         let partition = &response.responses[0].partitions[0];
         assert_eq!(partition.error_code, error.code());

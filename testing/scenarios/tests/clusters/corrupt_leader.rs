@@ -2,9 +2,13 @@
 
 use environment::Disk;
 use environment_sim::Crash;
+use scenarios::Fixture;
 
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
-use crate::one_partition::{FOLLOWER, Fixture, TIMEOUT, incomplete_copy_marker, partition_dir};
+use crate::one_partition::{
+    FOLLOWER, assert_replicas_serve, corrupt_segment, incomplete_copy_marker, partition_dir,
+    partition_files, put, start_and_settle,
+};
 
 const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
@@ -20,8 +24,9 @@ fn fixture_without_first_segments(policy: &str) -> Fixture {
     ];
     let mut fixture = fixture_with_segments(&[1, 2, 3], &configs);
     stop_all(&mut fixture);
-    let cluster = &mut fixture.cluster;
-    cluster.configure(0, "highwater.scrub.interval.ms=120000\n");
+    fixture
+        .cluster
+        .configure(0, "highwater.scrub.interval.ms=120000\n");
     for follower in [1, 2] {
         fixture
             .cluster
@@ -33,27 +38,27 @@ fn fixture_without_first_segments(policy: &str) -> Fixture {
 
 /// Starts the leader, flips a bit in one of its segments, and starts the followers.
 fn start_with_corrupt_leader(fixture: &mut Fixture, base: i64, (byte, bit): (u64, u8)) {
-    fixture.cluster.start(0).expect("the node starts");
+    fixture.start_node(0);
     fixture.run_for_secs(5);
     let path = partition_dir().join(format!("{base:020}.log"));
     let flipped = fixture.disk(0).flip_bit(&path, byte, bit);
     flipped.expect("the segment exists");
     for follower in [1, 2] {
-        fixture.cluster.start(follower).expect("the node starts");
+        fixture.start_node(follower);
     }
     fixture.run_for_secs(20);
 }
 
 fn assert_cluster_recovers(fixture: &mut Fixture) {
     fixture.run_for_secs(130);
-    fixture.assert_replicas_serve(&KEYS);
+    assert_replicas_serve(fixture, &KEYS);
     for member in 0..3 {
         assert_eq!(count_files(fixture, member, "previous"), 0, "node {member}");
     }
 }
 
 fn count_files(fixture: &Fixture, member: usize, extension: &str) -> usize {
-    let paths = fixture.files(member).into_keys();
+    let paths = partition_files(fixture, member).into_keys();
     let matching = paths.filter(|path| path.extension().is_some_and(|it| it == extension));
     matching.count()
 }
@@ -69,7 +74,7 @@ fn rebuilding_followers_can_repair_corrupt_leader() {
                 "{policy}"
             );
             fixture.cluster.crash(follower, Crash::Process);
-            fixture.cluster.start(follower).unwrap();
+            fixture.start_node(follower);
         }
         assert_cluster_recovers(&mut fixture);
     }
@@ -98,9 +103,9 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
     fixture.cluster.crash(0, Crash::Machine);
     fixture.disk(0).wipe();
     fixture.run_for_secs(15);
-    fixture.start(0);
+    start_and_settle(&mut fixture, 0);
     for key in KEYS {
-        fixture.put(key, Some("new"));
+        put(&mut fixture, key, Some("new"));
     }
     for follower in [1, 2] {
         assert!(count_files(&fixture, follower, "orphaned") >= 3);
@@ -110,11 +115,11 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
 #[test]
 fn rebuilding_follower_discards_old_segments_when_two_other_replicas_are_in_sync() {
     let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
-    assert!(fixture.cluster.stop(FOLLOWER, TIMEOUT));
+    fixture.stop_node(FOLLOWER);
     remove_segment(&fixture, FOLLOWER, 0);
     // The follower's rebuild cannot get past this corrupt record.
-    fixture.corrupt_segment(0, 2);
-    fixture.start(FOLLOWER);
+    corrupt_segment(&fixture, 0, 2);
+    start_and_settle(&mut fixture, FOLLOWER);
     assert!(fixture.disk(FOLLOWER).exists(&incomplete_copy_marker()));
     assert_eq!(count_files(&fixture, FOLLOWER, "previous"), 0);
 }

@@ -5,16 +5,15 @@ use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
-use environment_sim::{
-    DiskDelay, DiskFault, DiskOperation, SimZookeeperSettings, SimulationSettings,
-};
+use environment_sim::{DiskFault, DiskOperation};
 use protocol::ErrorCode;
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{Fixture, Layout, Store, fetch_request, member_index};
 use types::{BrokerId, Offset};
 
-use crate::one_partition::{FOLLOWER, Fixture};
-use crate::test_client::{send_request, single_batch_fetch};
-use crate::workload_fixture::member_index;
+use crate::one_partition::{
+    FOLLOWER, TOPIC, assert_replicas_serve, delete_records, is_unelectable, kill_and_settle, put,
+    start_partition_in, try_put, write_file,
+};
 
 const LEADER: usize = 0;
 const HUNG_FLUSH_DELAY: Duration = Duration::from_secs(3600);
@@ -22,45 +21,44 @@ const NO_FORCED_FLUSH: (&str, &str) = ("flush.messages", "1000000");
 const MIN_ISR_2: (&str, &str) = ("min.insync.replicas", "2");
 const MIN_ISR_1: (&str, &str) = ("min.insync.replicas", "1");
 
-fn settings() -> ClusterSettings {
-    ClusterSettings {
-        nodes: 3,
-        properties: "highwater.disk.reserve.bytes=100000\n".into(),
-        simulation: SimulationSettings::default(),
-    }
-}
+const PROPERTIES: &str = "highwater.disk.reserve.bytes=100000\n";
 
 /// Creates a topic with one record, led by broker 1.
-fn start_fixture_in(cluster: Cluster, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
+fn start_fixture_in(layout: Layout, replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
     let plain = [("cleanup.policy", "delete"), ("segment.ms", "3600000")];
-    let mut fixture = Fixture::in_cluster(cluster, replicas, &[&plain, configs].concat());
-    fixture.put("first", Some("1"));
+    let mut fixture = start_partition_in(layout, PROPERTIES, replicas, &[&plain, configs].concat());
+    put(&mut fixture, "first", Some("1"));
     fixture
 }
 
 fn start_fixture(configs: &[(&str, &str)]) -> Fixture {
-    start_fixture_in(Cluster::new(&settings()), &[1, 2, 3], configs)
+    start_fixture_in(Layout::Combined(3), &[1, 2, 3], configs)
 }
 
 /// Reduces the free space below `highwater.disk.reserve.bytes`, so that only the metadata log can
 /// grow.
 fn fill_disk(fixture: &Fixture, member: usize) {
     // Add a large file, because the reserved space is capped at a fraction of the volume size.
-    fixture.write_file(member, Path::new("/data/ballast"), &vec![0; 6_000_000]);
+    write_file(
+        fixture,
+        member,
+        Path::new("/data/ballast"),
+        &vec![0; 6_000_000],
+    );
     fixture.disk(member).set_free_space(90_000);
 }
 
 /// Produces a record that is large enough to make each replica check its free space.
 fn produce(fixture: &mut Fixture) -> Option<ErrorCode> {
-    ErrorCode::from_code(fixture.try_put("large", Some(&"x".repeat(30_000))))
+    ErrorCode::from_code(try_put(fixture, "large", Some(&"x".repeat(30_000))))
 }
 
 fn assert_writes_resume(fixture: &mut Fixture, seconds: u64) {
-    let deadline = fixture.cluster.simulation.now() + Duration::from_secs(seconds);
+    let deadline = fixture.now() + Duration::from_secs(seconds);
     loop {
         let result = produce(fixture);
-        let is_in_time = fixture.cluster.simulation.now() <= deadline;
-        assert!(is_in_time, "{result:?}, {:?}", fixture.partition());
+        let is_in_time = fixture.now() <= deadline;
+        assert!(is_in_time, "{result:?}, {:?}", fixture.partition(TOPIC, 0));
         if result == Some(ErrorCode::None) {
             return;
         }
@@ -68,39 +66,26 @@ fn assert_writes_resume(fixture: &mut Fixture, seconds: u64) {
 }
 
 fn assert_readable(fixture: &mut Fixture) {
-    let leader = member_index(fixture.partition().leader);
-    let response = send_request(
-        &mut fixture.cluster,
-        leader,
-        12,
-        &single_batch_fetch("users", 0, 0),
-    );
-    let partition = &response.responses[0].partitions[0];
+    let leader = member_index(fixture.partition(TOPIC, 0).leader);
+    let partition = fixture.fetch_from(leader, &fetch_request(TOPIC, 0, 0));
     assert_eq!(partition.error_code, 0);
     assert!(partition.records.as_ref().is_some_and(|it| !it.is_empty()));
 }
 
-fn delay_flushes(fixture: &mut Fixture, member: usize, flush: Duration) {
-    let (process, operation) = (fixture.cluster.process(member), Duration::ZERO);
-    let simulation = &mut fixture.cluster.simulation;
-    simulation.set_disk_delay(process, DiskDelay { operation, flush });
-}
-
 #[test]
 fn leader_with_full_disk_steps_down_until_space_is_freed() {
-    let zookeeper = Cluster::on_zookeeper(&settings(), SimZookeeperSettings::default());
-    for cluster in [Cluster::new(&settings()), zookeeper] {
-        let mut fixture = start_fixture_in(cluster, &[1, 2, 3], &[NO_FORCED_FLUSH, MIN_ISR_2]);
+    for layout in [Layout::Combined(3), Layout::Zookeeper(3)] {
+        let mut fixture = start_fixture_in(layout, &[1, 2, 3], &[NO_FORCED_FLUSH, MIN_ISR_2]);
         fill_disk(&fixture, LEADER);
         assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
         assert_writes_resume(&mut fixture, 4);
         fixture.run_for_secs(30);
-        assert!(fixture.is_unelectable(LEADER));
+        assert!(is_unelectable(&fixture, LEADER));
         fixture.disk(LEADER).set_free_space(1 << 30);
         fixture.run_for_secs(5);
-        assert!(fixture.is_unelectable(LEADER));
+        assert!(is_unelectable(&fixture, LEADER));
         fixture.run_for_secs(10);
-        fixture.assert_replicas_serve(&["first", "large"]);
+        assert_replicas_serve(&fixture, &["first", "large"]);
     }
 }
 
@@ -122,9 +107,9 @@ fn exceeded_disk_quota_is_treated_as_full_volume() {
     });
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
     fixture.run_for_secs(2);
-    assert_eq!(fixture.partition().leader, BrokerId(2));
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(2));
     fixture.run_for_secs(15);
-    fixture.assert_replicas_serve(&["first"]);
+    assert_replicas_serve(&fixture, &["first"]);
 }
 
 #[test]
@@ -132,9 +117,9 @@ fn follower_with_full_disk_still_applies_delete_records() {
     let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
     fill_disk(&fixture, FOLLOWER);
     assert_writes_resume(&mut fixture, 3);
-    fixture.delete_records(1);
+    delete_records(&mut fixture, 1);
     fixture.run_for_secs(2);
-    let follower = fixture.cluster.broker(FOLLOWER).expect("a running broker");
+    let follower = fixture.broker(FOLLOWER);
     assert_eq!(follower.replica_views()[0].log_start, Offset(1));
 }
 
@@ -147,28 +132,24 @@ fn reads_and_deletions_work_when_all_disks_are_full() {
             assert_ne!(produce(&mut fixture), Some(ErrorCode::None));
             fixture.run_for_secs(1);
         }
-        let settled = fixture.partition();
+        let settled = fixture.partition(TOPIC, 0);
         assert_eq!(settled.in_sync.len(), 3, "{settled:?}");
         fixture.run_for_secs(30);
-        assert_eq!(fixture.partition(), settled);
+        assert_eq!(fixture.partition(TOPIC, 0), settled);
         assert_readable(&mut fixture);
-        fixture.delete_records(1);
+        delete_records(&mut fixture, 1);
     }
 }
 
 #[test]
 fn replica_with_full_disk_is_reelected_if_no_other_can_lead() {
-    let mut fixture = start_fixture_in(
-        Cluster::new(&settings()),
-        &[1, 2],
-        &[NO_FORCED_FLUSH, MIN_ISR_1],
-    );
+    let mut fixture = start_fixture_in(Layout::Combined(3), &[1, 2], &[NO_FORCED_FLUSH, MIN_ISR_1]);
     fill_disk(&fixture, LEADER);
     assert_eq!(produce(&mut fixture), Some(ErrorCode::KafkaStorageError));
     fixture.run_for_secs(5);
-    assert_eq!(fixture.partition().leader, BrokerId(2));
-    fixture.kill(1);
-    assert_eq!(fixture.partition().leader, BrokerId(1));
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(2));
+    kill_and_settle(&mut fixture, 1);
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
     assert_readable(&mut fixture);
 }
 
@@ -176,7 +157,7 @@ fn replica_with_full_disk_is_reelected_if_no_other_can_lead() {
 fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
     for hung in [LEADER, FOLLOWER] {
         let mut fixture = start_fixture(&[MIN_ISR_2]);
-        delay_flushes(&mut fixture, hung, HUNG_FLUSH_DELAY);
+        fixture.delay_flushes(hung, HUNG_FLUSH_DELAY);
         assert_writes_resume(&mut fixture, 9);
     }
 }
@@ -184,65 +165,65 @@ fn writes_resume_within_ten_seconds_if_required_flush_hangs() {
 #[test]
 fn leader_steps_down_only_if_background_flush_hangs() {
     let mut fixture = start_fixture(&[NO_FORCED_FLUSH, MIN_ISR_2]);
-    let before = fixture.partition();
-    delay_flushes(&mut fixture, LEADER, Duration::from_secs(20));
+    let before = fixture.partition(TOPIC, 0);
+    fixture.delay_flushes(LEADER, Duration::from_secs(20));
     for _ in 0..12 {
-        fixture.put("first", Some("2"));
+        put(&mut fixture, "first", Some("2"));
         fixture.run_for_secs(5);
     }
-    assert_eq!(fixture.partition(), before);
-    delay_flushes(&mut fixture, LEADER, HUNG_FLUSH_DELAY);
+    assert_eq!(fixture.partition(TOPIC, 0), before);
+    fixture.delay_flushes(LEADER, HUNG_FLUSH_DELAY);
     fixture.run_for_secs(60);
-    assert_eq!(fixture.partition().leader, BrokerId(2));
-    fixture.put("first", Some("3"));
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(2));
+    put(&mut fixture, "first", Some("3"));
 }
 
 #[test]
 fn slow_leader_keeps_leadership_if_min_isr_depends_on_it() {
     let mut fixture = start_fixture(&[("flush.messages", "1"), MIN_ISR_2]);
-    fixture.kill(2);
-    delay_flushes(&mut fixture, LEADER, Duration::from_millis(3_500));
+    kill_and_settle(&mut fixture, 2);
+    fixture.delay_flushes(LEADER, Duration::from_millis(3_500));
     for _ in 0..6 {
         assert_eq!(produce(&mut fixture), Some(ErrorCode::None));
     }
-    assert_eq!(fixture.partition().leader, BrokerId(1));
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
 }
 
 #[test]
 fn slow_follower_stays_out_of_isr_until_disk_recovers() {
     let mut fixture = start_fixture(&[MIN_ISR_2]);
-    delay_flushes(&mut fixture, FOLLOWER, Duration::from_secs(4));
-    while !fixture.is_unelectable(FOLLOWER) {
+    fixture.delay_flushes(FOLLOWER, Duration::from_secs(4));
+    while !is_unelectable(&fixture, FOLLOWER) {
         assert_writes_resume(&mut fixture, 9);
     }
-    let withdrawn = fixture.partition();
+    let withdrawn = fixture.partition(TOPIC, 0);
     for _ in 0..60 {
         assert_writes_resume(&mut fixture, 1);
         fixture.run_for_secs(1);
     }
-    assert_eq!(fixture.partition(), withdrawn);
-    delay_flushes(&mut fixture, FOLLOWER, Duration::ZERO);
+    assert_eq!(fixture.partition(TOPIC, 0), withdrawn);
+    fixture.delay_flushes(FOLLOWER, Duration::ZERO);
     fixture.run_for_secs(20);
-    fixture.assert_replicas_serve(&["first", "large"]);
+    assert_replicas_serve(&fixture, &["first", "large"]);
 }
 
 #[test]
 fn writes_resume_if_replica_runs_out_of_file_descriptors() {
     // Node 1 is the only controller. The other two are the leader and a follower.
     for exhausted in [1, 2] {
-        let cluster = Cluster::with_controllers(&settings(), 1);
+        let layout = Store::Kraft.layout(3, 1);
         let configs = [NO_FORCED_FLUSH, MIN_ISR_2, ("segment.ms", "100")];
-        let mut fixture = start_fixture_in(cluster, &[2, 3, 1], &configs);
+        let mut fixture = start_fixture_in(layout, &[2, 3, 1], &configs);
         fixture.disk(exhausted).exhaust_descriptors();
         fixture.run_for_secs(1);
         assert_writes_resume(&mut fixture, 4);
-        let partition = fixture.partition();
+        let partition = fixture.partition(TOPIC, 0);
         assert!(
-            fixture.is_unelectable(exhausted),
+            is_unelectable(&fixture, exhausted),
             "{exhausted}: {partition:?}"
         );
         fixture.disk(exhausted).clear_faults();
         fixture.run_for_secs(15);
-        fixture.assert_replicas_serve(&["first", "large"]);
+        assert_replicas_serve(&fixture, &["first", "large"]);
     }
 }

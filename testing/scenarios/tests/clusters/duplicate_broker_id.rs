@@ -3,9 +3,8 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, SimulationSettings};
-use simulator::{Cluster, ClusterSettings};
-use types::BrokerId;
+use environment_sim::Crash;
+use scenarios::{Fixture, Store, broker_id};
 
 const CONTROLLER: usize = 0;
 const BROKER: usize = 2;
@@ -15,35 +14,26 @@ const SESSION_TIMEOUT: Duration = Duration::from_secs(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Starts a controller, two brokers, and a second process with the ID of the last broker.
-fn start_with_duplicate(seed: u64) -> Cluster {
-    let settings = ClusterSettings {
-        nodes: 4,
-        properties: String::new(),
-        simulation: SimulationSettings {
-            seed,
-            ..SimulationSettings::default()
-        },
-    };
-    let mut cluster = Cluster::with_controllers(&settings, 1);
-    cluster.copy_node_id(DUPLICATE, BROKER);
+fn start_with_duplicate(seed: u64) -> Fixture {
+    let mut fixture = Fixture::with_seed(seed, Store::Kraft.layout(4, 1), "");
+    fixture.cluster.copy_node_id(DUPLICATE, BROKER);
     for member in [CONTROLLER, 1, BROKER] {
-        cluster.start(member).expect("the node starts");
+        fixture.start_node(member);
     }
     assert!(wait_for_owner(
-        &mut cluster,
+        &mut fixture,
         BROKER,
         Duration::from_secs(20)
     ));
-    cluster.start(DUPLICATE).expect("the duplicate starts");
-    cluster
+    fixture.start_node(DUPLICATE);
+    fixture
 }
 
 /// Returns the node that holds the unfenced registration for the duplicated ID.
-fn id_owner(cluster: &Cluster) -> Option<usize> {
-    let controller = cluster.controller(CONTROLLER)?;
+fn id_owner(fixture: &Fixture) -> Option<usize> {
+    let controller = fixture.cluster.controller(CONTROLLER)?;
     let image = controller.image();
-    let id = i32::try_from(BROKER + 1).expect("a small number");
-    let registered = image.broker(BrokerId(id)).filter(|it| !it.fenced)?;
+    let registered = image.broker(broker_id(BROKER)).filter(|it| !it.fenced)?;
     let host = &registered.endpoints.first()?.host;
     [BROKER, DUPLICATE]
         .into_iter()
@@ -51,51 +41,48 @@ fn id_owner(cluster: &Cluster) -> Option<usize> {
 }
 
 /// Runs until `member` owns the ID. Returns `false` on timeout.
-fn wait_for_owner(cluster: &mut Cluster, member: usize, limit: Duration) -> bool {
-    let end = cluster.simulation.now() + limit;
-    while cluster.simulation.now() < end {
-        if id_owner(cluster) == Some(member) {
-            return true;
-        }
-        cluster.simulation.run_for(POLL_INTERVAL);
-    }
-    false
+fn wait_for_owner(fixture: &mut Fixture, member: usize, limit: Duration) -> bool {
+    let is_owner = |it: &mut Fixture| id_owner(it) == Some(member);
+    fixture.poll(POLL_INTERVAL, limit, is_owner).is_some()
 }
 
 #[test]
 fn running_broker_keeps_id_despite_disconnects_and_pauses() {
     for seed in 0..5 {
-        let mut cluster = start_with_duplicate(seed);
-        let (controller, broker) = (cluster.process(CONTROLLER), cluster.process(BROKER));
+        let mut fixture = start_with_duplicate(seed);
+        let (controller, broker) = (
+            fixture.cluster.process(CONTROLLER),
+            fixture.cluster.process(BROKER),
+        );
         for round in 0..20 {
             match round % 5 {
-                0 => cluster.simulation.pause(broker, SESSION_TIMEOUT / 2),
-                _ => cluster.simulation.break_links(controller, broker),
+                0 => fixture.pause(BROKER, SESSION_TIMEOUT / 2),
+                _ => fixture.cluster.simulation.break_links(controller, broker),
             }
             for _ in 0..100 {
-                cluster.simulation.run_for(POLL_INTERVAL);
-                assert_ne!(id_owner(&cluster), Some(DUPLICATE), "seed {seed}, {round}");
+                fixture.run_for(POLL_INTERVAL);
+                assert_ne!(id_owner(&fixture), Some(DUPLICATE), "seed {seed}, {round}");
             }
         }
-        assert!(wait_for_owner(&mut cluster, BROKER, SESSION_TIMEOUT));
+        assert!(wait_for_owner(&mut fixture, BROKER, SESSION_TIMEOUT));
     }
 }
 
 #[test]
 fn restarted_broker_regains_id_before_duplicate_can_take_it() {
     for seed in 0..5 {
-        let mut cluster = start_with_duplicate(seed);
-        cluster.crash(BROKER, Crash::Process);
-        cluster.simulation.run_for(Duration::from_millis(100));
-        cluster.start(BROKER).expect("the node restarts");
-        let is_immediate = wait_for_owner(&mut cluster, BROKER, SESSION_TIMEOUT / 3);
+        let mut fixture = start_with_duplicate(seed);
+        fixture.cluster.crash(BROKER, Crash::Process);
+        fixture.run_for_ms(100);
+        fixture.start_node(BROKER);
+        let is_immediate = wait_for_owner(&mut fixture, BROKER, SESSION_TIMEOUT / 3);
         assert!(is_immediate, "seed {seed}");
-        cluster.simulation.run_for(Duration::from_secs(1));
-        cluster.crash(BROKER, Crash::Process);
-        let is_early = wait_for_owner(&mut cluster, DUPLICATE, SESSION_TIMEOUT / 2);
+        fixture.run_for_secs(1);
+        fixture.cluster.crash(BROKER, Crash::Process);
+        let is_early = wait_for_owner(&mut fixture, DUPLICATE, SESSION_TIMEOUT / 2);
         assert!(!is_early, "seed {seed}");
         assert!(
-            wait_for_owner(&mut cluster, DUPLICATE, SESSION_TIMEOUT),
+            wait_for_owner(&mut fixture, DUPLICATE, SESSION_TIMEOUT),
             "seed {seed}"
         );
     }

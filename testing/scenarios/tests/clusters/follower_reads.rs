@@ -1,10 +1,25 @@
 //! Consumers that read from the replica in their rack (KIP-392).
 
-use crate::workload_fixture::{WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
+use scenarios::{Fixture, Layout, seeds, workload_settings};
 
 const RACK_AWARE_SELECTOR: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
+
+/// Starts three nodes and a workload whose consumers are in the rack of broker 2.
+fn start_cluster(
+    seed: u64,
+    network: NetworkSettings,
+    properties: &str,
+    configs: &[(&str, &str)],
+) -> Fixture {
+    let mut fixture = Fixture::with_network(seed, network, Layout::Combined(3), properties);
+    fixture.start_nodes();
+    let mut settings = workload_settings(3, 3, configs);
+    settings.rack = "r2".into();
+    fixture.start_workload(settings);
+    fixture
+}
 
 #[test]
 fn follower_serves_only_committed_records() {
@@ -15,18 +30,15 @@ fn follower_serves_only_committed_records() {
             ..NetworkSettings::default()
         };
         let min_isr = [("min.insync.replicas", "2")];
-        let mut fixture =
-            WorkloadFixture::start_in_rack(seed, network, RACK_AWARE_SELECTOR, &min_isr, "r2");
-        fixture.wait_for_acks(100, "at first");
+        let mut fixture = start_cluster(seed, network, RACK_AWARE_SELECTOR, &min_isr);
+        fixture.wait_for_acks(100);
         for victim in [0, 1, 2] {
             fixture.cluster.crash(victim, Crash::Process);
-            fixture.wait_for_acks(30, "with one node down");
-            fixture.restart(victim);
-            fixture.wait_for_acks(60, "after the restart");
+            fixture.wait_for_acks(30);
+            fixture.start_node(victim);
+            fixture.wait_for_acks(60);
         }
-        let history = fixture.finish();
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
-        let observed = history.observed;
+        let observed = fixture.assert_fully_replicated();
         // Sum over all seeds: a seed has no redirects if all leaders are in the consumers' rack.
         redirects += observed.redirects;
         follower_records += observed.follower_records;
@@ -39,7 +51,7 @@ fn follower_serves_only_committed_records() {
 
 #[test]
 fn leader_serves_all_racks_without_replica_selector() {
-    let mut fixture = WorkloadFixture::start_in_rack(1, NetworkSettings::default(), "", &[], "r2");
-    fixture.wait_for_acks(100, "at first");
-    assert_eq!(fixture.finish_without_violations().observed.redirects, 0);
+    let mut fixture = start_cluster(1, NetworkSettings::default(), "", &[]);
+    fixture.wait_for_acks(100);
+    assert_eq!(fixture.assert_fully_replicated().redirects, 0);
 }

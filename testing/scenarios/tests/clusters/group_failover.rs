@@ -2,20 +2,18 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, SimZookeeperSettings, SimulationSettings};
+use environment_sim::Crash;
 use group_workload::{
     BROKER_SETTINGS, Check, GroupPlan, MemberPlan, Membership, Protocol, ProtocolSchedule,
     Subscription, Workload,
 };
 use metadata::Image;
 use metadata::internal_topics::CONSUMER_OFFSETS;
+use scenarios::{Fixture, Layout, TOPIC, member_index};
 use simulator::clients::{AdminOperation, GroupHandle, Recorder};
-use simulator::{Cluster, ClusterSettings};
 use types::PartitionIndex;
 
-use crate::workload_fixture::{NODES, member_index};
-
-const TOPIC: &str = "orders";
+const NODES: usize = 3;
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Longer than a failover followed by a session timeout or a regular expression refresh.
 const OBSERVATION_TIME: Duration = Duration::from_secs(25);
@@ -27,11 +25,6 @@ const MIXED: [Protocol; 4] = [
     Protocol::Classic,
     Protocol::Classic,
 ];
-
-struct Fixture {
-    cluster: Cluster,
-    group: GroupHandle,
-}
 
 /// Returns a plan with dynamic, static, eager and cooperative members, and a regular expression.
 fn group_plan(protocols: [Protocol; 4]) -> GroupPlan {
@@ -53,108 +46,94 @@ fn group_plan(protocols: [Protocol; 4]) -> GroupPlan {
     }
 }
 
-fn newest_image(cluster: &Cluster) -> Image {
-    let images = (0..NODES).filter_map(|node| Some(cluster.broker(node)?.image()));
+fn newest_image(fixture: &Fixture) -> Image {
+    let images = (0..NODES).filter_map(|node| Some(fixture.cluster.broker(node)?.image()));
     images.max_by_key(Image::position).expect("a broker runs")
 }
 
-impl Fixture {
-    fn start(new_cluster: fn(&ClusterSettings) -> Cluster, protocols: [Protocol; 4]) -> Self {
-        simulator::logging::install(None);
-        let mut cluster = new_cluster(&ClusterSettings {
-            nodes: NODES,
-            properties: format!(
-                "offsets.topic.num.partitions=1\n\
-                 log.roll.ms=3000\n\
-                 log.initial.task.delay.ms=1000\n\
-                 log.cleaner.backoff.ms=1000\n\
-                 log.cleaner.min.cleanable.ratio=0.01\n\
-                 {}",
-                BROKER_SETTINGS.join("\n")
-            ),
-            simulation: SimulationSettings::default(),
-        });
-        for node in 0..NODES {
-            cluster.start(node).expect("the node starts");
-        }
-        let (_, clients) = cluster.start_clients(Recorder::default());
-        clients.submit(AdminOperation::CreateTopic {
-            topic: TOPIC.into(),
-            partitions: 8,
-            replication_factor: 3,
-            configs: Vec::new(),
-        });
-        cluster.simulation.run_for(Duration::from_secs(10));
-        let group = clients.start_group_members(group_plan(protocols));
-        group.update_topics(&newest_image(&cluster), &[TOPIC]);
-        cluster.simulation.run_for(Duration::from_secs(20));
-        Self { cluster, group }
-    }
+fn start_group(layout: Layout, protocols: [Protocol; 4]) -> (Fixture, GroupHandle) {
+    simulator::logging::install(None);
+    let properties = format!(
+        "offsets.topic.num.partitions=1\n\
+         log.roll.ms=3000\n\
+         log.initial.task.delay.ms=1000\n\
+         log.cleaner.backoff.ms=1000\n\
+         log.cleaner.min.cleanable.ratio=0.01\n\
+         {}",
+        BROKER_SETTINGS.join("\n")
+    );
+    let mut fixture = Fixture::new(layout, &properties);
+    fixture.start_nodes();
+    let (_, clients) = fixture.cluster.start_clients(Recorder::default());
+    clients.submit(AdminOperation::CreateTopic {
+        topic: TOPIC.into(),
+        partitions: 8,
+        replication_factor: 3,
+        configs: Vec::new(),
+    });
+    fixture.run_for_secs(10);
+    let group = clients.start_group_members(group_plan(protocols));
+    group.update_topics(&newest_image(&fixture), &[TOPIC]);
+    fixture.run_for_secs(20);
+    (fixture, group)
+}
 
-    fn coordinator(&self) -> usize {
-        let image = newest_image(&self.cluster);
-        let topic = image.topic(CONSUMER_OFFSETS).expect("the topic exists");
-        let partition = topic.partition(PartitionIndex(0));
-        member_index(partition.expect("the partition exists").leader)
-    }
+fn coordinator(fixture: &Fixture) -> usize {
+    let image = newest_image(fixture);
+    let topic = image.topic(CONSUMER_OFFSETS).expect("the topic exists");
+    let partition = topic.partition(PartitionIndex(0));
+    member_index(partition.expect("the partition exists").leader)
+}
 
-    /// Asserts that the memberships never change, and that all members keep committing.
-    fn assert_undisturbed(&mut self, expected: &[Membership]) {
-        let end = self.cluster.simulation.now() + OBSERVATION_TIME;
-        while self.cluster.simulation.now() < end {
-            self.cluster.simulation.run_for(POLL_INTERVAL);
-            assert_eq!(self.group.lock().memberships(), expected);
-        }
-        self.group.settle(self.cluster.simulation.now());
-        let has_converged = self.cluster.simulation.run_until(OBSERVATION_TIME, |_| {
-            self.group.lock().convergence_problems().is_empty()
-        });
-        let group = self.group.lock();
-        assert!(has_converged, "{:?}", group.convergence_problems());
-        assert_eq!(group.violations(), [""; 0]);
+/// Asserts that the memberships never change, and that all members keep committing.
+fn assert_undisturbed(fixture: &mut Fixture, group: &GroupHandle, expected: &[Membership]) {
+    let end = fixture.now() + OBSERVATION_TIME;
+    while fixture.now() < end {
+        fixture.run_for(POLL_INTERVAL);
+        assert_eq!(group.lock().memberships(), expected);
     }
+    group.settle(fixture.now());
+    let has_converged = fixture.cluster.simulation.run_until(OBSERVATION_TIME, |_| {
+        group.lock().convergence_problems().is_empty()
+    });
+    let group = group.lock();
+    assert!(has_converged, "{:?}", group.convergence_problems());
+    assert_eq!(group.violations(), [""; 0]);
 }
 
 /// Crashes the coordinator, and then restarts it and shuts its successor down.
-fn assert_failovers_cause_no_rebalance(
-    new_cluster: fn(&ClusterSettings) -> Cluster,
-    protocols: [Protocol; 4],
-) {
-    let mut fixture = Fixture::start(new_cluster, protocols);
-    let before = fixture.group.lock().memberships();
+fn assert_failovers_cause_no_rebalance(layout: Layout, protocols: [Protocol; 4]) {
+    let (mut fixture, group) = start_group(layout, protocols);
+    let before = group.lock().memberships();
     let partition_counts: Vec<usize> = before.iter().map(|it| it.partitions.len()).collect();
     assert_eq!(partition_counts, [2; 4], "{before:?}");
 
-    let first = fixture.coordinator();
+    let first = coordinator(&fixture);
     fixture.cluster.crash(first, Crash::Process);
-    fixture.assert_undisturbed(&before);
+    assert_undisturbed(&mut fixture, &group, &before);
 
-    fixture.cluster.start(first).expect("the node restarts");
-    fixture.assert_undisturbed(&before);
+    fixture.start_node(first);
+    assert_undisturbed(&mut fixture, &group, &before);
 
-    let second = fixture.coordinator();
-    assert!(fixture.cluster.stop(second, Duration::from_secs(30)));
-    fixture.assert_undisturbed(&before);
+    let second = coordinator(&fixture);
+    fixture.stop_node(second);
+    assert_undisturbed(&mut fixture, &group, &before);
 
-    let counts = fixture.group.lock().check_counts();
+    let counts = group.lock().check_counts();
     assert!(counts[&Check::CoordinatorChange] >= 8, "{counts:?}");
-}
-
-fn zookeeper_cluster(settings: &ClusterSettings) -> Cluster {
-    Cluster::on_zookeeper(settings, SimZookeeperSettings::default())
 }
 
 #[test]
 fn failover_changes_no_epoch_or_assignment() {
-    assert_failovers_cause_no_rebalance(Cluster::new, CONSUMER_ONLY);
+    assert_failovers_cause_no_rebalance(Layout::Combined(NODES), CONSUMER_ONLY);
 }
 
 #[test]
 fn failover_changes_no_epoch_or_assignment_in_mixed_group() {
-    assert_failovers_cause_no_rebalance(Cluster::new, MIXED);
+    assert_failovers_cause_no_rebalance(Layout::Combined(NODES), MIXED);
 }
 
 #[test]
 fn failover_changes_no_epoch_or_assignment_with_zookeeper() {
-    assert_failovers_cause_no_rebalance(zookeeper_cluster, MIXED);
+    assert_failovers_cause_no_rebalance(Layout::Zookeeper(NODES), MIXED);
 }

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, NetworkSettings, SimulationSettings};
-use simulator::{Cluster, ClusterSettings, GroupSettings, GroupSummary};
+use environment_sim::{Crash, NetworkSettings};
+use scenarios::{Fixture, Layout};
+use simulator::{GroupSettings, GroupSummary};
 
 fn run_single_node_history(seed: u64, crash: Crash, properties: &str) -> GroupSummary {
     run_history(1, seed, crash, properties)
@@ -16,54 +17,45 @@ fn run_history(nodes: usize, seed: u64, crash: Crash, properties: &str) -> Group
         break_per_million: 1_000,
         ..NetworkSettings::default()
     };
-    let simulation = SimulationSettings {
-        seed,
-        network,
-        ..SimulationSettings::default()
-    };
     let properties = format!(
         "offsets.topic.num.partitions=3\ngroup.initial.rebalance.delay.ms=500\n{properties}"
     );
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes,
-        properties,
-        simulation,
-    });
-    for member in 0..nodes {
-        cluster.start(member).expect("the node starts");
-    }
-    let consumers = cluster.start_group(GroupSettings::default());
+    let mut fixture = Fixture::with_network(seed, network, Layout::Combined(nodes), &properties);
+    fixture.start_nodes();
+    let consumers = fixture.cluster.start_group(GroupSettings::default());
     for round in 0..3 {
         let before = consumers.commits();
-        let has_progressed = cluster.simulation.run_until(Duration::from_secs(120), |_| {
-            consumers.commits() >= before + 100
-        });
+        let has_progressed = fixture
+            .cluster
+            .simulation
+            .run_until(Duration::from_secs(120), |_| {
+                consumers.commits() >= before + 100
+            });
         assert!(
             has_progressed,
             "seed {seed}, round {round}: stuck after {:?}",
             consumers.summary().errors
         );
-        let extra_time = cluster
+        let extra_time = fixture
+            .cluster
             .simulation
             .random()
             .between(Duration::ZERO, Duration::from_millis(500));
-        cluster.simulation.run_for(extra_time);
-        let victim = cluster.simulation.random().below(nodes as u64);
-        let victim = usize::try_from(victim).expect("a small number");
-        cluster.crash(victim, crash);
+        fixture.run_for(extra_time);
+        let victim = fixture.random_index(nodes);
+        fixture.cluster.crash(victim, crash);
         let downtime_ms = if nodes == 1 { 300 } else { 10_000 };
-        cluster
-            .simulation
-            .run_for(Duration::from_millis(downtime_ms));
-        cluster
-            .start(victim)
-            .unwrap_or_else(|error| panic!("seed {seed}, round {round}: {error}"));
+        fixture.run_for_ms(downtime_ms);
+        fixture.start_node(victim);
     }
     consumers.stop_committing();
     let before = consumers.reads();
-    let read = cluster.simulation.run_until(Duration::from_secs(60), |_| {
-        consumers.reads() >= before + 20
-    });
+    let read = fixture
+        .cluster
+        .simulation
+        .run_until(Duration::from_secs(60), |_| {
+            consumers.reads() >= before + 20
+        });
     assert!(
         read,
         "seed {seed}: offsets are not read, {:?}",

@@ -1,22 +1,19 @@
 //! Metrics that report faults which the metadata does not show.
 
-use std::time::Duration;
-
-use environment_sim::SimulationSettings;
 use metrics::Exposition;
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{Fixture, Layout};
 
-use crate::one_partition::Fixture;
+use crate::one_partition::start_partition;
 
 /// Returns the values of all series that start with `prefix`, from all nodes.
-fn metric_values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
+fn metric_values(fixture: &Fixture, prefix: &str) -> Vec<f64> {
     let mut values = Vec::new();
-    for member in 0..cluster.len() {
+    for member in 0..fixture.cluster.len() {
         let mut text = Exposition::default();
-        if let Some(broker) = cluster.broker(member) {
+        if let Some(broker) = fixture.cluster.broker(member) {
             broker.expose(&mut text);
         }
-        if let Some(controller) = cluster.controller(member) {
+        if let Some(controller) = fixture.cluster.controller(member) {
             controller.expose(&mut text);
         }
         let text = text.finish();
@@ -30,18 +27,13 @@ fn metric_values(cluster: &Cluster, prefix: &str) -> Vec<f64> {
 
 #[test]
 fn idle_voters_report_no_lag_with_long_fetch_timeout() {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: 3,
-        properties: "controller.quorum.fetch.timeout.ms=20000\n".into(),
-        simulation: SimulationSettings::default(),
-    });
-    for member in 0..3 {
-        cluster.start(member).expect("the node starts");
-    }
-    cluster.simulation.run_for(Duration::from_secs(30));
+    let properties = "controller.quorum.fetch.timeout.ms=20000\n";
+    let mut fixture = Fixture::new(Layout::Combined(3), properties);
+    fixture.start_nodes();
+    fixture.run_for_secs(30);
     for _ in 0..20 {
-        cluster.simulation.run_for(Duration::from_secs(1));
-        let lags = metric_values(&cluster, "highwater_controller_voter_lag_seconds");
+        fixture.run_for_secs(1);
+        let lags = metric_values(&fixture, "highwater_controller_voter_lag_seconds");
         assert_eq!(lags.len(), 3);
         assert!(lags.iter().all(|lag| *lag < 1.0), "{lags:?}");
     }
@@ -49,24 +41,22 @@ fn idle_voters_report_no_lag_with_long_fetch_timeout() {
 
 #[test]
 fn follower_reports_unreachable_leader_until_link_recovers() {
-    let mut fixture = Fixture::with_replicas(&[2, 3], &[]);
-    let controller = fixture.cluster.controller(0).expect("a running node");
+    let mut fixture = start_partition(&[2, 3], &[]);
+    let controller = fixture.controller(0);
     assert!(
         controller.is_active(),
         "both replicas keep their controller"
     );
     let reporting = |fixture: &Fixture| {
         let series = "highwater_replicamanager_problem_replicas{problem=\"leader_unreachable\"}";
-        let counts = metric_values(&fixture.cluster, series);
+        let counts = metric_values(fixture, series);
         counts.into_iter().filter(|count| *count > 0.0).count()
     };
     assert_eq!(reporting(&fixture), 0);
-    let [one, other] = [1, 2].map(|member| fixture.cluster.process(member));
-    fixture.cluster.simulation.partition_one_way(one, other);
-    fixture.cluster.simulation.partition_one_way(other, one);
+    fixture.disconnect(1, 2);
     fixture.run_for_secs(20);
     assert_eq!(reporting(&fixture), 1);
-    fixture.cluster.simulation.heal();
+    fixture.heal();
     fixture.run_for_secs(20);
     assert_eq!(reporting(&fixture), 0);
 }

@@ -3,19 +3,20 @@
 use environment::Disk;
 use environment_sim::Crash;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
-use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use scenarios::{Fixture, SAFE_DOWNGRADE, update_feature_request};
 use types::BrokerId;
 
-use crate::one_partition::{Fixture, TIMEOUT, partition_dir};
-use crate::test_client::send_request;
+use crate::one_partition::{
+    TOPIC, assert_replicas_serve, partition_dir, put, start_and_settle, start_partition,
+};
 
 pub(crate) const KEYS: [&str; 5] = ["a", "b", "c", "d", "e"];
 
 /// Creates a topic, writes each key to a separate segment, and waits for a checkpoint.
 pub(crate) fn fixture_with_segments(replicas: &[i32], configs: &[(&str, &str)]) -> Fixture {
-    let mut fixture = Fixture::with_replicas(replicas, configs);
+    let mut fixture = start_partition(replicas, configs);
     for key in KEYS {
-        fixture.put(key, Some("1"));
+        put(&mut fixture, key, Some("1"));
     }
     fixture.run_for_secs(10);
     fixture
@@ -23,16 +24,14 @@ pub(crate) fn fixture_with_segments(replicas: &[i32], configs: &[(&str, &str)]) 
 
 /// Stops broker 1 last, so that it is the first choice as leader after a restart.
 pub(crate) fn stop_all(fixture: &mut Fixture) {
-    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.stop_node(2);
     fixture.run_for_secs(5);
-    assert!(fixture.cluster.stop(1, TIMEOUT));
+    fixture.stop_node(1);
     fixture.cluster.crash(0, Crash::Process);
 }
 
 fn start_all(fixture: &mut Fixture) {
-    for member in 0..3 {
-        fixture.cluster.start(member).expect("the node starts");
-    }
+    fixture.start_nodes();
     fixture.run_for_secs(40);
 }
 
@@ -53,7 +52,7 @@ fn replica_that_lost_its_directory_is_not_elected_after_restart() {
         stop_all(&mut fixture);
         fixture.disk(0).remove_dir_all(&partition_dir()).unwrap();
         start_all(&mut fixture);
-        fixture.assert_replicas_serve(&KEYS);
+        assert_replicas_serve(&fixture, &KEYS);
     }
 }
 
@@ -70,7 +69,7 @@ fn lost_segment_is_restored_on_former_leader() {
             stop_all(&mut fixture);
             remove_segment(&fixture, 0, base);
             start_all(&mut fixture);
-            fixture.assert_replicas_serve(&KEYS);
+            assert_replicas_serve(&fixture, &KEYS);
         }
     }
 }
@@ -84,19 +83,19 @@ fn partition_is_available_if_all_replicas_lost_same_segment() {
             remove_segment(&fixture, member, 0);
         }
         start_all(&mut fixture);
-        fixture.put("f", Some("1"));
-        fixture.assert_replicas_serve(&["b", "c", "d", "e", "f"]);
+        put(&mut fixture, "f", Some("1"));
+        assert_replicas_serve(&fixture, &["b", "c", "d", "e", "f"]);
     }
 }
 
 /// Stops broker 3 and then broker 1, deletes the first segment of broker 1, and restarts broker 1.
 fn restart_leader_without_first_segment(configs: &[(&str, &str)]) -> Fixture {
     let mut fixture = fixture_with_segments(&[1, 3], configs);
-    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.stop_node(2);
     fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
-    fixture.start(0);
+    start_and_settle(&mut fixture, 0);
     fixture
 }
 
@@ -104,10 +103,10 @@ fn restart_leader_without_first_segment(configs: &[(&str, &str)]) -> Fixture {
 fn broker_remembers_lost_segment_across_restart() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "2")];
     let mut fixture = restart_leader_without_first_segment(&configs);
-    assert!(fixture.cluster.stop(0, TIMEOUT));
-    fixture.cluster.start(0).unwrap();
-    fixture.start(2);
-    fixture.assert_replicas_serve(&KEYS);
+    fixture.stop_node(0);
+    fixture.start_node(0);
+    start_and_settle(&mut fixture, 2);
+    assert_replicas_serve(&fixture, &KEYS);
 }
 
 #[test]
@@ -116,55 +115,43 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
         ("cleanup.policy", "delete"),
         ("min.insync.replicas", "2"),
     ]);
-    assert!(!fixture.partition().has_leader());
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
     let request = ElectLeadersRequest {
         election_type: 1,
         topic_partitions: None,
         timeout_ms: 5000,
     };
-    send_request(&mut fixture.cluster, 0, 2, &request);
+    fixture.send(2, &request);
     fixture.run_for_secs(5);
-    assert_eq!(fixture.partition().leader, BrokerId(1));
-    fixture.start(2);
-    fixture.assert_replicas_serve(&KEYS[1..]);
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
+    start_and_settle(fixture, 2);
+    assert_replicas_serve(fixture, &KEYS[1..]);
 }
 
 #[test]
 fn unclean_recovery_prefers_replica_with_intact_log() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
-    assert!(fixture.cluster.stop(2, TIMEOUT));
+    fixture.stop_node(2);
     fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
-    fixture.start(2);
-    fixture.start(0);
-    fixture.assert_replicas_serve(&KEYS);
+    start_and_settle(&mut fixture, 2);
+    start_and_settle(&mut fixture, 0);
+    assert_replicas_serve(&fixture, &KEYS);
 }
 
 #[test]
 fn last_isr_member_is_elected_despite_lost_files_if_elr_is_disabled() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
-    let request = UpdateFeaturesRequest {
-        timeout_ms: 5000,
-        feature_updates: vec![FeatureUpdateKey {
-            feature: "eligible.leader.replicas.version".into(),
-            max_version_level: 0,
-            upgrade_type: 2,
-            ..FeatureUpdateKey::default()
-        }],
-        ..UpdateFeaturesRequest::default()
-    };
-    assert_eq!(
-        send_request(&mut fixture.cluster, 0, 1, &request).error_code,
-        0
-    );
-    assert!(fixture.cluster.stop(2, TIMEOUT));
+    let request = update_feature_request("eligible.leader.replicas.version", 0, SAFE_DOWNGRADE);
+    assert_eq!(fixture.send(1, &request).error_code, 0);
+    fixture.stop_node(2);
     fixture.run_for_secs(5);
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
-    fixture.start(0);
-    assert_eq!(fixture.partition().leader, BrokerId(1));
-    fixture.put("f", Some("1"));
+    start_and_settle(&mut fixture, 0);
+    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
+    put(&mut fixture, "f", Some("1"));
 }

@@ -4,22 +4,20 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use group_workload::{
     BROKER_SETTINGS, GroupPlan, MemberPlan, Protocol, ProtocolSchedule, Subscription, Workload,
 };
 use history::{ClientEvent, Entry};
 use metadata::Image;
 use metadata::internal_topics::{CONSUMER_OFFSETS, TRANSACTION_STATE};
+use scenarios::{Fixture, Store, TOPIC};
 use simulator::clients::{
     AdminOperation, Clients, LEDGER_PARTITIONS, LEDGER_TOPIC, ProducerSettings, Recorder, Script,
     TransactionalProducerSettings,
 };
-use simulator::{Cluster, ClusterSettings};
 use types::{BrokerId, Instant};
 
 const NODES: i32 = 4;
-const TOPIC: &str = "orders";
 const CLIENT_PAUSE: Duration = Duration::from_millis(200);
 const GROUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Allows for two retries, each after the client's backoff of 100 ms.
@@ -33,8 +31,8 @@ const RETRIABLE_ERRORS: [&str; 5] = [
     "ConcurrentTransactions",
 ];
 
-fn image(cluster: &Cluster) -> Image {
-    cluster.broker(0).expect("the broker runs").image()
+fn image(fixture: &Fixture) -> Image {
+    fixture.broker(0).image()
 }
 
 fn start_producers(clients: &Clients) {
@@ -88,9 +86,9 @@ fn group_plan() -> GroupPlan {
 }
 
 /// Replaces the leader of every partition with the broker that has no replica of it.
-fn move_leaders(cluster: &mut Cluster, clients: &Clients) {
+fn move_leaders(fixture: &mut Fixture, clients: &Clients) {
     let mut expected = Vec::new();
-    for topic in image(cluster).topics().iter() {
+    for topic in image(fixture).topics().iter() {
         for (&index, partition) in topic.partitions.iter() {
             let mut replicas: Vec<_> = (1..=NODES).map(BrokerId).collect();
             replicas.retain(|id| *id != partition.leader);
@@ -102,8 +100,8 @@ fn move_leaders(cluster: &mut Cluster, clients: &Clients) {
             expected.push((topic.id, index, replicas));
         }
     }
-    cluster.simulation.run_for(Duration::from_secs(2));
-    let image = image(cluster);
+    fixture.run_for_secs(2);
+    let image = image(fixture);
     for (topic, index, replicas) in expected {
         let partition = image.partition(topic, index).expect("the partition exists");
         assert_eq!(partition.replicas, replicas);
@@ -128,31 +126,26 @@ fn longest_write(entries: &[Entry]) -> Duration {
     longest
 }
 
-fn assert_moves_fail_no_write(new_cluster: fn(&ClusterSettings) -> Cluster) {
+fn assert_moves_fail_no_write(store: Store) {
     simulator::logging::install(None);
-    let mut cluster = new_cluster(&ClusterSettings {
-        nodes: NODES as usize,
-        properties: format!(
-            "offsets.topic.num.partitions=1\n\
-             transaction.state.log.num.partitions=1\n\
-             group.initial.rebalance.delay.ms=0\n\
-             min.insync.replicas=2\n\
-             {}",
-            BROKER_SETTINGS.join("\n")
-        ),
-        simulation: SimulationSettings::default(),
-    });
-    for node in 0..cluster.len() {
-        cluster.start(node).expect("the node starts");
-    }
-    cluster.simulation.run_for(Duration::from_secs(8));
+    let properties = format!(
+        "offsets.topic.num.partitions=1\n\
+         transaction.state.log.num.partitions=1\n\
+         group.initial.rebalance.delay.ms=0\n\
+         min.insync.replicas=2\n\
+         {}",
+        BROKER_SETTINGS.join("\n")
+    );
+    let mut fixture = Fixture::new(store.layout(NODES as usize, 3), &properties);
+    fixture.start_nodes();
+    fixture.run_for_secs(8);
     let recorder = Recorder::default();
-    let (_, clients) = cluster.start_clients(recorder.clone());
+    let (_, clients) = fixture.cluster.start_clients(recorder.clone());
     start_producers(&clients);
-    cluster.simulation.run_for(Duration::from_secs(1));
+    fixture.run_for_secs(1);
     let group = clients.start_group_members(group_plan());
-    group.update_topics(&image(&cluster), &[LEDGER_TOPIC]);
-    cluster.simulation.run_for(Duration::from_secs(8));
+    group.update_topics(&image(&fixture), &[LEDGER_TOPIC]);
+    fixture.run_for_secs(8);
     // The epochs do change, because the group's metadata hash covers the racks of the replicas.
     let assignments = || -> Vec<_> {
         let memberships = group.lock().memberships().into_iter();
@@ -162,18 +155,23 @@ fn assert_moves_fail_no_write(new_cluster: fn(&ClusterSettings) -> Cluster) {
     };
     let assignments_before = assignments();
     for topic in [CONSUMER_OFFSETS, TRANSACTION_STATE] {
-        assert!(image(&cluster).topic(topic).is_some(), "{topic}");
+        assert!(image(&fixture).topic(topic).is_some(), "{topic}");
     }
     let (errors_before, _) = (clients.errors(), recorder.take());
     for _ in 0..2 {
-        move_leaders(&mut cluster, &clients);
+        move_leaders(&mut fixture, &clients);
     }
-    group.settle(cluster.simulation.now());
+    group.settle(fixture.now());
     let is_stable = |_: &_| group.lock().convergence_problems().is_empty();
-    assert!(cluster.simulation.run_until(GROUP_TIMEOUT, is_stable));
+    assert!(
+        fixture
+            .cluster
+            .simulation
+            .run_until(GROUP_TIMEOUT, is_stable)
+    );
     assert_eq!(assignments(), assignments_before);
     clients.stop_producers();
-    cluster.simulation.run_for(Duration::from_secs(1));
+    fixture.run_for_secs(1);
 
     let longest = longest_write(&recorder.take());
     assert!(longest < WRITE_LATENCY_MAX, "{longest:?}");
@@ -183,7 +181,7 @@ fn assert_moves_fail_no_write(new_cluster: fn(&ClusterSettings) -> Cluster) {
     let is_retriable = |error: &String| RETRIABLE_ERRORS.iter().any(|it| error.ends_with(it));
     assert!(errors.keys().all(is_retriable), "{errors:?}");
     clients.start_final_ledger_read([2, 3]);
-    cluster.simulation.run_for(Duration::from_secs(2));
+    fixture.run_for_secs(2);
     assert_eq!(clients.unfinished(), 0);
     assert_eq!(clients.check_ledger(), [""; 0]);
     assert_eq!(group.lock().violations(), [""; 0]);
@@ -191,10 +189,10 @@ fn assert_moves_fail_no_write(new_cluster: fn(&ClusterSettings) -> Cluster) {
 
 #[test]
 fn moving_leaders_fails_no_write_with_quorum() {
-    assert_moves_fail_no_write(|settings| Cluster::with_controllers(settings, 3));
+    assert_moves_fail_no_write(Store::Kraft);
 }
 
 #[test]
 fn moving_leaders_fails_no_write_with_zookeeper() {
-    assert_moves_fail_no_write(|it| Cluster::on_zookeeper(it, SimZookeeperSettings::default()));
+    assert_moves_fail_no_write(Store::Zookeeper);
 }

@@ -4,14 +4,13 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use authentication::Hash;
-use environment_sim::NetworkSettings;
 use protocol::ErrorCode;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
+use scenarios::{Fixture, Layout, workload_settings};
 
-use crate::test_client::send_request;
-use crate::workload_fixture::{NODES, WorkloadFixture};
+const NODES: usize = 3;
 
 /// Clients use the plaintext listener. Nodes authenticate on the controller listener.
 const SASL_PROPERTIES: &str = "listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
@@ -26,29 +25,31 @@ fn jaas_config(listener: &str, user: &str, password: &str) -> String {
 }
 
 /// Starts a cluster whose nodes authenticate as the user `node` on the controller listener.
-fn start_fixture() -> WorkloadFixture {
+fn start_fixture() -> Fixture {
     let properties = format!(
         "{SASL_PROPERTIES}{}",
         jaas_config("controller", "node", "old")
     );
-    let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
-    fixture.wait_for_acks(100, "at the start");
+    let mut fixture = Fixture::new(Layout::Combined(NODES), &properties);
+    fixture.start_nodes();
+    fixture.start_workload(workload_settings(3, NODES, &[]));
+    fixture.wait_for_acks(100);
     fixture
 }
 
 /// Restarts one node with additional settings.
-fn restart(fixture: &mut WorkloadFixture, member: usize, settings: &str) {
+fn restart(fixture: &mut Fixture, member: usize, settings: &str) {
     fixture.cluster.stop(member, Duration::from_secs(30));
     fixture.cluster.configure(member, settings);
-    fixture.restart(member);
-    fixture.cluster.simulation.run_for(Duration::from_secs(3));
+    fixture.start_node(member);
+    fixture.run_for_secs(3);
 }
 
 fn alter_credentials(
-    fixture: &mut WorkloadFixture,
+    fixture: &mut Fixture,
     request: &AlterUserScramCredentialsRequest,
 ) -> Vec<i16> {
-    let results = send_request(&mut fixture.cluster, 0, 0, request).results;
+    let results = fixture.send(0, request).results;
     results.iter().map(|result| result.error_code).collect()
 }
 
@@ -68,6 +69,12 @@ fn upsert_request(user: &str, password: &str) -> AlterUserScramCredentialsReques
     }
 }
 
+#[track_caller]
+fn set_password(fixture: &mut Fixture, user: &str, password: &str) {
+    let request = upsert_request(user, password);
+    assert_eq!(alter_credentials(fixture, &request), [0]);
+}
+
 fn delete_request(user: &str) -> AlterUserScramCredentialsRequest {
     AlterUserScramCredentialsRequest {
         deletions: vec![ScramCredentialDeletion {
@@ -85,14 +92,8 @@ fn policy_violation_code() -> i16 {
 #[test]
 fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
     let mut fixture = start_fixture();
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "old")),
-        [0]
-    );
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node2", "new")),
-        [0]
-    );
+    set_password(&mut fixture, "node", "old");
+    set_password(&mut fixture, "node2", "new");
     assert_eq!(
         alter_credentials(&mut fixture, &delete_request("node")),
         [policy_violation_code()]
@@ -103,11 +104,11 @@ fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
             member,
             &jaas_config("controller", "node2", "new"),
         );
-        fixture.wait_for_acks(100, "during the rotation");
+        fixture.wait_for_acks(100);
         if member == 0 {
             // The forwarding broker no longer authenticates as this user, but the active controller
             // still does.
-            assert_ne!(fixture.active_controller(), Some(0));
+            assert_ne!(fixture.find_active_controller(), Some(0));
             assert_eq!(
                 alter_credentials(&mut fixture, &delete_request("node")),
                 [policy_violation_code()]
@@ -118,22 +119,16 @@ fn inter_node_user_cannot_be_deleted_until_all_nodes_stop_using_it() {
         alter_credentials(&mut fixture, &delete_request("node")),
         [0]
     );
-    fixture.finish_without_violations();
+    fixture.assert_fully_replicated();
 }
 
 #[test]
 fn broker_rejects_deletion_of_its_own_user() {
     let mut fixture = start_fixture();
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "old")),
-        [0]
-    );
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("first", "own")),
-        [0]
-    );
+    set_password(&mut fixture, "node", "old");
+    set_password(&mut fixture, "first", "own");
     restart(&mut fixture, 0, &jaas_config("controller", "first", "own"));
-    assert_ne!(fixture.active_controller(), Some(0));
+    assert_ne!(fixture.find_active_controller(), Some(0));
     let request = AlterUserScramCredentialsRequest {
         deletions: delete_request("first").deletions,
         ..upsert_request("alice", "secret")
@@ -152,10 +147,7 @@ fn broker_rejects_deletion_of_its_own_user() {
 #[test]
 fn configuring_new_user_recovers_from_lost_password() {
     let mut fixture = start_fixture();
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "forgotten")),
-        [0]
-    );
+    set_password(&mut fixture, "node", "forgotten");
     for member in 0..NODES {
         restart(
             &mut fixture,
@@ -163,30 +155,29 @@ fn configuring_new_user_recovers_from_lost_password() {
             &jaas_config("controller", "node2", "new"),
         );
     }
-    fixture.wait_for_acks(100, "with the new user");
+    fixture.wait_for_acks(100);
     assert_eq!(
         alter_credentials(&mut fixture, &delete_request("node")),
         [0]
     );
-    fixture.finish_without_violations();
+    fixture.assert_fully_replicated();
 }
 
 /// Stores credentials for `users` and waits for a metadata snapshot that contains them. No node
 /// writes another snapshot afterwards.
-fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
+fn start_with_snapshot_of(users: &[(&str, &str)]) -> Fixture {
     const INTERVAL: &str = "metadata.log.max.record.bytes.between.snapshots";
     let node = jaas_config("controller", "node", "old");
     let properties = format!("{SASL_PROPERTIES}{node}{INTERVAL}=1000\n");
-    let mut fixture = WorkloadFixture::start(1, NetworkSettings::default(), &properties, &[]);
-    fixture.wait_for_acks(100, "at the start");
+    let mut fixture = Fixture::new(Layout::Combined(NODES), &properties);
+    fixture.start_nodes();
+    fixture.start_workload(workload_settings(3, NODES, &[]));
+    fixture.wait_for_acks(100);
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {
-        assert_eq!(
-            alter_credentials(&mut fixture, &upsert_request(user, password)),
-            [0]
-        );
+        set_password(&mut fixture, user, password);
     }
-    fixture.cluster.simulation.run_for(Duration::from_secs(3));
+    fixture.run_for_secs(3);
     for member in 0..NODES {
         restart(&mut fixture, member, &format!("{INTERVAL}=100000000\n"));
     }
@@ -194,7 +185,7 @@ fn start_with_snapshot_of(users: &[(&str, &str)]) -> WorkloadFixture {
 }
 
 /// Stops all nodes, then starts each with its user and password.
-fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
+fn restart_all(fixture: &mut Fixture, logins: [(&str, &str); NODES]) {
     for member in 0..NODES {
         fixture
             .cluster
@@ -203,18 +194,15 @@ fn restart_all(fixture: &mut WorkloadFixture, logins: [(&str, &str); NODES]) {
     for (member, (user, password)) in logins.into_iter().enumerate() {
         let settings = jaas_config("controller", user, password);
         fixture.cluster.configure(member, &settings);
-        fixture.restart(member);
+        fixture.start_node(member);
     }
-    fixture.wait_for_acks(100, "after a full restart");
+    fixture.wait_for_acks(100);
 }
 
 #[test]
 fn quorum_forms_although_snapshot_has_old_password() {
     let mut fixture = start_with_snapshot_of(&[("node", "old")]);
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "new")),
-        [0]
-    );
+    set_password(&mut fixture, "node", "new");
     restart_all(&mut fixture, [("node", "new"); NODES]);
 }
 
@@ -225,39 +213,24 @@ fn quorum_forms_with_per_node_users_in_snapshot() {
     restart_all(&mut fixture, users);
     for member in 0..NODES {
         restart(&mut fixture, member, "");
-        assert_eq!(
-            alter_credentials(&mut fixture, &upsert_request("alice", "secret")),
-            [0]
-        );
+        set_password(&mut fixture, "alice", "secret");
     }
-    fixture.cluster.simulation.run_for(Duration::from_secs(3));
-    let controller = |member| fixture.cluster.controller(member).expect("running");
+    fixture.run_for_secs(3);
+    let controller = |member| fixture.controller(member);
     assert!((0..NODES).all(|member| controller(member).is_caught_up()));
     fixture.cluster.crash(0, environment_sim::Crash::Process);
-    fixture.restart(0);
-    assert!(
-        !fixture
-            .cluster
-            .controller(0)
-            .expect("running")
-            .is_caught_up()
-    );
+    fixture.start_node(0);
+    assert!(!fixture.controller(0).is_caught_up());
 }
 
 #[test]
 fn quorum_survives_mistyped_node_password() {
     let mut fixture = start_fixture();
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "mistyped")),
-        [0]
-    );
+    set_password(&mut fixture, "node", "mistyped");
     for member in 0..NODES {
         restart(&mut fixture, member, "");
     }
-    fixture.wait_for_acks(100, "with the mistyped password");
-    assert_eq!(
-        alter_credentials(&mut fixture, &upsert_request("node", "old")),
-        [0]
-    );
-    fixture.finish_without_violations();
+    fixture.wait_for_acks(100);
+    set_password(&mut fixture, "node", "old");
+    fixture.assert_fully_replicated();
 }

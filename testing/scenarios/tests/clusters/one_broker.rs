@@ -1,15 +1,15 @@
 //! Process and machine crashes of a single combined broker and controller.
 //!
-//! `SEEDS=200 cargo test -p highwater-simulator` runs more histories, and `SEED=17` runs a single
+//! `SEEDS=200 cargo test -p highwater-scenarios` runs more histories, and `SEED=17` runs a single
 //! one.
 
-use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
 
 use environment::Disk;
-use environment_sim::{Crash, DiskFault, DiskOperation, NetworkSettings, SimulationSettings};
-use simulator::{Cluster, ClusterSettings, WorkloadSettings, WorkloadSummary, checkers};
+use environment_sim::{Crash, DiskOperation, NetworkSettings};
+use scenarios::{Fixture, Layout, seeds, workload_settings};
+use simulator::{WorkloadSettings, checkers};
 
 const FLUSH_EVERY_RECORD: &[(&str, &str)] = &[("flush.messages", "1")];
 const SMALL_SEGMENTS: &[(&str, &str)] = &[("flush.messages", "1"), ("segment.bytes", "1048576")];
@@ -28,105 +28,40 @@ const ANY_TERMINATION: &[Termination] = &[
     Termination::CleanShutdown,
 ];
 
-struct RunResult {
-    observed: WorkloadSummary,
-    trace_lines: Vec<String>,
-    digest: u64,
-}
-
-fn seeds(default_count: u64) -> Range<u64> {
-    let number = |name| {
-        std::env::var(name)
-            .ok()
-            .and_then(|text: String| text.parse().ok())
-    };
-    match (number("SEED"), number("SEEDS")) {
-        (Some(one), _) => one..one + 1,
-        (None, count) => 0..count.unwrap_or(default_count),
-    }
-}
-
 /// Runs a workload through three restarts of the node, and reads all records back.
-fn run_history(seed: u64, terminations: &[Termination], configs: &[(&str, &str)]) -> RunResult {
+fn run_history(seed: u64, terminations: &[Termination], configs: &[(&str, &str)]) -> Fixture {
     let network = NetworkSettings {
         slow_per_million: 5_000,
         break_per_million: 2_000,
         ..NetworkSettings::default()
     };
-    let simulation = SimulationSettings {
-        seed,
-        network,
-        keeps_trace: true,
-        ..SimulationSettings::default()
-    };
-    let properties = String::new();
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: 1,
-        properties,
-        simulation,
-    });
-    cluster.start(0).expect("the node starts");
-    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let configs = configs.iter().map(to_owned).collect();
+    let mut fixture = Fixture::with_network(seed, network, Layout::Combined(1), "");
+    fixture.timeout = Duration::from_secs(30);
+    fixture.start_nodes();
     let padding_bytes_max = if terminations == ANY_TERMINATION {
         60_000
     } else {
         2000
     };
-    let settings = WorkloadSettings {
-        configs,
+    fixture.start_workload(WorkloadSettings {
         padding_bytes_max,
-        ..WorkloadSettings::default()
-    };
-    let workload = cluster.start_workload(settings);
-    for round in 0..3 {
-        let target = workload.acknowledged() + 100;
-        let limit = Duration::from_secs(30);
-        let has_progressed = cluster
-            .simulation
-            .run_until(limit, |_| workload.acknowledged() >= target);
-        let exited = cluster.simulation.exited(cluster.process(0));
-        let errors = workload.summary().errors;
-        assert!(
-            has_progressed,
-            "seed {seed}, round {round}: stuck, {errors:?}, exited {exited:?}"
-        );
-        let random = cluster.simulation.random();
+        ..workload_settings(3, 1, configs)
+    });
+    for _ in 0..3 {
+        fixture.wait_for_acks(100);
+        let random = fixture.cluster.simulation.random();
         let extra_time = random.between(Duration::ZERO, Duration::from_millis(50));
-        let termination = terminations
-            [usize::try_from(random.below(terminations.len() as u64)).expect("a small number")];
-        cluster.simulation.run_for(extra_time);
+        let termination = terminations[fixture.random_index(terminations.len())];
+        fixture.run_for(extra_time);
         match termination {
-            Termination::Crash(crash) => cluster.crash(0, crash),
-            Termination::CleanShutdown => {
-                let stopped = cluster.stop(0, Duration::from_secs(30));
-                assert!(
-                    stopped,
-                    "seed {seed}, round {round}: the shutdown timed out"
-                );
-            }
+            Termination::Crash(crash) => fixture.cluster.crash(0, crash),
+            Termination::CleanShutdown => fixture.stop_node(0),
         }
-        cluster.simulation.run_for(Duration::from_millis(300));
-        cluster
-            .start(0)
-            .unwrap_or_else(|error| panic!("seed {seed}, round {round}: {error}"));
+        fixture.run_for_ms(300);
+        fixture.start_node(0);
     }
-    workload.read_back();
-    let read = cluster
-        .simulation
-        .run_until(Duration::from_secs(60), |_| workload.has_read_all());
-    assert!(
-        read,
-        "seed {seed}: the consumer did not reach the log end, {:?}",
-        workload.summary().errors
-    );
-    let trace = cluster.simulation.trace();
-    let (lines, digest) = (trace.lines().to_vec(), trace.digest());
-    RunResult {
-        observed: workload.summary(),
-        trace_lines: lines,
-        digest,
-    }
+    fixture.read_back();
+    fixture
 }
 
 #[test]
@@ -134,7 +69,7 @@ fn flushed_acked_records_survive_machine_crash() {
     for seed in seeds(20) {
         let history = run_history(seed, MACHINE_CRASH, FLUSH_EVERY_RECORD);
         assert_eq!(
-            checkers::check_workload(&history.observed),
+            checkers::check_workload(&history.workload().summary()),
             [""; 0],
             "seed {seed}"
         );
@@ -146,7 +81,7 @@ fn process_crash_loses_no_records() {
     for seed in seeds(20) {
         let history = run_history(seed, PROCESS_CRASH, &[]);
         assert_eq!(
-            checkers::check_workload(&history.observed),
+            checkers::check_workload(&history.workload().summary()),
             [""; 0],
             "seed {seed}"
         );
@@ -158,7 +93,7 @@ fn mixed_crashes_and_shutdowns_lose_no_records_with_small_segments() {
     for seed in seeds(20) {
         let history = run_history(seed, ANY_TERMINATION, SMALL_SEGMENTS);
         assert_eq!(
-            checkers::check_workload(&history.observed),
+            checkers::check_workload(&history.workload().summary()),
             [""; 0],
             "seed {seed}"
         );
@@ -169,7 +104,7 @@ fn mixed_crashes_and_shutdowns_lose_no_records_with_small_segments() {
 fn unflushed_acked_records_can_be_lost_in_machine_crash() {
     // Shows that the simulation can detect the loss that the other tests rule out.
     let lost = (0..10).any(|seed| {
-        let observed = run_history(seed, MACHINE_CRASH, &[]).observed;
+        let observed = run_history(seed, MACHINE_CRASH, &[]).workload().summary();
         !checkers::acknowledged_never_lost(&observed).is_empty()
     });
     assert!(lost);
@@ -178,120 +113,48 @@ fn unflushed_acked_records_can_be_lost_in_machine_crash() {
 #[test]
 fn same_seed_produces_same_trace() {
     for seed in seeds(2) {
-        let (first, second) = (
-            run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
-            run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD),
-        );
-        for (line, (one, other)) in first
-            .trace_lines
-            .iter()
-            .zip(&second.trace_lines)
-            .enumerate()
-        {
-            assert_eq!(one, other, "line {line}");
-        }
-        assert_eq!(first.trace_lines.len(), second.trace_lines.len());
-        assert_eq!(first.digest, second.digest);
+        let run = || run_history(seed, ANY_TERMINATION, FLUSH_EVERY_RECORD);
+        run().assert_same_trace(&run());
     }
 }
 
 /// Starts a node and a workload, and runs until 50 records are acknowledged.
-fn start_with_workload(
-    seed: u64,
-    configs: &[(&str, &str)],
-) -> (Cluster, std::sync::Arc<simulator::Workload>) {
-    let simulation = SimulationSettings {
-        seed,
-        keeps_trace: true,
-        ..SimulationSettings::default()
-    };
-    let properties = String::new();
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: 1,
-        properties,
-        simulation,
-    });
-    cluster.start(0).expect("the node starts");
-    let to_owned = |(key, value): &(&str, &str)| ((*key).to_owned(), (*value).to_owned());
-    let configs = configs.iter().map(to_owned).collect();
-    let settings = WorkloadSettings {
-        configs,
-        ..WorkloadSettings::default()
-    };
-    let workload = cluster.start_workload(settings);
-    let limit = Duration::from_secs(30);
-    assert!(
-        cluster
-            .simulation
-            .run_until(limit, |_| workload.acknowledged() >= 50)
-    );
-    (cluster, workload)
-}
-
-fn read_back(cluster: &mut Cluster, workload: &simulator::Workload, seed: u64) {
-    workload.read_back();
-    let read = cluster
-        .simulation
-        .run_until(Duration::from_secs(60), |_| workload.has_read_all());
-    assert!(
-        read,
-        "seed {seed}: the consumer did not reach the log end, {:?}",
-        workload.summary().errors
-    );
-    assert_eq!(
-        checkers::check_workload(&workload.summary()),
-        [""; 0],
-        "seed {seed}"
-    );
+fn start_with_workload(seed: u64, configs: &[(&str, &str)]) -> Fixture {
+    let mut fixture = Fixture::with_seed(seed, Layout::Combined(1), "");
+    fixture.start_nodes();
+    fixture.timeout = Duration::from_secs(30);
+    fixture.start_workload(workload_settings(3, 1, configs));
+    fixture.wait_for_acks(50);
+    fixture
 }
 
 #[test]
 fn failed_flush_stops_node_without_acknowledging() {
     for seed in seeds(10) {
-        let (mut cluster, workload) = start_with_workload(seed, FLUSH_EVERY_RECORD);
-        let process = cluster.process(0);
-        cluster.simulation.disk(process).inject(DiskFault {
-            operation: DiskOperation::Flush,
-            path_contains: "/events-1/".into(),
-            error: std::io::ErrorKind::Other,
-            times: 1,
-        });
-        let limit = Duration::from_secs(10);
-        assert!(
-            cluster
-                .simulation
-                .run_until(limit, |simulation| simulation.exited(process).is_some()),
-            "seed {seed}"
-        );
-        let reason = cluster
-            .simulation
-            .exited(process)
-            .unwrap_or_default()
-            .to_owned();
+        let mut fixture = start_with_workload(seed, FLUSH_EVERY_RECORD);
+        fixture.fail_disk(0, DiskOperation::Flush, "/events-1/", 1);
+        let waited = fixture.wait_until("the exit", |it| it.exit_reason(0).is_some());
+        assert!(waited <= Duration::from_secs(10), "seed {seed}");
+        let reason = fixture.exit_reason(0).unwrap_or_default();
         assert!(reason.contains("/data"), "{reason}");
-        cluster.crash(0, Crash::Machine);
-        cluster
-            .start(0)
-            .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        read_back(&mut cluster, &workload, seed);
+        fixture.cluster.crash(0, Crash::Machine);
+        fixture.start_node(0);
+        fixture.assert_no_records_lost();
     }
 }
 
 #[test]
 fn full_disk_rejects_writes_and_keeps_node_running() {
     for seed in seeds(10) {
-        let (mut cluster, workload) = start_with_workload(seed, &[]);
-        let disk = cluster.simulation.disk(cluster.process(0)).clone();
+        let mut fixture = start_with_workload(seed, &[]);
+        let disk = fixture.disk(0);
         let usage = disk
             .usage(Path::new("/data"))
             .expect("disk usage is available");
         disk.set_capacity(usage.total - usage.available + 50_000);
-        cluster.simulation.run_for(Duration::from_secs(2));
-        assert_eq!(
-            cluster.simulation.exited(cluster.process(0)),
-            None,
-            "seed {seed}"
-        );
+        fixture.run_for_secs(2);
+        assert_eq!(fixture.exit_reason(0), None, "seed {seed}");
+        let workload = fixture.workload();
         let errors = workload.summary().errors;
         assert!(
             errors.keys().any(|error| error.contains("Storage")),
@@ -301,15 +164,14 @@ fn full_disk_rejects_writes_and_keeps_node_running() {
         let target = workload.acknowledged() + 50;
         let limit = Duration::from_secs(10);
         assert!(
-            cluster
+            fixture
+                .cluster
                 .simulation
                 .run_until(limit, |_| workload.acknowledged() >= target),
             "seed {seed}"
         );
-        cluster.crash(0, Crash::Process);
-        cluster
-            .start(0)
-            .unwrap_or_else(|error| panic!("seed {seed}: {error}"));
-        read_back(&mut cluster, &workload, seed);
+        fixture.cluster.crash(0, Crash::Process);
+        fixture.start_node(0);
+        fixture.assert_no_records_lost();
     }
 }

@@ -6,9 +6,10 @@
 
 use std::time::Duration;
 
-use crate::workload_fixture::{NODES, RunResult, WorkloadFixture, seeds};
 use environment_sim::{Crash, NetworkSettings};
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{Fixture, Layout, seeds, workload_settings};
+
+const NODES: usize = 3;
 
 /// Crashes and restarts a random node three times.
 fn run_with_crashes(
@@ -16,43 +17,39 @@ fn run_with_crashes(
     network: NetworkSettings,
     configs: &[(&str, &str)],
     crash: Crash,
-) -> RunResult {
-    let mut fixture = WorkloadFixture::start(seed, network, "", configs);
-    for round in 0..3 {
-        fixture.wait_for_acks(60, &format!("round {round}"));
-        let victim = {
-            let random = fixture.cluster.simulation.random();
-            let extra_time = random.between(Duration::ZERO, Duration::from_millis(50));
-            let victim = usize::try_from(random.below(NODES as u64)).expect("a small number");
-            fixture.cluster.simulation.run_for(extra_time);
-            victim
-        };
+) -> Fixture {
+    let mut fixture = Fixture::with_network(seed, network, Layout::Combined(NODES), "");
+    fixture.start_nodes();
+    fixture.start_workload(workload_settings(3, NODES, configs));
+    for _ in 0..3 {
+        fixture.wait_for_acks(60);
+        let random = fixture.cluster.simulation.random();
+        let extra_time = random.between(Duration::ZERO, Duration::from_millis(50));
+        let victim = fixture.random_index(NODES);
+        fixture.run_for(extra_time);
         fixture.cluster.crash(victim, crash);
-        fixture.wait_for_acks(30, &format!("round {round}, without node {victim}"));
-        fixture.restart(victim);
+        fixture.wait_for_acks(30);
+        fixture.start_node(victim);
     }
-    fixture.wait_for_acks(60, "with all nodes running");
-    fixture.finish()
+    fixture.wait_for_acks(60);
+    fixture
 }
 
 /// Crashes and restarts all machines at once, three times.
-fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> RunResult {
-    let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), "", configs);
-    for round in 0..3 {
-        fixture.wait_for_acks(60, &format!("round {round}"));
+fn run_with_power_failures(seed: u64, configs: &[(&str, &str)]) -> Fixture {
+    let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), "");
+    fixture.start_nodes();
+    fixture.start_workload(workload_settings(3, NODES, configs));
+    for _ in 0..3 {
+        fixture.wait_for_acks(60);
         for member in 0..NODES {
             fixture.cluster.crash(member, Crash::Machine);
         }
-        fixture
-            .cluster
-            .simulation
-            .run_for(Duration::from_millis(300));
-        for member in 0..NODES {
-            fixture.restart(member);
-        }
+        fixture.run_for_ms(300);
+        fixture.start_nodes();
     }
-    fixture.wait_for_acks(60, "with all nodes running");
-    fixture.finish()
+    fixture.wait_for_acks(60);
+    fixture
 }
 
 const MIN_ISR_2: &[(&str, &str)] = &[("min.insync.replicas", "2")];
@@ -70,61 +67,50 @@ fn bad_network() -> NetworkSettings {
 #[test]
 fn acked_records_survive_single_process_crashes() {
     for seed in seeds(10) {
-        let history = run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Process);
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Process)
+            .assert_fully_replicated();
     }
 }
 
 #[test]
 fn acked_records_survive_crashes_on_unreliable_network() {
     for seed in seeds(10) {
-        let history = run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process);
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process).assert_fully_replicated();
     }
 }
 
 #[test]
 fn acked_records_survive_single_machine_crashes() {
     for seed in seeds(10) {
-        let history = run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Machine);
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        run_with_crashes(seed, NetworkSettings::default(), MIN_ISR_2, Crash::Machine)
+            .assert_fully_replicated();
     }
 }
 
 #[test]
 fn flushed_acked_records_survive_power_failures() {
     for seed in seeds(10) {
-        let history = run_with_power_failures(seed, FLUSH_EVERY_RECORD);
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        run_with_power_failures(seed, FLUSH_EVERY_RECORD).assert_fully_replicated();
     }
 }
 
 #[test]
 fn flushed_topic_survives_crashes_on_unreliable_network() {
     for seed in seeds(10) {
-        let history = run_with_crashes(seed, bad_network(), FLUSH_EVERY_RECORD, Crash::Process);
-        assert_eq!(history.violations, [""; 0], "seed {seed}");
+        run_with_crashes(seed, bad_network(), FLUSH_EVERY_RECORD, Crash::Process)
+            .assert_fully_replicated();
     }
 }
 
 #[test]
 fn same_seed_produces_same_trace() {
     for seed in seeds(1) {
-        let (first, second) = (
-            run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
-            run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process),
-        );
-        for (line, (one, other)) in first
-            .trace_lines
-            .iter()
-            .zip(&second.trace_lines)
-            .enumerate()
-        {
-            assert_eq!(one, other, "line {line}");
-        }
-        assert_eq!(first.trace_lines.len(), second.trace_lines.len());
-        assert_eq!(first.digest, second.digest);
-        assert!(!first.observed.acknowledged.is_empty());
+        let run = || {
+            let mut fixture = run_with_crashes(seed, bad_network(), MIN_ISR_2, Crash::Process);
+            assert!(!fixture.assert_fully_replicated().acknowledged.is_empty());
+            fixture
+        };
+        run().assert_same_trace(&run());
     }
 }
 
@@ -142,24 +128,22 @@ fn inter_broker_listener_can_change_in_rolling_restart() {
     // Each write needs all three replicas.
     let configs = &[("min.insync.replicas", "3")];
     for (seed, ports_after) in [(1, (9092, 9094)), (2, (9094, 9092))] {
-        let cluster = |settings: &ClusterSettings| {
-            let mut cluster = Cluster::new(settings);
-            for member in 0..NODES {
-                cluster.configure(member, &listeners(member, (9092, 9094), "PLAINTEXT"));
-            }
-            cluster
-        };
-        let network = NetworkSettings::default();
-        let mut fixture = WorkloadFixture::start_with(seed, network, "", configs, "", cluster);
-        fixture.wait_for_acks(60, "before the change");
+        let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), "");
         for member in 0..NODES {
-            let stopped = fixture.cluster.stop(member, Duration::from_secs(30));
-            assert!(stopped, "seed {seed}: node {member} did not stop");
+            fixture
+                .cluster
+                .configure(member, &listeners(member, (9092, 9094), "PLAINTEXT"));
+        }
+        fixture.start_nodes();
+        fixture.start_workload(workload_settings(3, NODES, configs));
+        fixture.wait_for_acks(60);
+        for member in 0..NODES {
+            fixture.stop_node(member);
             let changed = listeners(member, ports_after, "BROKER");
             fixture.cluster.configure(member, &changed);
-            fixture.restart(member);
-            fixture.wait_for_acks(60, &format!("node {member} is changed"));
+            fixture.start_node(member);
+            fixture.wait_for_acks(60);
         }
-        fixture.finish_without_violations();
+        fixture.assert_fully_replicated();
     }
 }

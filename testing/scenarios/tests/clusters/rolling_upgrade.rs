@@ -1,72 +1,30 @@
 //! Rolling upgrades and downgrades between two releases while a client produces.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use environment_sim::SimulationSettings;
-use simulator::{Cluster, ClusterSettings, Workload, WorkloadSettings, checkers};
+use scenarios::{Fixture, Layout, workload_settings};
 
 const NODES: usize = 3;
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Runs until 20 more records are acknowledged.
-fn assert_progress(cluster: &mut Cluster, workload: &Arc<Workload>, phase: &str) {
-    let until = workload.acknowledged() + 20;
-    let has_progressed = cluster
-        .simulation
-        .run_until(TIMEOUT, |_| workload.acknowledged() >= until);
-    assert!(
-        has_progressed,
-        "{phase}: nothing is acknowledged in {TIMEOUT:?}"
-    );
-}
 
 fn upgrade_and_downgrade(seed: u64) {
-    let simulation = SimulationSettings {
-        seed,
-        ..SimulationSettings::default()
-    };
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: NODES,
-        properties: String::new(),
-        simulation,
-    });
+    let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), "");
+    fixture.timeout = Duration::from_secs(30);
     for member in 0..NODES {
-        cluster.set_previous_release(member, true);
-        cluster.start(member).expect("the node starts");
+        fixture.cluster.set_previous_release(member, true);
+        fixture.start_node(member);
     }
-    let workload = cluster.start_workload(WorkloadSettings {
-        topic: "t".into(),
-        replication_factor: 3,
-        ..WorkloadSettings::default()
-    });
-    assert_progress(&mut cluster, &workload, "earlier release");
+    fixture.start_workload(workload_settings(3, NODES, &[]));
+    fixture.wait_for_acks(20);
     for is_older in [false, true] {
         for member in 0..NODES {
-            assert!(
-                cluster.stop(member, TIMEOUT),
-                "node {member} shuts down cleanly"
-            );
-            cluster.set_previous_release(member, is_older);
-            cluster.start(member).expect("the node restarts");
-            assert_progress(
-                &mut cluster,
-                &workload,
-                &format!("node {member}, older: {is_older}"),
-            );
-            cluster.simulation.run_for(Duration::from_secs(2));
+            fixture.stop_node(member);
+            fixture.cluster.set_previous_release(member, is_older);
+            fixture.start_node(member);
+            fixture.wait_for_acks(20);
+            fixture.run_for_secs(2);
         }
     }
-    workload.read_back();
-    let read = cluster
-        .simulation
-        .run_until(TIMEOUT * 2, |_| workload.has_read_all());
-    assert!(
-        read,
-        "the consumer did not reach the log end, {:?}",
-        workload.summary().errors
-    );
-    assert_eq!(checkers::check_workload(&workload.summary()), [""; 0]);
+    fixture.assert_no_records_lost();
 }
 
 #[test]

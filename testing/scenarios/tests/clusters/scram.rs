@@ -1,7 +1,9 @@
 //! A cluster whose nodes and clients authenticate with SCRAM.
 
-use crate::workload_fixture::WorkloadFixture;
-use environment_sim::{Crash, NetworkSettings};
+use environment_sim::Crash;
+use scenarios::{Fixture, Layout, seeds, workload_settings};
+
+const NODES: usize = 3;
 
 /// All nodes and clients share one user, and reauthenticate every few seconds.
 const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT\n\
@@ -16,20 +18,19 @@ const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CON
 
 #[test]
 fn scram_cluster_survives_loss_of_each_node() {
-    for seed in crate::workload_fixture::seeds(2) {
-        let mut fixture = WorkloadFixture::start(seed, NetworkSettings::default(), SCRAM, &[]);
-        fixture.wait_for_acks(200, "at the start");
-        for victim in 0..crate::workload_fixture::NODES {
+    for seed in seeds(2) {
+        let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), SCRAM);
+        fixture.start_nodes();
+        fixture.start_workload(workload_settings(3, NODES, &[]));
+        fixture.wait_for_acks(200);
+        for victim in 0..NODES {
             fixture.cluster.crash(victim, Crash::Process);
-            fixture.wait_for_acks(200, "without a node");
-            fixture.restart(victim);
+            fixture.wait_for_acks(200);
+            fixture.start_node(victim);
             // Run for longer than `connections.max.reauth.ms`.
-            fixture
-                .cluster
-                .simulation
-                .run_for(std::time::Duration::from_secs(5));
-            fixture.wait_for_acks(200, "with all nodes again");
+            fixture.run_for_secs(5);
+            fixture.wait_for_acks(200);
         }
-        fixture.finish_without_violations();
+        fixture.assert_fully_replicated();
     }
 }

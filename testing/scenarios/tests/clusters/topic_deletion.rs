@@ -3,38 +3,21 @@
 use std::path::Path;
 use std::time::Duration;
 
-use crate::test_client::{delete_topic_request, send_request};
 use environment::{Disk, OpenMode};
-use environment_sim::{DiskDelay, SimulationSettings};
-use simulator::{Cluster, ClusterSettings, WorkloadSettings};
+use scenarios::{Fixture, Store, workload_settings};
 
 const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The deletion renames the partition directory before the pending flush of that directory runs.
 #[test]
 fn topic_deletion_during_first_flush_does_not_stop_broker() {
-    let settings = ClusterSettings {
-        nodes: 2,
-        properties: "log.dirs=/data\n".into(),
-        simulation: SimulationSettings::default(),
-    };
     // The controller runs on another node, so that the deletion overtakes the slow flush.
-    let mut cluster = Cluster::with_controllers(&settings, 1);
-    for member in 0..2 {
-        cluster.start(member).expect("the node starts");
-    }
-    let process = cluster.process(1);
-    cluster.start_workload(WorkloadSettings {
-        partitions: 2,
-        configs: vec![("flush.messages".into(), "1".into())],
-        ..WorkloadSettings::default()
-    });
-    let delay = DiskDelay {
-        operation: Duration::ZERO,
-        flush: Duration::from_secs(1),
-    };
-    cluster.simulation.set_disk_delay(process, delay);
-    let is_written = cluster.simulation.run_until(TIMEOUT, |simulation| {
+    let mut fixture = Fixture::new(Store::Kraft.layout(2, 1), "");
+    fixture.start_nodes();
+    let process = fixture.cluster.process(1);
+    fixture.start_workload(workload_settings(2, 1, &[("flush.messages", "1")]));
+    fixture.delay_flushes(1, Duration::from_secs(1));
+    let is_written = fixture.cluster.simulation.run_until(TIMEOUT, |simulation| {
         let is_written = |partition| {
             let log = format!("/data/events-{partition}/00000000000000000000.log");
             let file = simulation
@@ -46,10 +29,7 @@ fn topic_deletion_during_first_flush_does_not_stop_broker() {
     });
     assert!(is_written);
 
-    assert_eq!(
-        send_request(&mut cluster, 0, 6, &delete_topic_request("events")).responses[0].error_code,
-        0
-    );
-    cluster.simulation.run_for(Duration::from_secs(5));
-    assert_eq!(cluster.reap_exited_node(1), None);
+    fixture.delete_topic("events");
+    fixture.run_for_secs(5);
+    assert_eq!(fixture.cluster.reap_exited_node(1), None);
 }

@@ -3,36 +3,24 @@
 
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskCopy, NetworkSettings, SimDisk, SimZookeeperSettings};
-use simulator::{Cluster, ClusterSettings};
+use environment_sim::{Crash, DiskCopy};
+use scenarios::{Fixture, Store, WORKLOAD_TOPIC, member_index, seeds, workload_settings};
 
-use crate::workload_fixture::{NODES, TOPIC, WorkloadFixture, member_index, seeds};
+const NODES: usize = 3;
 
-#[derive(Clone, Copy)]
-enum MetadataStore {
-    Kraft,
-    Zookeeper,
-}
-
-fn start_cluster(seed: u64, store: MetadataStore) -> WorkloadFixture {
-    let cluster = |settings: &ClusterSettings| match store {
-        MetadataStore::Zookeeper => {
-            Cluster::on_zookeeper(settings, SimZookeeperSettings::default())
-        }
-        MetadataStore::Kraft => Cluster::new(settings),
-    };
-    let configs = [("min.insync.replicas", "2")];
-    let mut fixture =
-        WorkloadFixture::start_with(seed, NetworkSettings::default(), "", &configs, "", cluster);
-    fixture.wait_for_acks(50, "the cluster forms");
+fn start_cluster(seed: u64, store: Store) -> Fixture {
+    let mut fixture = Fixture::with_seed(seed, store.layout(NODES, NODES), "");
+    fixture.start_nodes();
+    fixture.start_workload(workload_settings(3, NODES, &[("min.insync.replicas", "2")]));
+    fixture.wait_for_acks(50);
     wait_for_full_isr(&mut fixture);
     write_to_all_partitions(&mut fixture);
     fixture
 }
 
-fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
-    let acknowledged = |fixture: &WorkloadFixture| {
-        let acknowledged_records = fixture.workload.summary().acknowledged;
+fn write_to_all_partitions(fixture: &mut Fixture) {
+    let acknowledged = |fixture: &Fixture| {
+        let acknowledged_records = fixture.workload().summary().acknowledged;
         [0, 1, 2].map(|partition| {
             acknowledged_records
                 .keys()
@@ -42,7 +30,7 @@ fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
     };
     let before = acknowledged(fixture);
     for _ in 0..100 {
-        fixture.wait_for_acks(50, "records in all partitions");
+        fixture.wait_for_acks(50);
         if before
             .iter()
             .zip(acknowledged(fixture))
@@ -54,27 +42,20 @@ fn write_to_all_partitions(fixture: &mut WorkloadFixture) {
     panic!("seed {}: a partition takes no records", fixture.seed);
 }
 
-fn wait_for_full_isr(fixture: &mut WorkloadFixture) {
+fn wait_for_full_isr(fixture: &mut Fixture) {
     for partition in 0..3 {
         fixture.wait_for_partition("a full ISR", partition, |it| it.in_sync.len() == NODES);
     }
 }
 
-fn disk(fixture: &WorkloadFixture, node: usize) -> &SimDisk {
-    fixture
-        .cluster
-        .simulation
-        .disk(fixture.cluster.process(node))
-}
-
-fn copy_disks(fixture: &WorkloadFixture) -> Vec<DiskCopy> {
-    (0..NODES).map(|node| disk(fixture, node).copy()).collect()
+fn copy_disks(fixture: &Fixture) -> Vec<DiskCopy> {
+    (0..NODES).map(|node| fixture.disk(node).copy()).collect()
 }
 
 /// Simulates a power failure of all machines. Only the replica of partition 0 at index `survivor`
 /// keeps its latest records. Returns the leader, the complete follower and the other follower.
-fn simulate_power_failure(fixture: &mut WorkloadFixture, survivor: usize) -> [usize; 3] {
-    let partition = fixture.partition(0).expect("it exists");
+fn simulate_power_failure(fixture: &mut Fixture, survivor: usize) -> [usize; 3] {
+    let partition = fixture.partition(WORKLOAD_TOPIC, 0);
     assert_eq!(partition.leader, partition.replicas[0]);
     let [leader, complete, other] =
         [0, survivor, NODES - survivor].map(|it| member_index(partition.replicas[it]));
@@ -83,34 +64,36 @@ fn simulate_power_failure(fixture: &mut WorkloadFixture, survivor: usize) -> [us
     for node in 0..NODES {
         fixture.cluster.crash(node, Crash::Process);
     }
-    disk(fixture, complete).restore(&disk(fixture, complete).copy());
+    fixture
+        .disk(complete)
+        .restore(&fixture.disk(complete).copy());
     for node in [leader, other] {
-        disk(fixture, node).restore(&older[node]);
+        fixture.disk(node).restore(&older[node]);
     }
-    fixture.cluster.simulation.run_for(Duration::from_secs(20));
+    fixture.run_for_secs(20);
     [leader, complete, other]
 }
 
 /// Starts both followers, and asserts that the partition stays offline while the old leader is
 /// down.
-fn start_followers(fixture: &mut WorkloadFixture, [_, complete, other]: [usize; 3]) {
-    fixture.restart(complete);
-    fixture.restart(other);
+fn start_followers(fixture: &mut Fixture, [_, complete, other]: [usize; 3]) {
+    fixture.start_node(complete);
+    fixture.start_node(other);
     fixture.wait_for_partition("no leader", 0, |it| !it.has_leader());
-    fixture.cluster.simulation.run_for(Duration::from_secs(10));
-    assert!(!fixture.partition(0).expect("it exists").has_leader());
+    fixture.run_for_secs(10);
+    assert!(!fixture.partition(WORKLOAD_TOPIC, 0).has_leader());
 }
 
-fn assert_nothing_lost(mut fixture: WorkloadFixture) {
+fn assert_nothing_lost(mut fixture: Fixture) {
     wait_for_full_isr(&mut fixture);
-    fixture.wait_for_acks(50, "after the recovery");
-    fixture.finish_without_violations();
+    fixture.wait_for_acks(50);
+    fixture.assert_fully_replicated();
 }
 
-fn on_both_stores(test: impl Fn(WorkloadFixture)) {
+fn on_both_stores(test: impl Fn(Fixture)) {
     for seed in seeds(2) {
-        test(start_cluster(seed, MetadataStore::Kraft));
-        test(start_cluster(seed, MetadataStore::Zookeeper));
+        test(start_cluster(seed, Store::Kraft));
+        test(start_cluster(seed, Store::Zookeeper));
     }
 }
 
@@ -120,7 +103,7 @@ fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
         on_both_stores(|mut fixture| {
             let nodes = simulate_power_failure(&mut fixture, survivor);
             start_followers(&mut fixture, nodes);
-            fixture.restart(nodes[0]);
+            fixture.start_node(nodes[0]);
             assert_nothing_lost(fixture);
         });
     }
@@ -130,9 +113,9 @@ fn power_failure_loses_nothing_if_one_follower_kept_its_records() {
 fn last_leader_with_empty_disk_is_not_elected() {
     on_both_stores(|mut fixture| {
         let nodes = simulate_power_failure(&mut fixture, 2);
-        disk(&fixture, nodes[0]).wipe();
+        fixture.disk(nodes[0]).wipe();
         start_followers(&mut fixture, nodes);
-        fixture.restart(nodes[0]);
+        fixture.start_node(nodes[0]);
         assert_nothing_lost(fixture);
     });
 }
@@ -142,32 +125,27 @@ fn unclean_recovery_resumes_after_controller_restart() {
     on_both_stores(|mut fixture| {
         let nodes @ [leader, complete, other] = simulate_power_failure(&mut fixture, 1);
         start_followers(&mut fixture, nodes);
-        let waiting = fixture.partition(0).expect("it exists");
+        let waiting = fixture.partition(WORKLOAD_TOPIC, 0);
         let is_last_leader = member_index(waiting.last_known_eligible_leaders[0]) == other;
         let absent = if is_last_leader { leader } else { other };
-        fixture.restart(leader);
+        fixture.start_node(leader);
         // Use steps shorter than a round trip, to stop the node before it can report its log state.
         let has_empty_elr = (0..100_000).any(|_| {
-            fixture
-                .cluster
-                .simulation
-                .run_for(Duration::from_micros(20));
-            let partition = fixture.partition(0);
+            fixture.run_for(Duration::from_micros(20));
+            let partition = fixture.find_partition(WORKLOAD_TOPIC, 0);
             partition.is_some_and(|it| it.eligible_leaders.is_empty())
         });
         assert!(has_empty_elr, "seed {}", fixture.seed);
         fixture.cluster.crash(absent, Crash::Process);
-        fixture.cluster.simulation.run_for(Duration::from_secs(2));
-        assert!(!fixture.partition(0).expect("it exists").has_leader());
-        let controller = fixture
-            .active_controller()
-            .expect("two nodes are a majority");
+        fixture.run_for_secs(2);
+        assert!(!fixture.partition(WORKLOAD_TOPIC, 0).has_leader());
+        let controller = fixture.active_controller();
         fixture.cluster.crash(controller, Crash::Process);
-        fixture.restart(controller);
+        fixture.start_node(controller);
         fixture.wait_for_partition("a leader", 0, |it| it.has_leader());
-        let elected = fixture.partition(0).expect("it exists").leader;
+        let elected = fixture.partition(WORKLOAD_TOPIC, 0).leader;
         assert_eq!(member_index(elected), complete, "seed {}", fixture.seed);
-        fixture.restart(absent);
+        fixture.start_node(absent);
         assert_nothing_lost(fixture);
     });
 }
@@ -175,27 +153,28 @@ fn unclean_recovery_resumes_after_controller_restart() {
 #[test]
 fn newest_log_wins_when_replicas_are_restored_from_different_backups() {
     on_both_stores(|mut fixture| {
-        let log = |fixture: &WorkloadFixture, node| {
-            let log = fixture.cluster.log_on_disk(node, TOPIC, 0);
-            log.expect("the disk works").expect("it has a replica")
+        let log = |fixture: &Fixture, node| {
+            fixture
+                .log(node, WORKLOAD_TOPIC, 0)
+                .expect("it has a replica")
         };
         let mut backups = Vec::new();
         for node in 0..NODES {
             write_to_all_partitions(&mut fixture);
-            assert!(fixture.cluster.stop(node, Duration::from_secs(30)));
-            backups.push((disk(&fixture, node).copy(), log(&fixture, node)));
-            fixture.restart(node);
+            fixture.stop_node(node);
+            backups.push((fixture.disk(node).copy(), log(&fixture, node)));
+            fixture.start_node(node);
             wait_for_full_isr(&mut fixture);
         }
         for (node, (copy, _)) in backups.iter().enumerate() {
             fixture.cluster.crash(node, Crash::Process);
-            disk(&fixture, node).restore(copy);
+            fixture.disk(node).restore(copy);
         }
-        fixture.cluster.simulation.run_for(Duration::from_secs(20));
-        fixture.restart(2);
-        fixture.restart(0);
+        fixture.run_for_secs(20);
+        fixture.start_node(2);
+        fixture.start_node(0);
         fixture.wait_for_partition("the metadata", 0, |_| true);
-        fixture.restart(1);
+        fixture.start_node(1);
         fixture.wait_for_partition("a leader change", 0, |it| it.in_sync.len() < NODES);
         wait_for_full_isr(&mut fixture);
         for node in 0..NODES {

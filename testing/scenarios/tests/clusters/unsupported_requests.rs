@@ -1,9 +1,5 @@
 //! Responses to requests for features that the broker does not support or has not enabled.
 
-use std::time::Duration;
-
-use crate::test_client::send_request;
-use environment_sim::SimulationSettings;
 use protocol::ErrorCode;
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
@@ -11,44 +7,40 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
 use protocol::messages::streams_group_topology_description_update::*;
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{Fixture, Layout};
 use types::Uuid;
 
-fn start_cluster() -> Cluster {
-    let mut cluster = Cluster::new(&ClusterSettings {
-        nodes: 1,
-        properties: String::new(),
-        simulation: SimulationSettings::default(),
-    });
-    cluster.start(0).expect("the node starts");
-    cluster.simulation.run_for(Duration::from_secs(1));
-    cluster
+fn start_cluster() -> Fixture {
+    let mut fixture = Fixture::new(Layout::Combined(1), "");
+    fixture.start_nodes();
+    fixture.run_for_secs(1);
+    fixture
 }
 
 #[test]
 fn topology_descriptions_and_sasl_return_errors() {
-    let cluster = &mut start_cluster();
+    let fixture = &mut start_cluster();
     let request = StreamsGroupTopologyDescriptionUpdateRequest::default();
-    let response = send_request(cluster, 0, 0, &request);
+    let response = fixture.send(0, &request);
     assert_eq!(response.error_code, ErrorCode::UnsupportedVersion.code());
 
-    let response = send_request(cluster, 0, 1, &SaslHandshakeRequest::default());
+    let response = fixture.send(1, &SaslHandshakeRequest::default());
     assert_eq!(response.error_code, ErrorCode::IllegalSaslState.code());
     assert!(response.mechanisms.is_empty());
-    let response = send_request(cluster, 0, 2, &SaslAuthenticateRequest::default());
+    let response = fixture.send(2, &SaslAuthenticateRequest::default());
     assert_eq!(response.error_code, ErrorCode::IllegalSaslState.code());
 }
 
 #[test]
 fn api_versions_v3_omits_features_with_min_version_zero() {
-    let cluster = &mut start_cluster();
+    let fixture = &mut start_cluster();
     let request = ApiVersionsRequest {
         client_software_name: "test".into(),
         client_software_version: "1".into(),
         ..ApiVersionsRequest::default()
     };
     let mut lowest = |version| {
-        let features = send_request(cluster, 0, version, &request).supported_features;
+        let features = fixture.send(version, &request).supported_features;
         let levels = features
             .into_iter()
             .map(|it| ((*it.name).to_owned(), it.min_version));
@@ -77,21 +69,16 @@ fn unknown_topic_id_has_no_authorized_operations() {
         include_topic_authorized_operations: true,
         ..MetadataRequest::default()
     };
-    let topics = send_request(&mut start_cluster(), 0, 13, &request).topics;
+    let topics = start_cluster().send(13, &request).topics;
     let actual = (topics[0].error_code, topics[0].topic_authorized_operations);
     assert_eq!(actual, (ErrorCode::UnknownTopicId.code(), i32::MIN));
 }
 
 #[test]
 fn rejected_token_response_includes_owner_and_requester() {
-    let cluster = &mut start_cluster();
+    let fixture = &mut start_cluster();
     for (version, requester) in [(2, ""), (3, "ANONYMOUS")] {
-        let response = send_request(
-            cluster,
-            0,
-            version,
-            &CreateDelegationTokenRequest::default(),
-        );
+        let response = fixture.send(version, &CreateDelegationTokenRequest::default());
         assert_eq!(
             response.error_code,
             ErrorCode::DelegationTokenRequestNotAllowed.code()

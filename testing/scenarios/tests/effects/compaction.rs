@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use records::{Batch, BatchBuilder};
+use scenarios::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
 use types::{Offset, Timestamp};
 
-use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC};
+use crate::setting_case::case;
 
 /// Enables compaction, and rolls a segment for each record that is a day newer than the previous
 /// one.
@@ -16,50 +17,11 @@ const BASE_PROPERTIES: &str = "log.cleanup.policy=compact\n\
 const SHORT_BACKOFF: &str = "log.cleaner.backoff.ms=100\n";
 const DAY_MS: i64 = 24 * 3_600_000;
 
-struct SettingCase {
-    key: &'static str,
-    value: &'static str,
-    /// Additional lines of `server.properties`.
-    extra_properties: &'static str,
-    has_effect: fn(&mut Fixture) -> bool,
-}
-
-const fn case(
-    key: &'static str,
-    value: &'static str,
-    has_effect: fn(&mut Fixture) -> bool,
-) -> SettingCase {
-    SettingCase {
-        key,
-        value,
-        extra_properties: "",
-        has_effect,
-    }
-}
-
-impl SettingCase {
-    const fn with_properties(mut self, properties: &'static str) -> Self {
-        self.extra_properties = properties;
-        self
-    }
-
-    fn assert_takes_effect(&self, sources: Vec<ConfigSource>) {
-        let backoff = if self.key == "log.cleaner.backoff.ms" {
-            ""
-        } else {
-            SHORT_BACKOFF
-        };
-        let properties = format!("{BASE_PROPERTIES}{backoff}{}", self.extra_properties);
-        let mut fixture = Fixture::single_node(&properties, &ConfigSource::Unset);
-        assert!(
-            !(self.has_effect)(&mut fixture),
-            "{} at its default",
-            self.key
-        );
-        for source in sources {
-            let mut fixture = Fixture::single_node(&properties, &source);
-            assert!((self.has_effect)(&mut fixture), "{}: {source:?}", self.key);
-        }
+/// Returns the broker settings for the test of `key`.
+fn properties_for(key: &str) -> String {
+    match key {
+        "log.cleaner.backoff.ms" => BASE_PROPERTIES.to_owned(),
+        _ => format!("{BASE_PROPERTIES}{SHORT_BACKOFF}"),
     }
 }
 
@@ -77,7 +39,7 @@ fn compaction_settings_apply_from_every_config_source() {
         }),
     ];
     for case in cases {
-        case.assert_takes_effect(ConfigSource::for_topic_setting(case.key, case.value));
+        case.assert_takes_effect(&properties_for(case.key), ConfigSource::for_topic_setting);
     }
 }
 
@@ -107,7 +69,7 @@ fn log_cleaner_settings_apply_from_every_config_source() {
             .with_properties("log.cleaner.io.max.bytes.per.second=100\n"),
     ];
     for case in cases {
-        case.assert_takes_effect(ConfigSource::for_broker_setting(case.key, case.value));
+        case.assert_takes_effect(&properties_for(case.key), ConfigSource::for_broker_setting);
     }
 }
 
@@ -121,8 +83,7 @@ fn write(fixture: &mut Fixture, topic: &str, days: i64, key: &str, value: Option
 
 /// Returns the key of each stored record and whether it has a value.
 fn stored_keys(fixture: &Fixture) -> Vec<(String, bool)> {
-    let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
-    let log = log.expect("a readable disk").expect("a log");
+    let log = fixture.log(0, TOPIC, 0).expect("a log");
     let batches = Batch::split_lenient(log).map(|batch| batch.expect("valid data"));
     let records = batches.flat_map(|batch| batch.records(1 << 20).expect("valid records"));
     let records = records.map(|record| record.expect("valid data"));
@@ -176,7 +137,11 @@ fn cleaned_offset_of_eight_keys(fixture: &mut Fixture) -> i64 {
         let line = text.lines().find_map(|line| line.strip_prefix("orders 0 "));
         line.and_then(|offset| offset.parse().ok())
     };
-    fixture.disk().inspect(path, cleaned).flatten().unwrap_or(0)
+    fixture
+        .disk(0)
+        .inspect(path, cleaned)
+        .flatten()
+        .unwrap_or(0)
 }
 
 fn cleans_two_topics_at_once(fixture: &mut Fixture) -> bool {
@@ -190,11 +155,7 @@ fn cleans_two_topics_at_once(fixture: &mut Fixture) -> bool {
     let mut max_concurrent = 0;
     for _ in 0..60 {
         fixture.run_for_ms(3000);
-        let is_cleaned = |topic: &&str| {
-            let dir = format!("/data/{topic}-0");
-            let files = fixture.disk().files_below(Path::new(&dir));
-            files.iter().any(|path| path.ends_with(".log.cleaned"))
-        };
+        let is_cleaned = |topic: &&str| fixture.count_files(topic, ".log.cleaned") > 0;
         let topics = [TOPIC, "second"].into_iter();
         max_concurrent = max_concurrent.max(topics.filter(is_cleaned).count());
     }

@@ -7,11 +7,13 @@ use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
 use protocol::messages::*;
+use scenarios::{
+    ACL_TOPIC, Fixture, GROUP, SAFE_DOWNGRADE, TOPIC, allow_other_user, delete_topic_request,
+    update_feature_request,
+};
 
-use crate::fixture::{Fixture, TOPIC};
-use crate::groups::{GROUP, commit_request, start_coordinator};
+use crate::groups::{commit_request, start_coordinator};
 use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER};
-use crate::test_client::delete_topic_request;
 use crate::transactions::{
     SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, init_producer, wait_for_coordinator,
 };
@@ -72,17 +74,7 @@ fn describe(fixture: &mut Fixture, group: &str) -> DescribedGroup {
 
 /// Gives a topic an ACL for another user, which hides it from the test client.
 fn hide_topic(fixture: &mut Fixture, topic: &str) {
-    let creations = vec![create_acls::AclCreation {
-        resource_type: 2,
-        resource_name: topic.into(),
-        resource_pattern_type: 3,
-        principal: "User:owner".into(),
-        host: "*".into(),
-        operation: 2,
-        permission_type: 3,
-    }];
-    let response = fixture.send(3, &create_acls::CreateAclsRequest { creations });
-    assert_eq!(response.results[0].error_code, 0, "{response:?}");
+    fixture.create_acls([allow_other_user((ACL_TOPIC, topic))]);
 }
 
 fn assert_rejected(response: &ConsumerGroupHeartbeatResponse, error: ErrorCode, text: &str) {
@@ -148,15 +140,7 @@ fn invalid_heartbeats_get_error_code_and_remedy() {
 #[test]
 fn disabled_feature_error_names_command_that_enables_it() {
     let fixture = &mut start_coordinator("");
-    let request = update_features::UpdateFeaturesRequest {
-        timeout_ms: 2000,
-        feature_updates: vec![update_features::FeatureUpdateKey {
-            feature: "group.version".into(),
-            upgrade_type: 2,
-            ..Default::default()
-        }],
-        validate_only: false,
-    };
+    let request = update_feature_request("group.version", 0, SAFE_DOWNGRADE);
     assert_eq!(fixture.send(2, &request).error_code, 0);
     let (error, command) = (ErrorCode::UnsupportedVersion, "highwater cluster features");
     assert_rejected(&fixture.send(1, &join_by_name(TOPIC)), error, command);

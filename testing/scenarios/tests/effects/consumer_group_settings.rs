@@ -6,19 +6,15 @@ use protocol::messages::consumer_group_heartbeat::{
     ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse,
 };
 use protocol::messages::join_group::JoinGroupRequest;
-use protocol::messages::update_features::{FeatureUpdateKey, UpdateFeaturesRequest};
+use scenarios::{
+    ConfigSource, Fixture, GROUP, GROUP_RESOURCE, SAFE_DOWNGRADE, TOPIC, UPGRADE,
+    update_feature_request,
+};
 
-use crate::fixture::{ConfigSource, Fixture, GROUP_RESOURCE, TOPIC};
-use crate::groups::{GROUP, join_request, start_coordinator};
+use crate::groups::{join_request, start_coordinator, start_with_setting};
 
 /// A version 0 subscription of a classic member, with no topics and no user data.
 const EMPTY_SUBSCRIPTION: &[u8] = &[0, 0, 0, 0, 0, 0, 0xff, 0xff, 0xff, 0xff];
-
-fn start_with_setting(properties: &str, source: &ConfigSource) -> Fixture {
-    let mut fixture = start_coordinator(&format!("{properties}{}", source.properties_line()));
-    fixture.apply(source);
-    fixture
-}
 
 fn join_heartbeat(member: &str) -> ConsumerGroupHeartbeatRequest {
     ConsumerGroupHeartbeatRequest {
@@ -63,20 +59,11 @@ fn consumer_protocol_can_be_disabled_in_the_properties_file() {
 #[test]
 fn consumer_protocol_follows_the_group_version_without_a_restart() {
     let mut fixture = start_coordinator("");
-    let (upgrade, downgrade) = (1, 2);
     for (level, upgrade_type, error) in [
-        (0, downgrade, ErrorCode::UnsupportedVersion),
-        (1, upgrade, ErrorCode::None),
+        (0, SAFE_DOWNGRADE, ErrorCode::UnsupportedVersion),
+        (1, UPGRADE, ErrorCode::None),
     ] {
-        let request = UpdateFeaturesRequest {
-            feature_updates: vec![FeatureUpdateKey {
-                feature: "group.version".into(),
-                max_version_level: level,
-                upgrade_type,
-                ..FeatureUpdateKey::default()
-            }],
-            ..UpdateFeaturesRequest::default()
-        };
+        let request = update_feature_request("group.version", level, upgrade_type);
         assert_eq!(fixture.send(1, &request).error_code, 0);
         fixture.run_for_ms(1000);
         assert_eq!(join(&mut fixture, "a").error_code, error.code());

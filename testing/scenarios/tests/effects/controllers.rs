@@ -7,44 +7,22 @@ use std::time::Duration;
 use controller::ControllerSettings;
 use environment_sim::Crash;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
+use scenarios::{ConfigSource, Fixture, Layout, broker_id};
 use settings::{BrokerConfig, Properties};
 use types::{BrokerId, Uuid};
 
-use crate::fixture::{ConfigSource, Fixture, Layout};
-
 const METADATA_DIR: &str = "/data/__cluster_metadata-0";
-
-/// Runs until the condition holds and returns the elapsed milliseconds. Panics after a minute.
-fn run_until(fixture: &mut Fixture, condition: impl Fn(&Fixture) -> bool) -> u64 {
-    for waited in 0..6000 {
-        if condition(fixture) {
-            return waited * 10;
-        }
-        fixture.run_for_ms(10);
-    }
-    panic!("the condition was not met within a minute");
-}
 
 #[test]
 fn unresponsive_active_controller_is_replaced_after_fetch_timeout() {
     let failover_ms = |line: &str| {
         let mut fixture = Fixture::start_new(Layout::Combined(3), line);
         fixture.run_for_ms(2000);
-        let old = fixture.active_controller().expect("an active controller");
-        let process = fixture.cluster.process(old);
-        fixture
-            .cluster
-            .simulation
-            .pause(process, Duration::from_secs(60));
-        run_until(&mut fixture, |fixture| {
-            let mut others = (0..3).filter(|member| *member != old);
-            others.any(|it| {
-                fixture
-                    .cluster
-                    .controller(it)
-                    .is_some_and(|it| it.is_active())
-            })
-        })
+        let old = fixture.active_controller();
+        fixture.pause(old, Duration::from_secs(60));
+        let is_replaced =
+            |it: &mut Fixture| it.find_active_controller().is_some_and(|it| it != old);
+        fixture.wait_until("a failover", is_replaced).as_millis()
     };
     // The last fetch response may have arrived up to half a timeout before the pause.
     let by_default = failover_ms("");
@@ -125,7 +103,7 @@ fn count_metadata_files(line: &str, suffix: &str) -> usize {
         fixture.create_topic(&format!("topic-{number}"), 1, &[]);
         fixture.run_for_ms(500);
     }
-    let files = fixture.disk().files_below(Path::new(METADATA_DIR));
+    let files = fixture.disk(0).files_below(Path::new(METADATA_DIR));
     files.iter().filter(|path| path.ends_with(suffix)).count()
 }
 
@@ -156,7 +134,7 @@ fn metadata_segment_rolls_by_time_or_size() {
                 value.clone(),
             ));
         }
-        let files = fixture.disk().files_below(Path::new(METADATA_DIR));
+        let files = fixture.disk(0).files_below(Path::new(METADATA_DIR));
         let logs = files.iter().filter(|path| path.ends_with(".log"));
         assert_eq!(logs.count(), segments, "{line}");
     }
@@ -169,31 +147,24 @@ enum Failure {
 }
 
 /// Crashes or pauses a broker, and returns the milliseconds until it is fenced.
-fn millis_until_fenced(layout: Layout, lines: &str, failure: Failure) -> u64 {
+fn millis_until_fenced(layout: Layout, lines: &str, failure: Failure) -> u128 {
     let mut fixture = Fixture::start_new(layout, lines);
     fixture.run_for_ms(2000);
-    let active = fixture.active_controller().expect("an active controller");
+    let active = fixture.active_controller();
     let brokers = fixture.first_broker..fixture.cluster.len();
     let victim = brokers
         .clone()
         .find(|it| *it != active)
         .expect("another broker");
-    let process = fixture.cluster.process(victim);
     match failure {
-        Failure::Pause => fixture
-            .cluster
-            .simulation
-            .pause(process, Duration::from_secs(60)),
+        Failure::Pause => fixture.pause(victim, Duration::from_secs(60)),
         Failure::Crash => fixture.cluster.crash(victim, Crash::Process),
     }
-    let id = BrokerId(i32::try_from(victim).expect("a small number") + 1);
-    run_until(&mut fixture, |fixture| {
-        let controller = fixture.cluster.controller(active).expect("a running node");
-        controller
-            .image()
-            .broker(id)
-            .is_none_or(|broker| broker.fenced)
-    })
+    let elapsed = fixture.wait_until("fencing", |it| {
+        let image = it.controller(active).image();
+        image.broker(broker_id(victim)).is_none_or(|it| it.fenced)
+    });
+    elapsed.as_millis()
 }
 
 #[test]

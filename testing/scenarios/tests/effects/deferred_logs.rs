@@ -6,27 +6,16 @@ use std::time::Duration;
 use environment::Disk as _;
 use environment_sim::{Crash, DiskDelay};
 use protocol::ErrorCode;
-use protocol::messages::alter_replica_log_dirs::{
-    AlterReplicaLogDir, AlterReplicaLogDirTopic, AlterReplicaLogDirsRequest,
-};
-use protocol::messages::delete_records::{
-    DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
-};
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
 use protocol::messages::describe_producers::{DescribeProducersRequest, TopicRequest};
-use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+use protocol::messages::list_offsets::ListOffsetsRequest;
+use protocol::messages::produce::ProduceRequest;
+use scenarios::{
+    Fixture, Layout, START_TIME_MS, TxnResult, alter_log_dir_request, list_offsets_request,
+    produce_request, single_record_batch, txn_marker_request,
 };
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use protocol::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
-};
-
-use crate::fixture::{Fixture, Layout, START_TIME_MS, single_record_batch};
-use crate::test_client::{delete_topic_request, single_batch_fetch, start_request, start_requests};
 
 const TOPIC_COUNT: usize = 100;
-const STOP_TIMEOUT: Duration = Duration::from_secs(60);
 
 fn topic_names() -> impl Iterator<Item = String> {
     (0..TOPIC_COUNT).map(|number| format!("topic-{number}"))
@@ -35,7 +24,7 @@ fn topic_names() -> impl Iterator<Item = String> {
 /// Returns a broker with one record in each topic.
 fn with_records(layout: Layout, replicas: i16) -> Fixture {
     let mut fixture = Fixture::start_new(layout, "log.segment.delete.delay.ms=100\n");
-    fixture.disk().lower_bulk_thresholds();
+    fixture.disk(1).lower_bulk_thresholds();
     for name in topic_names() {
         fixture.create_topic(&name, replicas, &[]);
         let response = fixture.produce(&name, single_record_batch(START_TIME_MS, b"value"));
@@ -47,12 +36,12 @@ fn with_records(layout: Layout, replicas: i16) -> Fixture {
 }
 
 fn start_broker(fixture: &mut Fixture) {
-    fixture.cluster.start(1).expect("the node starts");
+    fixture.start_node(1);
     fixture.wait_for_brokers();
 }
 
 fn slow_down_disk(fixture: &Fixture) {
-    fixture.disk().set_delay(DiskDelay {
+    fixture.disk(1).set_delay(DiskDelay {
         operation: Duration::from_millis(10),
         ..DiskDelay::default()
     });
@@ -84,30 +73,23 @@ fn has_started(fixture: &Fixture) -> bool {
 }
 
 fn high_watermark(fixture: &mut Fixture, topic: &str) -> Result<i64, i16> {
-    let response = fixture.send(12, &single_batch_fetch(topic, 0, 0));
-    match &response.responses[0].partitions[0] {
+    match fixture.fetch(topic, 0) {
         partition if partition.error_code == 0 => Ok(partition.high_watermark),
         partition => Err(partition.error_code),
     }
 }
 
 fn list_offsets(topics: &[String]) -> ListOffsetsRequest {
-    let topic = |name: &String| ListOffsetsTopic {
-        name: name.as_str().into(),
-        partitions: vec![ListOffsetsPartition {
-            timestamp: -1,
-            ..ListOffsetsPartition::default()
-        }],
-    };
+    let topic = |name: &String| list_offsets_request(name, -1).topics;
     ListOffsetsRequest {
         replica_id: -1,
-        topics: topics.iter().map(topic).collect(),
+        topics: topics.iter().flat_map(topic).collect(),
         ..ListOffsetsRequest::default()
     }
 }
 
 fn finish_opening(fixture: &mut Fixture) {
-    fixture.disk().set_delay(DiskDelay::default());
+    fixture.disk(1).set_delay(DiskDelay::default());
     fixture.run_for_ms(2000);
     assert!(has_started(fixture));
 }
@@ -123,7 +105,7 @@ fn requested_log_is_opened_before_others() {
     for is_clean in [true, false] {
         let mut fixture = with_records(Layout::Separate(1), 1);
         match is_clean {
-            true => assert!(fixture.cluster.stop(1, STOP_TIMEOUT)),
+            true => fixture.stop_node(1),
             false => fixture.cluster.crash(1, Crash::Process),
         }
         let last = start_slowly(&mut fixture).pop().expect("a topic");
@@ -140,7 +122,7 @@ fn requested_log_is_opened_before_others() {
 #[test]
 fn requests_that_are_not_always_retried_wait_for_their_log() {
     let mut fixture = with_records(Layout::Separate(1), 1);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let mut deferred = start_slowly(&mut fixture);
     let mut next_topic = || deferred.pop().expect("a topic");
 
@@ -151,18 +133,7 @@ fn requests_that_are_not_always_retried_wait_for_their_log() {
     let found = &fixture.send(6, &request).topics[0].partitions[0];
     assert_eq!((found.error_code, found.offset), (0, 1));
 
-    let topics = vec![DeleteRecordsTopic {
-        name: next_topic().as_str().into(),
-        partitions: vec![DeleteRecordsPartition::default()],
-    }];
-    let request = DeleteRecordsRequest {
-        topics,
-        timeout_ms: 2000,
-    };
-    assert_eq!(
-        fixture.send(2, &request).topics[0].partitions[0].error_code,
-        0
-    );
+    assert_eq!(fixture.try_delete_records(&next_topic(), 0), 0);
 
     let topics = vec![TopicRequest {
         name: next_topic().as_str().into(),
@@ -171,18 +142,11 @@ fn requests_that_are_not_always_retried_wait_for_their_log() {
     let response = fixture.send(0, &DescribeProducersRequest { topics });
     assert_eq!(response.topics[0].partitions[0].error_code, 0);
 
-    let dirs = vec![AlterReplicaLogDir {
-        path: "/data".into(),
-        topics: vec![AlterReplicaLogDirTopic {
-            name: next_topic().as_str().into(),
-            partitions: vec![0],
-        }],
-    }];
-    let response = fixture.send(2, &AlterReplicaLogDirsRequest { dirs });
+    let response = fixture.send(2, &alter_log_dir_request(&next_topic(), &[0], "/data"));
     assert_eq!(response.results[0].partitions[0].error_code, 0);
 
     assert!(!has_started(&fixture), "a request waited for other logs");
-    fixture.disk().set_delay(DiskDelay::default());
+    fixture.disk(1).set_delay(DiskDelay::default());
     let response = fixture.send(4, &DescribeLogDirsRequest { topics: None });
     assert_eq!(response.results[0].topics.len(), TOPIC_COUNT);
 }
@@ -190,28 +154,20 @@ fn requests_that_are_not_always_retried_wait_for_their_log() {
 #[test]
 fn produce_request_does_not_overtake_a_held_one() {
     let mut fixture = with_records(Layout::Separate(1), 1);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let mut deferred = start_slowly(&mut fixture);
     let [open, last] = [(); 2].map(|()| deferred.pop().expect("a topic"));
     let batch = single_record_batch(START_TIME_MS, b"value");
     assert_eq!(fixture.produce(&open, batch.clone()).base_offset, 1);
+    let topic_data = |name: &&str| produce_request(name, 0, batch.clone()).topic_data;
     let request_for = |topics: &[&str]| ProduceRequest {
         acks: 1,
-        topic_data: Vec::from_iter(topics.iter().map(|&name| TopicProduceData {
-            name: name.into(),
-            partition_data: vec![PartitionProduceData {
-                index: 0,
-                records: Some(batch.clone().into()),
-            }],
-            ..TopicProduceData::default()
-        })),
+        topic_data: topics.iter().flat_map(topic_data).collect(),
         ..ProduceRequest::default()
     };
     let requests = [&request_for(&[&open, &last]), &request_for(&[&open])];
-    let offsets = start_requests(&mut fixture.cluster, (1, 9092), 9, requests).map(|pending| {
-        let topics = pending
-            .wait::<ProduceRequest>(&mut fixture.cluster)
-            .responses;
+    let offsets = fixture.begin_send_all(1, 9, requests).map(|pending| {
+        let topics = fixture.receive(pending).responses;
         Vec::from_iter(
             topics
                 .iter()
@@ -223,28 +179,18 @@ fn produce_request_does_not_overtake_a_held_one() {
 
 /// Sends one record with `acks=0` and closes the connection.
 fn produce_and_disconnect(fixture: &mut Fixture, topic: &str, value: &[u8]) {
-    let request = ProduceRequest {
-        acks: 0,
-        topic_data: vec![TopicProduceData {
-            name: topic.into(),
-            partition_data: vec![PartitionProduceData {
-                index: 0,
-                records: Some(single_record_batch(START_TIME_MS, value).into()),
-            }],
-            ..TopicProduceData::default()
-        }],
-        ..ProduceRequest::default()
-    };
-    let pending = start_request(&mut fixture.cluster, (1, 9092), 9, &request);
+    let mut request = produce_request(topic, 0, single_record_batch(START_TIME_MS, value));
+    (request.acks, request.timeout_ms) = (0, 0);
+    let pending = fixture.begin_send(1, 9, &request);
     fixture.run_for_ms(20);
-    pending.disconnect(&mut fixture.cluster);
+    fixture.close_connection(pending);
 }
 
 /// Restarts the broker while the controller is down, so that it holds every request.
 fn restart_without_controller(fixture: &mut Fixture) {
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     fixture.cluster.crash(0, Crash::Process);
-    fixture.cluster.start(1).expect("the node starts");
+    fixture.start_node(1);
 }
 
 #[test]
@@ -252,12 +198,12 @@ fn request_without_acks_is_served_after_its_connection_closes() {
     let mut fixture = with_records(Layout::Separate(1), 1);
     restart_without_controller(&mut fixture);
     produce_and_disconnect(&mut fixture, "topic-0", b"before unfencing");
-    fixture.cluster.start(0).expect("the controller starts");
+    fixture.start_node(0);
     fixture.wait_for_brokers();
     finish_opening(&mut fixture);
     assert_eq!(high_watermark(&mut fixture, "topic-0"), Ok(2));
 
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let last = start_slowly(&mut fixture).pop().expect("a topic");
     produce_and_disconnect(&mut fixture, &last, b"deferred log");
     assert!(unopened_topics(&fixture).contains(&last));
@@ -273,7 +219,7 @@ fn at_most_32_mib_of_requests_are_kept_for_closed_connections() {
     for _ in 0..40 {
         produce_and_disconnect(&mut fixture, "topic-0", &vec![0; 1_000_000]);
     }
-    fixture.cluster.start(0).expect("the controller starts");
+    fixture.start_node(0);
     fixture.wait_for_brokers();
     finish_opening(&mut fixture);
     assert_eq!(high_watermark(&mut fixture, "topic-0"), Ok(1 + 33));
@@ -282,9 +228,9 @@ fn at_most_32_mib_of_requests_are_kept_for_closed_connections() {
 #[test]
 fn query_of_all_partitions_does_not_delay_a_small_request() {
     let mut fixture = with_records(Layout::Separate(1), 1);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let deferred = start_slowly(&mut fixture);
-    let query = start_request(&mut fixture.cluster, (1, 9092), 6, &list_offsets(&deferred));
+    let query = fixture.begin_send(1, 6, &list_offsets(&deferred));
     fixture.run_for_ms(100);
     let last = deferred.last().expect("a topic");
     let response = fixture.produce(last, single_record_batch(START_TIME_MS, b"second"));
@@ -295,16 +241,9 @@ fn query_of_all_partitions_does_not_delay_a_small_request() {
 #[test]
 fn transaction_marker_opens_its_log_before_others() {
     let mut fixture = with_records(Layout::Separate(1), 1);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let last = start_slowly(&mut fixture).pop().expect("a topic");
-    let markers = vec![WritableTxnMarker {
-        topics: vec![WritableTxnMarkerTopic {
-            name: last.as_str().into(),
-            partition_indexes: vec![0],
-        }],
-        ..WritableTxnMarker::default()
-    }];
-    let request = WriteTxnMarkersRequest { markers };
+    let request = txn_marker_request(&last, (0, 0), TxnResult::Abort);
     let write_marker = |fixture: &mut Fixture| {
         fixture.send(1, &request).markers[0].topics[0].partitions[0].error_code
     };
@@ -318,14 +257,13 @@ fn transaction_marker_opens_its_log_before_others() {
 #[test]
 fn deleted_topic_removes_its_deferred_log() {
     let mut fixture = with_records(Layout::Separate(1), 1);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let last = start_slowly(&mut fixture).pop().expect("a topic");
-    let response = fixture.send(6, &delete_topic_request(&last));
-    assert_eq!(response.responses[0].error_code, 0);
+    fixture.delete_topic(&last);
     fixture.create_topic(&last, 1, &[]);
     finish_opening(&mut fixture);
     assert_eq!(high_watermark(&mut fixture, &last), Ok(0));
-    let files = fixture.disk().files_below(Path::new("/data"));
+    let files = fixture.disk(1).files_below(Path::new("/data"));
     let prefix = format!("/data/{last}-0");
     assert!(!files.iter().any(|it| it.starts_with(&prefix)), "{files:?}");
 }
@@ -335,14 +273,14 @@ fn shutdown_with_deferred_logs_loses_nothing() {
     for was_clean in [true, false] {
         let mut fixture = with_records(Layout::Separate(1), 1);
         match was_clean {
-            true => assert!(fixture.cluster.stop(1, STOP_TIMEOUT)),
+            true => fixture.stop_node(1),
             false => fixture.cluster.crash(1, Crash::Process),
         }
         start_slowly(&mut fixture);
-        assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+        fixture.stop_node(1);
         // Logs that were never recovered must not count as cleanly closed.
         let marker = Path::new("/data/.kafka_cleanshutdown");
-        assert_eq!(fixture.disk().exists(marker), was_clean);
+        assert_eq!(fixture.disk(1).exists(marker), was_clean);
         start_broker(&mut fixture);
         finish_opening(&mut fixture);
         assert_all_records_are_served(&mut fixture);
@@ -362,7 +300,7 @@ fn process_crash_defers_no_log_if_high_watermarks_are_lost() {
     let mut fixture = with_records(Layout::Separate(1), 1);
     fixture.cluster.crash(1, Crash::Process);
     let checkpoint = Path::new("/data/replication-offset-checkpoint");
-    fixture.disk().remove_file(checkpoint).expect("a file");
+    fixture.disk(1).remove_file(checkpoint).expect("a file");
     slow_down_disk(&fixture);
     start_broker(&mut fixture);
     assert!(unopened_topics(&fixture).is_empty());
@@ -371,7 +309,7 @@ fn process_crash_defers_no_log_if_high_watermarks_are_lost() {
 #[test]
 fn failover_does_not_wait_for_deferred_logs() {
     let mut fixture = with_records(Layout::Separate(2), 2);
-    assert!(fixture.cluster.stop(1, STOP_TIMEOUT));
+    fixture.stop_node(1);
     let mut deferred = start_slowly(&mut fixture);
     let (first, last) = (
         topic_names().find(|it| !deferred.contains(it)),
@@ -387,10 +325,10 @@ fn failover_does_not_wait_for_deferred_logs() {
 
     // After a power loss, the recovery needs the end offsets of the deferred logs.
     fixture.cluster.crash(2, Crash::Machine);
-    fixture.cluster.start(2).expect("the node starts");
+    fixture.start_node(2);
     finish_opening(&mut fixture);
     fixture.run_for_ms(2000);
-    let image = fixture.cluster.broker(1).expect("a running broker").image();
+    let image = fixture.broker(1).image();
     let mut partitions = image.topics().iter().flat_map(|it| it.partitions.iter());
     assert!(partitions.all(|(_, it)| it.has_leader() && it.in_sync.len() == 2));
 }
@@ -399,13 +337,13 @@ fn failover_does_not_wait_for_deferred_logs() {
 fn electable_replicas_are_open_before_broker_is_unfenced() {
     let mut fixture = with_records(Layout::Separate(2), 2);
     for member in [2, 1] {
-        assert!(fixture.cluster.stop(member, STOP_TIMEOUT));
+        fixture.stop_node(member);
     }
-    fixture.disk().set_delay(DiskDelay {
+    fixture.disk(1).set_delay(DiskDelay {
         operation: Duration::from_millis(1),
         ..DiskDelay::default()
     });
-    fixture.cluster.start(1).expect("the node starts");
+    fixture.start_node(1);
     assert_eq!(high_watermark(&mut fixture, "topic-0"), Ok(1));
     assert!(unopened_topics(&fixture).is_empty());
 }

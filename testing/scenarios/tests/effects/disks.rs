@@ -4,14 +4,9 @@ use std::path::Path;
 
 use environment_sim::Crash;
 use protocol::ErrorCode;
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
 use records::BatchBuilder;
+use scenarios::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
-
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
-use crate::test_client::{delete_topic_request, single_batch_fetch};
 
 /// Runs the retention check every 100 ms, starting right after startup.
 const FREQUENT_RETENTION_CHECKS: &str =
@@ -49,7 +44,7 @@ fn producer_id_expiration_applies_from_every_config_source() {
 
 /// Returns whether the first record can be fetched.
 fn can_fetch(fixture: &mut Fixture) -> bool {
-    fixture.send(12, &single_batch_fetch(TOPIC, 0, 0)).responses[0].partitions[0].error_code == 0
+    fixture.fetch(TOPIC, 0).error_code == 0
 }
 
 #[test]
@@ -62,7 +57,7 @@ fn scrubber_uses_configured_interval_and_rate() {
         assert!(fixture.write(0, 100_000) && fixture.write(0, 10));
         fixture.run_for_ms(10_000);
         let log = format!("/data/{TOPIC}-0/00000000000000000000.log");
-        let disk = fixture.disk();
+        let disk = fixture.disk(0);
         disk.flip_bit(Path::new(&log), 1000, 0).expect("a byte");
         fixture.run_for_ms(10_000);
         assert_eq!(can_fetch(&mut fixture), !is_found, "{lines}");
@@ -79,26 +74,10 @@ fn stray_log_is_kept_for_configured_retention() {
         let offline = fixture.first_broker + 1;
         fixture.cluster.crash(offline, Crash::Process);
         fixture.run_for_ms(5000);
-        let request = AlterPartitionReassignmentsRequest {
-            topics: vec![ReassignableTopic {
-                name: TOPIC.into(),
-                partitions: vec![ReassignablePartition {
-                    partition_index: 0,
-                    replicas: Some(vec![2]),
-                }],
-            }],
-            ..AlterPartitionReassignmentsRequest::default()
-        };
-        let response = fixture.send(0, &request);
-        assert_eq!(response.responses[0].partitions[0].error_code, 0);
-        fixture.cluster.start(offline).expect("the node restarts");
+        fixture.reassign(TOPIC, &[2]);
+        fixture.start_node(offline);
         fixture.run_for_ms(10_000);
-        let process = fixture.cluster.process(offline);
-        let files = fixture
-            .cluster
-            .simulation
-            .disk(process)
-            .files_below(Path::new("/data"));
+        let files = fixture.disk(offline).files_below(Path::new("/data"));
         let exists = files.iter().any(|path| path.contains("-stray"));
         assert_eq!(exists, is_kept, "{line}: {files:?}");
     }
@@ -114,7 +93,7 @@ fn open_log_files_stay_below_configured_limit() {
             let response = fixture.produce(&name, single_record_batch(START_TIME_MS, b"value"));
             assert_eq!(response.error_code, 0);
         }
-        fixture.disk().open_files()
+        fixture.disk(0).open_files()
     };
     let (by_default, with_limit) = (open(""), open("highwater.open.files.max=64\n"));
     assert!(
@@ -137,7 +116,7 @@ fn recovery_thread_count_applies_from_every_config_source() {
         }
         fixture.cluster.crash(0, Crash::Process);
         fixture.start();
-        assert_eq!(fixture.disk().max_threads(), threads, "{source:?}");
+        assert_eq!(fixture.disk(0).max_threads(), threads, "{source:?}");
     }
 }
 
@@ -146,13 +125,10 @@ fn deleted_topic_is_removed_after_delay_without_retention_check() {
     let mut fixture =
         Fixture::single_node("log.segment.delete.delay.ms=2000\n", &ConfigSource::Unset);
     assert!(fixture.write(0, 10));
-    assert_eq!(
-        fixture.send(6, &delete_topic_request(TOPIC)).responses[0].error_code,
-        0
-    );
+    fixture.delete_topic(TOPIC);
     for (milliseconds, exists) in [(1000, true), (2000, false)] {
         fixture.run_for_ms(milliseconds);
-        let files = fixture.disk().files_below(Path::new("/data"));
+        let files = fixture.disk(0).files_below(Path::new("/data"));
         assert_eq!(
             files.iter().any(|path| path.contains(TOPIC)),
             exists,

@@ -1,13 +1,10 @@
 //! Applying and validating dynamic configuration changes.
 
 use protocol::ErrorCode;
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use protocol::messages::incremental_alter_configs::IncrementalAlterConfigsRequest;
-use protocol::messages::incremental_alter_configs::request::{
-    AlterConfigsResource, AlterableConfig,
+use scenarios::{
+    BROKER_RESOURCE, ConfigSource, Fixture, GROUP_RESOURCE, Layout, alter_configs_request,
+    describe_configs_request,
 };
-
-use crate::fixture::{BROKER_RESOURCE, ConfigSource, Fixture, Layout};
 
 #[test]
 fn connection_limits_apply_from_every_config_source() {
@@ -71,22 +68,11 @@ fn thread_count_update_is_limited_to_factor_of_two() {
 #[test]
 fn invalid_thread_count_does_not_fail_other_resources() {
     let mut fixture = Fixture::start_new(Layout::Separate(1), "num.io.threads=10\n");
-    let resource = |name: &str, key: &str, value: &str| AlterConfigsResource {
-        resource_type: BROKER_RESOURCE,
-        resource_name: name.into(),
-        configs: vec![AlterableConfig {
-            name: key.into(),
-            value: Some(value.into()),
-            ..AlterableConfig::default()
-        }],
-    };
-    let request = IncrementalAlterConfigsRequest {
-        resources: vec![
-            resource("2", "num.io.threads", "21"),
-            resource("", "message.max.bytes", "7000"),
-        ],
-        ..IncrementalAlterConfigsRequest::default()
-    };
+    let set =
+        |name, key, value| alter_configs_request((BROKER_RESOURCE, name), &[(key, Some(value))]);
+    let mut request = set("2", "num.io.threads", "21");
+    let valid = set("", "message.max.bytes", "7000");
+    request.resources.extend(valid.resources);
     let responses = fixture.send(1, &request).responses.into_iter();
     let responses =
         responses.map(|response| (response.resource_name.to_string(), response.error_code));
@@ -97,17 +83,9 @@ fn invalid_thread_count_does_not_fail_other_resources() {
 
 #[test]
 fn describe_configs_rejects_empty_group_name() {
-    const GROUP_RESOURCE_TYPE: i8 = 32;
     let mut fixture = Fixture::start_new(Layout::Combined(1), "");
     let mut describe = |name: &str| {
-        let request = DescribeConfigsRequest {
-            resources: vec![DescribeConfigsResource {
-                resource_type: GROUP_RESOURCE_TYPE,
-                resource_name: name.into(),
-                configuration_keys: None,
-            }],
-            ..DescribeConfigsRequest::default()
-        };
+        let request = describe_configs_request((GROUP_RESOURCE, name), None);
         fixture.send(4, &request).results.remove(0).error_code
     };
     assert_eq!(describe(""), ErrorCode::InvalidRequest.code());

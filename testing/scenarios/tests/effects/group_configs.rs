@@ -1,16 +1,14 @@
 //! Storage, description and authorization of group configurations, on both metadata stores.
 
-use std::time::Duration;
-
 use protocol::ErrorCode;
-use protocol::messages::alter_configs::{AlterConfigsRequest, AlterConfigsResource};
-use protocol::messages::describe_configs::{
-    DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
-};
+use protocol::messages::describe_configs::DescribeConfigsResult;
 use protocol::messages::list_config_resources::ListConfigResourcesRequest;
+use scenarios::{
+    BROKER_RESOURCE, Fixture, GROUP_RESOURCE, STORES, Store, describe_configs_request,
+    replace_configs_request,
+};
 
-use crate::audit::{Store, start_permissive_cluster};
-use crate::fixture::{BROKER_RESOURCE, Fixture, GROUP_RESOURCE};
+use crate::audit::start_permissive_cluster;
 use crate::permissions::deny_test_client;
 
 /// A group ID that is not a valid znode name.
@@ -20,15 +18,8 @@ const GROUP_SOURCE: i8 = 8;
 const DEFAULT_SOURCE: i8 = 5;
 
 fn describe(fixture: &mut Fixture, resource: (i8, &str), key: &str) -> DescribeConfigsResult {
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: resource.0,
-            resource_name: resource.1.into(),
-            configuration_keys: Some(vec![key.into()]),
-        }],
-        include_synonyms: true,
-        ..DescribeConfigsRequest::default()
-    };
+    let mut request = describe_configs_request(resource, Some(&[key]));
+    request.include_synonyms = true;
     fixture.send(4, &request).results.remove(0)
 }
 
@@ -50,14 +41,7 @@ fn configured_groups(fixture: &mut Fixture) -> Vec<String> {
 
 /// Removes all overrides of the group with AlterConfigs, and returns the error code.
 fn clear_overrides(fixture: &mut Fixture) -> i16 {
-    let request = AlterConfigsRequest {
-        resources: vec![AlterConfigsResource {
-            resource_type: GROUP_RESOURCE,
-            resource_name: GROUP.into(),
-            configs: Vec::new(),
-        }],
-        validate_only: false,
-    };
+    let request = replace_configs_request((GROUP_RESOURCE, GROUP), &[]);
     let error = fixture.send(2, &request).responses[0].error_code;
     fixture.run_for_ms(1000);
     error
@@ -65,11 +49,11 @@ fn clear_overrides(fixture: &mut Fixture) -> i16 {
 
 #[test]
 fn group_config_survives_a_restart_until_it_is_removed() {
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let mut fixture = start_permissive_cluster(store, 1);
         let altered = fixture.try_alter_config((GROUP_RESOURCE, GROUP), SESSION_TIMEOUT, "50000");
         assert_eq!(altered, (0, String::new()));
-        assert!(fixture.cluster.stop(0, Duration::from_secs(60)));
+        fixture.stop_node(0);
         fixture.start();
 
         let default = ("45000".to_owned(), DEFAULT_SOURCE);
@@ -92,7 +76,7 @@ fn group_config_survives_a_restart_until_it_is_removed() {
 #[test]
 fn group_config_requires_permission_on_the_group() {
     let denied = ErrorCode::GroupAuthorizationFailed.code();
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let mut fixture = start_permissive_cluster(store, 1);
         deny_test_client(&mut fixture);
         let resource = (GROUP_RESOURCE, GROUP);
@@ -120,9 +104,9 @@ fn node_features_require_permission_on_the_cluster() {
 
 #[test]
 fn new_cluster_offers_the_consumer_protocol() {
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let fixture = start_permissive_cluster(store, 1);
-        let image = fixture.cluster.controller(0).expect("a controller").image();
+        let image = fixture.controller(0).image();
         assert_eq!(image.check_consumer_protocol(), Ok(()));
     }
 }

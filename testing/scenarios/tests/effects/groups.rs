@@ -3,20 +3,17 @@
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::join_group::{
     JoinGroupRequest, JoinGroupRequestProtocol, JoinGroupResponse,
 };
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
+use protocol::messages::offset_commit::OffsetCommitRequest;
 use protocol::messages::offset_fetch::{OffsetFetchRequest, OffsetFetchRequestTopic};
 use records::{Batch, Compression};
+use scenarios::{
+    ConfigSource, Fixture, GROUP, GROUP_KEY, Layout, TOPIC, broker_id, find_coordinator_request,
+    offset_commit_request,
+};
 
-use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
-use crate::test_client::start_request;
-
-pub(crate) const GROUP: &str = "billing";
 const SINGLE_OFFSETS_PARTITION: &str = "offsets.topic.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates the group.
@@ -27,28 +24,28 @@ pub(crate) fn start_coordinator(properties: &str) -> Fixture {
     fixture
 }
 
+/// Like [`start_coordinator`], and applies a setting.
+pub(crate) fn start_with_setting(properties: &str, source: &ConfigSource) -> Fixture {
+    let mut fixture = start_coordinator(&format!("{properties}{}", source.properties_line()));
+    fixture.apply(source);
+    fixture
+}
+
 /// Finds the coordinator, which creates `__consumer_offsets`, and waits until it has loaded its
 /// groups.
 fn find_coordinator(fixture: &mut Fixture) -> i32 {
-    let request = FindCoordinatorRequest {
-        key: GROUP.into(),
-        ..FindCoordinatorRequest::default()
-    };
+    let request = find_coordinator_request(GROUP_KEY, GROUP);
     for _ in 0..100 {
         let response = fixture.send(3, &request);
         if response.error_code == 0
             && (fetch_committed_offset(fixture).0 == 0
-                || response.node_id != first_broker_id(fixture))
+                || response.node_id != broker_id(fixture.first_broker).0)
         {
             return response.node_id;
         }
         fixture.run_for_ms(100);
     }
     panic!("there is no coordinator");
-}
-
-fn first_broker_id(fixture: &Fixture) -> i32 {
-    i32::try_from(fixture.first_broker).expect("a small number") + 1
 }
 
 pub(crate) fn join_request(session_timeout_ms: i32) -> JoinGroupRequest {
@@ -71,22 +68,9 @@ fn join(fixture: &mut Fixture, session_timeout_ms: i32) -> JoinGroupResponse {
 }
 
 pub(crate) fn commit_request(metadata: &str) -> OffsetCommitRequest {
-    OffsetCommitRequest {
-        group_id: GROUP.into(),
-        generation_id_or_member_epoch: -1,
-        retention_time_ms: -1,
-        topics: vec![OffsetCommitRequestTopic {
-            name: TOPIC.into(),
-            partitions: vec![OffsetCommitRequestPartition {
-                committed_offset: 7,
-                committed_leader_epoch: -1,
-                committed_metadata: Some(metadata.into()),
-                ..OffsetCommitRequestPartition::default()
-            }],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    }
+    let mut request = offset_commit_request(GROUP, TOPIC, 7);
+    request.topics[0].partitions[0].committed_metadata = Some(metadata.into());
+    request
 }
 
 fn commit(fixture: &mut Fixture, metadata: &str) -> i16 {
@@ -123,11 +107,11 @@ fn join_is_rejected_for_invalid_session_timeout_or_full_group() {
     ] {
         let mut fixture =
             start_coordinator(&format!("group.initial.rebalance.delay.ms=0\n{line}\n"));
-        let at = (fixture.first_broker, 9092);
-        let first = start_request(&mut fixture.cluster, at, 3, &join_request(timeout_ms));
+        let at = fixture.first_broker;
+        let first = fixture.begin_send(at, 3, &join_request(timeout_ms));
         fixture.run_for_ms(100);
         let response = match second {
-            0 => first.wait::<JoinGroupRequest>(&mut fixture.cluster),
+            0 => fixture.receive(first),
             _ => join(&mut fixture, timeout_ms),
         };
         assert_eq!(response.error_code, second, "{line}");
@@ -139,9 +123,9 @@ fn new_group_waits_for_initial_rebalance_delay() {
     for delay_ms in [0, 3000, 10_000] {
         let line = format!("group.initial.rebalance.delay.ms={delay_ms}\n");
         let mut fixture = start_coordinator(&line);
-        let start = fixture.cluster.simulation.now();
+        let start = fixture.now();
         assert_eq!(join(&mut fixture, 10_000).error_code, 0);
-        let elapsed_ms = fixture.cluster.simulation.now().since(start).as_millis();
+        let elapsed_ms = fixture.now().since(start).as_millis();
         assert!(
             (delay_ms..delay_ms + 1000).contains(&elapsed_ms),
             "{line}: {elapsed_ms}"
@@ -167,8 +151,7 @@ fn offsets_topic_uses_configured_compression_codec() {
     for (line, codec) in cases {
         let mut fixture = start_coordinator(line);
         assert_eq!(commit(&mut fixture, ""), 0);
-        let log = fixture.cluster.log_on_disk(0, "__consumer_offsets", 0);
-        let log = log.expect("a readable disk").expect("a log");
+        let log = fixture.log(0, "__consumer_offsets", 0).expect("a log");
         let batch = Batch::parse_first(&log).expect("a batch");
         assert_eq!(batch.header().compression(), Ok(codec), "{line}");
     }
@@ -201,13 +184,13 @@ fn coordinator_loads_offsets_in_chunks_of_load_buffer_size() {
         for _ in 0..200 {
             assert_eq!(commit(&mut fixture, ""), 0);
         }
-        assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
-        fixture.cluster.start(0).expect("the node restarts");
-        let start = fixture.cluster.simulation.now();
+        fixture.stop_node(0);
+        fixture.start_node(0);
+        let start = fixture.now();
         while fetch_committed_offset(&mut fixture).1 != 7 {
             fixture.run_for_ms(1);
         }
-        fixture.cluster.simulation.now().since(start)
+        fixture.now().since(start)
     };
     let default_time = load_time("");
     let small_buffer_time = load_time("offsets.load.buffer.size=1\n");
@@ -231,14 +214,10 @@ fn offset_commit_times_out_waiting_for_replicas() {
         let leader = usize::try_from(find_coordinator(&mut fixture)).expect("a broker") - 1;
         fixture.run_for_ms(2000);
         fixture.first_broker = leader;
-        let follower = fixture.cluster.process(3 - leader);
-        fixture
-            .cluster
-            .simulation
-            .pause(follower, Duration::from_secs(30));
-        let start = fixture.cluster.simulation.now();
+        fixture.pause(3 - leader, Duration::from_secs(30));
+        let start = fixture.now();
         assert_ne!(commit(&mut fixture, ""), 0);
-        let elapsed_ms = fixture.cluster.simulation.now().since(start).as_millis();
+        let elapsed_ms = fixture.now().since(start).as_millis();
         assert!(
             (limit_ms..limit_ms + 500).contains(&elapsed_ms),
             "{line}: {elapsed_ms}"

@@ -7,17 +7,17 @@ use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
-use protocol::messages::end_txn::EndTxnRequest;
 use protocol::messages::init_producer_id::InitProducerIdResponse;
 use protocol::messages::list_transactions::ListTransactionsRequest;
+use scenarios::{
+    ACL_CLUSTER, CLUSTER_ACTION, DESCRIBE, Fixture, Layout, Resource, START_TIME_MS, TOPIC,
+    TxnResult, allow_all_except, end_txn_request, fetch_request,
+};
 
-use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC};
-use crate::test_client::{send_request, single_batch_fetch};
 use crate::transactions::{
-    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, init_producer, produce_request,
-    transaction_state, wait_for_coordinator, write_transactional,
+    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, init_producer, transaction_state,
+    transactional_request, wait_for_coordinator, write_transactional,
 };
 
 /// Verification is disabled, so that a test can open a transaction without its coordinator.
@@ -29,12 +29,7 @@ const TIMEOUT_MS: i32 = 600_000;
 /// Long enough for the leader to query the coordinator several times.
 const DETECTION_TIME_MS: u64 = 80_000;
 
-/// An ACL resource type and name.
-type Resource = (i8, &'static str);
-const CLUSTER: Resource = (4, "kafka-cluster");
 const HIDDEN_RESOURCES: [Resource; 2] = [(5, TRANSACTIONAL_ID), (2, TOPIC)];
-const DESCRIBE: i8 = 8;
-const CLUSTER_ACTION: i8 = 9;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Outcome {
@@ -71,20 +66,8 @@ fn write_record(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
 }
 
 /// Denies one operation on a resource to all principals, and allows all others.
-fn deny(fixture: &mut Fixture, operation: i8, (resource_type, name): Resource) {
-    let (all, deny, allow) = (2, 2, 3);
-    let acl = |operation, permission_type| AclCreation {
-        resource_type,
-        resource_name: name.into(),
-        resource_pattern_type: 3,
-        principal: "User:*".into(),
-        host: "*".into(),
-        operation,
-        permission_type,
-    };
-    let creations = vec![acl(all, allow), acl(operation, deny)];
-    let response = fixture.send(3, &CreateAclsRequest { creations });
-    assert!(response.results.iter().all(|it| it.error_code == 0));
+fn deny(fixture: &mut Fixture, operation: i8, resource: Resource) {
+    fixture.create_acls(allow_all_except(resource, operation));
     fixture.run_for_ms(1000);
 }
 
@@ -105,12 +88,8 @@ fn add_other_topic(fixture: &mut Fixture, producer: &InitProducerIdResponse) {
 
 /// Commits the transaction. `EndTxn` version 5 bumps the producer epoch; earlier versions do not.
 fn commit(fixture: &mut Fixture, version: i16, producer: &InitProducerIdResponse) {
-    let request = EndTxnRequest {
-        transactional_id: TRANSACTIONAL_ID.into(),
-        producer_id: producer.producer_id,
-        producer_epoch: producer.producer_epoch,
-        committed: true,
-    };
+    let producer = (producer.producer_id, producer.producer_epoch);
+    let request = end_txn_request(TRANSACTIONAL_ID, producer, TxnResult::Commit);
     assert_eq!(fixture.send(version, &request).error_code, 0);
 }
 
@@ -121,9 +100,9 @@ fn wait_for_outcome(fixture: &mut Fixture) -> Outcome {
 }
 
 fn current_outcome(fixture: &mut Fixture) -> Outcome {
-    let mut request = single_batch_fetch(TOPIC, 0, 0);
+    let mut request = fetch_request(TOPIC, 0, 0);
     request.isolation_level = 1;
-    let response = send_request(&mut fixture.cluster, fixture.first_broker + 1, 12, &request);
+    let response = fixture.send_to(fixture.first_broker + 1, 12, &request);
     let partition = &response.responses[0].partitions[0];
     assert_eq!(partition.error_code, 0);
     let aborted = partition.aborted_transactions.iter().flatten().count();
@@ -205,7 +184,7 @@ fn bypassing_acl_filter_in_transaction_lookup_requires_cluster_action() {
         0
     );
 
-    deny(&mut fixture, CLUSTER_ACTION, CLUSTER);
+    deny(&mut fixture, CLUSTER_ACTION, ACL_CLUSTER);
     let listed = fixture.send(0, &list);
     assert!(listed.transaction_states.is_empty());
     assert_eq!(listed.unknown_state_filters, [unfiltered]);
@@ -231,15 +210,12 @@ fn transaction_stays_open_if_producer_writes_during_lookup() {
         // Lookups are ten seconds apart, and the second one decides the outcome. Pause the
         // coordinator during that lookup, for less than its session timeout.
         fixture.run_for_ms(9800);
-        let coordinator = fixture.cluster.process(fixture.first_broker);
-        let pause = Duration::from_millis(500);
-        fixture.cluster.simulation.pause(coordinator, pause);
+        fixture.pause(fixture.first_broker, Duration::from_millis(500));
         fixture.run_for_ms(300);
         if writes {
             let producer = (producer.producer_id, producer.producer_epoch);
-            let request = produce_request(producer, 1, START_TIME_MS);
-            let response =
-                send_request(&mut fixture.cluster, fixture.first_broker + 1, 9, &request);
+            let request = transactional_request(producer, 1, START_TIME_MS);
+            let response = fixture.send_to(fixture.first_broker + 1, 9, &request);
             assert_eq!(response.responses[0].partition_responses[0].base_offset, 1);
         }
         assert_eq!(lookups(&fixture), 1);

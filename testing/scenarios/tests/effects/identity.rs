@@ -4,24 +4,20 @@ use std::path::Path;
 
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
-
-use crate::fixture::{Fixture, Layout, TOPIC};
-use crate::test_client::start_request;
+use scenarios::{Fixture, Layout, TOPIC};
 
 /// Starts a single node with `properties` as its entire configuration.
 fn start_single_node(properties: &str) -> Fixture {
     let mut fixture = Fixture::new(Layout::Combined(1), "");
     fixture.cluster.replace_properties(0, properties);
-    fixture.cluster.start(0).expect("the node starts");
+    fixture.start_node(0);
     fixture.run_for_ms(3000);
     fixture
 }
 
 /// Returns the Metadata response of the first broker's listener on `port`.
 fn request_metadata(fixture: &mut Fixture, port: u16) -> MetadataResponse {
-    let at = (fixture.first_broker, port);
-    let pending = start_request(&mut fixture.cluster, at, 12, &MetadataRequest::default());
-    pending.wait::<MetadataRequest>(&mut fixture.cluster)
+    fixture.send_to((0, port), 12, &MetadataRequest::default())
 }
 
 const LISTENERS: &str = "log.dirs=/data\n\
@@ -99,8 +95,7 @@ fn replication_uses_configured_inter_broker_listener() {
         fixture.run_for_ms(2000);
         assert!(!fixture.observations.requests::<FetchRequest>(1).is_empty());
         let dialled = format!("n3/broker dials n2:{port}");
-        let mut lines = fixture.cluster.simulation.trace().lines().iter();
-        assert!(lines.any(|line| line.contains(&dialled)), "{line}");
+        assert!(fixture.count_trace_lines(&[&dialled]) > 0, "{line}");
     }
 }
 
@@ -118,14 +113,14 @@ fn quorum_consists_of_configured_voters() {
         "controller.quorum.bootstrap.servers=n1:9093\n",
     ] {
         let mut fixture = start_single_node(&format!("{base}{names}{quorum}"));
-        assert_eq!(fixture.active_controller(), Some(0), "{quorum}");
+        assert_eq!(fixture.find_active_controller(), Some(0), "{quorum}");
         assert_eq!(request_metadata(&mut fixture, 9092).brokers[0].node_id, 5);
     }
     // With one of two voters missing, there is no majority.
     let fixture = start_single_node(&format!(
         "{base}{names}controller.quorum.voters=5@n1:9093,6@n2:9093\n"
     ));
-    assert_eq!(fixture.active_controller(), None);
+    assert_eq!(fixture.find_active_controller(), None);
 }
 
 #[test]
@@ -140,7 +135,7 @@ fn logs_and_metadata_are_stored_in_configured_directories() {
         let mut fixture = start_single_node(&format!("{listener}{lines}"));
         fixture.create_topic(TOPIC, 1, &[]);
         assert!(fixture.write(0, 10));
-        let has = |dir: &str| !fixture.disk().files_below(Path::new(dir)).is_empty();
+        let has = |dir: &str| !fixture.disk(0).files_below(Path::new(dir)).is_empty();
         assert!(has(&format!("{logs}/{TOPIC}-0")), "{lines}");
         assert!(has(&format!("{metadata}/__cluster_metadata-0")), "{lines}");
     }

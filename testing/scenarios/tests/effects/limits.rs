@@ -1,33 +1,16 @@
 //! Settings for response size limits, fetch sessions and the controller request timeout.
 
 use environment_sim::Crash;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::describe_topic_partitions::{DescribeTopicPartitionsRequest, TopicRequest};
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchResponse, FetchTopic};
+use protocol::messages::fetch::FetchResponse;
 use records::Batch;
-
-use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
-use crate::test_client::start_request;
+use scenarios::{ConfigSource, Fixture, Layout, TOPIC, create_topic_request, sized_fetch_request};
 
 /// Opens a fetch session and fetches up to 1 MiB from the start of the log.
 fn fetch(fixture: &mut Fixture) -> FetchResponse {
-    let partition = FetchPartition {
-        current_leader_epoch: -1,
-        last_fetched_epoch: -1,
-        partition_max_bytes: 1 << 20,
-        ..FetchPartition::default()
-    };
-    let request = FetchRequest {
-        replica_id: -1,
-        max_bytes: 1 << 20,
-        session_epoch: 0,
-        topics: vec![FetchTopic {
-            topic: TOPIC.into(),
-            partitions: vec![partition],
-            ..FetchTopic::default()
-        }],
-        ..FetchRequest::default()
-    };
+    let mut request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
+    request.session_epoch = 0;
     fixture.send(12, &request)
 }
 
@@ -61,16 +44,7 @@ fn describe_topic_partitions_response_respects_partition_limit() {
     for (line, partitions) in [("", 5), ("max.request.partition.size.limit=2\n", 2)] {
         let mut fixture =
             Fixture::start_new(Layout::Combined(1), &format!("num.partitions=5\n{line}"));
-        let request = CreateTopicsRequest {
-            topics: vec![CreatableTopic {
-                name: TOPIC.into(),
-                num_partitions: -1,
-                replication_factor: -1,
-                ..CreatableTopic::default()
-            }],
-            timeout_ms: 2000,
-            ..CreateTopicsRequest::default()
-        };
+        let request = create_topic_request(TOPIC, -1, -1);
         fixture.send(7, &request);
         let request = DescribeTopicPartitionsRequest {
             topics: vec![TopicRequest { name: TOPIC.into() }],
@@ -92,7 +66,7 @@ fn forwarded_request_fails_after_request_timeout() {
             timeout_ms: 60_000,
             ..CreateTopicsRequest::default()
         };
-        let pending = start_request(&mut fixture.cluster, (1, 9092), 7, &request);
+        let pending = fixture.begin_send(1, 7, &request);
         fixture.run_for_ms(limit_ms - 1000);
         assert!(!pending.is_finished(), "{line}");
         fixture.run_for_ms(1500);

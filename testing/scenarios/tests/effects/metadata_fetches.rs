@@ -5,8 +5,7 @@ use std::collections::BTreeSet;
 use environment_sim::Crash;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
-
-use crate::fixture::{Fixture, Layout};
+use scenarios::{Fixture, Layout};
 
 #[test]
 fn metadata_fetches_use_configured_max_bytes() {
@@ -15,7 +14,7 @@ fn metadata_fetches_use_configured_max_bytes() {
         ("controller.quorum.fetch.max.bytes=300\n", 300),
     ] {
         let fixture = Fixture::start_new(Layout::Combined(3), line);
-        let active = fixture.active_controller().expect("an active controller");
+        let active = fixture.active_controller();
         let fetches = fixture.observations.requests::<FetchRequest>(active);
         // The broker of a combined node fetches without a replica id.
         let sizes: BTreeSet<_> = fetches
@@ -33,7 +32,7 @@ fn snapshot_fetches_use_configured_max_bytes() {
                       metadata.log.max.record.bytes.between.snapshots=1000\n\
                       metadata.log.segment.ms=500\n";
     let mut fixture = Fixture::start_new(Layout::Combined(3), properties);
-    let lagging = if fixture.active_controller() == Some(2) {
+    let lagging = if fixture.find_active_controller() == Some(2) {
         1
     } else {
         2
@@ -43,9 +42,9 @@ fn snapshot_fetches_use_configured_max_bytes() {
         fixture.create_topic(&format!("topic-{number}"), 1, &[]);
         fixture.run_for_ms(300);
     }
-    fixture.cluster.start(lagging).expect("the node restarts");
+    fixture.start_node(lagging);
     fixture.run_for_ms(3000);
-    let active = fixture.active_controller().expect("an active controller");
+    let active = fixture.active_controller();
     let fetches = fixture
         .observations
         .requests::<FetchSnapshotRequest>(active);

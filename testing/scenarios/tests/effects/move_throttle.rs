@@ -3,14 +3,9 @@
 use std::time::Duration;
 
 use environment_sim::Crash;
-use metadata::Image;
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
+use scenarios::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 use settings::BalancerConfig;
 use types::PartitionIndex;
-
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
 
 const BATCH_BYTES: usize = 10_000;
 /// The initial size of a partition. Copying it takes 10 s at [`RATE`].
@@ -35,29 +30,8 @@ fn write(fixture: &mut Fixture, topic: &str, batches: usize) {
     }
 }
 
-fn reassign(fixture: &mut Fixture, topic: &str, replicas: &[i32]) {
-    let request = AlterPartitionReassignmentsRequest {
-        topics: vec![ReassignableTopic {
-            name: topic.into(),
-            partitions: vec![ReassignablePartition {
-                partition_index: 0,
-                replicas: Some(replicas.to_vec()),
-            }],
-        }],
-        timeout_ms: 2000,
-        ..AlterPartitionReassignmentsRequest::default()
-    };
-    let response = fixture.send(0, &request);
-    assert_eq!(response.responses[0].partitions[0].error_code, 0);
-}
-
-fn image(fixture: &Fixture) -> Image {
-    let controller = fixture.cluster.controller(0);
-    controller.expect("the controller runs").image()
-}
-
 fn is_in_sync(fixture: &Fixture) -> bool {
-    let image = image(fixture);
+    let image = fixture.image();
     let topics = image.topics().iter();
     let mut partitions = topics.filter_map(|topic| topic.partition(PartitionIndex(0)));
     partitions.all(|it| !it.is_reassigning() && it.in_sync.len() == it.replicas.len())
@@ -66,8 +40,8 @@ fn is_in_sync(fixture: &Fixture) -> bool {
 /// Returns the simulated seconds until all replicas are in sync, rounded. Calls `step` every
 /// 100 ms.
 fn seconds_until_in_sync(fixture: &mut Fixture, mut step: impl FnMut(&mut Fixture)) -> u64 {
-    let start = fixture.cluster.simulation.now();
-    let elapsed = |fixture: &Fixture| fixture.cluster.simulation.now().since(start);
+    let start = fixture.now();
+    let elapsed = |fixture: &Fixture| fixture.now().since(start);
     while !is_in_sync(fixture) {
         assert!(elapsed(fixture).as_secs() < 60, "the copy does not finish");
         fixture.run_for_ms(100);
@@ -77,7 +51,7 @@ fn seconds_until_in_sync(fixture: &mut Fixture, mut step: impl FnMut(&mut Fixtur
 }
 
 fn copy_seconds(fixture: &mut Fixture, replicas: &[i32]) -> u64 {
-    reassign(fixture, TOPIC, replicas);
+    fixture.reassign(TOPIC, replicas);
     seconds_until_in_sync(fixture, |_| {})
 }
 
@@ -93,7 +67,7 @@ fn move_rate_applies_from_every_config_source() {
 #[test]
 fn copy_advances_evenly() {
     let mut fixture = start(1, "", &dynamic_rate());
-    reassign(&mut fixture, TOPIC, &[2, 3]);
+    fixture.reassign(TOPIC, &[2, 3]);
     let mut sizes = vec![0];
     seconds_until_in_sync(&mut fixture, |fixture| {
         let log = fixture.cluster.log_on_disk(2, TOPIC, 0);
@@ -114,7 +88,7 @@ fn setting_changes_apply_to_running_copy() {
             "highwater.balancer.bytes.per.second=1\n",
             &ConfigSource::Unset,
         );
-        reassign(&mut fixture, TOPIC, &[2, 3]);
+        fixture.reassign(TOPIC, &[2, 3]);
         fixture.run_for_ms(5000);
         assert!(!is_in_sync(&fixture));
         fixture.apply(&ConfigSource::AllBrokers(key.into(), value.into()));
@@ -125,11 +99,11 @@ fn setting_changes_apply_to_running_copy() {
 #[test]
 fn copy_finishes_when_writes_exceed_rate() {
     let mut fixture = start(2, "", &dynamic_rate());
-    reassign(&mut fixture, TOPIC, &[2, 3, 4]);
+    fixture.reassign(TOPIC, &[2, 3, 4]);
     let seconds = seconds_until_in_sync(&mut fixture, |fixture| {
-        let before = fixture.cluster.simulation.now();
+        let before = fixture.now();
         write(fixture, TOPIC, 3);
-        let latency = fixture.cluster.simulation.now().since(before);
+        let latency = fixture.now().since(before);
         assert!(latency < Duration::from_millis(50), "{latency:?}");
     });
     assert_eq!(seconds, 10);
@@ -147,7 +121,7 @@ fn copies_to_one_broker_share_rate() {
     fixture.first_broker += 1;
     fixture.create_topic("other", 1, &[]);
     write(&mut fixture, "other", BATCHES);
-    reassign(&mut fixture, "other", &[3, 4]);
+    fixture.reassign("other", &[3, 4]);
     assert_eq!(copy_seconds(&mut fixture, &[2, 4]), 20);
 }
 
@@ -168,21 +142,12 @@ fn restarted_broker_catches_up_unthrottled_during_copy() {
     );
     fixture.create_topic("moved", 1, &[]);
     write(&mut fixture, "moved", BATCHES);
-    reassign(&mut fixture, "moved", &[2, 3]);
+    fixture.reassign("moved", &[2, 3]);
     fixture.cluster.stop(2, Duration::from_secs(30));
     write(&mut fixture, TOPIC, BATCHES);
-    fixture.cluster.start(2).expect("the broker starts");
+    fixture.start_node(2);
     fixture.run_for_ms(5000);
-    let image = image(&fixture);
-    let isr_size = |name| {
-        Some(
-            image
-                .topic(name)?
-                .partition(PartitionIndex(0))?
-                .in_sync
-                .len(),
-        )
-    };
+    let isr_size = |name| Some(fixture.find_partition(name, 0)?.in_sync.len());
     assert_eq!([TOPIC, "moved"].map(isr_size), [Some(2), Some(1)]);
 }
 
@@ -192,9 +157,7 @@ fn copy_slows_down_while_in_sync_follower_lags() {
     let mut fixture = start(1, properties, &dynamic_rate());
     fixture.create_topic("busy", 2, &[("min.insync.replicas", "2")]);
     fixture.run_for_ms(1000);
-    let follower = fixture.cluster.process(2);
-    let simulation = &mut fixture.cluster.simulation;
-    simulation.pause(follower, Duration::from_secs(6));
+    fixture.pause(2, Duration::from_secs(6));
     fixture.begin_produce("busy", single_record_batch(START_TIME_MS, b"late"));
     let seconds = copy_seconds(&mut fixture, &[2, 4]);
     assert!((15..=20).contains(&seconds), "{seconds}");

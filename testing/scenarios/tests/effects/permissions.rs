@@ -4,15 +4,18 @@ use std::fmt::Debug;
 
 use protocol::messages::*;
 use protocol::{ApiKey, ErrorCode, Request};
-
-use crate::fixture::{Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
+use scenarios::{
+    ACL_CLUSTER, ACL_TOPIC, ALL_OPERATIONS, Fixture, GROUP, Layout, START_TIME_MS, TOPIC,
+    TOPIC_RESOURCE, TxnResult, allow_host, allow_other_user, alter_configs_request,
+    alter_log_dir_request, create_topic_request, delete_records_request, delete_topic_request,
+    describe_configs_request, fetch_request, list_offsets_request, metadata_request,
+    offset_commit_request, replace_configs_request, single_record_batch, txn_marker_request,
+};
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer\n";
 /// Allows access to resources without ACLs, so that a test can create its topics and ACLs.
 pub(crate) const ALLOW_IF_NO_ACL: &str = "allow.everyone.if.no.acl.found=true\n";
-const GROUP: &str = "billing";
-const TOPIC_RESOURCE_TYPE: i8 = 2;
 
 const TOPIC_DENIED: ErrorCode = ErrorCode::TopicAuthorizationFailed;
 const GROUP_DENIED: ErrorCode = ErrorCode::GroupAuthorizationFailed;
@@ -21,24 +24,8 @@ const CLUSTER_DENIED: ErrorCode = ErrorCode::ClusterAuthorizationFailed;
 
 /// Creates ACLs that allow only the node's own host, which denies everything to the test client.
 pub(crate) fn deny_test_client(fixture: &mut Fixture) {
-    let all = [(2, "*"), (3, "*"), (4, "kafka-cluster"), (5, "*")];
-    let creation = |(resource_type, name): (i8, &str)| create_acls::AclCreation {
-        resource_type,
-        resource_name: name.into(),
-        resource_pattern_type: 3,
-        principal: "User:*".into(),
-        host: "n1".into(),
-        operation: 2,
-        permission_type: 3,
-    };
-    let request = create_acls::CreateAclsRequest {
-        creations: all.map(creation).to_vec(),
-    };
-    let response = fixture.send(3, &request);
-    assert!(
-        response.results.iter().all(|it| it.error_code == 0),
-        "{response:?}"
-    );
+    let all = [(2, "*"), (3, "*"), ACL_CLUSTER, (5, "*")];
+    fixture.create_acls(all.map(|it| allow_host(it, "n1", ALL_OPERATIONS)));
     fixture.run_for_ms(1000);
 }
 
@@ -90,65 +77,12 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
                 check.access == Access::Denied
             );
         }
-        ApiKey::Fetch => check.send(
-            12,
-            &crate::test_client::single_batch_fetch(name, 0, 0),
-            TOPIC_DENIED,
-        ),
-        ApiKey::ListOffsets => {
-            let partitions = vec![list_offsets::ListOffsetsPartition::default()];
-            let topics = vec![list_offsets::ListOffsetsTopic {
-                name: name.into(),
-                partitions,
-            }];
-            let request = list_offsets::ListOffsetsRequest {
-                replica_id: -1,
-                topics,
-                ..Default::default()
-            };
-            check.send(5, &request, TOPIC_DENIED);
-        }
-        ApiKey::Metadata => {
-            let topics = vec![metadata::MetadataRequestTopic {
-                name: Some(name.into()),
-                ..Default::default()
-            }];
-            let request = metadata::MetadataRequest {
-                topics: Some(topics),
-                ..Default::default()
-            };
-            check.send(9, &request, TOPIC_DENIED);
-        }
-        ApiKey::CreateTopics => {
-            let topics = vec![create_topics::CreatableTopic {
-                name: name.into(),
-                num_partitions: 1,
-                replication_factor: 1,
-                ..Default::default()
-            }];
-            let request = create_topics::CreateTopicsRequest {
-                topics,
-                ..Default::default()
-            };
-            check.send(5, &request, TOPIC_DENIED);
-        }
-        ApiKey::DeleteTopics => check.send(
-            6,
-            &crate::test_client::delete_topic_request(name),
-            TOPIC_DENIED,
-        ),
-        ApiKey::DeleteRecords => {
-            let partitions = vec![delete_records::DeleteRecordsPartition::default()];
-            let topics = vec![delete_records::DeleteRecordsTopic {
-                name: name.into(),
-                partitions,
-            }];
-            let request = delete_records::DeleteRecordsRequest {
-                topics,
-                ..Default::default()
-            };
-            check.send(2, &request, TOPIC_DENIED);
-        }
+        ApiKey::Fetch => check.send(12, &fetch_request(name, 0, 0), TOPIC_DENIED),
+        ApiKey::ListOffsets => check.send(5, &list_offsets_request(name, 0), TOPIC_DENIED),
+        ApiKey::Metadata => check.send(9, &metadata_request(name), TOPIC_DENIED),
+        ApiKey::CreateTopics => check.send(5, &create_topic_request(name, 1, 1), TOPIC_DENIED),
+        ApiKey::DeleteTopics => check.send(6, &delete_topic_request(name), TOPIC_DENIED),
+        ApiKey::DeleteRecords => check.send(2, &delete_records_request(name, 0), TOPIC_DENIED),
         ApiKey::OffsetForLeaderEpoch => {
             let partitions = vec![offset_for_leader_epoch::OffsetForLeaderPartition::default()];
             let topics = vec![offset_for_leader_epoch::OffsetForLeaderTopic {
@@ -162,39 +96,15 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
             check.send(4, &request, TOPIC_DENIED);
         }
         ApiKey::DescribeConfigs => {
-            let resources = vec![describe_configs::DescribeConfigsResource {
-                resource_type: TOPIC_RESOURCE_TYPE,
-                resource_name: name.into(),
-                configuration_keys: None,
-            }];
-            let request = describe_configs::DescribeConfigsRequest {
-                resources,
-                ..Default::default()
-            };
+            let request = describe_configs_request((TOPIC_RESOURCE, name), None);
             check.send(4, &request, TOPIC_DENIED);
         }
         ApiKey::AlterConfigs => {
-            let resources = vec![alter_configs::AlterConfigsResource {
-                resource_type: TOPIC_RESOURCE_TYPE,
-                resource_name: name.into(),
-                configs: Vec::new(),
-            }];
-            let request = alter_configs::AlterConfigsRequest {
-                resources,
-                ..Default::default()
-            };
+            let request = replace_configs_request((TOPIC_RESOURCE, name), &[]);
             check.send(2, &request, TOPIC_DENIED);
         }
         ApiKey::IncrementalAlterConfigs => {
-            let resources = vec![incremental_alter_configs::AlterConfigsResource {
-                resource_type: TOPIC_RESOURCE_TYPE,
-                resource_name: name.into(),
-                configs: Vec::new(),
-            }];
-            let request = incremental_alter_configs::IncrementalAlterConfigsRequest {
-                resources,
-                ..Default::default()
-            };
+            let request = alter_configs_request((TOPIC_RESOURCE, name), &[]);
             check.send(1, &request, TOPIC_DENIED);
         }
         ApiKey::CreatePartitions => {
@@ -230,21 +140,11 @@ fn check_topic_api(check: &mut ApiCheck<'_>, name: &str) -> bool {
     true
 }
 
-fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
+fn check_offset_api(check: &mut ApiCheck<'_>) -> bool {
     let group_id = || GROUP.into();
     match check.api {
         ApiKey::OffsetCommit => {
-            let partitions = vec![offset_commit::OffsetCommitRequestPartition::default()];
-            let topics = vec![offset_commit::OffsetCommitRequestTopic {
-                name: TOPIC.into(),
-                partitions,
-                ..Default::default()
-            }];
-            let request = offset_commit::OffsetCommitRequest {
-                group_id: group_id(),
-                topics,
-                ..Default::default()
-            };
+            let request = offset_commit_request(GROUP, TOPIC, 0);
             check.send(7, &request, GROUP_DENIED);
         }
         ApiKey::OffsetFetch => {
@@ -259,6 +159,21 @@ fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
             };
             check.send(8, &request, GROUP_DENIED);
         }
+        ApiKey::OffsetDelete => {
+            let request = offset_delete::OffsetDeleteRequest {
+                group_id: group_id(),
+                ..Default::default()
+            };
+            check.send(0, &request, GROUP_DENIED);
+        }
+        _ => return false,
+    }
+    true
+}
+
+fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
+    let group_id = || GROUP.into();
+    match check.api {
         ApiKey::FindCoordinator => {
             let request = find_coordinator::FindCoordinatorRequest {
                 coordinator_keys: vec![group_id()],
@@ -321,13 +236,6 @@ fn check_group_api(check: &mut ApiCheck<'_>) -> bool {
             let request = delete_groups::DeleteGroupsRequest { groups_names };
             check.send(2, &request, GROUP_DENIED);
         }
-        ApiKey::OffsetDelete => {
-            let request = offset_delete::OffsetDeleteRequest {
-                group_id: group_id(),
-                ..Default::default()
-            };
-            check.send(0, &request, GROUP_DENIED);
-        }
         _ => return false,
     }
     true
@@ -387,15 +295,7 @@ fn check_transaction_api(check: &mut ApiCheck<'_>) -> bool {
             check.send(0, &request, TXN_ID_DENIED);
         }
         ApiKey::WriteTxnMarkers => {
-            let topics = vec![write_txn_markers::WritableTxnMarkerTopic {
-                name: TOPIC.into(),
-                partition_indexes: vec![0],
-            }];
-            let markers = vec![write_txn_markers::WritableTxnMarker {
-                topics,
-                ..Default::default()
-            }];
-            let request = write_txn_markers::WriteTxnMarkersRequest { markers };
+            let request = txn_marker_request(TOPIC, (0, 0), TxnResult::Abort);
             check.send(1, &request, CLUSTER_DENIED);
         }
         _ => return false,
@@ -403,22 +303,8 @@ fn check_transaction_api(check: &mut ApiCheck<'_>) -> bool {
     true
 }
 
-fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
-    macro_rules! whole {
-        ($version:literal, $request:path) => {
-            check.send($version, &<$request>::default(), CLUSTER_DENIED)
-        };
-    }
+fn check_security_api(check: &mut ApiCheck<'_>) -> bool {
     match check.api {
-        ApiKey::InitProducerId => {
-            let request = init_producer_id::InitProducerIdRequest {
-                transactional_id: None,
-                producer_id: -1,
-                producer_epoch: -1,
-                ..Default::default()
-            };
-            check.send(4, &request, CLUSTER_DENIED);
-        }
         ApiKey::DescribeAcls => {
             let request = describe_acls::DescribeAclsRequest {
                 resource_type_filter: 1,
@@ -445,14 +331,37 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
                 CLUSTER_DENIED,
             );
         }
+        ApiKey::AlterUserScramCredentials => {
+            let deletions = vec![alter_user_scram_credentials::ScramCredentialDeletion::default()];
+            let request = alter_user_scram_credentials::AlterUserScramCredentialsRequest {
+                deletions,
+                ..Default::default()
+            };
+            check.send(0, &request, CLUSTER_DENIED);
+        }
+        _ => return false,
+    }
+    true
+}
+
+fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
+    macro_rules! whole {
+        ($version:literal, $request:path) => {
+            check.send($version, &<$request>::default(), CLUSTER_DENIED)
+        };
+    }
+    match check.api {
+        ApiKey::InitProducerId => {
+            let request = init_producer_id::InitProducerIdRequest {
+                transactional_id: None,
+                producer_id: -1,
+                producer_epoch: -1,
+                ..Default::default()
+            };
+            check.send(4, &request, CLUSTER_DENIED);
+        }
         ApiKey::AlterReplicaLogDirs => {
-            let topics = vec![alter_replica_log_dirs::AlterReplicaLogDirTopic {
-                name: TOPIC.into(),
-                partitions: vec![0],
-            }];
-            let path = "/data".into();
-            let dirs = vec![alter_replica_log_dirs::AlterReplicaLogDir { path, topics }];
-            let request = alter_replica_log_dirs::AlterReplicaLogDirsRequest { dirs };
+            let request = alter_log_dir_request(TOPIC, &[0], "/data");
             check.send(2, &request, CLUSTER_DENIED);
         }
         ApiKey::DescribeLogDirs => whole!(4, describe_log_dirs::DescribeLogDirsRequest),
@@ -489,14 +398,6 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
                 describe_user_scram_credentials::DescribeUserScramCredentialsRequest
             )
         }
-        ApiKey::AlterUserScramCredentials => {
-            let deletions = vec![alter_user_scram_credentials::ScramCredentialDeletion::default()];
-            let request = alter_user_scram_credentials::AlterUserScramCredentialsRequest {
-                deletions,
-                ..Default::default()
-            };
-            check.send(0, &request, CLUSTER_DENIED);
-        }
         ApiKey::UnregisterController => {
             whole!(0, unregister_controller::UnregisterControllerRequest)
         }
@@ -511,7 +412,7 @@ fn check_cluster_api(check: &mut ApiCheck<'_>) -> bool {
 }
 
 /// APIs that need no permission or are not supported yet.
-const UNCHECKED_APIS: [ApiKey; 11] = [
+pub(crate) const UNCHECKED_APIS: [ApiKey; 11] = [
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
     ApiKey::SaslAuthenticate,
@@ -536,9 +437,11 @@ pub(crate) fn send_requests(fixture: &mut Fixture, api: ApiKey, access: Access) 
         access,
     };
     check_topic_api(check, TOPIC) && check_topic_api(check, "missing")
+        || check_offset_api(check)
         || check_group_api(check)
         || crate::share::permissions::check_api(check)
         || check_transaction_api(check)
+        || check_security_api(check)
         || check_cluster_api(check)
         || UNCHECKED_APIS.contains(&api)
 }
@@ -583,26 +486,11 @@ fn list_offsets_from_follower_needs_only_cluster_action() {
     );
     fixture.create_topic(TOPIC, 1, &[]);
     // The cluster has no ACL, so ClusterAction stays allowed while the topic is restricted.
-    let creations = vec![create_acls::AclCreation {
-        resource_type: TOPIC_RESOURCE_TYPE,
-        resource_name: TOPIC.into(),
-        resource_pattern_type: 3,
-        principal: "User:other".into(),
-        host: "*".into(),
-        operation: 2,
-        permission_type: 3,
-    }];
-    fixture.send(3, &create_acls::CreateAclsRequest { creations });
+    fixture.create_acls([allow_other_user((ACL_TOPIC, TOPIC))]);
     fixture.run_for_ms(1000);
     let mut error_of = |replica_id| {
-        let request = list_offsets::ListOffsetsRequest {
-            replica_id,
-            topics: vec![list_offsets::ListOffsetsTopic {
-                name: TOPIC.into(),
-                partitions: vec![list_offsets::ListOffsetsPartition::default()],
-            }],
-            ..Default::default()
-        };
+        let mut request = list_offsets_request(TOPIC, 0);
+        request.replica_id = replica_id;
         fixture.send(5, &request).topics[0].partitions[0].error_code
     };
     assert_eq!(error_of(-1), TOPIC_DENIED.code());
@@ -616,24 +504,15 @@ fn repair_fetch_needs_cluster_action_but_not_read() {
         &format!("{AUTHORIZER}{ALLOW_IF_NO_ACL}"),
     );
     fixture.create_topic(TOPIC, 1, &[]);
-    let image = fixture.cluster.broker(0).unwrap().image();
-    let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
+    let image = fixture.broker(0).image();
+    let mut request = fetch_request(TOPIC, 0, 0);
     (request.topics[0].topic_id, request.max_wait_ms) = (image.topic(TOPIC).unwrap().id, 0);
     // Once a resource has an ACL for another user, the test client is denied access to it.
     for (resource_type, name, repair) in [
-        (TOPIC_RESOURCE_TYPE, TOPIC, 0),
+        (ACL_TOPIC, TOPIC, 0),
         (4, "kafka-cluster", TOPIC_DENIED.code()),
     ] {
-        let creations = vec![create_acls::AclCreation {
-            resource_type,
-            resource_name: name.into(),
-            resource_pattern_type: 3,
-            principal: "User:other".into(),
-            host: "*".into(),
-            operation: 2,
-            permission_type: 3,
-        }];
-        fixture.send(3, &create_acls::CreateAclsRequest { creations });
+        fixture.create_acls([allow_other_user((resource_type, name))]);
         fixture.run_for_ms(1000);
         for (replica_id, expected) in [(-1, TOPIC_DENIED.code()), (-2, repair)] {
             request.replica_state.replica_id = replica_id;

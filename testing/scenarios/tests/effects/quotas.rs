@@ -1,38 +1,16 @@
 //! Settings for client quotas and replication throttles.
 
 use protocol::ErrorCode;
-use protocol::messages::alter_client_quotas::request::{EntityData, EntryData};
-use protocol::messages::alter_client_quotas::{AlterClientQuotasRequest, OpData};
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
-use protocol::messages::create_topics::{
-    CreatableTopic, CreateTopicsRequest, CreateTopicsResponse,
-};
+use protocol::messages::create_topics::CreateTopicsResponse;
 use protocol::messages::fetch::FetchRequest;
-use protocol::messages::produce::ProduceRequest;
-use types::PartitionIndex;
-
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch};
-use crate::test_client::single_batch_fetch;
+use scenarios::{
+    ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, create_topic_request, fetch_request,
+    set_quota_request, single_record_batch,
+};
 
 /// Sets the default user quota.
 pub(crate) fn set_default_quota(fixture: &mut Fixture, key: &str, value: f64) {
-    let default_user = EntityData {
-        entity_type: "user".into(),
-        entity_name: None,
-    };
-    let request = AlterClientQuotasRequest {
-        entries: vec![EntryData {
-            entity: vec![default_user],
-            ops: vec![OpData {
-                key: key.into(),
-                value,
-                remove: false,
-            }],
-        }],
-        validate_only: false,
-    };
+    let request = set_quota_request(("user", None), key, value);
     let response = fixture.send(1, &request);
     assert_eq!(response.entries[0].error_code, 0, "{response:?}");
     fixture.run_for_ms(1000);
@@ -53,7 +31,7 @@ fn byte_rate_quotas_use_configured_windows() {
         set_default_quota(&mut fixture, "producer_byte_rate", 1000.0);
         set_default_quota(&mut fixture, "consumer_byte_rate", 1000.0);
         let pending = fixture.begin_produce(TOPIC, batch_of_size(50_000));
-        let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
+        let response = fixture.receive(pending);
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
         // 50 KB take 50 s at this rate. The throttle time is that minus the total length of the
         // quota windows.
@@ -63,7 +41,7 @@ fn byte_rate_quotas_use_configured_windows() {
 
         // A throttled consumer gets an empty response. The first batch counts even though it
         // exceeds `max_bytes`.
-        let fetch = single_batch_fetch(TOPIC, 0, 0);
+        let fetch = fetch_request(TOPIC, 0, 0);
         let response = fixture.send::<FetchRequest>(12, &fetch);
         assert!(response.responses.is_empty(), "{response:?}");
         let throttled = response.throttle_time_ms;
@@ -74,18 +52,7 @@ fn byte_rate_quotas_use_configured_windows() {
 #[test]
 fn controller_mutation_quota_uses_configured_windows() {
     let create = |fixture: &mut Fixture, version, name: &str, partitions| -> CreateTopicsResponse {
-        let topic = CreatableTopic {
-            name: name.into(),
-            num_partitions: partitions,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        };
-        let request = CreateTopicsRequest {
-            topics: vec![topic],
-            timeout_ms: 2000,
-            ..CreateTopicsRequest::default()
-        };
-        fixture.send(version, &request)
+        fixture.send(version, &create_topic_request(name, partitions, 1))
     };
     for (line, seconds) in [
         ("", 11),
@@ -133,20 +100,7 @@ fn connection_rate_limits_apply_from_every_config_source() {
             .connection_rates(fixture.first_broker, "broker")
     };
     assert_eq!(rates(&fixture).expect("rates were set").node_rate, None);
-    let request = AlterClientQuotasRequest {
-        entries: vec![EntryData {
-            entity: vec![EntityData {
-                entity_type: "ip".into(),
-                entity_name: Some("10.1.0.7".into()),
-            }],
-            ops: vec![OpData {
-                key: "connection_creation_rate".into(),
-                value: 5.0,
-                remove: false,
-            }],
-        }],
-        validate_only: false,
-    };
+    let request = set_quota_request(("ip", Some("10.1.0.7")), "connection_creation_rate", 5.0);
     assert_eq!(fixture.send(1, &request).entries[0].error_code, 0);
     fixture.run_for_ms(1000);
     let rates = rates(&fixture).expect("rates were set");
@@ -179,34 +133,14 @@ fn start_reassignment(
     for _ in 0..batches {
         assert_eq!(fixture.produce(TOPIC, batch_of_size(50_000)).error_code, 0);
     }
-    let partition = ReassignablePartition {
-        partition_index: 0,
-        replicas: Some(vec![2, 3]),
-    };
-    let request = AlterPartitionReassignmentsRequest {
-        topics: vec![ReassignableTopic {
-            name: TOPIC.into(),
-            partitions: vec![partition],
-        }],
-        timeout_ms: 2000,
-        ..AlterPartitionReassignmentsRequest::default()
-    };
-    let response = fixture.send(0, &request);
-    assert_eq!(
-        response.responses[0].partitions[0].error_code, 0,
-        "{response:?}"
-    );
+    fixture.reassign(TOPIC, &[2, 3]);
     fixture
 }
 
 /// Runs for `seconds`, and returns whether the new replica has joined the ISR.
 fn catches_up(fixture: &mut Fixture, seconds: u64) -> bool {
-    fixture.run_for_ms(seconds * 1000);
-    let controller = fixture.cluster.controller(0).expect("a running node");
-    let image = controller.image();
-    let topic = image.topic(TOPIC).expect("it exists");
-    let partition = topic.partition(PartitionIndex(0)).expect("it exists");
-    partition.in_sync.len() == 2
+    fixture.run_for_secs(seconds);
+    fixture.partition(TOPIC, 0).in_sync.len() == 2
 }
 
 #[test]
@@ -244,10 +178,7 @@ fn replication_throttle_uses_configured_windows() {
 #[test]
 fn max_lag_metric_reports_lag_of_throttled_replica() {
     let max_lag = |fixture: &Fixture| -> i64 {
-        let mut text = metrics::Exposition::default();
-        let follower = fixture.cluster.broker(2).expect("the broker is running");
-        follower.expose(&mut text);
-        let text = text.finish();
+        let text = fixture.scrape(2);
         let prefix = "kafka_server_replicafetchermanager_maxlag{clientid=\"Replica\"} ";
         let value = text.lines().find_map(|line| line.strip_prefix(prefix));
         value.expect("the metric exists").parse().expect("a number")

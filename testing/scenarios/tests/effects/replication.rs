@@ -5,11 +5,10 @@ use std::time::Duration;
 use environment_sim::Crash;
 use protocol::ErrorCode;
 use protocol::messages::fetch::FetchRequest;
-use types::{BrokerId, PartitionIndex};
-
-use crate::fixture::{
+use scenarios::{
     BROKER_RESOURCE, ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC, single_record_batch,
 };
+use types::BrokerId;
 
 /// Keeps an unresponsive broker unfenced and in the ISR for a minute.
 const LONG_TIMEOUTS: &str = "broker.session.timeout.ms=60000\nreplica.lag.time.max.ms=60000\n";
@@ -20,14 +19,7 @@ fn start_with_two_replicas(properties: &str) -> Fixture {
 
 /// Returns the leader and the ISR of the test partition on the active controller.
 fn leader_and_isr(fixture: &Fixture) -> (i32, Vec<i32>) {
-    let active = fixture.active_controller().expect("an active controller");
-    let image = fixture
-        .cluster
-        .controller(active)
-        .expect("a running node")
-        .image();
-    let topic = image.topic(TOPIC).expect("it exists");
-    let partition = topic.partition(PartitionIndex(0)).expect("it exists");
+    let partition = fixture.partition(TOPIC, 0);
     let in_sync = partition.in_sync.iter().map(|BrokerId(id)| *id);
     (partition.leader.0, in_sync.collect())
 }
@@ -99,11 +91,7 @@ fn follower_fetch_times_out_on_unresponsive_leader() {
         ("replica.socket.timeout.ms=2000\n", true),
     ] {
         let mut fixture = start_with_two_replicas(&format!("{LONG_TIMEOUTS}{line}"));
-        let leader = fixture.cluster.process(fixture.first_broker);
-        fixture
-            .cluster
-            .simulation
-            .pause(leader, Duration::from_secs(20));
+        fixture.pause(fixture.first_broker, Duration::from_secs(20));
         let timeouts = fixture.count_events(10_000, &["n3/broker call", "TimedOut"]);
         assert_eq!(timeouts > 0, times_out, "{line}");
     }
@@ -116,11 +104,7 @@ fn lagging_follower_leaves_isr_after_max_lag_time() {
         let mut fixture = start_with_two_replicas(&format!("{session}{line}"));
         fixture.run_for_ms(2000);
         assert_eq!(leader_and_isr(&fixture).1.len(), 2);
-        let follower = fixture.cluster.process(fixture.first_broker + 1);
-        fixture
-            .cluster
-            .simulation
-            .pause(follower, Duration::from_secs(30));
+        fixture.pause(fixture.first_broker + 1, Duration::from_secs(30));
         fixture.begin_produce(TOPIC, single_record_batch(START_TIME_MS, b"value"));
         fixture.run_for_ms(5000);
         assert_eq!(leader_and_isr(&fixture).1.len(), in_sync, "{line}");
@@ -139,7 +123,7 @@ fn high_watermark_is_checkpointed_at_configured_interval() {
         fixture.run_for_ms(2000);
         let path = std::path::Path::new("/data/replication-offset-checkpoint");
         let text = fixture
-            .disk()
+            .disk(0)
             .inspect(path, |bytes| String::from_utf8_lossy(bytes).into_owned());
         let checkpoint = text.unwrap_or_default();
         assert_eq!(
@@ -164,7 +148,7 @@ fn auto_rebalance_restores_preferred_leader_if_enabled() {
             fixture.cluster.crash(first, Crash::Process);
             fixture.run_for_ms(5000);
             assert_ne!(leader_and_isr(&fixture).0, id, "{layout:?}");
-            fixture.cluster.start(first).expect("the node restarts");
+            fixture.start_node(first);
             fixture.run_for_ms(20_000);
             assert_eq!(
                 leader_and_isr(&fixture).0 == id,
@@ -214,7 +198,7 @@ fn unclean_election_setting_applies_from_every_config_source() {
         );
         for (source, is_elected) in sources {
             let mut fixture = Fixture::start_new(layout, source.properties_line());
-            fixture.configured_node = fixture.active_controller().expect("an active controller");
+            fixture.configured_node = fixture.active_controller();
             if fixture.configured_node == fixture.first_broker
                 || fixture.configured_node == fixture.first_broker + 1
             {
@@ -229,7 +213,7 @@ fn unclean_election_setting_applies_from_every_config_source() {
             fixture.run_for_ms(5000);
             assert!(fixture.write(0, 10), "the leader accepts writes alone");
             fixture.cluster.crash(leader, Crash::Process);
-            fixture.cluster.start(follower).expect("the node restarts");
+            fixture.start_node(follower);
             fixture.run_for_ms(10_000);
             assert_eq!(
                 leader_and_isr(&fixture).0 > 0,

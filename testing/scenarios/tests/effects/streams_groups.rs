@@ -5,18 +5,12 @@ use protocol::messages::streams_group_heartbeat::{
     StreamsGroupHeartbeatRequest as Request, StreamsGroupHeartbeatResponse as Response, request,
     response,
 };
+use scenarios::{ConfigSource, Fixture, GROUP, TOPIC};
 
-use crate::fixture::{ConfigSource, Fixture, TOPIC};
-use crate::groups::{GROUP, start_coordinator};
+use crate::groups::start_with_setting;
 use crate::share::settings::{assert_effect, assert_limit};
 
 const CHANGELOG: &str = "billing-counts-changelog";
-
-fn start_with(properties: &str, source: &ConfigSource) -> Fixture {
-    let mut fixture = start_coordinator(&format!("{properties}{}", source.properties_line()));
-    fixture.apply(source);
-    fixture
-}
 
 /// A stateless task that repartitions the input, and two stateful tasks that read the result.
 fn topology() -> request::Topology {
@@ -136,7 +130,7 @@ fn offsets(offset: i64) -> Option<Vec<request::TaskOffset>> {
 
 #[test]
 fn internal_topics_are_created_before_tasks_are_assigned() {
-    let fixture = &mut start_with("", &ConfigSource::Unset);
+    let fixture = &mut start_with_setting("", &ConfigSource::Unset);
     let mut member = Member::join(fixture, "a", |_| {});
     assert_eq!(
         (member.statuses(), member.task_counts()),
@@ -147,13 +141,13 @@ fn internal_topics_are_created_before_tasks_are_assigned() {
         (member.statuses(), member.task_counts()),
         (vec![], [3, 0, 0])
     );
-    let image = fixture.cluster.broker(0).unwrap().image();
+    let image = fixture.broker(0).image();
     assert_eq!(image.topic(CHANGELOG).unwrap().partition_count(), 2);
 }
 
 #[test]
 fn invalid_topologies_are_rejected() {
-    let fixture = &mut start_with("", &ConfigSource::Unset);
+    let fixture = &mut start_with_setting("", &ConfigSource::Unset);
     let defects: [fn(&mut request::Subtopology); 5] = [
         |it| it.state_changelog_topics[0].partitions = 2,
         |it| it.state_changelog_topics[0].name = "__consumer_offsets".into(),
@@ -186,7 +180,7 @@ fn invalid_topologies_are_rejected() {
 
 #[test]
 fn static_member_returns_without_a_rebalance() {
-    let fixture = &mut start_with("", &ConfigSource::Unset);
+    let fixture = &mut start_with_setting("", &ConfigSource::Unset);
     let as_static =
         |it: &mut Request| (it.instance_id, it.process_id) = (Some("i".into()), Some("p".into()));
     let mut first = Member::join(fixture, "a", as_static);
@@ -208,7 +202,7 @@ fn static_member_returns_without_a_rebalance() {
 #[test]
 fn large_state_is_warmed_up_before_its_task_moves() {
     let tasks_of_newcomer = |source: &ConfigSource| {
-        let fixture = &mut start_with("", source);
+        let fixture = &mut start_with_setting("", source);
         let mut first = Member::join(fixture, "a", |it| it.task_end_offsets = offsets(50_000));
         settle(fixture, &mut [&mut first]);
         let mut second = Member::join(fixture, "b", |it| it.task_offsets = Some(Vec::new()));
@@ -233,7 +227,7 @@ fn large_state_is_warmed_up_before_its_task_moves() {
 #[test]
 fn standby_tasks_follow_the_settings() {
     assert_effect(("streams.num.standby.replicas", "1"), (0, 2), |source| {
-        let fixture = &mut start_with("", source);
+        let fixture = &mut start_with_setting("", source);
         let [mut first, mut second] = ["a", "b"].map(|id| Member::join(fixture, id, |_| {}));
         settle(fixture, &mut [&mut first, &mut second]);
         first.task_counts()[1] + second.task_counts()[1]
@@ -243,7 +237,7 @@ fn standby_tasks_follow_the_settings() {
         ("streams.rack.aware.assignment.tags", "zone"),
         (false, true),
         |source| {
-            let fixture = &mut start_with("group.streams.num.standby.replicas=1\n", source);
+            let fixture = &mut start_with_setting("group.streams.num.standby.replicas=1\n", source);
             let mut members =
                 [("a", "1"), ("b", "1"), ("c", "1"), ("d", "1"), ("e", "2")].map(|(id, zone)| {
                     let tags = vec![request::KeyValue {
@@ -260,7 +254,8 @@ fn standby_tasks_follow_the_settings() {
 
 #[test]
 fn streams_membership_follows_the_settings() {
-    let join = |source: &ConfigSource| Member::join(&mut start_with("", source), "a", |_| {});
+    let join =
+        |source: &ConfigSource| Member::join(&mut start_with_setting("", source), "a", |_| {});
     assert_effect(
         ("streams.heartbeat.interval.ms", "7000"),
         (5000, 7000),
@@ -280,7 +275,7 @@ fn streams_membership_follows_the_settings() {
         ("streams.session.timeout.ms", "55000"),
         (ErrorCode::UnknownMemberId.code(), 0),
         |source| {
-            let fixture = &mut start_with("", source);
+            let fixture = &mut start_with_setting("", source);
             let mut member = Member::join(fixture, "a", |_| {});
             fixture.run_for_ms(50_000);
             member.heartbeat(fixture)
@@ -290,7 +285,7 @@ fn streams_membership_follows_the_settings() {
         ("streams.assignment.interval.ms", "15000"),
         (vec![], vec![5]),
         |source| {
-            let fixture = &mut start_with("", source);
+            let fixture = &mut start_with_setting("", source);
             let mut first = Member::join(fixture, "a", |_| {});
             settle(fixture, &mut [&mut first]);
             Member::join(fixture, "b", |_| {}).statuses()
@@ -303,7 +298,7 @@ fn streams_membership_follows_the_settings() {
             ErrorCode::UnsupportedVersion,
         ),
     ] {
-        let fixture = &mut start_with(line, &ConfigSource::Unset);
+        let fixture = &mut start_with_setting(line, &ConfigSource::Unset);
         let [_, second] = ["a", "b"].map(|id| Member::join(fixture, id, |_| {}));
         assert_eq!(second.last.error_code, error.code());
     }
@@ -374,7 +369,7 @@ fn streams_overrides_are_limited_by_the_broker() {
 #[test]
 fn task_of_unknown_size_is_warmed_up() {
     // Kafka Streams reports no offsets for its running tasks.
-    let fixture = &mut start_with("", &ConfigSource::Unset);
+    let fixture = &mut start_with_setting("", &ConfigSource::Unset);
     let mut first = Member::join(fixture, "a", |it| it.task_offsets = Some(Vec::new()));
     settle(fixture, &mut [&mut first]);
     let mut second = Member::join(fixture, "b", |it| it.task_offsets = Some(Vec::new()));

@@ -1,27 +1,16 @@
 //! Defaults for new topics, automatic topic creation and internal topics.
 
-use std::time::Duration;
-
 use codec::Text;
 use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
-use protocol::messages::describe_configs::{DescribeConfigsRequest, DescribeConfigsResource};
-use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, MetadataResponseTopic};
-
-use crate::fixture::{ConfigSource, Fixture, Layout, TOPIC};
-use crate::test_client::delete_topic_request;
+use protocol::messages::metadata::MetadataResponseTopic;
+use scenarios::{
+    ConfigSource, Fixture, Layout, TOPIC, TOPIC_RESOURCE, create_topic_request,
+    delete_topic_request, metadata_request,
+};
 
 /// Returns the metadata of a topic from the first broker. Creates the topic if it is missing.
 fn topic_metadata(fixture: &mut Fixture, name: &str) -> MetadataResponseTopic {
-    let request = MetadataRequest {
-        topics: Some(vec![MetadataRequestTopic {
-            name: Some(name.into()),
-            ..MetadataRequestTopic::default()
-        }]),
-        allow_auto_topic_creation: true,
-        ..MetadataRequest::default()
-    };
-    fixture.send(12, &request).topics.remove(0)
+    fixture.send(12, &metadata_request(name)).topics.remove(0)
 }
 
 /// Returns the partition count and replication factor of a topic, or zeros if it is not created in
@@ -38,16 +27,7 @@ fn partition_and_replica_counts(fixture: &mut Fixture, name: &str) -> (usize, us
 }
 
 fn create_with_defaults(fixture: &mut Fixture, name: &str) -> (usize, usize) {
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: name.into(),
-            num_partitions: -1,
-            replication_factor: -1,
-            ..CreatableTopic::default()
-        }],
-        timeout_ms: 2000,
-        ..CreateTopicsRequest::default()
-    };
+    let request = create_topic_request(name, -1, -1);
     let response = fixture.send(7, &request);
     assert_eq!(response.topics[0].error_code, 0, "{response:?}");
     partition_and_replica_counts(fixture, name)
@@ -104,16 +84,8 @@ fn topic_can_be_deleted_unless_disabled() {
 }
 
 fn topic_config_value(fixture: &mut Fixture, topic: &str, key: &str) -> Option<Text> {
-    let request = DescribeConfigsRequest {
-        resources: vec![DescribeConfigsResource {
-            resource_type: 2,
-            resource_name: topic.into(),
-            configuration_keys: Some(vec![key.into()]),
-        }],
-        ..DescribeConfigsRequest::default()
-    };
-    let mut response = fixture.send(4, &request);
-    response.results.remove(0).configs.remove(0).value
+    let mut result = fixture.describe_config((TOPIC_RESOURCE, topic), key);
+    result.configs.remove(0).value
 }
 
 #[test]
@@ -161,12 +133,12 @@ fn internal_topics_use_configured_settings() {
 fn internal_topics_get_all_replicas_despite_broker_outage() {
     let mut fixture = Fixture::start_new(Layout::Separate(3), "");
     let names = ["__consumer_offsets", "__transaction_state"];
-    assert!(fixture.cluster.stop(3, Duration::from_secs(30)));
+    fixture.stop_node(3);
     fixture.run_for_ms(1000);
     for name in names {
         partition_and_replica_counts(&mut fixture, name);
     }
-    fixture.cluster.start(3).expect("it restarts");
+    fixture.start_node(3);
     fixture.run_for_ms(5000);
     for name in names {
         assert_eq!(

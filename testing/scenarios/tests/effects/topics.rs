@@ -1,45 +1,15 @@
 //! Topic settings have the same effect as their dynamic and static broker synonyms.
 
-use std::time::Duration;
-
-use environment_sim::{DiskFault, DiskOperation};
+use environment_sim::DiskOperation;
 use protocol::ErrorCode;
 use records::{Batch, BatchBuilder, Compression};
+use scenarios::{ConfigSource, Fixture, START_TIME_MS, TOPIC, single_record_batch};
 use types::{Offset, Timestamp};
 
-use crate::fixture::{ConfigSource, Fixture, START_TIME_MS, TOPIC, single_record_batch};
+use crate::setting_case::case;
 
 const SEGMENT: &str = "00000000000000000000.log";
 const INDEX: &str = "00000000000000000000.index";
-
-/// A non-default value of a setting, and a check for its effect.
-struct SettingCase {
-    key: &'static str,
-    value: &'static str,
-    /// Additional lines of `server.properties`.
-    extra_properties: &'static str,
-    has_effect: fn(&mut Fixture) -> bool,
-}
-
-const fn case(
-    key: &'static str,
-    value: &'static str,
-    has_effect: fn(&mut Fixture) -> bool,
-) -> SettingCase {
-    SettingCase {
-        key,
-        value,
-        extra_properties: "",
-        has_effect,
-    }
-}
-
-impl SettingCase {
-    const fn with_properties(mut self, properties: &'static str) -> Self {
-        self.extra_properties = properties;
-        self
-    }
-}
 
 /// Runs the retention check every 100 ms.
 const FREQUENT_RETENTION: &str =
@@ -98,16 +68,7 @@ fn topic_settings_apply_from_every_config_source() {
         }),
     ];
     for case in cases {
-        let mut fixture = Fixture::single_node(case.extra_properties, &ConfigSource::Unset);
-        assert!(
-            !(case.has_effect)(&mut fixture),
-            "{} at its default",
-            case.key
-        );
-        for source in ConfigSource::for_topic_setting(case.key, case.value) {
-            let mut fixture = Fixture::single_node(case.extra_properties, &source);
-            assert!((case.has_effect)(&mut fixture), "{}: {source:?}", case.key);
-        }
+        case.assert_takes_effect("", ConfigSource::for_topic_setting);
     }
 }
 
@@ -120,8 +81,7 @@ fn rejects_keyless_records(fixture: &mut Fixture) -> bool {
 
 fn stores_zstd(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(0, 10_000));
-    let log = fixture.cluster.log_on_disk(0, TOPIC, 0);
-    let log = log.expect("a readable disk").expect("a log");
+    let log = fixture.log(0, TOPIC, 0).expect("a log");
     let batch = Batch::parse_first(&log).expect("a batch");
     batch.header().compression() == Ok(Compression::Zstd)
 }
@@ -146,24 +106,18 @@ fn stores_more_than_by_default(fixture: &mut Fixture) -> bool {
 /// Returns whether a write is flushed within five seconds. The flush is detected through an
 /// injected error, which stops the single-disk node.
 fn flushes_writes(fixture: &mut Fixture) -> bool {
-    fixture.disk().inject(DiskFault {
-        operation: DiskOperation::Flush,
-        path_contains: format!("{TOPIC}-0/{SEGMENT}"),
-        error: std::io::ErrorKind::Other,
-        times: 1,
-    });
+    fixture.fail_disk(0, DiskOperation::Flush, &format!("{TOPIC}-0/{SEGMENT}"), 1);
     let batch = single_record_batch(START_TIME_MS, b"value");
-    let process = fixture.cluster.process(0);
     fixture.begin_produce(TOPIC, batch);
     fixture.run_for_ms(5000);
-    fixture.cluster.simulation.exited(process).is_some()
+    fixture.exit_reason(0).is_some()
 }
 
 fn indexes_every_batch(fixture: &mut Fixture) -> bool {
     for _ in 0..4 {
         assert!(fixture.write(0, 10));
     }
-    assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
+    fixture.stop_node(0);
     fixture.file_size(TOPIC, INDEX) > 0
 }
 
@@ -174,7 +128,7 @@ fn sets_log_append_time(fixture: &mut Fixture) -> bool {
 
 fn reserves_space(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(0, 10));
-    fixture.disk().max_preallocation() > 1 << 20
+    fixture.disk(0).max_preallocation() > 1 << 20
 }
 
 /// Writes two segments two days apart, and returns whether the first is deleted within five
@@ -182,7 +136,7 @@ fn reserves_space(fixture: &mut Fixture) -> bool {
 fn deletes_the_first_segment(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(-48, 2000) && fixture.write(-1, 500));
     fixture.run_for_ms(5000);
-    fixture.count_files(SEGMENT) == 0
+    fixture.count_files(TOPIC, SEGMENT) == 0
 }
 
 fn removes_deleted_files(fixture: &mut Fixture) -> bool {
@@ -190,20 +144,24 @@ fn removes_deleted_files(fixture: &mut Fixture) -> bool {
         assert!(fixture.write(hours, 10));
     }
     fixture.run_for_ms(10_000);
-    assert_eq!(fixture.count_files(SEGMENT), 0, "it is older than a week");
-    fixture.count_files(".log.deleted") == 0
+    assert_eq!(
+        fixture.count_files(TOPIC, SEGMENT),
+        0,
+        "it is older than a week"
+    );
+    fixture.count_files(TOPIC, ".log.deleted") == 0
 }
 
 fn has_small_segments(fixture: &mut Fixture) -> bool {
     assert!(fixture.write(0, 900) && fixture.write(0, 900));
-    fixture.count_files(".log") > 1
+    fixture.count_files(TOPIC, ".log") > 1
 }
 
 fn has_small_indexes(fixture: &mut Fixture) -> bool {
     for _ in 0..6 {
         assert!(fixture.write(0, 10));
     }
-    fixture.count_files(".log") > 1
+    fixture.count_files(TOPIC, ".log") > 1
 }
 
 /// Writes 600 KB records with timestamps at the given hours, and returns the number of segments.
@@ -211,7 +169,7 @@ fn count_segments(fixture: &mut Fixture, hours: [i64; 3]) -> usize {
     for hours in hours {
         assert!(fixture.write(hours, 600_000));
     }
-    fixture.count_files(".log")
+    fixture.count_files(TOPIC, ".log")
 }
 
 /// Writes 60 hourly records. Without jitter, a roll time of ten hours puts eleven records in each
@@ -220,7 +178,7 @@ fn rolls_segments_early(fixture: &mut Fixture) -> bool {
     for hour in -60..0 {
         assert!(fixture.write(hour, 10));
     }
-    fixture.count_files(".log") > 6
+    fixture.count_files(TOPIC, ".log") > 6
 }
 
 /// Returns whether a record is rejected because of its decompressed size.

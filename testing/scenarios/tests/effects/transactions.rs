@@ -6,25 +6,18 @@ use protocol::ErrorCode;
 use protocol::messages::add_partitions_to_txn::{
     AddPartitionsToTxnRequest, AddPartitionsToTxnTopic,
 };
-use protocol::messages::alter_partition_reassignments::{
-    AlterPartitionReassignmentsRequest, ReassignablePartition, ReassignableTopic,
-};
 use protocol::messages::describe_transactions::DescribeTransactionsRequest;
-use protocol::messages::end_txn::EndTxnRequest;
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
 use protocol::messages::init_producer_id::{InitProducerIdRequest, InitProducerIdResponse};
-use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use protocol::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
-};
+use protocol::messages::produce::ProduceRequest;
 use records::BatchBuilder;
+use scenarios::{
+    ConfigSource, Fixture, Layout, PendingRequest, START_TIME_MS, TOPIC, TRANSACTION_KEY,
+    TxnResult, broker_id, end_txn_request, find_coordinator_request, produce_request,
+    sized_fetch_request, txn_marker_request,
+};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
-use crate::fixture::{ConfigSource, Fixture, Layout, START_TIME_MS, TOPIC};
-use crate::test_client;
-
 pub(crate) const TRANSACTIONAL_ID: &str = "payments";
-const TRANSACTION_KEY_TYPE: i8 = 1;
 pub(crate) const SINGLE_STATE_PARTITION: &str = "transaction.state.log.num.partitions=1\n";
 
 /// Starts a broker and waits until it coordinates transactions.
@@ -38,11 +31,7 @@ fn start_coordinator(properties: &str) -> Fixture {
 
 /// Waits until the first broker of a cluster coordinates transactions.
 pub(crate) fn wait_for_coordinator(mut fixture: Fixture) -> Fixture {
-    let request = FindCoordinatorRequest {
-        key: TRANSACTIONAL_ID.into(),
-        key_type: TRANSACTION_KEY_TYPE,
-        ..FindCoordinatorRequest::default()
-    };
+    let request = find_coordinator_request(TRANSACTION_KEY, TRANSACTIONAL_ID);
     for _ in 0..100 {
         let loading = ErrorCode::CoordinatorLoadInProgress.code();
         if fixture.send(3, &request).error_code == 0 && transaction_state(&mut fixture).0 != loading
@@ -91,29 +80,22 @@ pub(crate) fn write_transactional(
     (id, epoch): (i64, i16),
     time: i64,
 ) -> i16 {
-    let response = fixture.send(version, &produce_request((id, epoch), 0, time));
+    let response = fixture.send(version, &transactional_request((id, epoch), 0, time));
     response.responses[0].partition_responses[0].error_code
 }
 
-pub(crate) fn produce_request((id, epoch): (i64, i16), sequence: i32, time: i64) -> ProduceRequest {
+pub(crate) fn transactional_request(
+    (id, epoch): (i64, i16),
+    sequence: i32,
+    time: i64,
+) -> ProduceRequest {
     let batch = BatchBuilder::new(Offset::ZERO);
     let batch = batch.producer(ProducerId(id), ProducerEpoch(epoch), sequence);
     let mut batch = batch.transactional();
     batch.append(Timestamp(time), None, Some(b"value"), &[]);
-    let partition = PartitionProduceData {
-        index: 0,
-        records: Some(batch.build().into()),
-    };
-    let topic = TopicProduceData {
-        name: TOPIC.into(),
-        partition_data: vec![partition],
-        ..TopicProduceData::default()
-    };
     ProduceRequest {
         transactional_id: Some(TRANSACTIONAL_ID.into()),
-        acks: -1,
-        timeout_ms: 2000,
-        topic_data: vec![topic],
+        ..produce_request(TOPIC, 0, batch.build())
     }
 }
 
@@ -191,13 +173,13 @@ fn coordinator_loads_transactions_in_chunks_of_load_buffer_size() {
         for _ in 0..200 {
             assert_eq!(init_producer(&mut fixture, 1000).error_code, 0);
         }
-        assert!(fixture.cluster.stop(0, Duration::from_secs(30)));
-        fixture.cluster.start(0).expect("the node restarts");
-        let start = fixture.cluster.simulation.now();
+        fixture.stop_node(0);
+        fixture.start_node(0);
+        let start = fixture.now();
         while transaction_state(&mut fixture).0 != 0 {
             fixture.run_for_ms(1);
         }
-        fixture.cluster.simulation.now().since(start)
+        fixture.now().since(start)
     };
     let default_time = load_time("");
     let small_buffer_time = load_time("transaction.state.log.load.buffer.size=1\n");
@@ -244,15 +226,8 @@ fn leader_retries_add_partitions_with_configured_backoff() {
             write_transactional(&mut fixture, 12, (id, epoch), START_TIME_MS),
             0
         );
-        let follower = fixture.cluster.process(fixture.first_broker + 1);
-        let pause = Duration::from_secs(10);
-        fixture.cluster.simulation.pause(follower, pause);
-        let end = EndTxnRequest {
-            transactional_id: TRANSACTIONAL_ID.into(),
-            producer_id: id,
-            producer_epoch: epoch,
-            committed: true,
-        };
+        fixture.pause(fixture.first_broker + 1, Duration::from_secs(10));
+        let end = end_txn_request(TRANSACTIONAL_ID, (id, epoch), TxnResult::Commit);
         let next = fixture.send(5, &end);
         assert_eq!(next.error_code, 0);
         let request_count = |fixture: &Fixture| {
@@ -284,13 +259,7 @@ fn leader_retries_add_partitions_with_configured_backoff() {
 #[test]
 fn idle_transaction_is_counted_in_late_transactions_metric() {
     let late_count = |fixture: &Fixture| {
-        let mut text = metrics::Exposition::default();
-        let broker = fixture
-            .cluster
-            .broker(fixture.first_broker)
-            .expect("a running node");
-        broker.expose(&mut text);
-        let text = text.finish();
+        let text = fixture.scrape(fixture.first_broker);
         let name = "\nkafka_server_replicamanager_partitionswithlatetransactionscount ";
         let (_, value) = text.split_once(name).expect("the metric exists");
         value.lines().next().map(str::to_owned)
@@ -311,7 +280,7 @@ fn idle_transaction_is_counted_in_late_transactions_metric() {
 
 /// Sends the first batch of a transaction to a leader, and pauses the coordinator that must verify
 /// it. Returns the producer's ID and epoch, and the pending request.
-fn start_verification(replicas: i16) -> (Fixture, (i64, i16), test_client::PendingRequest) {
+fn start_verification(replicas: i16) -> (Fixture, (i64, i16), PendingRequest<ProduceRequest>) {
     let mut fixture = Fixture::start_new(Layout::Separate(3), SINGLE_STATE_PARTITION);
     fixture.create_topic("__transaction_state", 1, &[("cleanup.policy", "compact")]);
     let coordinator = fixture.cluster.process(fixture.first_broker);
@@ -325,9 +294,9 @@ fn start_verification(replicas: i16) -> (Fixture, (i64, i16), test_client::Pendi
     fixture.first_broker += 1;
     let pause = Duration::from_secs(1);
     fixture.cluster.simulation.pause(coordinator, pause);
-    let request = produce_request(producer, 0, START_TIME_MS);
-    let leader = (fixture.first_broker, 9092);
-    let pending = test_client::start_request(&mut fixture.cluster, leader, 9, &request);
+    let request = transactional_request(producer, 0, START_TIME_MS);
+    let leader = fixture.first_broker;
+    let pending = fixture.begin_send(leader, 9, &request);
     fixture.run_for_ms(100);
     (fixture, producer, pending)
 }
@@ -336,37 +305,18 @@ fn start_verification(replicas: i16) -> (Fixture, (i64, i16), test_client::Pendi
 #[test]
 fn batch_is_appended_if_reassignment_ends_during_verification() {
     let (mut fixture, _, pending) = start_verification(2);
-    let leader = i32::try_from(fixture.first_broker).expect("a small number") + 1;
-    let request = AlterPartitionReassignmentsRequest {
-        topics: vec![ReassignableTopic {
-            name: TOPIC.into(),
-            partitions: vec![ReassignablePartition {
-                partition_index: 0,
-                replicas: Some(vec![leader]),
-            }],
-        }],
-        ..AlterPartitionReassignmentsRequest::default()
-    };
-    assert_eq!(fixture.send(0, &request).error_code, 0);
-    let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
+    fixture.reassign(TOPIC, &[broker_id(fixture.first_broker).0]);
+    let response = fixture.receive(pending);
     assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
 }
 
 #[test]
 fn batch_is_rejected_if_transaction_aborts_during_verification() {
     let (mut fixture, (id, epoch), pending) = start_verification(1);
-    let markers = vec![WritableTxnMarker {
-        producer_id: id,
-        producer_epoch: epoch + 1,
-        topics: vec![WritableTxnMarkerTopic {
-            name: TOPIC.into(),
-            partition_indexes: vec![0],
-        }],
-        ..WritableTxnMarker::default()
-    }];
-    let written = fixture.send(1, &WriteTxnMarkersRequest { markers });
+    let marker = txn_marker_request(TOPIC, (id, epoch + 1), TxnResult::Abort);
+    let written = fixture.send(1, &marker);
     assert_eq!(written.markers[0].topics[0].partitions[0].error_code, 0);
-    let response = pending.wait::<ProduceRequest>(&mut fixture.cluster);
+    let response = fixture.receive(pending);
     assert_eq!(
         response.responses[0].partition_responses[0].error_code,
         ErrorCode::InvalidProducerEpoch.code()
@@ -383,21 +333,14 @@ fn fetch_lists_only_aborted_transactions_of_returned_records() {
             write_transactional(&mut fixture, 9, (id, epoch), START_TIME_MS),
             0
         );
-        let abort = EndTxnRequest {
-            transactional_id: TRANSACTIONAL_ID.into(),
-            producer_id: id,
-            producer_epoch: epoch,
-            committed: false,
-        };
+        let abort = end_txn_request(TRANSACTIONAL_ID, (id, epoch), TxnResult::Abort);
         assert_eq!(fixture.send(3, &abort).error_code, 0);
         fixture.run_for_ms(100);
     }
     // Each transaction has one record and one marker. A fetch returns at least one batch.
     for (offset, max_bytes, expected) in [(0, 1, &[0][..]), (4, 1, &[4]), (4, 10_000, &[4, 6, 8])] {
-        let mut request = test_client::single_batch_fetch(TOPIC, 0, offset);
+        let mut request = sized_fetch_request(TOPIC, 0, offset, max_bytes);
         request.isolation_level = 1;
-        request.max_bytes = max_bytes;
-        request.topics[0].partitions[0].partition_max_bytes = max_bytes;
         let response = fixture.send(12, &request);
         let aborted = &response.responses[0].partitions[0].aborted_transactions;
         let first_offsets: Vec<_> = aborted.iter().flatten().map(|it| it.first_offset).collect();

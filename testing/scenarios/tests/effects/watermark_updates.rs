@@ -1,8 +1,7 @@
 //! When followers learn of a new high watermark.
 
 use environment_sim::Crash;
-
-use crate::fixture::{ConfigSource, Fixture, Layout};
+use scenarios::{ConfigSource, Fixture, Layout};
 
 const RACK_AWARE_SELECTOR: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";

@@ -2,30 +2,27 @@
 
 use std::time::Duration;
 
-use environment_sim::{SimZookeeperSettings, SimulationSettings};
+use scenarios::{Fixture, Layout, TIMEOUT};
 use settings::{BrokerConfig, Properties};
-use simulator::{Cluster, ClusterSettings};
 use types::BrokerId;
 
-fn start_cluster(nodes: usize, properties: &str) -> Cluster {
-    let settings = ClusterSettings {
-        nodes,
-        properties: properties.to_owned(),
-        simulation: SimulationSettings::default(),
-    };
-    let mut cluster = Cluster::on_zookeeper(&settings, SimZookeeperSettings::default());
-    for member in 0..nodes {
-        cluster.start(member).expect("the node starts");
-    }
-    cluster.simulation.run_for(Duration::from_secs(10));
-    cluster
+fn start_cluster(nodes: usize, properties: &str) -> Fixture {
+    let mut fixture = Fixture::new(Layout::Zookeeper(nodes), properties);
+    fixture.start_nodes();
+    fixture.run_for_secs(10);
+    fixture
 }
 
 #[test]
 fn metadata_is_stored_under_configured_chroot() {
     for (line, root) in [("", ""), ("zookeeper.connect=zk:2181/one\n", "/one")] {
-        let cluster = start_cluster(1, line);
-        let paths = cluster.simulation.zookeeper().expect("an ensemble").paths();
+        let fixture = start_cluster(1, line);
+        let paths = fixture
+            .cluster
+            .simulation
+            .zookeeper()
+            .expect("an ensemble")
+            .paths();
         let broker = format!("{root}/brokers/ids/1");
         assert!(paths.contains(&broker), "{line}: {paths:?}");
     }
@@ -35,30 +32,21 @@ fn metadata_is_stored_under_configured_chroot() {
 /// not serving requests yet.
 #[test]
 fn single_node_registers_with_its_own_controller() {
-    let cluster = start_cluster(1, "");
-    let controller = cluster.controller(0).expect("a running node");
+    let fixture = start_cluster(1, "");
+    let controller = fixture.controller(0);
     assert!(controller.image().is_active(BrokerId(1)));
 }
 
 #[test]
 fn unresponsive_controller_is_replaced_after_session_timeout() {
     let failover_secs = |line: &str| {
-        let mut cluster = start_cluster(3, line);
-        let is_active = |cluster: &Cluster, member: usize| {
-            let controller = cluster.controller(member);
-            controller.is_some_and(|controller| controller.is_active())
-        };
-        let old = (0..3).find(|member| is_active(&cluster, *member));
-        let old = old.expect("an active controller");
-        let process = cluster.process(old);
-        cluster.simulation.pause(process, Duration::from_secs(60));
-        for second in 0..60 {
-            if (0..3).any(|member| member != old && is_active(&cluster, member)) {
-                return second;
-            }
-            cluster.simulation.run_for(Duration::from_secs(1));
-        }
-        panic!("no controller took over");
+        let mut fixture = start_cluster(3, line);
+        let old = fixture.active_controller();
+        fixture.pause(old, TIMEOUT);
+        let elapsed = fixture.poll(Duration::from_secs(1), TIMEOUT, |it| {
+            it.find_active_controller().is_some_and(|it| it != old)
+        });
+        elapsed.expect("another controller takes over").as_secs()
     };
     let by_default = failover_secs("");
     assert!((5..=9).contains(&by_default), "{by_default}");

@@ -1,7 +1,7 @@
 //! Moves of replicas between the log directories of one broker.
 
 mod crashes;
-mod fixture;
 mod recovery;
 mod scenarios;
+mod steps;
 mod under_load;

@@ -6,13 +6,16 @@ use std::sync::{Arc, Weak};
 use broker::Broker;
 use metadata::{MigrationState, Position};
 use metadata_store::Migration;
+use scenarios::WORKLOAD_TOPIC;
 use simulator::Cluster;
 use types::{BrokerId, ControllerEpoch};
 
-use super::fixture::{BROKERS, CONTROLLERS, TOPIC};
+use super::steps::{BROKERS, CONTROLLERS};
 
 #[derive(Default)]
 pub(super) struct MigrationChecker {
+    /// The `meta.properties` file of the first controller.
+    quorum_identity: Option<Vec<u8>>,
     /// The latest committed state of the quorum's log.
     committed: Option<(Position, MigrationState)>,
     leaders: BTreeMap<ControllerEpoch, BrokerId>,
@@ -28,15 +31,22 @@ pub(super) fn migration(cluster: &Cluster) -> Option<Migration> {
 }
 
 impl MigrationChecker {
-    pub(super) fn forget_quorum(&mut self) {
-        self.committed = None;
-        self.leaders.clear();
+    /// Forgets the quorum's state if its disks have been formatted again.
+    fn detect_new_quorum(&mut self, cluster: &Cluster) {
+        let disk = cluster.simulation.disk(cluster.process(CONTROLLERS.start));
+        let identity = disk.inspect("/data/meta.properties".as_ref(), <[u8]>::to_vec);
+        if identity != self.quorum_identity {
+            self.quorum_identity = identity;
+            self.committed = None;
+            self.leaders.clear();
+        }
     }
 
     pub(super) fn check(&mut self, cluster: &Cluster) {
         for member in 0..cluster.len() {
             assert_eq!(cluster.simulation.exited(cluster.process(member)), None);
         }
+        self.detect_new_quorum(cluster);
         self.check_quorum(cluster);
         self.check_single_owner(cluster);
         BROKERS.for_each(|member| self.check_broker(cluster, member));
@@ -93,7 +103,7 @@ impl MigrationChecker {
         };
         let image = broker.image();
         let partitions = image
-            .topic(TOPIC)
+            .topic(WORKLOAD_TOPIC)
             .into_iter()
             .flat_map(|it| it.partitions.values());
         let epochs = Vec::from_iter(partitions.map(|it| it.partition_epoch.0));

@@ -2,20 +2,23 @@
 
 use environment_sim::{Crash, Random};
 use metadata_store::{MigrationCommand, MigrationPhase as Phase};
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::delete_topics::DeleteTopicsRequest;
+use scenarios::{Fixture, PendingRequest, create_topic_request, delete_topic_request};
 
-use super::fixture::{BROKERS, CONTROLLERS, Fixture};
-use crate::test_client::{PendingRequest, delete_topic_request, start_request};
+use super::steps::{
+    BROKERS, CONTROLLERS, assert_healthy, current_phase, reach, restart_without_zookeeper,
+    start_brokers, start_quorum, submit,
+};
 
 const ROUNDS: usize = 30;
 
 /// A topic that a client creates, and may delete once the creation is acknowledged.
 struct TopicHistory {
     name: String,
-    creation: PendingRequest,
+    creation: PendingRequest<CreateTopicsRequest>,
     is_created: bool,
-    deletion: Option<PendingRequest>,
+    deletion: Option<PendingRequest<DeleteTopicsRequest>>,
 }
 
 fn pick(random: &mut Random, count: usize) -> usize {
@@ -23,26 +26,21 @@ fn pick(random: &mut Random, count: usize) -> usize {
 }
 
 fn change_topics(fixture: &mut Fixture, topics: &mut Vec<TopicHistory>, random: &mut Random) {
-    let to = (pick(random, BROKERS.end), 9092);
+    let to = pick(random, BROKERS.end);
     for topic in topics.iter_mut() {
-        let response = topic.creation.response::<CreateTopicsRequest>();
+        let response = topic.creation.response();
         topic.is_created |= response.is_some_and(|it| it.topics[0].error_code == 0);
         if topic.is_created && topic.deletion.is_none() && random.below(12) == 0 {
             let request = delete_topic_request(&topic.name);
-            topic.deletion = Some(start_request(&mut fixture.cluster, to, 6, &request));
+            topic.deletion = Some(fixture.begin_send(to, 6, &request));
         }
     }
     let name = format!("topic-{}", topics.len());
     let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: name.as_str().into(),
-            num_partitions: 1,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        }],
-        ..CreateTopicsRequest::default()
+        timeout_ms: 60_000,
+        ..create_topic_request(&name, 1, 1)
     };
-    let creation = start_request(&mut fixture.cluster, to, 5, &request);
+    let creation = fixture.begin_send(to, 5, &request);
     topics.push(TopicHistory {
         name,
         creation,
@@ -52,12 +50,8 @@ fn change_topics(fixture: &mut Fixture, topics: &mut Vec<TopicHistory>, random: 
 }
 
 fn repair(fixture: &mut Fixture) {
-    fixture.cluster.simulation.heal();
-    for member in 0..fixture.cluster.len() {
-        if fixture.cluster.controller(member).is_none() {
-            fixture.cluster.start(member).expect("the node starts");
-        }
-    }
+    fixture.heal();
+    fixture.start_nodes();
 }
 
 fn inject_fault(fixture: &mut Fixture, random: &mut Random) {
@@ -93,17 +87,20 @@ fn inject_fault(fixture: &mut Fixture, random: &mut Random) {
 
 /// Sends the operator's next request. Returns whether a rollback had completed.
 fn operate(fixture: &mut Fixture, is_quorum_used: &mut bool, random: &mut Random) -> bool {
-    match fixture.phase() {
+    match current_phase(fixture) {
         Some(Phase::RolledBack) if std::mem::take(is_quorum_used) => {
-            fixture.start_quorum("metadata.log.max.record.bytes.between.snapshots=2000");
+            start_quorum(
+                fixture,
+                "metadata.log.max.record.bytes.between.snapshots=2000",
+            );
             return true;
         }
         None | Some(Phase::RolledBack) => {
-            *is_quorum_used = fixture.request(MigrationCommand::Migrate).is_ok()
+            *is_quorum_used = submit(fixture, MigrationCommand::Migrate).is_ok()
         }
-        Some(_) if random.below(3) == 0 => fixture
-            .request(MigrationCommand::Rollback)
-            .expect("not finalized"),
+        Some(_) if random.below(3) == 0 => {
+            submit(fixture, MigrationCommand::Rollback).expect("not finalized")
+        }
         Some(_) => {}
     }
     false
@@ -111,8 +108,8 @@ fn operate(fixture: &mut Fixture, is_quorum_used: &mut bool, random: &mut Random
 
 /// Returns the number of rollbacks.
 fn run_history(seed: u64) -> usize {
-    let mut fixture = Fixture::start(seed, "");
-    fixture.start_quorum("");
+    let mut fixture = start_brokers(seed, "");
+    start_quorum(&mut fixture, "");
     let mut random = fixture.cluster.simulation.random().fork(1);
     let (mut topics, mut rollbacks, mut is_quorum_used) = (Vec::new(), 0, false);
     for _ in 0..ROUNDS {
@@ -125,34 +122,31 @@ fn run_history(seed: u64) -> usize {
     }
     repair(&mut fixture);
     fixture.run_for_ms(15_000);
-    if fixture.phase().is_none_or(|it| it == Phase::RolledBack) {
-        fixture.start_quorum("");
+    if current_phase(&fixture).is_none_or(|it| it == Phase::RolledBack) {
+        start_quorum(&mut fixture, "");
     }
-    fixture.reach(MigrationCommand::Migrate, Phase::OnQuorum);
+    reach(&mut fixture, MigrationCommand::Migrate, Phase::OnQuorum);
     if seed.is_multiple_of(2) {
-        fixture.reach(MigrationCommand::Finalize, Phase::Finalized);
-        (0..CONTROLLERS.end).for_each(|member| fixture.restart_without_zookeeper(member));
+        reach(&mut fixture, MigrationCommand::Finalize, Phase::Finalized);
+        (0..CONTROLLERS.end).for_each(|member| restart_without_zookeeper(&mut fixture, member));
     } else {
-        fixture.reach(MigrationCommand::Rollback, Phase::RolledBack);
+        reach(&mut fixture, MigrationCommand::Rollback, Phase::RolledBack);
     }
     fixture.run_for_ms(3_000);
     topics.iter().for_each(|topic| check_topic(&fixture, topic));
-    fixture.assert_no_records_lost();
+    assert_healthy(&mut fixture);
     rollbacks
 }
 
 fn check_topic(fixture: &Fixture, topic: &TopicHistory) {
-    let deletion = topic
-        .deletion
-        .as_ref()
-        .map(PendingRequest::response::<DeleteTopicsRequest>);
+    let deletion = topic.deletion.as_ref().map(PendingRequest::response);
     let must_exist = match deletion {
         None if topic.is_created => true,
         Some(Some(response)) if response.responses[0].error_code == 0 => false,
         _ => return,
     };
     for member in BROKERS {
-        let exists = fixture.image(member).topic(&topic.name).is_some();
+        let exists = fixture.broker(member).image().topic(&topic.name).is_some();
         assert_eq!(
             exists, must_exist,
             "an acknowledged change of {} is lost",

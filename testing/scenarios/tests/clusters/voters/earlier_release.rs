@@ -4,9 +4,12 @@ use std::path::Path;
 
 use environment::Disk as _;
 use protocol::ErrorCode;
+use scenarios::{Fixture, TIMEOUT};
 
 use super::assert_rejected;
-use super::fixture::{Fixture, TIMEOUT};
+use super::steps::{
+    directory_id, remove_voter, set_kraft_version, start_dynamic, voter_ids, wait_for_leader,
+};
 
 /// Stops all nodes, and gives them the `voter-state` file of an earlier release.
 fn stop_as_earlier_release(fixture: &mut Fixture) {
@@ -39,43 +42,41 @@ fn restart_twice(fixture: &mut Fixture) {
                     .crash(member, environment_sim::Crash::Machine);
             }
         }
-        for member in 0..fixture.cluster.len() {
-            fixture.cluster.start(member).expect("the node starts");
-        }
-        fixture.active();
+        fixture.start_nodes();
+        wait_for_leader(fixture);
         fixture.run_for_ms(2_000);
     }
 }
 
 #[test]
 fn voters_whose_disks_were_replaced_keep_voting() {
-    let mut fixture = Fixture::dynamic(1, 3, 3, "");
+    let mut fixture = start_dynamic(1, 3, 3, "");
     stop_as_earlier_release(&mut fixture);
     for member in 0..2 {
         let new = types::Uuid::from_u128(1_000 + member as u128).to_string();
-        let old = fixture.directory_id(member).to_string();
+        let old = directory_id(&fixture, member).to_string();
         rewrite(&fixture, member, "/data/meta.properties", &old, &new);
     }
     restart_twice(&mut fixture);
-    assert_eq!(fixture.voters(), [1, 2, 3]);
+    assert_eq!(voter_ids(&fixture), [1, 2, 3]);
 }
 
 #[test]
 fn configured_voters_stay_in_effect_if_the_records_name_others() {
     for properties in ["", super::SNAPSHOTS] {
-        let mut fixture = Fixture::dynamic(2, 3, 3, properties);
-        let standby = (fixture.active() + 1) % 3;
-        assert_eq!(fixture.remove(standby), Ok(()));
+        let mut fixture = start_dynamic(2, 3, 3, properties);
+        let standby = (wait_for_leader(&mut fixture) + 1) % 3;
+        assert_eq!(remove_voter(&mut fixture, standby), Ok(()));
         stop_as_earlier_release(&mut fixture);
         restart_twice(&mut fixture);
-        assert_eq!(fixture.voters(), [1, 2, 3]);
+        assert_eq!(voter_ids(&fixture), [1, 2, 3]);
         assert_rejected(
-            fixture.remove(standby),
+            remove_voter(&mut fixture, standby),
             ErrorCode::UnsupportedVersion,
             "fixed",
         );
-        assert_eq!(fixture.set_kraft_version(1), Ok(()));
+        assert_eq!(set_kraft_version(&mut fixture, 1), Ok(()));
         restart_twice(&mut fixture);
-        assert_eq!(fixture.remove(standby), Ok(()));
+        assert_eq!(remove_voter(&mut fixture, standby), Ok(()));
     }
 }

@@ -1,14 +1,19 @@
 //! The voters of a running quorum are added, removed and replaced.
 
 mod earlier_release;
-mod fixture;
+mod steps;
 
 use environment_sim::Crash;
 use protocol::ErrorCode;
-use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
+use protocol::messages::create_topics::CreateTopicsRequest;
+use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
+use scenarios::{Fixture, PendingRequest, broker_id, create_topic_request};
 
-use crate::test_client::{start_request, try_create_topic};
-use fixture::{Fixture, Rejection, TIMEOUT, joining_properties, node_id};
+use steps::{
+    Rejection, add_request, add_voter, directory_id, joining_properties, remove_request,
+    remove_voter, replace_disk, send_add, send_remove, set_kraft_version, start_dynamic,
+    start_static, voter_ids, wait_for_leader,
+};
 
 const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots=1000\n";
 const AUTO_JOIN: &str = "controller.quorum.auto.join.enable=true\n";
@@ -25,49 +30,54 @@ fn assert_rejected(result: Result<(), Rejection>, code: ErrorCode, text: &str) {
 #[test]
 fn quorum_grows_from_one_voter_and_replaces_it() {
     for (seed, properties) in [(1, ""), (2, SNAPSHOTS)] {
-        let mut fixture = Fixture::start(seed, 4, 1, properties);
+        let mut fixture = start_static(seed, 4, 1, properties);
         assert_rejected(
-            fixture.add(1),
+            add_voter(&mut fixture, 1),
             ErrorCode::UnsupportedVersion,
             "kraft.version",
         );
-        assert_eq!(fixture.set_kraft_version(1), Ok(()));
-        assert_rejected(fixture.remove(0), ErrorCode::InvalidRequest, "last voter");
+        assert_eq!(set_kraft_version(&mut fixture, 1), Ok(()));
+        assert_rejected(
+            remove_voter(&mut fixture, 0),
+            ErrorCode::InvalidRequest,
+            "last voter",
+        );
         for member in 1..4 {
-            assert_eq!(fixture.add(member), Ok(()));
+            assert_eq!(add_voter(&mut fixture, member), Ok(()));
         }
-        assert_eq!(fixture.remove(0), Ok(()));
-        assert_ne!(fixture.active(), 0);
+        assert_eq!(remove_voter(&mut fixture, 0), Ok(()));
+        assert_ne!(wait_for_leader(&mut fixture), 0);
         for member in 0..4 {
             fixture.cluster.crash(member, Crash::Machine);
         }
         // The first node's file still names it as the only voter.
         for member in 0..4 {
-            fixture.cluster.start(member).expect("the node starts");
+            fixture.start_node(member);
         }
-        assert_ne!(fixture.active(), 0);
-        assert_eq!(fixture.voters(), [2, 3, 4]);
-        assert_eq!(try_create_topic(&mut fixture.cluster, 0, "later"), 0);
+        assert_ne!(wait_for_leader(&mut fixture), 0);
+        assert_eq!(voter_ids(&fixture), [2, 3, 4]);
+        assert_eq!(fixture.try_create_topic(0, "later"), 0);
+        fixture.wait_for_acks(20);
         fixture.assert_no_records_lost();
     }
 }
 
 #[test]
 fn upgrade_needs_every_voter_and_cannot_be_reverted() {
-    let mut fixture = Fixture::start(3, 3, 3, "");
-    let standby = (fixture.active() + 1) % 3;
+    let mut fixture = start_static(3, 3, 3, "");
+    let standby = (wait_for_leader(&mut fixture) + 1) % 3;
     fixture.cluster.crash(standby, Crash::Process);
-    let text = format!("changes of the voters: {}.", node_id(standby));
+    let text = format!("changes of the voters: {}.", broker_id(standby).0);
     assert_rejected(
-        fixture.set_kraft_version(1),
+        set_kraft_version(&mut fixture, 1),
         ErrorCode::InvalidUpdateVersion,
         &text,
     );
-    fixture.cluster.start(standby).expect("the node starts");
+    fixture.start_node(standby);
     fixture.run_for_ms(2_000);
-    assert_eq!(fixture.set_kraft_version(1), Ok(()));
+    assert_eq!(set_kraft_version(&mut fixture, 1), Ok(()));
     assert_rejected(
-        fixture.set_kraft_version(0),
+        set_kraft_version(&mut fixture, 0),
         ErrorCode::InvalidUpdateVersion,
         "static again",
     );
@@ -75,15 +85,23 @@ fn upgrade_needs_every_voter_and_cannot_be_reverted() {
 
 #[test]
 fn invalid_changes_are_rejected_without_effect() {
-    let mut fixture = Fixture::dynamic(4, 5, 3, "");
-    assert_rejected(fixture.add(1), ErrorCode::DuplicateVoter, "already a voter");
-    assert_rejected(fixture.remove(3), ErrorCode::VoterNotFound, "not a voter");
-    let valid = fixture.add_request(3);
+    let mut fixture = start_dynamic(4, 5, 3, "");
+    assert_rejected(
+        add_voter(&mut fixture, 1),
+        ErrorCode::DuplicateVoter,
+        "already a voter",
+    );
+    assert_rejected(
+        remove_voter(&mut fixture, 3),
+        ErrorCode::VoterNotFound,
+        "not a voter",
+    );
+    let valid = add_request(&fixture, 3);
     let mut check =
         |change: fn(&mut protocol::messages::add_raft_voter::AddRaftVoterRequest), code, text| {
             let mut request = valid.clone();
             change(&mut request);
-            assert_rejected(fixture.send_add(&request), code, text);
+            assert_rejected(send_add(&mut fixture, &request), code, text);
         };
     check(
         |it| it.cluster_id = Some("x".into()),
@@ -116,92 +134,101 @@ fn invalid_changes_are_rejected_without_effect() {
         "is another node",
     );
 
-    let active = fixture.active();
+    let active = wait_for_leader(&mut fixture);
     let (dead, live) = ((active + 1) % 3, (active + 2) % 3);
     fixture.cluster.crash(dead, Crash::Process);
-    let removal = fixture.remove_request(live);
-    let first = start_request(&mut fixture.cluster, (active, 9093), 0, &removal);
+    let removal = remove_request(&fixture, live);
+    let first = fixture.begin_send((active, 9093), 0, &removal);
     fixture.run_for_ms(100);
-    assert_rejected(fixture.add(3), ErrorCode::RequestTimedOut, "in progress");
-    fixture.run_until("the first request fails", |_| first.is_finished());
     assert_rejected(
-        fixture.remove(live),
+        add_voter(&mut fixture, 3),
+        ErrorCode::RequestTimedOut,
+        "in progress",
+    );
+    fixture.wait_until("the first request fails", |_| first.is_finished());
+    assert_rejected(
+        remove_voter(&mut fixture, live),
         ErrorCode::RequestTimedOut,
         "lose its majority",
     );
-    assert_eq!(fixture.voters(), [1, 2, 3]);
-    assert_eq!(fixture.remove(dead), Ok(()));
+    assert_eq!(voter_ids(&fixture), [1, 2, 3]);
+    assert_eq!(remove_voter(&mut fixture, dead), Ok(()));
 }
 
 #[test]
 fn replaced_disk_votes_only_after_a_membership_change() {
     for removes_first in [false, true] {
-        let mut fixture = Fixture::dynamic(5, 3, 3, "");
-        let standby = (fixture.active() + 1) % 3;
-        let old = fixture.remove_request(standby);
+        let mut fixture = start_dynamic(5, 3, 3, "");
+        let standby = (wait_for_leader(&mut fixture) + 1) % 3;
+        let old = remove_request(&fixture, standby);
         if removes_first {
-            assert_eq!(fixture.send_remove(&old), Ok(()));
+            assert_eq!(send_remove(&mut fixture, &old), Ok(()));
         }
-        fixture.replace_disk(standby);
+        replace_disk(&mut fixture, standby);
         fixture.run_for_ms(5_000);
         if !removes_first {
             assert_rejected(
-                fixture.add(standby),
+                add_voter(&mut fixture, standby),
                 ErrorCode::DuplicateVoter,
                 "remove it first",
             );
-            let live = 3 - fixture.active() - standby;
+            let live = 3 - wait_for_leader(&mut fixture) - standby;
             assert_rejected(
-                fixture.remove(live),
+                remove_voter(&mut fixture, live),
                 ErrorCode::RequestTimedOut,
                 "lose its majority",
             );
-            assert_eq!(fixture.send_remove(&old), Ok(()));
+            assert_eq!(send_remove(&mut fixture, &old), Ok(()));
         }
-        assert_eq!(fixture.add(standby), Ok(()));
-        let active = fixture.active();
+        assert_eq!(add_voter(&mut fixture, standby), Ok(()));
+        let active = wait_for_leader(&mut fixture);
         fixture.cluster.crash(active, Crash::Process);
-        assert_ne!(fixture.active(), active);
+        assert_ne!(wait_for_leader(&mut fixture), active);
+        fixture.wait_for_acks(20);
         fixture.assert_no_records_lost();
     }
 }
 
 #[test]
 fn controllers_join_automatically_but_not_after_their_removal() {
-    let mut fixture = Fixture::dynamic(6, 3, 1, AUTO_JOIN);
-    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    let mut fixture = start_dynamic(6, 3, 1, AUTO_JOIN);
+    fixture.wait_until("all have joined", |it| voter_ids(it) == [1, 2, 3]);
     fixture.run_for_ms(1_000);
-    fixture.replace_disk(2);
+    replace_disk(&mut fixture, 2);
     fixture.run_for_ms(10_000);
-    assert_eq!(fixture.remove(2), Ok(()), "the new disk is the voter");
+    assert_eq!(
+        remove_voter(&mut fixture, 2),
+        Ok(()),
+        "the new disk is the voter"
+    );
     fixture.run_for_ms(10_000);
-    assert_eq!(fixture.voters(), [1, 2]);
+    assert_eq!(voter_ids(&fixture), [1, 2]);
 }
 
 #[test]
 fn voter_updates_its_outdated_address() {
-    let mut fixture = Fixture::dynamic(7, 3, 3, "");
+    let mut fixture = start_dynamic(7, 3, 3, "");
     for member in 0..3 {
         let listener = format!(
             "advertised.listeners=PLAINTEXT://n{}:9092,CONTROLLER://moved:1",
             member + 1
         );
         let is_moved = |it: &Fixture, observer: usize| {
-            let voters = it.cluster.controller(observer).expect("it runs").voters();
+            let voters = it.controller(observer).voters();
             voters
                 .values()
                 .nth(member)
                 .is_some_and(|it| it.host == "moved")
         };
-        assert!(fixture.cluster.stop(member, TIMEOUT));
+        fixture.stop_node(member);
         fixture.cluster.configure(member, &listener);
-        fixture.cluster.start(member).expect("the node starts");
-        fixture.run_until("the new address", |it| is_moved(it, (member + 1) % 3));
+        fixture.start_node(member);
+        fixture.wait_until("the new address", |it| is_moved(it, (member + 1) % 3));
     }
     // All recorded addresses are now wrong, and those in `controller.quorum.voters` take over.
-    let active = fixture.active();
+    let active = wait_for_leader(&mut fixture);
     fixture.cluster.crash(active, Crash::Process);
-    assert_ne!(fixture.active(), active);
+    assert_ne!(wait_for_leader(&mut fixture), active);
 }
 
 /// Requests a topic and a change of the voters from `member`, without waiting. Returns the topic's
@@ -211,25 +238,16 @@ fn request_changes(
     via: usize,
     subject: usize,
     topic: &str,
-) -> crate::test_client::PendingRequest {
-    if fixture.voters().contains(&node_id(subject)) {
-        let request = fixture.remove_request(subject);
-        start_request(&mut fixture.cluster, (via, 9092), 0, &request);
+) -> PendingRequest<CreateTopicsRequest> {
+    if voter_ids(fixture).contains(&broker_id(subject).0) {
+        let request = remove_request(fixture, subject);
+        fixture.begin_send(via, 0, &request);
     } else {
-        let request = fixture.add_request(subject);
-        start_request(&mut fixture.cluster, (via, 9092), 1, &request);
+        let request = add_request(fixture, subject);
+        fixture.begin_send(via, 1, &request);
     }
-    let request = CreateTopicsRequest {
-        topics: vec![CreatableTopic {
-            name: topic.into(),
-            num_partitions: 1,
-            replication_factor: 1,
-            ..CreatableTopic::default()
-        }],
-        timeout_ms: 2_000,
-        ..CreateTopicsRequest::default()
-    };
-    start_request(&mut fixture.cluster, (via, 9092), 7, &request)
+    let request = create_topic_request(topic, 1, 1);
+    fixture.begin_send(via, 7, &request)
 }
 
 fn run_history(seed: u64) -> usize {
@@ -239,60 +257,55 @@ fn run_history(seed: u64) -> usize {
     } else {
         ""
     };
-    let mut fixture = Fixture::dynamic(seed, NODES, 3, properties);
+    let mut fixture = start_dynamic(seed, NODES, 3, properties);
     fixture.run_for_ms(1_000);
     for member in 0..NODES {
         let properties = joining_properties(member, NODES) + properties;
         fixture.cluster.replace_properties(member, &properties);
     }
     let mut random = fixture.cluster.simulation.random().fork(1);
-    let (mut topics, mut voter_sets) = (Vec::new(), vec![fixture.voters()]);
+    let (mut topics, mut voter_sets) = (Vec::new(), vec![voter_ids(&fixture)]);
     for round in 0..25 {
         let [via, subject, victim] =
             [(); 3].map(|()| usize::try_from(random.below(5)).expect("small"));
         let name = format!("topic-{round}");
         topics.push((request_changes(&mut fixture, via, subject, &name), name));
         fixture.run_for_ms(random.below(600));
-        let process = fixture.cluster.process(victim);
         match random.below(4) {
             0 if fixture.cluster.controller(victim).is_some() => {
                 fixture.cluster.crash(victim, Crash::Machine)
             }
             1 => {
                 for other in (0..NODES).filter(|it| *it != victim) {
-                    let other = fixture.cluster.process(other);
-                    fixture.cluster.simulation.partition_one_way(process, other);
+                    fixture.disconnect_one_way(victim, other);
                 }
             }
             _ => repair(&mut fixture),
         }
         fixture.run_for_ms(random.below(2_000));
-        voter_sets.extend(Some(fixture.voters()).filter(|it| !it.is_empty()));
+        voter_sets.extend(Some(voter_ids(&fixture)).filter(|it| !it.is_empty()));
     }
     repair(&mut fixture);
     fixture.run_for_ms(10_000);
     for (request, name) in topics {
-        let response = request.response::<CreateTopicsRequest>();
+        let response = request.response();
         if response.is_some_and(|it| it.topics[0].error_code == 0) {
             for member in 0..NODES {
-                let image = fixture.cluster.controller(member).expect("it runs").image();
+                let image = fixture.controller(member).image();
                 let has_topic = image.topics().iter().any(|it| it.name.as_str() == name);
                 assert!(has_topic, "seed {seed}: node {member} lacks {name}");
             }
         }
     }
+    fixture.wait_for_acks(20);
     fixture.assert_no_records_lost();
     voter_sets.dedup();
     voter_sets.len() - 1
 }
 
 fn repair(fixture: &mut Fixture) {
-    fixture.cluster.simulation.heal();
-    for member in 0..fixture.cluster.len() {
-        if fixture.cluster.controller(member).is_none() {
-            fixture.cluster.start(member).expect("the node starts");
-        }
-    }
+    fixture.heal();
+    fixture.start_nodes();
 }
 
 #[test]
@@ -306,8 +319,7 @@ fn voters_change_amid_crashes_and_partitions() {
 
 #[test]
 fn dynamic_quorum_is_described_in_every_version() {
-    use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
-    let mut fixture = Fixture::dynamic(9, 4, 3, "");
+    let mut fixture = start_dynamic(9, 4, 3, "");
     let request = protocol::messages::describe_quorum::DescribeQuorumRequest {
         topics: vec![TopicData {
             topic_name: "__cluster_metadata".into(),
@@ -315,27 +327,30 @@ fn dynamic_quorum_is_described_in_every_version() {
         }],
     };
     for version in 0..=2 {
-        let response = crate::test_client::send_request(&mut fixture.cluster, 0, version, &request);
+        let response = fixture.send(version, &request);
         let voters = &response.topics[0].partitions[0].current_voters;
-        let has_directory = voters[0].replica_directory_id == fixture.directory_id(0);
+        let has_directory = voters[0].replica_directory_id == directory_id(&fixture, 0);
         assert_eq!((voters.len(), has_directory), (3, version == 2));
     }
 }
 
 #[test]
 fn removed_leader_does_not_join_again() {
-    let mut fixture = Fixture::dynamic(10, 3, 1, AUTO_JOIN);
-    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    let mut fixture = start_dynamic(10, 3, 1, AUTO_JOIN);
+    fixture.wait_until("all have joined", |it| voter_ids(it) == [1, 2, 3]);
     fixture.run_for_ms(1_000);
-    assert_eq!((fixture.active(), fixture.remove(0)), (0, Ok(())));
+    assert_eq!(
+        (wait_for_leader(&mut fixture), remove_voter(&mut fixture, 0)),
+        (0, Ok(()))
+    );
     fixture.run_for_ms(10_000);
-    assert_eq!(fixture.voters(), [2, 3]);
+    assert_eq!(voter_ids(&fixture), [2, 3]);
 }
 
 #[test]
 fn new_disk_that_has_led_its_own_quorum_does_not_follow_the_real_one() {
-    let mut fixture = Fixture::dynamic(11, 3, 1, AUTO_JOIN);
-    fixture.run_until("all have joined", |it| it.voters() == [1, 2, 3]);
+    let mut fixture = start_dynamic(11, 3, 1, AUTO_JOIN);
+    fixture.wait_until("all have joined", |it| voter_ids(it) == [1, 2, 3]);
     fixture.run_for_ms(1_000);
     let identity = partition_log::ClusterIdentity {
         cluster_id: fixture.cluster.controller(0).and_then(|it| it.cluster_id()),
@@ -345,15 +360,14 @@ fn new_disk_that_has_led_its_own_quorum_does_not_follow_the_real_one() {
     fixture.cluster.crash(0, Crash::Machine);
     fixture.cluster.simulation.lose_disk(process);
     let directory = types::Uuid::from_u128(1_000);
-    partition_log::LogDirectory::format(fixture.disk(0), "/data".as_ref(), &identity, directory)
+    partition_log::LogDirectory::format(&fixture.disk(0), "/data".as_ref(), &identity, directory)
         .expect("an empty disk");
-    fixture.run_until("another leader", |it| !it.voters().is_empty());
+    fixture.wait_until("another leader", |it| !voter_ids(it).is_empty());
     // Its file still names it as the only voter.
-    fixture.cluster.start(0).expect("the node starts");
-    fixture
-        .cluster
-        .simulation
-        .run_for(std::time::Duration::from_secs(10));
+    fixture.start_node(0);
+    // Bypass the invariant that no node exits.
+    let simulation = &mut fixture.cluster.simulation;
+    simulation.run_for(std::time::Duration::from_secs(10));
     let reason = fixture.cluster.reap_exited_node(0).expect("the node exits");
     assert!(reason.contains("started a quorum of its own"), "{reason}");
 }

@@ -2,17 +2,20 @@
 //! includes an item that fails.
 
 use bytes::Bytes;
-use codec::Text;
 use protocol::messages::*;
+use protocol::messages::{
+    alter_share_group_offsets as alter, delete_share_group_offsets as delete,
+};
 use protocol::{ApiKey, Request, decode_response, encode_principal, encode_request};
+use scenarios::{
+    ACL_CLUSTER, ACL_TOPIC, BROKER_PORT, BROKER_RESOURCE, CONTROLLER_PORT, DESCRIBE, Fixture,
+    Layout, READ, SAFE_DOWNGRADE, STORES, Store, TOPIC, TOPIC_RESOURCE, UPGRADE, allow_user,
+    delete_topic_request, reassign_request, replace_configs_request, update_feature_request,
+};
 use types::Principal;
 
-use super::requests::{SECRET, acl, commit_offset, quota_request, reassignment, scram_request};
-use super::{
-    BROKER_PORT, CONTROLLER_PORT, Store, capture_audit, send_to_port, served_apis,
-    start_permissive_cluster,
-};
-use crate::fixture::{BROKER_RESOURCE, Fixture, Layout, TOPIC};
+use super::requests::{SECRET, commit_offset, quota_request, scram_request};
+use super::{capture_audit, served_apis, start_permissive_cluster};
 
 /// The user whose quotas the tests change.
 pub(super) const QUOTA_USER: &str = "dave";
@@ -41,9 +44,9 @@ fn check_auto_creation(fixture: &mut Fixture) {
     // Allow only Alter, ClusterAction and AlterConfigs on the cluster, because Create and Delete on
     // the cluster would override the topic ACLs.
     let mut creations = [7, 9, 11]
-        .map(|operation| acl((4, "kafka-cluster"), "User:*", operation, 3))
+        .map(|operation| allow_user(ACL_CLUSTER, "User:*", operation))
         .to_vec();
-    creations.push(acl((2, "reserved"), "User:*", 8, 3));
+    creations.push(allow_user((ACL_TOPIC, "reserved"), "User:*", DESCRIBE));
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let request = metadata::MetadataRequest {
         topics: Some(["reserved", "automatic", TOPIC].map(topic).to_vec()),
@@ -91,12 +94,12 @@ fn check_create_topics(fixture: &mut Fixture) {
 
 fn check_delete_topics(fixture: &mut Fixture) {
     fixture.create_topic("obsolete", 1, &[]);
-    let image = fixture.cluster.broker(0).expect("a broker").image();
+    let image = fixture.broker(0).image();
     let by_id = |name| delete_topics::DeleteTopicState {
         name: None,
         topic_id: image.topic(name).expect("a topic").id,
     };
-    let mut request = crate::test_client::delete_topic_request("missing");
+    let mut request = delete_topic_request("missing");
     request
         .topics
         .extend(["obsolete", PROTECTED_TOPIC].map(by_id));
@@ -163,7 +166,7 @@ fn check_delete_records(fixture: &mut Fixture) {
 /// Moves the group coordinator to the first broker, which receives the test's requests.
 fn commit_at_first_broker(fixture: &mut Fixture, group: &str) {
     commit_offset(fixture, group);
-    fixture.send(0, &reassignment("__consumer_offsets", &[1]));
+    fixture.send(0, &reassign_request("__consumer_offsets", &[0], &[1]));
     fixture.run_for_ms(3000);
 }
 
@@ -194,9 +197,6 @@ fn check_delete_offsets(fixture: &mut Fixture) {
 }
 
 fn check_delete_share_offsets(fixture: &mut Fixture) {
-    use protocol::messages::{
-        alter_share_group_offsets as alter, delete_share_group_offsets as delete,
-    };
     // The groups of this test have one coordinator.
     commit_at_first_broker(fixture, "shipping");
     let topics = vec![alter::AlterShareGroupOffsetsRequestTopic {
@@ -231,8 +231,8 @@ fn check_acl_changes(fixture: &mut Fixture) {
     let details = "TOPIC invoices acl_host=* acl_principal=User:bob operation=READ \
                    pattern=LITERAL permission=ALLOW";
     let creations = vec![
-        acl((2, "invoices"), "User:bob", 3, 3),
-        acl((2, "invalid"), "bob", 3, 3),
+        allow_user((ACL_TOPIC, "invoices"), "User:bob", READ),
+        allow_user((ACL_TOPIC, "invalid"), "bob", READ),
     ];
     assert_audit_lines(
         fixture,
@@ -259,14 +259,8 @@ fn check_acl_changes(fixture: &mut Fixture) {
 
 fn check_alter_configs(fixture: &mut Fixture) {
     fixture.create_topic("configured", 1, &[("segment.ms", SECRET)]);
-    let mut request = alter_configs::AlterConfigsRequest {
-        resources: vec![alter_configs::AlterConfigsResource {
-            resource_type: 2,
-            resource_name: "configured".into(),
-            configs: Vec::new(),
-        }],
-        validate_only: true,
-    };
+    let mut request = replace_configs_request((TOPIC_RESOURCE, "configured"), &[]);
+    request.validate_only = true;
     assert_audit_lines(fixture, 2, &request, &[]);
     request.validate_only = false;
     assert_audit_lines(
@@ -310,7 +304,7 @@ fn check_reassignment(fixture: &mut Fixture) {
     assert_audit_lines(
         fixture,
         0,
-        &reassignment("moving", &[2]),
+        &reassign_request("moving", &[0], &[2]),
         &["reassign_partition TOPIC moving partition=0 replicas=2"],
     );
     fixture.run_for_ms(3000);
@@ -318,7 +312,7 @@ fn check_reassignment(fixture: &mut Fixture) {
 
 fn check_elect_leaders(fixture: &mut Fixture) {
     fixture.create_topic("elected", 2, &[]);
-    fixture.send(0, &reassignment("elected", &[2, 1]));
+    fixture.send(0, &reassign_request("elected", &[0], &[2, 1]));
     let topics = [TOPIC, "elected"].map(|name| elect_leaders::TopicPartitions {
         topic: name.into(),
         partitions: vec![0],
@@ -338,7 +332,7 @@ fn check_elect_leaders(fixture: &mut Fixture) {
 fn check_log_dir_change(fixture: &mut Fixture) {
     use alter_replica_log_dirs::*;
     fixture.create_topic("elsewhere", 1, &[]);
-    fixture.send(0, &reassignment("elsewhere", &[2]));
+    fixture.send(0, &reassign_request("elsewhere", &[0], &[2]));
     fixture.run_for_ms(3000);
     let topics = ["elsewhere", TOPIC].map(|name| AlterReplicaLogDirTopic {
         name: name.into(),
@@ -399,7 +393,7 @@ fn send_forwarded<R: Request>(
     };
     let mut data = None;
     let summaries = capture_audit(fixture, R::KEY, |fixture| {
-        data = send_to_port(fixture, port, 0, &envelope).response_data
+        data = fixture.send_to((0, port), 0, &envelope).response_data
     });
     assert_eq!(summaries, [expected]);
     decode_response::<R>(version, data.expect("a response"))
@@ -415,7 +409,7 @@ fn delegation_tokens_survive_a_restart_and_their_audit_lines_include_owner() {
 
 fn check_delegation_tokens(store: Store, port: u16) {
     let fixture = &mut start_permissive_cluster(store, 1);
-    let creations = vec![acl((7, "User:root"), "User:other", 13, 3)];
+    let creations = vec![allow_user((7, "User:root"), "User:other", 13)];
     fixture.send(3, &create_acls::CreateAclsRequest { creations });
     let create = |owner: &str| create_delegation_token::CreateDelegationTokenRequest {
         owner_principal_type: Some("User".into()),
@@ -439,8 +433,8 @@ fn check_delegation_tokens(store: Store, port: u16) {
         "create_token USER erin",
     )
     .hmac;
-    assert!(fixture.cluster.stop(0, std::time::Duration::from_secs(30)));
-    fixture.cluster.start(0).expect("the node starts");
+    fixture.stop_node(0);
+    fixture.start_node(0);
     fixture.run_for_ms(5_000);
     let renew = renew_delegation_token::RenewDelegationTokenRequest {
         hmac: hmac.clone(),
@@ -455,16 +449,7 @@ fn check_delegation_tokens(store: Store, port: u16) {
 }
 
 fn check_update_features(fixture: &mut Fixture) {
-    let feature_updates = vec![update_features::FeatureUpdateKey {
-        feature: Text::from("transaction.version"),
-        max_version_level: 1,
-        upgrade_type: 2,
-        ..Default::default()
-    }];
-    let request = update_features::UpdateFeaturesRequest {
-        feature_updates,
-        ..Default::default()
-    };
+    let request = update_feature_request("transaction.version", 1, SAFE_DOWNGRADE);
     assert_audit_lines(
         fixture,
         1,
@@ -477,13 +462,9 @@ fn check_update_features(fixture: &mut Fixture) {
 fn audit_line_of_unregistration_includes_node_id() {
     let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
     let member = (1..3)
-        .find(|member| fixture.active_controller() != Some(*member))
+        .find(|member| fixture.find_active_controller() != Some(*member))
         .unwrap();
-    assert!(
-        fixture
-            .cluster
-            .stop(member, std::time::Duration::from_secs(30))
-    );
+    fixture.stop_node(member);
     fixture.run_for_ms(1000);
     let id = i32::try_from(member).unwrap() + 1;
     let request = unregister_broker::UnregisterBrokerRequest { broker_id: id };
@@ -500,15 +481,7 @@ fn audit_line_of_unregistration_includes_node_id() {
 #[test]
 fn audit_line_of_voter_change_includes_node_id() {
     let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
-    let upgrade = update_features::UpdateFeaturesRequest {
-        feature_updates: vec![update_features::FeatureUpdateKey {
-            feature: "kraft.version".into(),
-            max_version_level: 1,
-            upgrade_type: 1,
-            ..Default::default()
-        }],
-        ..Default::default()
-    };
+    let upgrade = update_feature_request("kraft.version", 1, UPGRADE);
     assert_audit_lines(
         fixture,
         2,
@@ -516,9 +489,7 @@ fn audit_line_of_voter_change_includes_node_id() {
         &["set_feature FEATURE kraft.version level=1"],
     );
     let directory = fixture
-        .cluster
         .broker(2)
-        .unwrap()
         .image()
         .broker(types::BrokerId(3))
         .unwrap()
@@ -585,77 +556,93 @@ fn check_changes(fixture: &mut Fixture, store: Store, api: ApiKey) {
         | AddRaftVoter
         | RemoveRaftVoter
         | UpdateFeatures => {}
-        // Regular traffic of producers, consumers and nodes, which is not audited.
-        Produce
-        | Fetch
-        | OffsetCommit
-        | JoinGroup
-        | Heartbeat
-        | LeaveGroup
-        | SyncGroup
-        | InitProducerId
-        | AddPartitionsToTxn
-        | AddOffsetsToTxn
-        | EndTxn
-        | WriteTxnMarkers
-        | TxnOffsetCommit
-        | ConsumerGroupHeartbeat
-        | ShareGroupHeartbeat
-        | ShareFetch
-        | ShareAcknowledge
-        | AlterShareGroupOffsets
-        | InitializeShareGroupState
-        | ReadShareGroupState
-        | WriteShareGroupState
-        | DeleteShareGroupState
-        | StreamsGroupHeartbeat
-        | StreamsGroupTopologyDescriptionUpdate
-        | SaslHandshake
-        | SaslAuthenticate
-        | AlterPartition
-        | Envelope
-        | FetchSnapshot
-        | BrokerRegistration
-        | BrokerHeartbeat
-        | AllocateProducerIds
-        | AssignReplicasToDirs
-        | ControllerRegistration => {}
-        // Read-only APIs.
-        ApiVersions
-        | ListOffsets
-        | OffsetFetch
-        | OffsetForLeaderEpoch
-        | DescribeGroups
-        | ConsumerGroupDescribe
-        | ShareGroupDescribe
-        | DescribeShareGroupOffsets
-        | ReadShareGroupStateSummary
-        | StreamsGroupDescribe
-        | ListGroups
-        | DescribeAcls
-        | DescribeConfigs
-        | DescribeLogDirs
-        | DescribeDelegationToken
-        | ListPartitionReassignments
-        | DescribeClientQuotas
-        | DescribeUserScramCredentials
-        | DescribeQuorum
-        | DescribeCluster
-        | DescribeProducers
-        | DescribeTransactions
-        | ListTransactions
-        | ListConfigResources
-        | DescribeTopicPartitions => {}
-        _ => panic!("{api} is served but missing from the table of changes"),
+        _ => assert!(
+            is_regular_traffic(api) || is_read_only(api),
+            "{api} is served but missing from the table of changes"
+        ),
     }
+}
+
+/// Returns whether an API carries regular traffic of clients or nodes, which is not audited.
+fn is_regular_traffic(api: ApiKey) -> bool {
+    use ApiKey::*;
+    matches!(
+        api,
+        Produce
+            | Fetch
+            | OffsetCommit
+            | JoinGroup
+            | Heartbeat
+            | LeaveGroup
+            | SyncGroup
+            | InitProducerId
+            | AddPartitionsToTxn
+            | AddOffsetsToTxn
+            | EndTxn
+            | WriteTxnMarkers
+            | TxnOffsetCommit
+            | ConsumerGroupHeartbeat
+            | ShareGroupHeartbeat
+            | ShareFetch
+            | ShareAcknowledge
+            | AlterShareGroupOffsets
+            | InitializeShareGroupState
+            | ReadShareGroupState
+            | WriteShareGroupState
+            | DeleteShareGroupState
+            | StreamsGroupHeartbeat
+            | StreamsGroupTopologyDescriptionUpdate
+            | SaslHandshake
+            | SaslAuthenticate
+            | AlterPartition
+            | Envelope
+            | FetchSnapshot
+            | BrokerRegistration
+            | BrokerHeartbeat
+            | AllocateProducerIds
+            | AssignReplicasToDirs
+            | ControllerRegistration
+    )
+}
+
+fn is_read_only(api: ApiKey) -> bool {
+    use ApiKey::*;
+    matches!(
+        api,
+        ApiVersions
+            | ListOffsets
+            | OffsetFetch
+            | OffsetForLeaderEpoch
+            | DescribeGroups
+            | ConsumerGroupDescribe
+            | ShareGroupDescribe
+            | DescribeShareGroupOffsets
+            | ReadShareGroupStateSummary
+            | StreamsGroupDescribe
+            | ListGroups
+            | DescribeAcls
+            | DescribeConfigs
+            | DescribeLogDirs
+            | DescribeDelegationToken
+            | ListPartitionReassignments
+            | DescribeClientQuotas
+            | DescribeUserScramCredentials
+            | DescribeQuorum
+            | DescribeCluster
+            | DescribeProducers
+            | DescribeTransactions
+            | ListTransactions
+            | ListConfigResources
+            | DescribeTopicPartitions
+    )
 }
 
 #[test]
 fn every_api_logs_exactly_the_changes_it_makes() {
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let fixture = &mut start_permissive_cluster(store, 2);
         fixture.create_topic(PROTECTED_TOPIC, 1, &[]);
-        let creations = vec![acl((2, PROTECTED_TOPIC), "User:*", 8, 3)];
+        let creations = vec![allow_user((ACL_TOPIC, PROTECTED_TOPIC), "User:*", DESCRIBE)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         for api in served_apis(fixture, BROKER_PORT) {
             check_changes(fixture, store, api);

@@ -9,46 +9,18 @@ use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use environment_sim::{SimZookeeperSettings, SimulationSettings};
 use metadata_store::MemoryFaults;
 use protocol::messages::*;
 use protocol::{ApiKey, Request};
-use simulator::{Cluster, ClusterSettings};
+use scenarios::{
+    ACL_GROUP, ACL_TOPIC, BROKER_PORT, CONTROLLER_PORT, DESCRIBE, Fixture, Layout, READ, STORES,
+    Store, TOPIC, allow_user, fetch_request,
+};
 
-use crate::fixture::{Fixture, Layout, TOPIC};
-use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER, Access, deny_test_client, send_requests};
-use crate::test_client::start_request;
+use crate::permissions::{
+    ALLOW_IF_NO_ACL, AUTHORIZER, Access, UNCHECKED_APIS, deny_test_client, send_requests,
+};
 use lines::{field, summarize};
-
-const BROKER_PORT: u16 = 9092;
-const CONTROLLER_PORT: u16 = 9093;
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Store {
-    Kraft,
-    Zookeeper,
-}
-
-fn settings(nodes: usize, properties: String) -> ClusterSettings {
-    let simulation = SimulationSettings::default();
-    ClusterSettings {
-        nodes,
-        properties,
-        simulation,
-    }
-}
-
-fn start_fixture(mut cluster: Cluster) -> Fixture {
-    let observations = cluster.observe_nodes();
-    let mut fixture = Fixture {
-        cluster,
-        observations,
-        first_broker: 0,
-        configured_node: 0,
-    };
-    fixture.start();
-    fixture
-}
 
 /// Starts a cluster whose authorizer allows access to resources without ACLs.
 pub(crate) fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
@@ -56,41 +28,18 @@ pub(crate) fn start_permissive_cluster(store: Store, nodes: usize) -> Fixture {
         "{ALLOW_IF_NO_ACL}offsets.topic.num.partitions=1\noffsets.topic.replication.factor=1\n\
          delegation.token.secret.key=secret\n"
     );
-    let mut fixture = start_fixture(match store {
-        Store::Kraft => {
-            let properties = format!("{common}{AUTHORIZER}");
-            Cluster::with_controllers(&settings(nodes, properties), 1)
-        }
-        Store::Zookeeper => {
-            let properties =
-                format!("{common}authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n");
-            Cluster::on_zookeeper(
-                &settings(nodes, properties),
-                SimZookeeperSettings::default(),
-            )
-        }
-    });
+    let authorizer = match store {
+        Store::Kraft => AUTHORIZER,
+        Store::Zookeeper => "authorizer.class.name=kafka.security.authorizer.AclAuthorizer\n",
+    };
+    let mut fixture = Fixture::start_new(store.layout(nodes, 1), &(common + authorizer));
     fixture.create_topic(TOPIC, 1, &[]);
     fixture.run_for_ms(1000);
     fixture
 }
 
-fn send_to_port<R: Request>(
-    fixture: &mut Fixture,
-    port: u16,
-    version: i16,
-    request: &R,
-) -> R::Response {
-    start_request(&mut fixture.cluster, (0, port), version, request).wait::<R>(&mut fixture.cluster)
-}
-
 fn served_apis(fixture: &mut Fixture, port: u16) -> Vec<ApiKey> {
-    let response = send_to_port(
-        fixture,
-        port,
-        0,
-        &api_versions::ApiVersionsRequest::default(),
-    );
+    let response = fixture.send_to((0, port), 0, &api_versions::ApiVersionsRequest::default());
     let keys = response.api_keys.iter();
     keys.map(|it| ApiKey::from_code(it.api_key).expect("a known API"))
         .collect()
@@ -98,7 +47,7 @@ fn served_apis(fixture: &mut Fixture, port: u16) -> Vec<ApiKey> {
 
 /// Returns the administrative state in the metadata as `(resource name, description)` pairs.
 fn metadata_snapshot(fixture: &Fixture) -> BTreeSet<(String, String)> {
-    let image = fixture.cluster.broker(0).expect("a broker").image();
+    let image = fixture.broker(0).image();
     let security = image.security_and_quotas();
     let mut entries = BTreeSet::new();
     let mut add = |name: &dyn ToString, description: &dyn Debug| {
@@ -244,18 +193,6 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | AlterUserScramCredentials => cluster("ALTER"),
         DescribeClientQuotas | ListConfigResources => cluster("DESCRIBE_CONFIGS"),
         AlterClientQuotas => cluster("ALTER_CONFIGS"),
-        // These APIs filter their response, need no permission, or reject unauthenticated clients.
-        ListGroups
-        | ListTransactions
-        | DescribeCluster
-        | ApiVersions
-        | SaslHandshake
-        | SaslAuthenticate
-        | CreateDelegationToken
-        | RenewDelegationToken
-        | ExpireDelegationToken
-        | DescribeDelegationToken
-        | StreamsGroupTopologyDescriptionUpdate => Vec::new(),
         ShareGroupHeartbeat
         | ShareFetch
         | ShareAcknowledge
@@ -268,6 +205,7 @@ fn expected_denials(api: ApiKey) -> Vec<String> {
         | WriteShareGroupState
         | DeleteShareGroupState
         | ReadShareGroupStateSummary => cluster("CLUSTER_ACTION"),
+        _ if UNCHECKED_APIS.contains(&api) => Vec::new(),
         _ => panic!("{api} is served but missing from the table of denials"),
     }
 }
@@ -277,7 +215,7 @@ fn send_node_request(fixture: &mut Fixture, port: u16, api: ApiKey) -> bool {
     macro_rules! send {
         ($($request:path),*) => {$(
             if <$request>::KEY == api {
-                send_to_port(fixture, port, 0, &<$request>::default());
+                fixture.send_to((0, port), 0, &<$request>::default());
                 return true;
             }
         )*};
@@ -296,9 +234,8 @@ fn send_node_request(fixture: &mut Fixture, port: u16, api: ApiKey) -> bool {
         assign_replicas_to_dirs::AssignReplicasToDirsRequest
     );
     if api == ApiKey::AlterPartition {
-        send_to_port(
-            fixture,
-            port,
+        fixture.send_to(
+            (0, port),
             2,
             &alter_partition::AlterPartitionRequest::default(),
         );
@@ -341,7 +278,7 @@ fn every_denied_api_records_its_operation_and_resource() {
 
 #[test]
 fn allowed_requests_log_only_actual_changes() {
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let mut fixture = start_permissive_cluster(store, 1);
         for api in served_apis(&mut fixture, BROKER_PORT) {
             let summaries = capture_audit(&mut fixture, api, |fixture| {
@@ -395,10 +332,8 @@ fn filtered_responses_record_no_denial() {
 fn denied_fetch_records_one_line_per_resource() {
     let mut fixture = start_permissive_cluster(Store::Kraft, 1);
     deny_test_client(&mut fixture);
-    let mut request = crate::test_client::single_batch_fetch(TOPIC, 0, 0);
-    let second = crate::test_client::single_batch_fetch(TOPIC, 1, 0)
-        .topics
-        .remove(0);
+    let mut request = fetch_request(TOPIC, 0, 0);
+    let second = fetch_request(TOPIC, 1, 0).topics.remove(0);
     request.topics[0].partitions.extend(second.partitions);
     for (replica_id, expected) in [
         (-1, "denied READ TOPIC orders"),
@@ -440,16 +375,13 @@ fn audit_log_matches_stored_changes_after_partial_commits() {
         unknown_one_in: 4,
         ..MemoryFaults::default()
     };
-    let mut fixture = start_fixture(Cluster::in_memory(
-        &settings(1, format!("{AUTHORIZER}super.users=User:ANONYMOUS\n")),
-        1,
-        faults,
-    ));
+    let properties = format!("{AUTHORIZER}super.users=User:ANONYMOUS\n");
+    let mut fixture = Fixture::start_new(Layout::InMemory(faults), &properties);
     lines::take_captured();
     for request in 0..40 {
         let topics = ["a", "b", "c"].map(|name| format!("{name}{request}"));
         let creations = topics
-            .map(|topic| requests::acl((2, &topic), "User:bob", 3, 3))
+            .map(|topic| allow_user((ACL_TOPIC, &topic), "User:bob", READ))
             .to_vec();
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
     }
@@ -459,7 +391,7 @@ fn audit_log_matches_stored_changes_after_partial_commits() {
         let lines = lines.iter().filter(|it| it["event"] == event);
         lines.map(|it| field(it, "resources")).collect()
     };
-    let image = fixture.cluster.broker(0).expect("a broker").image();
+    let image = fixture.broker(0).image();
     let acls = image.security_and_quotas().access_control_entries.values();
     let stored: BTreeSet<_> = acls.map(|it| it.resource_name.as_str()).collect();
     let (changed, unconfirmed) = (
@@ -479,9 +411,9 @@ fn audit_log_matches_stored_changes_after_partial_commits() {
 
 #[test]
 fn internal_topic_is_created_by_node_principal_without_acl() {
-    for store in [Store::Kraft, Store::Zookeeper] {
+    for store in STORES {
         let mut fixture = start_permissive_cluster(store, 1);
-        let creations = vec![requests::acl((3, "billing"), "User:*", 8, 3)];
+        let creations = vec![allow_user((ACL_GROUP, "billing"), "User:*", DESCRIBE)];
         fixture.send(3, &create_acls::CreateAclsRequest { creations });
         deny_test_client(&mut fixture);
         lines::take_captured();
@@ -511,7 +443,7 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
     let mut fixture = Fixture::start_new(Layout::Separate(2), properties);
     fixture.create_topic(TOPIC, 1, &[]);
     requests::commit_offset(&mut fixture, "billing");
-    let image = fixture.cluster.broker(1).unwrap().image();
+    let image = fixture.broker(1).image();
     let partition = image
         .topic("__consumer_offsets")
         .unwrap()
@@ -526,18 +458,14 @@ fn group_deletion_is_logged_as_unconfirmed_on_commit_timeout() {
         groups_names: vec!["billing".into()],
     };
     lines::take_captured();
-    crate::test_client::send_request(&mut fixture.cluster, follower, 2, &request);
+    fixture.send_to(follower, 2, &request);
     assert!(
         lines::take_captured().audit.is_empty(),
         "this broker is not the coordinator"
     );
 
-    let process = fixture.cluster.process(follower);
-    fixture
-        .cluster
-        .simulation
-        .pause(process, Duration::from_secs(1));
-    crate::test_client::send_request(&mut fixture.cluster, leader, 2, &request);
+    fixture.pause(follower, Duration::from_secs(1));
+    fixture.send_to(leader, 2, &request);
     let lines = lines::take_captured().audit;
     let events: Vec<_> = lines
         .iter()

@@ -1,29 +1,12 @@
 //! Requests that several audit tests send.
 
+use alter_client_quotas::request::{EntityData, EntryData, OpData};
 use bytes::Bytes;
 use protocol::messages::*;
-
-use crate::fixture::{Fixture, TOPIC};
+use scenarios::{Fixture, TOPIC, offset_commit_request};
 
 /// A value that must never be logged.
 pub(super) const SECRET: &str = "7654321";
-
-pub(super) fn acl(
-    resource: (i8, &str),
-    principal: &str,
-    operation: i8,
-    permission_type: i8,
-) -> create_acls::AclCreation {
-    create_acls::AclCreation {
-        resource_type: resource.0,
-        resource_name: resource.1.into(),
-        resource_pattern_type: 3,
-        principal: principal.into(),
-        host: "*".into(),
-        operation,
-        permission_type,
-    }
-}
 
 pub(super) fn commit_offset(fixture: &mut Fixture, group: &str) {
     let find = find_coordinator::FindCoordinatorRequest {
@@ -32,18 +15,10 @@ pub(super) fn commit_offset(fixture: &mut Fixture, group: &str) {
     };
     fixture.send(4, &find);
     fixture.run_for_ms(1000);
-    let request = offset_commit::OffsetCommitRequest {
-        group_id: group.into(),
-        topics: vec![offset_commit::OffsetCommitRequestTopic {
-            name: TOPIC.into(),
-            partitions: vec![Default::default()],
-            ..Default::default()
-        }],
-        ..Default::default()
-    };
+    let request = offset_commit_request(group, TOPIC, 0);
     let coordinator = fixture.send(4, &find).coordinators[0].node_id;
     let member = usize::try_from(coordinator - 1).expect("a coordinator");
-    let response = crate::test_client::send_request(&mut fixture.cluster, member, 7, &request);
+    let response = fixture.send_to(member, 7, &request);
     assert_eq!(response.topics[0].partitions[0].error_code, 0);
 }
 
@@ -51,7 +26,6 @@ pub(super) fn quota_request(
     users: &[String],
     remove: bool,
 ) -> alter_client_quotas::AlterClientQuotasRequest {
-    use alter_client_quotas::request::{EntityData, EntryData, OpData};
     let entry = |user: &String| EntryData {
         entity: vec![EntityData {
             entity_type: "user".into(),
@@ -88,23 +62,5 @@ pub(super) fn scram_request(
     AlterUserScramCredentialsRequest {
         upsertions: set.iter().map(upsertion).collect(),
         deletions: delete.iter().map(deletion).collect(),
-    }
-}
-
-pub(super) fn reassignment(
-    topic: &str,
-    replicas: &[i32],
-) -> alter_partition_reassignments::AlterPartitionReassignmentsRequest {
-    use alter_partition_reassignments::*;
-    let partitions = vec![ReassignablePartition {
-        partition_index: 0,
-        replicas: Some(replicas.to_vec()),
-    }];
-    AlterPartitionReassignmentsRequest {
-        topics: vec![ReassignableTopic {
-            name: topic.into(),
-            partitions,
-        }],
-        ..Default::default()
     }
 }

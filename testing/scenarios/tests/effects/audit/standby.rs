@@ -6,11 +6,10 @@ use protocol::messages::envelope::EnvelopeRequest;
 use protocol::messages::fetch::FetchRequest;
 use protocol::messages::fetch::request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_snapshot::FetchSnapshotRequest;
+use scenarios::{Fixture, Store};
 
-use super::{Store, lines, start_permissive_cluster};
-use crate::fixture::Fixture;
+use super::{lines, start_permissive_cluster};
 use crate::permissions::deny_test_client;
-use crate::test_client::send_request;
 
 /// Sends the requests that a broker sends to a controller, and returns their error codes.
 fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
@@ -22,19 +21,24 @@ fn send_broker_requests(fixture: &mut Fixture, node: usize) -> [i16; 4] {
         }],
         ..FetchRequest::default()
     };
-    let cluster = &mut fixture.cluster;
     [
-        send_request(cluster, node, 15, &fetch).error_code,
-        send_request(cluster, node, 0, &FetchSnapshotRequest::default()).error_code,
-        send_request(cluster, node, 0, &BrokerHeartbeatRequest::default()).error_code,
-        send_request(cluster, node, 0, &EnvelopeRequest::default()).error_code,
+        fixture.send_to(node, 15, &fetch).error_code,
+        fixture
+            .send_to(node, 0, &FetchSnapshotRequest::default())
+            .error_code,
+        fixture
+            .send_to(node, 0, &BrokerHeartbeatRequest::default())
+            .error_code,
+        fixture
+            .send_to(node, 0, &EnvelopeRequest::default())
+            .error_code,
     ]
 }
 
 #[test]
 fn zookeeper_standby_returns_not_controller_instead_of_authorization_error() {
     let mut fixture = start_permissive_cluster(Store::Zookeeper, 2);
-    let standby = 1 - fixture.active_controller().expect("an active controller");
+    let standby = 1 - fixture.active_controller();
     lines::take_captured();
     let not_controller = ErrorCode::NotController.code();
     assert_eq!(

@@ -1,12 +1,14 @@
 //! Replacing the replicas of brokers that stay down.
 
 use balancer_core::{Activity, ObstacleKind};
+use scenarios::{ConfigSource, STORES};
 use types::BrokerId;
 
 use super::{
-    STORES, assignments, cluster_default, is_moving, is_replicated, partitions, replicas_on, start,
+    assert_no_moves_for, assignments, balancer_status, cluster_default, create_assigned,
+    fill_partitions, is_moving, is_replicated, kill, partitions, replicas_on, start, start_broker,
+    wait_for_image,
 };
-use crate::fixture::ConfigSource;
 
 const REPAIR: &str = "highwater.balancer.mode=repair\n";
 const REPAIR_SOON: &str =
@@ -21,12 +23,12 @@ fn replicas_are_replaced_when_the_repair_delay_ends() {
         let properties = format!("{REPAIR}{}", source.properties_line());
         let mut fixture = start(store, (4, 4), &properties);
         fixture.apply(&source);
-        fixture.create_assigned(&[&[4, 1, 2], &[2, 4, 3]]);
-        fixture.fill_partitions();
-        fixture.kill(4);
-        fixture.assert_no_moves_for(9);
+        create_assigned(&mut fixture, &[&[4, 1, 2], &[2, 4, 3]]);
+        fill_partitions(&mut fixture);
+        kill(&mut fixture, 4);
+        assert_no_moves_for(&mut fixture, 9);
         fixture.run_for_ms(3000);
-        let image = fixture.committed();
+        let image = fixture.image();
         assert!(replicas_on(&image, 4) == 0 && is_replicated(&image, 3));
         assert!(image.broker(BrokerId(4)).is_some());
     }
@@ -36,13 +38,13 @@ fn replicas_are_replaced_when_the_repair_delay_ends() {
 fn repair_is_cancelled_if_the_broker_returns_first() {
     for store in STORES {
         let mut fixture = start(store, (4, 4), &format!("{REPAIR_SOON}{VERY_SLOW}"));
-        fixture.create_assigned(&[&[1, 2, 4]]);
-        fixture.fill_partitions();
-        fixture.kill(4);
-        fixture.wait_until("a repair", is_moving);
-        fixture.start_broker(4);
-        fixture.wait_until("a cancellation", |image| !is_moving(image));
-        assert_eq!(assignments(&fixture.committed()), [[1, 2, 4]]);
+        create_assigned(&mut fixture, &[&[1, 2, 4]]);
+        fill_partitions(&mut fixture);
+        kill(&mut fixture, 4);
+        wait_for_image(&mut fixture, "a repair", is_moving);
+        start_broker(&mut fixture, 4);
+        wait_for_image(&mut fixture, "a cancellation", |image| !is_moving(image));
+        assert_eq!(assignments(&fixture.image()), [[1, 2, 4]]);
     }
 }
 
@@ -50,19 +52,19 @@ fn repair_is_cancelled_if_the_broker_returns_first() {
 fn move_to_dead_broker_gets_another_target() {
     for store in STORES {
         let mut fixture = start(store, (6, 6), &format!("{REPAIR_SOON}{VERY_SLOW}"));
-        fixture.create_assigned(&[&[1, 2, 3, 4]]);
-        fixture.fill_partitions();
-        fixture.kill(4);
-        fixture.wait_until("a repair", is_moving);
-        let image = fixture.committed();
+        create_assigned(&mut fixture, &[&[1, 2, 3, 4]]);
+        fill_partitions(&mut fixture);
+        kill(&mut fixture, 4);
+        wait_for_image(&mut fixture, "a repair", is_moving);
+        let image = fixture.image();
         let target = partitions(&image)
             .next()
             .expect("a partition")
             .adding_replicas[0]
             .0;
-        fixture.kill(target);
-        fixture.set_default("highwater.balancer.bytes.per.second", "1000000");
-        fixture.wait_until("a repair", |image| is_replicated(image, 4));
+        kill(&mut fixture, target);
+        fixture.set_cluster_default("highwater.balancer.bytes.per.second", "1000000");
+        wait_for_image(&mut fixture, "a repair", |image| is_replicated(image, 4));
     }
 }
 
@@ -70,12 +72,12 @@ fn move_to_dead_broker_gets_another_target() {
 fn repair_during_wide_outage_waits_for_request() {
     for store in STORES {
         let mut fixture = start(store, (7, 7), REPAIR_SOON);
-        fixture.create_assigned(&[&[1, 5, 6], &[2, 7, 3]]);
+        create_assigned(&mut fixture, &[&[1, 5, 6], &[2, 7, 3]]);
         for broker in 5..=7 {
-            fixture.kill(broker);
+            kill(&mut fixture, broker);
         }
-        fixture.assert_no_moves_for(10);
-        let status = fixture.status();
+        assert_no_moves_for(&mut fixture, 10);
+        let status = balancer_status(&mut fixture);
         assert_eq!(status.activity, Activity::Blocked);
         assert!(
             status
@@ -83,9 +85,11 @@ fn repair_during_wide_outage_waits_for_request() {
                 .iter()
                 .any(|it| it.kind == ObstacleKind::WideOutage)
         );
-        fixture.set_default(REQUEST, "repair:5,6,7");
-        fixture.wait_until("the end", |image| cluster_default(image, REQUEST).is_none());
-        assert!(is_replicated(&fixture.committed(), 3));
+        fixture.set_cluster_default(REQUEST, "repair:5,6,7");
+        wait_for_image(&mut fixture, "the end", |image| {
+            cluster_default(image, REQUEST).is_none()
+        });
+        assert!(is_replicated(&fixture.image(), 3));
     }
 }
 
@@ -93,15 +97,17 @@ fn repair_during_wide_outage_waits_for_request() {
 fn repair_request_covers_later_failure_only_if_it_is_repeated() {
     for store in STORES {
         let mut fixture = start(store, (6, 6), VERY_SLOW);
-        fixture.create_assigned(&[&[1, 2, 4], &[1, 2, 3]]);
-        fixture.fill_partitions();
-        fixture.kill(4);
-        fixture.set_default(REQUEST, "repair:4");
-        fixture.wait_until("a repair", is_moving);
-        fixture.kill(2);
+        create_assigned(&mut fixture, &[&[1, 2, 4], &[1, 2, 3]]);
+        fill_partitions(&mut fixture);
+        kill(&mut fixture, 4);
+        fixture.set_cluster_default(REQUEST, "repair:4");
+        wait_for_image(&mut fixture, "a repair", is_moving);
+        kill(&mut fixture, 2);
         fixture.run_for_ms(5000);
-        assert_eq!(assignments(&fixture.committed())[1], [1, 2, 3]);
-        fixture.set_default(REQUEST, "repair:2,4");
-        fixture.wait_until("another repair", |image| assignments(image)[1] != [1, 2, 3]);
+        assert_eq!(assignments(&fixture.image())[1], [1, 2, 3]);
+        fixture.set_cluster_default(REQUEST, "repair:2,4");
+        wait_for_image(&mut fixture, "another repair", |image| {
+            assignments(image)[1] != [1, 2, 3]
+        });
     }
 }

@@ -2,9 +2,9 @@
 
 use balancer_core::ObstacleKind;
 use protocol::messages::describe_log_dirs::DescribeLogDirsRequest;
+use scenarios::{Fixture, Layout};
 
-use super::replicas_on;
-use crate::fixture::{Fixture, Layout};
+use super::{balancer_status, create_assigned, replicas_on, wait_for_image};
 
 const PROTOCOLS: &str = "listener.security.protocol.map=\
     PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT,INTERNAL:SASL_PLAINTEXT\n\
@@ -27,12 +27,14 @@ fn drain(controller_properties: &str) -> (bool, bool) {
             .configure(member, &format!("{listeners}{CREDENTIALS}"));
     }
     fixture.start();
-    fixture.create_assigned(&[&[3], &[3]]);
-    fixture.set_default("highwater.balancer.mode", "repair");
-    fixture.set_default("highwater.balancer.drain.brokers", "3");
-    fixture.wait_until("broker 3 is empty", |image| replicas_on(image, 3) == 0);
+    create_assigned(&mut fixture, &[&[3], &[3]]);
+    fixture.set_cluster_default("highwater.balancer.mode", "repair");
+    fixture.set_cluster_default("highwater.balancer.drain.brokers", "3");
+    wait_for_image(&mut fixture, "broker 3 is empty", |image| {
+        replicas_on(image, 3) == 0
+    });
     let polls = fixture.observations.requests::<DescribeLogDirsRequest>(2);
-    let obstacles = fixture.status().obstacles;
+    let obstacles = balancer_status(&mut fixture).obstacles;
     let is_reported = obstacles
         .iter()
         .any(|it| it.kind == ObstacleKind::SizesUnknown);

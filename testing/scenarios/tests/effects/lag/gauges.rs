@@ -24,12 +24,12 @@ fn gauges_describe_shrinking_backlog() {
         write_records(&mut fixture, 10);
         commit(&mut fixture, coordinator, (GROUP, TOPIC), second * 20);
         if second == 70 {
-            assert_eq!(gauge(&scrape(&fixture, coordinator), "lag_records"), None);
+            assert_eq!(gauge(&fixture.scrape(coordinator), "lag_records"), None);
         }
         fixture.run_for_ms(1000);
     }
     fixture.run_for_ms(500);
-    let text = scrape(&fixture, coordinator);
+    let text = fixture.scrape(coordinator);
     assert_eq!(gauge(&text, "lag_records"), Some(1300.0));
     assert_near(gauge(&text, "lag_seconds"), 71.0, 3.0);
     assert_near(gauge(&text, "consumed_records_per_second"), 20.0, 1.0);
@@ -40,7 +40,7 @@ fn gauges_describe_shrinking_backlog() {
     assert_eq!(gauge(&text, "lag_unknown_partitions"), None);
 
     fixture.run_for_ms(80_000);
-    let text = scrape(&fixture, coordinator);
+    let text = fixture.scrape(coordinator);
     assert_eq!(gauge(&text, "catch_up_seconds"), Some(f64::INFINITY));
 }
 
@@ -68,17 +68,17 @@ fn leaders_are_asked_only_while_metrics_are_read() {
     fixture.run_for_ms(1000);
     commit(&mut fixture, coordinator, (GROUP, "remote"), 0);
     fixture.run_for_ms(60_000);
-    assert_eq!(count_queries(&scrape(&fixture, leader)), 0);
+    assert_eq!(count_queries(&fixture.scrape(leader)), 0);
     for _ in 0..58 {
-        scrape(&fixture, coordinator);
+        fixture.scrape(coordinator);
         fixture.run_for_ms(1000);
     }
-    assert_eq!(count_queries(&scrape(&fixture, leader)), 4);
+    assert_eq!(count_queries(&fixture.scrape(leader)), 4);
     fixture.run_for_ms(310_000);
-    let total = count_queries(&scrape(&fixture, leader));
+    let total = count_queries(&fixture.scrape(leader));
     fixture.run_for_ms(60_000);
-    assert_eq!(count_queries(&scrape(&fixture, leader)), total);
-    assert!(!scrape(&fixture, coordinator).contains("highwater_group_"));
+    assert_eq!(count_queries(&fixture.scrape(leader)), total);
+    assert!(!fixture.scrape(coordinator).contains("highwater_group_"));
 }
 
 #[test]
@@ -98,13 +98,13 @@ fn unreachable_leader_makes_lag_unknown_until_it_returns() {
 
     fixture.cluster.crash(leader, Crash::Machine);
     fixture.run_for_ms(40_000);
-    let text = scrape(&fixture, coordinator);
+    let text = fixture.scrape(coordinator);
     assert!(text.contains(unknown) && !text.contains(known), "{text}");
     assert_eq!(gauge(&text, "lag_records"), Some(0.0));
 
-    fixture.cluster.start(leader).unwrap();
+    fixture.start_node(leader);
     fixture.run_for_ms(40_000);
-    let text = scrape(&fixture, coordinator);
+    let text = fixture.scrape(coordinator);
     assert!(text.contains(known) && !text.contains(unknown), "{text}");
 }
 
@@ -120,17 +120,11 @@ fn series_move_with_coordinator() {
     };
     assert_eq!(lags(&mut fixture), [Some(6.0), None]);
 
-    let (process, controller) = (
-        fixture.cluster.process(coordinator),
-        fixture.cluster.process(0),
-    );
-    let peers = [controller, fixture.cluster.process(other)];
-    for peer in peers {
-        fixture.cluster.simulation.partition_one_way(process, peer);
-        fixture.cluster.simulation.partition_one_way(peer, process);
+    for peer in [0, other] {
+        fixture.disconnect(coordinator, peer);
     }
     fixture.run_for_ms(30_000);
-    fixture.cluster.simulation.heal();
+    fixture.heal();
     fixture.run_for_ms(20_000);
     assert_eq!(lags(&mut fixture), [None, Some(6.0)]);
 }

@@ -1,17 +1,12 @@
 //! What a leader reports about an offset.
 
-use std::time::Duration;
-
-use environment_sim::{Crash, DiskFault, DiskOperation};
+use environment_sim::{Crash, DiskOperation};
 use lag_core::{FirstUnread, KEYS_PER_REQUEST_MAX, RetentionLimit};
 use protocol::ErrorCode;
-use protocol::messages::end_txn::EndTxnRequest;
 
 use super::*;
-use crate::fixture::single_record_batch;
-use crate::test_client::start_request;
 use crate::transactions::{
-    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, produce_request,
+    SINGLE_STATE_PARTITION, TRANSACTIONAL_ID, begin_transaction, transactional_request,
     wait_for_coordinator, write_transactional,
 };
 
@@ -72,19 +67,14 @@ fn transaction_markers_are_not_unread_records() {
     let fixture = start_cluster(Layout::Combined(1), SINGLE_STATE_PARTITION, &[]);
     let mut fixture = wait_for_coordinator(fixture);
     let producer = begin_transaction(&mut fixture, 60_000);
-    let (producer_id, producer_epoch) = (producer.producer_id, producer.producer_epoch);
+    let producer = (producer.producer_id, producer.producer_epoch);
     let now = now_ms(&fixture);
-    let error = write_transactional(&mut fixture, 9, (producer_id, producer_epoch), now);
+    let error = write_transactional(&mut fixture, 9, producer, now);
     assert_eq!(error, 0);
     let open = status_at(&mut fixture, 0);
     assert_eq!((open.last_stable.0, open.high_watermark.0), (0, 1));
 
-    let request = EndTxnRequest {
-        transactional_id: TRANSACTIONAL_ID.into(),
-        producer_id,
-        producer_epoch,
-        committed: true,
-    };
+    let request = end_txn_request(TRANSACTIONAL_ID, producer, TxnResult::Commit);
     assert_eq!(fixture.send(3, &request).error_code, 0);
     fixture.run_for_ms(20_000);
     let at_marker = status_at(&mut fixture, 1);
@@ -105,9 +95,9 @@ fn aborted_records_are_not_unread_records() {
     let fixture = start_cluster(Layout::Combined(1), SINGLE_STATE_PARTITION, &[]);
     let mut fixture = wait_for_coordinator(fixture);
     let producer = begin_transaction(&mut fixture, 60_000);
-    let (producer_id, producer_epoch) = (producer.producer_id, producer.producer_epoch);
+    let producer = (producer.producer_id, producer.producer_epoch);
     for sequence in 0..10 {
-        let request = produce_request((producer_id, producer_epoch), sequence, now_ms(&fixture));
+        let request = transactional_request(producer, sequence, now_ms(&fixture));
         let response = fixture.send(9, &request);
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
         if sequence == 5 {
@@ -121,12 +111,7 @@ fn aborted_records_are_not_unread_records() {
         [Some(Offset(0)), Some(Offset(7))]
     );
 
-    let request = EndTxnRequest {
-        transactional_id: TRANSACTIONAL_ID.into(),
-        producer_id,
-        producer_epoch,
-        committed: false,
-    };
+    let request = end_txn_request(TRANSACTIONAL_ID, producer, TxnResult::Abort);
     assert_eq!(fixture.send(3, &request).error_code, 0);
     fixture.run_for_ms(1000);
     assert_eq!(find_unread(&mut fixture), [Some(Offset(6)), None]);
@@ -166,12 +151,7 @@ fn repeated_queries_for_idle_offset_do_not_read_log() {
     let now = now_ms(&fixture);
     write_at(&mut fixture, now);
     assert_near(age_seconds(&mut fixture, 0), 0.0, 1.0);
-    fixture.disk().inject(DiskFault {
-        operation: DiskOperation::Read,
-        path_contains: format!("{TOPIC}-0/"),
-        error: std::io::ErrorKind::Other,
-        times: 1,
-    });
+    fixture.fail_disk(0, DiskOperation::Read, &format!("{TOPIC}-0/"), 1);
     for seconds in [30.0, 60.0, 90.0, 120.0, 150.0] {
         fixture.run_for_ms(30_000);
         assert_near(age_seconds(&mut fixture, 0), seconds, 2.0);
@@ -225,7 +205,7 @@ fn only_current_leader_reports_status() {
     assert_eq!(query_status(&mut fixture, 2, 0), None);
     fixture.cluster.crash(1, Crash::Process);
     fixture.first_broker = 2;
-    fixture.cluster.simulation.run_for(Duration::from_secs(30));
+    fixture.run_for_secs(30);
     let elapsed = (now_ms(&fixture) - written_at) as f64 / 1000.0;
     assert_near(age_seconds(&mut fixture, 0), elapsed, 1.0);
     assert_eq!(status_at(&mut fixture, 0).produce_rate, Some(0.0));
@@ -235,15 +215,12 @@ fn only_current_leader_reports_status() {
 fn concurrent_queries_all_complete() {
     let mut fixture = start_cluster(Layout::Combined(1), "", &[]);
     write_records(&mut fixture, 3);
-    let request = DescribeConfigsRequest {
-        resources: vec![resource(TOPIC_RESOURCE, TOPIC, &[&offset_key(0)])],
-        ..DescribeConfigsRequest::default()
-    };
+    let request = describe_configs_request((TOPIC_RESOURCE, TOPIC), Some(&[&offset_key(0)]));
     let pending: Vec<_> = (0..50)
-        .map(|_| start_request(&mut fixture.cluster, (0, 9092), 4, &request))
+        .map(|_| fixture.begin_send(0, 4, &request))
         .collect();
     for request in pending {
-        let response = request.wait::<DescribeConfigsRequest>(&mut fixture.cluster);
+        let response = fixture.receive(request);
         let value = response.results[0].configs[0].value.as_deref().unwrap();
         assert!(PartitionStatus::decode(value).is_some());
     }

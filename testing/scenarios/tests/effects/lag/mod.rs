@@ -7,30 +7,24 @@ mod permissions;
 mod rebalances;
 
 use lag_core::{OffsetQuery, PartitionStatus};
-use metrics::Exposition;
 use protocol::messages::describe_configs::{
     DescribeConfigsRequest, DescribeConfigsResource, DescribeConfigsResult,
 };
-use protocol::messages::find_coordinator::FindCoordinatorRequest;
-use protocol::messages::offset_commit::{
-    OffsetCommitRequest, OffsetCommitRequestPartition, OffsetCommitRequestTopic,
-};
 use records::BatchBuilder;
+use scenarios::{
+    ACL_CLUSTER, ACL_GROUP, ACL_TOPIC, BROKER_RESOURCE, CLUSTER_ACTION, DESCRIBE, DESCRIBE_CONFIGS,
+    Fixture, GROUP, GROUP_KEY, GROUP_RESOURCE, Layout, TOPIC, TOPIC_RESOURCE, TxnResult,
+    allow_host, describe_configs_request, end_txn_request, fetch_request, find_coordinator_request,
+    offset_commit_request, single_record_batch,
+};
 use types::{Offset, PartitionIndex, Timestamp};
 
-use crate::fixture::{Fixture, Layout, TOPIC};
-use crate::test_client::send_request;
-
-const GROUP: &str = "billing";
-const TOPIC_RESOURCE: i8 = 2;
-const GROUP_RESOURCE: i8 = 32;
 /// Long enough for a refresh of the metrics to start and finish.
 const REFRESH_MS: u64 = 17_000;
 
 /// Starts a cluster in which the first broker leads [`TOPIC`] and all brokers replicate it.
 fn start_cluster(layout: Layout, properties: &str, configs: &[(&str, &str)]) -> Fixture {
-    let (Layout::Combined(brokers) | Layout::Separate(brokers) | Layout::Zookeeper(brokers)) =
-        layout;
+    let brokers = layout.brokers();
     let properties = format!(
         "offsets.topic.num.partitions=1\noffsets.topic.replication.factor={brokers}\n{properties}"
     );
@@ -42,10 +36,7 @@ fn start_cluster(layout: Layout, properties: &str, configs: &[(&str, &str)]) -> 
 
 /// Returns the index of the node that coordinates all groups, once it has loaded them.
 fn find_coordinator(fixture: &mut Fixture) -> usize {
-    let request = FindCoordinatorRequest {
-        key: GROUP.into(),
-        ..FindCoordinatorRequest::default()
-    };
+    let request = find_coordinator_request(GROUP_KEY, GROUP);
     for _ in 0..100 {
         let response = fixture.send(3, &request);
         fixture.run_for_ms(500);
@@ -57,21 +48,8 @@ fn find_coordinator(fixture: &mut Fixture) -> usize {
 }
 
 fn commit(fixture: &mut Fixture, coordinator: usize, (group, topic): (&str, &str), offset: i64) {
-    let request = OffsetCommitRequest {
-        group_id: group.into(),
-        generation_id_or_member_epoch: -1,
-        retention_time_ms: -1,
-        topics: vec![OffsetCommitRequestTopic {
-            name: topic.into(),
-            partitions: vec![OffsetCommitRequestPartition {
-                committed_offset: offset,
-                ..OffsetCommitRequestPartition::default()
-            }],
-            ..OffsetCommitRequestTopic::default()
-        }],
-        ..OffsetCommitRequest::default()
-    };
-    let response = send_request(&mut fixture.cluster, coordinator, 8, &request);
+    let request = offset_commit_request(group, topic, offset);
+    let response = fixture.send_to(coordinator, 8, &request);
     assert_eq!(response.topics[0].partitions[0].error_code, 0);
 }
 
@@ -105,7 +83,7 @@ fn describe(
         resources,
         ..DescribeConfigsRequest::default()
     };
-    send_request(&mut fixture.cluster, member, 4, &request).results
+    fixture.send_to(member, 4, &request).results
 }
 
 /// Returns the items of a key whose entries form a list.
@@ -151,21 +129,11 @@ fn query_status(fixture: &mut Fixture, member: usize, offset: i64) -> Option<Par
     PartitionStatus::decode(result.configs[0].value.as_deref().expect("a value"))
 }
 
-fn scrape(fixture: &Fixture, member: usize) -> String {
-    let mut text = Exposition::default();
-    fixture
-        .cluster
-        .broker(member)
-        .expect("a running broker")
-        .expose(&mut text);
-    text.finish()
-}
-
 /// Scrapes a node, waits for the next refresh and scrapes it again.
 fn scrape_after_refresh(fixture: &mut Fixture, member: usize) -> String {
-    scrape(fixture, member);
+    fixture.scrape(member);
     fixture.run_for_ms(REFRESH_MS);
-    scrape(fixture, member)
+    fixture.scrape(member)
 }
 
 /// Returns the value of `highwater_group_NAME` for [`GROUP`] and [`TOPIC`].

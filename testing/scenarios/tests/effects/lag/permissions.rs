@@ -4,40 +4,17 @@ use lag_core::{
     PARTIAL_LIST, PROGRESS_KEY, PartitionProgress, THROTTLED_KEY, ThrottleQuota, ThrottledClient,
 };
 use protocol::ErrorCode;
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
+use protocol::messages::create_acls::AclCreation;
 
 use super::rebalances::{heartbeat, query_rebalances};
 use super::*;
-use crate::fixture::BROKER_RESOURCE;
 use crate::permissions::{ALLOW_IF_NO_ACL, AUTHORIZER};
 use crate::quotas::set_default_quota;
-use crate::test_client::single_batch_fetch;
-
-const ACL_TOPIC: i8 = 2;
-const ACL_GROUP: i8 = 3;
-const CLUSTER: (i8, &str) = (4, "kafka-cluster");
-const DESCRIBE: i8 = 8;
-const CLUSTER_ACTION: i8 = 9;
-const DESCRIBE_CONFIGS: i8 = 10;
-
-/// Returns an ACL that allows an operation. Everything else on its resource is then denied.
-fn allow(operation: i8, (resource_type, name): (i8, &str), host: &str) -> AclCreation {
-    AclCreation {
-        resource_type,
-        resource_name: name.into(),
-        resource_pattern_type: 3,
-        principal: "User:*".into(),
-        host: host.into(),
-        operation,
-        permission_type: 3,
-    }
-}
 
 /// Creates ACLs, and limits the cluster to `ClusterAction` by the nodes.
 fn restrict_access(fixture: &mut Fixture, mut creations: Vec<AclCreation>) {
-    creations.extend(["n1", "n2", "n3"].map(|host| allow(CLUSTER_ACTION, CLUSTER, host)));
-    let response = fixture.send(3, &CreateAclsRequest { creations });
-    assert!(response.results.iter().all(|it| it.error_code == 0));
+    creations.extend(["n1", "n2", "n3"].map(|host| allow_host(ACL_CLUSTER, host, CLUSTER_ACTION)));
+    fixture.create_acls(creations);
     fixture.run_for_ms(1000);
 }
 
@@ -55,10 +32,10 @@ fn describe_permission_allows_lag_queries_but_no_other_keys() {
         commit(&mut fixture, coordinator, (GROUP, topic), 0);
     }
     let acls = vec![
-        allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere"),
-        allow(DESCRIBE, (ACL_GROUP, "*"), "elsewhere"),
-        allow(DESCRIBE, (ACL_TOPIC, TOPIC), "*"),
-        allow(DESCRIBE, (ACL_GROUP, GROUP), "*"),
+        allow_host((ACL_TOPIC, "*"), "elsewhere", DESCRIBE),
+        allow_host((ACL_GROUP, "*"), "elsewhere", DESCRIBE),
+        allow_host((ACL_TOPIC, TOPIC), "*", DESCRIBE),
+        allow_host((ACL_GROUP, GROUP), "*", DESCRIBE),
     ];
     restrict_access(&mut fixture, acls);
 
@@ -112,7 +89,7 @@ fn brokers_need_only_cluster_action_for_metrics() {
     }
     restrict_access(
         &mut fixture,
-        vec![allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere")],
+        vec![allow_host((ACL_TOPIC, "*"), "elsewhere", DESCRIBE)],
     );
     let text = scrape_after_refresh(&mut fixture, coordinator);
     assert_eq!(text.matches("highwater_group_lag_records{").count(), 2);
@@ -129,7 +106,7 @@ fn user_without_cluster_permission_sees_own_throttled_consumers() {
         describe_list_with_header(fixture, 0, broker, PARTIAL_LIST, ThrottledClient::decode)
     };
     assert_eq!(query_throttled(&mut fixture), []);
-    let response = fixture.send(12, &single_batch_fetch(TOPIC, 0, 0));
+    let response = fixture.send(12, &fetch_request(TOPIC, 0, 0));
     let throttled = query_throttled(&mut fixture).remove(0);
     assert_eq!(
         (&*throttled.user, &*throttled.client_id),
@@ -148,14 +125,14 @@ fn throttled_consumers_of_denied_topics_are_hidden() {
     let mut fixture = start_secured(Layout::Combined(1));
     write_records(&mut fixture, 50);
     set_default_quota(&mut fixture, "consumer_byte_rate", 1000.0);
-    fixture.send(12, &single_batch_fetch(TOPIC, 0, 0));
+    fixture.send(12, &fetch_request(TOPIC, 0, 0));
     let broker = resource(BROKER_RESOURCE, "1", &[THROTTLED_KEY]);
     let throttled = describe_list(&mut fixture, 0, broker.clone(), ThrottledClient::decode);
     assert_eq!(throttled.len(), 1);
 
     let acls = vec![
-        allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere"),
-        allow(DESCRIBE_CONFIGS, CLUSTER, "*"),
+        allow_host((ACL_TOPIC, "*"), "elsewhere", DESCRIBE),
+        allow_host(ACL_CLUSTER, "*", DESCRIBE_CONFIGS),
     ];
     restrict_access(&mut fixture, acls);
     assert_eq!(
@@ -172,7 +149,7 @@ fn history_omits_members_of_consumer_group_with_denied_topic() {
     assert!(query_rebalances(&mut fixture)[0].member.is_some());
     restrict_access(
         &mut fixture,
-        vec![allow(DESCRIBE, (ACL_TOPIC, "*"), "elsewhere")],
+        vec![allow_host((ACL_TOPIC, "*"), "elsewhere", DESCRIBE)],
     );
     assert_eq!(query_rebalances(&mut fixture)[0].member, None);
 }

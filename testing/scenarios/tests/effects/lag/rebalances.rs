@@ -13,7 +13,6 @@ use protocol::messages::leave_group::LeaveGroupRequest;
 use protocol::messages::sync_group::SyncGroupRequest;
 
 use super::*;
-use crate::test_client::start_request;
 
 const CLASSIC_SESSION_TIMEOUT_MS: i32 = 30_000;
 
@@ -135,14 +134,9 @@ fn classic_history_names_each_cause_and_member() {
 fn classic_history_has_member_that_joins_during_rebalance() {
     let mut fixture = start_coordinator();
     let request = join_request("", TOPIC);
-    let pending = [(); 2].map(|()| start_request(&mut fixture.cluster, (0, 9092), 3, &request));
+    let pending = [(); 2].map(|()| fixture.begin_send(0, 3, &request));
     for request in pending {
-        assert_eq!(
-            request
-                .wait::<JoinGroupRequest>(&mut fixture.cluster)
-                .error_code,
-            0
-        );
+        assert_eq!(fixture.receive(request).error_code, 0);
     }
     let causes = query_rebalances(&mut fixture)
         .into_iter()

@@ -2,10 +2,8 @@
 
 use protocol::ErrorCode;
 use protocol::messages::delete_groups::DeleteGroupsRequest;
-use protocol::messages::delete_records::*;
 
 use super::*;
-use crate::test_client::start_request;
 
 #[test]
 fn waiting_fetch_receives_new_and_released_records() {
@@ -17,7 +15,7 @@ fn waiting_fetch_receives_new_and_released_records() {
             max_wait_ms: 20_000,
             ..second.fetch_request(fixture, 10)
         };
-        let pending = start_request(&mut fixture.cluster, (0, 9092), 2, &request);
+        let pending = fixture.begin_send(0, 2, &request);
         fixture.run_for_ms(1000);
         assert!(!pending.is_finished());
         match expected.2 {
@@ -25,10 +23,7 @@ fn waiting_fetch_receives_new_and_released_records() {
             _ => produce(fixture, 3),
         }
         fixture.run_for_ms(100);
-        assert_eq!(
-            acquired(&pending.response::<ShareFetchRequest>().unwrap()),
-            [expected]
-        );
+        assert_eq!(acquired(&pending.response().unwrap()), [expected]);
     }
 }
 
@@ -40,24 +35,21 @@ fn fetch_waits_for_min_bytes() {
         min_bytes: 500,
         ..Session::new("a").fetch_request(fixture, 500)
     };
-    let pending = start_request(&mut fixture.cluster, (0, 9092), 2, &request);
+    let pending = fixture.begin_send(0, 2, &request);
     fixture.run_for_ms(1000);
     assert!(!pending.is_finished());
     produce(fixture, 100);
     fixture.run_for_ms(100);
-    assert_eq!(
-        acquired(&pending.response::<ShareFetchRequest>().unwrap()),
-        [(0, 100, 1)]
-    );
+    assert_eq!(acquired(&pending.response().unwrap()), [(0, 100, 1)]);
 }
 
 #[test]
 fn closed_connection_releases_its_records() {
     let fixture = &mut start_queue("", &ConfigSource::Unset, 3);
     let request = Session::new("a").fetch_request(fixture, 10);
-    let pending = start_request(&mut fixture.cluster, (0, 9092), 2, &request);
+    let pending = fixture.begin_send(0, 2, &request);
     fixture.run_for_ms(500);
-    pending.disconnect(&mut fixture.cluster);
+    fixture.close_connection(pending);
     fixture.run_for_ms(500);
     assert_eq!(Session::new("b").fetch(fixture, 10), [(0, 2, 2)]);
 }
@@ -102,21 +94,7 @@ fn reset_takes_effect_while_an_old_session_is_open() {
 #[test]
 fn deleted_records_are_skipped_and_a_deleted_group_has_no_state() {
     let fixture = &mut start_queue("", &ConfigSource::Unset, 5);
-    let partitions = vec![DeleteRecordsPartition {
-        partition_index: 0,
-        offset: 3,
-    }];
-    let topics = vec![DeleteRecordsTopic {
-        name: TOPIC.into(),
-        partitions,
-    }];
-    fixture.send(
-        2,
-        &DeleteRecordsRequest {
-            topics,
-            timeout_ms: 1000,
-        },
-    );
+    assert_eq!(fixture.try_delete_records(TOPIC, 3), 0);
     assert_eq!(Session::new("a").fetch(fixture, 10), [(3, 4, 1)]);
     assert_eq!(progress(fixture), (3, 2));
     let request = DeleteGroupsRequest {
@@ -128,20 +106,15 @@ fn deleted_records_are_skipped_and_a_deleted_group_has_no_state() {
 
 #[test]
 fn locks_survive_a_new_epoch_of_the_same_leader() {
-    use protocol::messages::alter_partition_reassignments::*;
     let fixture = &mut Fixture::with_replicas(
-        crate::fixture::Layout::Separate(2),
+        Layout::Separate(2),
         2,
         &format!("{ONE_STATE_PARTITION}offsets.topic.num.partitions=1\n"),
         &ConfigSource::Unset,
     );
     produce(fixture, 3);
     let leader_epoch = |fixture: &Fixture| {
-        let image = fixture
-            .cluster
-            .broker(fixture.first_broker)
-            .unwrap()
-            .image();
+        let image = fixture.broker(fixture.first_broker).image();
         let partition = image
             .partition(topic_id(fixture), types::PartitionIndex(0))
             .unwrap();
@@ -153,26 +126,7 @@ fn locks_survive_a_new_epoch_of_the_same_leader() {
     assert_eq!(reset_to(fixture, 0), 0);
     let mut holder = Session::new("a");
     assert_eq!(holder.fetch(fixture, 10), [(0, 2, 1)]);
-    let partitions = vec![ReassignablePartition {
-        partition_index: 0,
-        replicas: Some(vec![leader]),
-    }];
-    let topics = vec![ReassignableTopic {
-        name: TOPIC.into(),
-        partitions,
-    }];
-    assert_eq!(
-        fixture
-            .send(
-                0,
-                &AlterPartitionReassignmentsRequest {
-                    topics,
-                    ..Default::default()
-                }
-            )
-            .error_code,
-        0
-    );
+    fixture.reassign(TOPIC, &[leader]);
     fixture.run_for_ms(2000);
     assert_eq!(leader_epoch(fixture), (leader, epoch + 1));
     assert_eq!(Session::new("b").fetch(fixture, 10), []);
@@ -228,40 +182,15 @@ fn leader_that_was_fenced_without_noticing_delivers_nothing() {
 
 #[test]
 fn deletion_of_state_is_not_retried_because_it_has_no_epoch() {
-    use protocol::messages::create_topics::*;
     let fixture = &mut Fixture::with_replicas(
-        crate::fixture::Layout::Separate(2),
+        Layout::Separate(2),
         1,
         "offsets.topic.num.partitions=1\n",
         &ConfigSource::Unset,
     );
     fixture.create_topic("__consumer_offsets", 1, &[]);
     let other = fixture.first_broker + 1;
-    let assignments = vec![CreatableReplicaAssignment {
-        partition_index: 0,
-        broker_ids: vec![i32::try_from(other).unwrap() + 1],
-    }];
-    let topics = vec![CreatableTopic {
-        name: STATE_TOPIC.into(),
-        num_partitions: -1,
-        replication_factor: -1,
-        assignments,
-        configs: vec![],
-    }];
-    assert_eq!(
-        fixture
-            .send(
-                7,
-                &CreateTopicsRequest {
-                    topics,
-                    timeout_ms: 2000,
-                    validate_only: false
-                }
-            )
-            .topics[0]
-            .error_code,
-        0
-    );
+    fixture.create_assigned_topic(STATE_TOPIC, &[&[broker_id(other).0]], &[]);
     fixture.run_for_ms(1000);
     assert_eq!(reset_to(fixture, 0), 0);
     let process = fixture.cluster.process(other);
@@ -273,16 +202,11 @@ fn deletion_of_state_is_not_retried_because_it_has_no_epoch() {
     let request = DeleteGroupsRequest {
         groups_names: vec![GROUP.into()],
     };
-    let pending = start_request(
-        &mut fixture.cluster,
-        (fixture.first_broker, 9092),
-        2,
-        &request,
-    );
+    let pending = fixture.begin_send(fixture.first_broker, 2, &request);
     fixture.run_for_ms(1000);
     fixture.cluster.simulation.resume_paused(process);
     fixture.run_for_ms(10_000);
-    let response = pending.response::<DeleteGroupsRequest>().unwrap();
+    let response = pending.response().unwrap();
     assert_eq!(
         response.results[0].error_code,
         ErrorCode::CoordinatorNotAvailable.code()

@@ -13,11 +13,14 @@ use protocol::messages::share_group_heartbeat::{
     ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse,
 };
 use records::{Batch, BatchBuilder};
+use scenarios::{
+    ACL_TOPIC, ConfigSource, Fixture, GROUP, GROUP_RESOURCE, Layout, START_TIME_MS, TOPIC,
+    TRANSACTION_KEY, TxnResult, allow_other_user, broker_id, end_txn_request,
+    find_coordinator_request, produce_request, sized_fetch_request,
+};
 use types::{Offset, Timestamp, TopicId};
 
-use crate::fixture::{ConfigSource, Fixture, GROUP_RESOURCE, START_TIME_MS, TOPIC};
-use crate::groups::{GROUP, start_coordinator};
-use crate::test_client::single_batch_fetch;
+use crate::groups::start_with_setting;
 
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
@@ -30,10 +33,7 @@ const ONE_STATE_PARTITION: &str = "share.coordinator.state.topic.num.partitions=
 type Acquired = Vec<(i64, i64, i16)>;
 
 fn start_with(properties: &str, source: &ConfigSource) -> Fixture {
-    let line = source.properties_line();
-    let mut fixture = start_coordinator(&format!("{ONE_STATE_PARTITION}{properties}{line}"));
-    fixture.apply(source);
-    fixture
+    start_with_setting(&format!("{ONE_STATE_PARTITION}{properties}"), source)
 }
 
 /// Starts a broker with `count` records, and a group that starts at the first of them.
@@ -45,17 +45,12 @@ fn start_queue(properties: &str, source: &ConfigSource, count: usize) -> Fixture
 }
 
 fn set_group_config(fixture: &mut Fixture, key: &str, value: &str) {
-    let (error, message) = fixture.try_alter_config((GROUP_RESOURCE, GROUP), key, value);
-    assert_eq!(error, 0, "{message}");
+    fixture.alter_config((GROUP_RESOURCE, GROUP), key, value);
     fixture.run_for_ms(1000);
 }
 
 fn topic_id(fixture: &Fixture) -> TopicId {
-    let image = fixture
-        .cluster
-        .broker(fixture.first_broker)
-        .expect("running")
-        .image();
+    let image = fixture.broker(fixture.first_broker).image();
     image.topic(TOPIC).expect("created").id
 }
 
@@ -75,11 +70,7 @@ fn produce(fixture: &mut Fixture, count: usize) {
 
 /// Returns all batches of a topic's first partition from `offset` on, and its log start offset.
 fn read_batches(fixture: &mut Fixture, topic: &str, offset: i64) -> (Vec<Batch>, i64) {
-    let mut request = single_batch_fetch(topic, 0, offset);
-    (
-        request.max_bytes,
-        request.topics[0].partitions[0].partition_max_bytes,
-    ) = (1 << 20, 1 << 20);
+    let request = sized_fetch_request(topic, 0, offset, 1 << 20);
     let data = fixture
         .send(11, &request)
         .responses

@@ -9,21 +9,12 @@ use crate::permissions::ApiCheck;
 /// Sends a request of `check.api`. Returns `false` if that is not one of these groups' APIs.
 pub(crate) fn check_api(check: &mut ApiCheck<'_>) -> bool {
     let group_id = || GROUP.into();
-    let (group, cluster) = (
-        ErrorCode::GroupAuthorizationFailed,
-        ErrorCode::ClusterAuthorizationFailed,
-    );
+    let group = ErrorCode::GroupAuthorizationFailed;
     macro_rules! send {
         ($module:ident::$request:ident { $($field:ident: $value:expr),* }) => {{
             let mut request = $module::$request::default();
             $(request.$field = $value;)*
             check.send(check.api.versions().highest, &request, group)
-        }};
-        ($module:ident::$request:ident to coordinator) => {{
-            let topics = vec![Default::default()];
-            let mut request = $module::$request { group_id: group_id(), topics };
-            request.topics[0].partitions.push(Default::default());
-            check.send(0, &request, cluster)
         }};
     }
     match check.api {
@@ -67,20 +58,38 @@ pub(crate) fn check_api(check: &mut ApiCheck<'_>) -> bool {
                 group_ids: vec![group_id()]
             })
         }
+        _ => return check_state_api(check),
+    }
+    true
+}
+
+fn check_state_api(check: &mut ApiCheck<'_>) -> bool {
+    macro_rules! send {
+        ($module:ident::$request:ident) => {{
+            let topics = vec![Default::default()];
+            let mut request = $module::$request {
+                group_id: GROUP.into(),
+                topics,
+            };
+            request.topics[0].partitions.push(Default::default());
+            check.send(0, &request, ErrorCode::ClusterAuthorizationFailed)
+        }};
+    }
+    match check.api {
         ApiKey::InitializeShareGroupState => {
-            send!(initialize_share_group_state::InitializeShareGroupStateRequest to coordinator)
+            send!(initialize_share_group_state::InitializeShareGroupStateRequest)
         }
         ApiKey::ReadShareGroupState => {
-            send!(read_share_group_state::ReadShareGroupStateRequest to coordinator)
+            send!(read_share_group_state::ReadShareGroupStateRequest)
         }
         ApiKey::WriteShareGroupState => {
-            send!(write_share_group_state::WriteShareGroupStateRequest to coordinator)
+            send!(write_share_group_state::WriteShareGroupStateRequest)
         }
         ApiKey::DeleteShareGroupState => {
-            send!(delete_share_group_state::DeleteShareGroupStateRequest to coordinator)
+            send!(delete_share_group_state::DeleteShareGroupStateRequest)
         }
         ApiKey::ReadShareGroupStateSummary => {
-            send!(read_share_group_state_summary::ReadShareGroupStateSummaryRequest to coordinator)
+            send!(read_share_group_state_summary::ReadShareGroupStateSummaryRequest)
         }
         _ => return false,
     }
@@ -97,16 +106,7 @@ fn member_needs_read_on_the_topic() {
     let fixture = &mut start_queue(&properties, &ConfigSource::Unset, 2);
     let mut session = Session::new("a");
     session.fetch(fixture, 1);
-    let creations = vec![create_acls::AclCreation {
-        resource_type: 2,
-        resource_name: TOPIC.into(),
-        resource_pattern_type: 3,
-        principal: "User:other".into(),
-        host: "*".into(),
-        operation: 2,
-        permission_type: 3,
-    }];
-    fixture.send(3, &create_acls::CreateAclsRequest { creations });
+    fixture.create_acls([allow_other_user((ACL_TOPIC, TOPIC))]);
     fixture.run_for_ms(1000);
     let denied = ErrorCode::TopicAuthorizationFailed.code();
     assert_eq!(session.acknowledge(fixture, (0, 0), ACCEPT), denied);

@@ -122,24 +122,14 @@ fn new_share_group_starts_where_the_offset_reset_says() {
 
 #[test]
 fn share_group_skips_aborted_records_with_read_committed() {
-    use protocol::messages::end_txn::EndTxnRequest;
-    use protocol::messages::find_coordinator::FindCoordinatorRequest;
     use protocol::messages::init_producer_id::InitProducerIdRequest;
-    use protocol::messages::produce::*;
     let expected = (vec![(0, 1, 1), (3, 3, 1)], vec![(0, 0, 1), (3, 3, 1)]);
     assert_effect(
         ("share.isolation.level", "read_committed"),
         expected,
         |source| {
             let fixture = &mut start_queue("transaction.state.log.num.partitions=1\n", source, 1);
-            fixture.send(
-                3,
-                &FindCoordinatorRequest {
-                    key: "t".into(),
-                    key_type: 1,
-                    ..Default::default()
-                },
-            );
+            fixture.send(3, &find_coordinator_request(TRANSACTION_KEY, "t"));
             let init = InitProducerIdRequest {
                 transactional_id: Some("t".into()),
                 transaction_timeout_ms: 60_000,
@@ -158,32 +148,11 @@ fn share_group_skips_aborted_records_with_read_committed() {
             );
             let mut builder = builder.transactional();
             builder.append(Timestamp(START_TIME_MS), None, Some(b"aborted"), &[]);
-            let records = Some(codec::Records {
-                pieces: vec![codec::Piece::Bytes(builder.build())],
-            });
-            let topic_data = vec![TopicProduceData {
-                name: TOPIC.into(),
-                partition_data: vec![PartitionProduceData { index: 0, records }],
-                ..Default::default()
-            }];
-            fixture.send(
-                12,
-                &ProduceRequest {
-                    transactional_id: Some("t".into()),
-                    acks: -1,
-                    timeout_ms: 5000,
-                    topic_data,
-                },
-            );
-            fixture.send(
-                5,
-                &EndTxnRequest {
-                    transactional_id: "t".into(),
-                    producer_id,
-                    producer_epoch,
-                    committed: false,
-                },
-            );
+            let mut request = produce_request(TOPIC, 0, builder.build());
+            request.transactional_id = Some("t".into());
+            fixture.send(12, &request);
+            let abort = end_txn_request("t", (producer_id, producer_epoch), TxnResult::Abort);
+            fixture.send(5, &abort);
             fixture.run_for_ms(1000);
             produce(fixture, 1);
             Session::new("a").fetch(fixture, 10)
@@ -193,81 +162,22 @@ fn share_group_skips_aborted_records_with_read_committed() {
 
 #[test]
 fn share_overrides_are_limited_by_the_broker() {
-    for (limit, value, key, outside) in [
-        (
-            "group.share.min.session.timeout.ms",
-            10_000,
-            "share.session.timeout.ms",
-            -1,
-        ),
-        (
-            "group.share.max.session.timeout.ms",
-            90_000,
-            "share.session.timeout.ms",
-            1,
-        ),
-        (
-            "group.share.min.heartbeat.interval.ms",
-            500,
-            "share.heartbeat.interval.ms",
-            -1,
-        ),
-        (
-            "group.share.max.heartbeat.interval.ms",
-            20_000,
-            "share.heartbeat.interval.ms",
-            1,
-        ),
-        (
-            "group.share.min.assignment.interval.ms",
-            500,
-            "share.assignment.interval.ms",
-            -1,
-        ),
-        (
-            "group.share.max.assignment.interval.ms",
-            20_000,
-            "share.assignment.interval.ms",
-            1,
-        ),
-        (
-            "group.share.min.record.lock.duration.ms",
-            2000,
-            "share.record.lock.duration.ms",
-            -1,
-        ),
-        (
-            "group.share.max.record.lock.duration.ms",
-            90_000,
-            "share.record.lock.duration.ms",
-            1,
-        ),
-        (
-            "group.share.min.delivery.count.limit",
-            4,
-            "share.delivery.count.limit",
-            -1,
-        ),
-        (
-            "group.share.max.delivery.count.limit",
-            20,
-            "share.delivery.count.limit",
-            1,
-        ),
-        (
-            "group.share.min.partition.max.record.locks",
-            500,
-            "share.partition.max.record.locks",
-            -1,
-        ),
-        (
-            "group.share.max.partition.max.record.locks",
-            5000,
-            "share.partition.max.record.locks",
-            1,
-        ),
+    for (limit, value, outside) in [
+        ("group.share.min.session.timeout.ms", 10_000, -1),
+        ("group.share.max.session.timeout.ms", 90_000, 1),
+        ("group.share.min.heartbeat.interval.ms", 500, -1),
+        ("group.share.max.heartbeat.interval.ms", 20_000, 1),
+        ("group.share.min.assignment.interval.ms", 500, -1),
+        ("group.share.max.assignment.interval.ms", 20_000, 1),
+        ("group.share.min.record.lock.duration.ms", 2000, -1),
+        ("group.share.max.record.lock.duration.ms", 90_000, 1),
+        ("group.share.min.delivery.count.limit", 4, -1),
+        ("group.share.max.delivery.count.limit", 20, 1),
+        ("group.share.min.partition.max.record.locks", 500, -1),
+        ("group.share.max.partition.max.record.locks", 5000, 1),
     ] {
-        assert_limit(limit, value, key, outside);
+        let name = &limit["group.share.min.".len()..];
+        assert_limit(limit, value, &format!("share.{name}"), outside);
     }
 }
 
@@ -320,9 +230,9 @@ fn share_state_survives_pruning_and_a_restart() {
         );
         fixture.cluster.crash(0, Crash::Process);
         fixture.start();
-        let started = fixture.cluster.simulation.now();
+        let started = fixture.now();
         assert_eq!(progress(fixture), (300, 1), "{lines}");
-        let elapsed = fixture.cluster.simulation.now().since(started);
+        let elapsed = fixture.now().since(started);
         assert_eq!(
             elapsed.as_millis() > 1000,
             is_slow,
@@ -333,7 +243,6 @@ fn share_state_survives_pruning_and_a_restart() {
 
 #[test]
 fn share_state_write_fails_after_the_write_timeout() {
-    use crate::fixture::Layout;
     use protocol::messages::initialize_share_group_state::*;
     for (line, error) in [
         ("", ErrorCode::None),
@@ -346,11 +255,7 @@ fn share_state_write_fails_after_the_write_timeout() {
         let fixture =
             &mut Fixture::with_replicas(Layout::Separate(2), 2, &properties, &ConfigSource::Unset);
         progress(fixture);
-        let image = fixture
-            .cluster
-            .broker(fixture.first_broker)
-            .unwrap()
-            .image();
+        let image = fixture.broker(fixture.first_broker).image();
         let state = image
             .topic(STATE_TOPIC)
             .unwrap()
@@ -376,11 +281,10 @@ fn share_state_write_fails_after_the_write_timeout() {
             .cluster
             .simulation
             .pause(follower, std::time::Duration::from_secs(60));
-        let pending =
-            crate::test_client::start_request(&mut fixture.cluster, (leader, 9092), 0, &request);
+        let pending = fixture.begin_send(leader, 0, &request);
         fixture.run_for_ms(1000);
         fixture.cluster.simulation.resume_paused(follower);
-        let response = pending.wait::<InitializeShareGroupStateRequest>(&mut fixture.cluster);
+        let response = fixture.receive(pending);
         assert_eq!(
             response.results[0].partitions[0].error_code,
             error.code(),

@@ -15,8 +15,8 @@ fn fetch_wait_limits_how_long_fetch_waits_for_store() {
     let sources = ConfigSource::for_broker_setting("remote.fetch.max.wait.ms", "3000");
     assert_effect(sources, |source| {
         let mut fixture = start_with_remote_records("", source);
-        fixture.set_store_availability(StoreAvailability::Hung);
-        let waited = fixture.time_until(|it| !it.fetches_records(TOPIC, 0));
+        set_store_availability(&mut fixture, StoreAvailability::Hung);
+        let waited = time_until(&mut fixture, |it| !fetches_records(it, TOPIC, 0));
         waited > Duration::from_secs(2)
     });
 }
@@ -26,9 +26,11 @@ fn offset_lookup_in_hung_store_times_out() {
     let key = "remote.list.offsets.request.timeout.ms";
     for source in ConfigSource::for_broker_setting(key, "2000") {
         let mut fixture = start_with_remote_records("", &source);
-        fixture.set_store_availability(StoreAvailability::Hung);
+        set_store_availability(&mut fixture, StoreAvailability::Hung);
         let timed_out = ErrorCode::RequestTimedOut.code();
-        let waited = fixture.time_until(|it| it.list_offset(TOPIC, START_TIME_MS).0 == timed_out);
+        let waited = time_until(&mut fixture, |it| {
+            list_offset(it, TOPIC, START_TIME_MS).0 == timed_out
+        });
         assert_eq!(waited.as_secs(), 2, "{source:?}");
     }
 }
@@ -37,11 +39,11 @@ fn offset_lookup_in_hung_store_times_out() {
 fn recovery_time(properties: &str, outage_ms: u64) -> Duration {
     let mut fixture = start(properties, &ConfigSource::Unset);
     fixture.run_for_ms(3000);
-    fixture.set_store_availability(StoreAvailability::Down);
-    fixture.write_segments(TOPIC, 2);
+    set_store_availability(&mut fixture, StoreAvailability::Down);
+    write_segments(&mut fixture, TOPIC, 2);
     fixture.run_for_ms(outage_ms);
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.time_until(|it| it.remote_segments() > 0)
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    time_until(&mut fixture, |it| remote_segments(it) > 0)
 }
 
 #[test]
@@ -65,12 +67,14 @@ fn maximum_backoff_limits_delay_after_long_outage() {
 #[test]
 fn failing_store_is_reported_until_it_recovers() {
     let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
-    assert_eq!(fixture.problems(), "");
-    fixture.set_store_availability(StoreAvailability::Down);
-    fixture.write_segments(TOPIC, 1);
-    fixture.time_until(|it| it.problems().starts_with("0 remote_store_failing "));
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.time_until(|it| it.problems().is_empty());
+    assert_eq!(problems(&mut fixture), "");
+    set_store_availability(&mut fixture, StoreAvailability::Down);
+    write_segments(&mut fixture, TOPIC, 1);
+    time_until(&mut fixture, |it| {
+        problems(it).starts_with("0 remote_store_failing ")
+    });
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    time_until(&mut fixture, |it| problems(it).is_empty());
 }
 
 #[test]
@@ -79,17 +83,17 @@ fn lasting_upload_backlog_is_reported() {
                       remote.log.manager.task.interval.ms=5000\n\
                       log.retention.check.interval.ms=300000\n";
     let mut fixture = start(properties, &ConfigSource::Unset);
-    fixture.write_segments(TOPIC, 9);
+    write_segments(&mut fixture, TOPIC, 9);
     fixture.run_for_ms(550_000);
-    assert_eq!(fixture.problems(), "");
-    fixture.time_until(|it| it.problems().starts_with("0 upload_lag "));
+    assert_eq!(problems(&mut fixture), "");
+    time_until(&mut fixture, |it| problems(it).starts_with("0 upload_lag "));
 }
 
 #[test]
 fn deletion_record_for_existing_topic_deletes_nothing() {
     let properties = "highwater.remote.keep.deleted.ms=0\n";
     let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
-    let image = fixture.cluster.broker(0).expect("it runs").image();
+    let image = fixture.broker(0).image();
     let record = Record {
         partition: RemotePartition {
             topic: TOPIC.to_owned(),
@@ -105,34 +109,36 @@ fn deletion_record_for_existing_topic_deletes_nothing() {
     // The broker may reject the record, or store and ignore it.
     fixture.produce(REMOTE_LOG_METADATA, batch.build());
     fixture.run_for_ms(3000);
-    assert_eq!(fixture.remote_segments(), 5);
-    assert!(fixture.fetches_records(TOPIC, 0));
+    assert_eq!(remote_segments(&fixture), 5);
+    assert!(fetches_records(&mut fixture, TOPIC, 0));
 }
 
 #[test]
 fn failing_deletions_are_reported_until_they_succeed() {
     let properties = "highwater.remote.keep.deleted.ms=0\n";
     let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
-    fixture.set_store_availability(StoreAvailability::ReadOnly);
+    set_store_availability(&mut fixture, StoreAvailability::ReadOnly);
     fixture.delete_topic(TOPIC);
-    let problems = |it: &mut Fixture| it.problems_of(REMOTE_LOG_METADATA);
-    fixture.time_until(|it| problems(it).starts_with("0 remote_deletion_failing "));
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.time_until(|it| problems(it).is_empty());
-    assert_eq!(fixture.remote_segments(), 0);
+    let problems = |it: &mut Fixture| problems_of(it, REMOTE_LOG_METADATA);
+    time_until(&mut fixture, |it| {
+        problems(it).starts_with("0 remote_deletion_failing ")
+    });
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    time_until(&mut fixture, |it| problems(it).is_empty());
+    assert_eq!(remote_segments(&fixture), 0);
 }
 
 #[test]
 fn rejected_uploads_do_not_grow_the_catalogue() {
     let properties = "remote.log.manager.task.retry.backoff.max.ms=500\n";
     let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
-    let catalogue_end = |it: &mut Fixture| it.list_offset(REMOTE_LOG_METADATA, -1).1;
+    let catalogue_end = |it: &mut Fixture| list_offset(it, REMOTE_LOG_METADATA, -1).1;
     let before = catalogue_end(&mut fixture);
-    fixture.set_store_availability(StoreAvailability::ReadOnly);
-    fixture.write_segments(TOPIC, 1);
+    set_store_availability(&mut fixture, StoreAvailability::ReadOnly);
+    write_segments(&mut fixture, TOPIC, 1);
     fixture.run_for_ms(20_000);
     assert_eq!(catalogue_end(&mut fixture), before + 1);
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.wait_for_uploads(5, 6);
-    assert!(fixture.fetches_records(TOPIC, 4));
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    wait_for_uploads(&mut fixture, 5, 6);
+    assert!(fetches_records(&mut fixture, TOPIC, 4));
 }

@@ -28,7 +28,7 @@ fn concurrent_requests(fixture: &mut Fixture, start_work: impl FnOnce(&mut Fixtu
         ..StoreFaults::default()
     });
     start_work(fixture);
-    fixture.time_until(|it| requests(it) > before);
+    time_until(fixture, |it| requests(it) > before);
     fixture.run_for_ms(800);
     requests(fixture) - before
 }
@@ -45,7 +45,7 @@ fn assert_limits_concurrency(key: &str, measure: impl Fn(&ConfigSource) -> u64) 
 fn concurrent_uploads(properties: &str, source: &ConfigSource) -> u64 {
     let (mut fixture, topics) = start_with_topics(properties, source);
     concurrent_requests(&mut fixture, |fixture| {
-        topics.iter().for_each(|it| fixture.write_segments(it, 2));
+        topics.iter().for_each(|it| write_segments(fixture, it, 2));
     })
 }
 
@@ -71,8 +71,10 @@ fn expiration_pool_size_limits_concurrent_deletions() {
                           remote.log.manager.task.interval.ms=500\n\
                           rlmm.config.remote.log.metadata.topic.num.partitions=50\n";
         let (mut fixture, topics) = start_with_topics(properties, source);
-        topics.iter().for_each(|it| fixture.write_segments(it, 2));
-        fixture.time_until(|it| it.remote_segments() == TOPIC_COUNT);
+        topics
+            .iter()
+            .for_each(|it| write_segments(&mut fixture, it, 2));
+        time_until(&mut fixture, |it| remote_segments(it) == TOPIC_COUNT);
         fixture.run_for_ms(500);
         concurrent_requests(&mut fixture, |fixture| {
             topics.iter().for_each(|it| fixture.delete_topic(it));
@@ -84,12 +86,14 @@ fn expiration_pool_size_limits_concurrent_deletions() {
 fn reader_threads_limit_concurrent_reads() {
     assert_limits_concurrency("remote.log.reader.threads", |source| {
         let (mut fixture, topics) = start_with_topics(SHORT_LOCAL_LOG, source);
-        topics.iter().for_each(|it| fixture.write_segments(it, 3));
+        topics
+            .iter()
+            .for_each(|it| write_segments(&mut fixture, it, 3));
         fixture.run_for_ms(2000);
         concurrent_requests(&mut fixture, |fixture| {
             topics
                 .iter()
-                .for_each(|it| drop(fixture.begin_fetch(it, 0)));
+                .for_each(|it| drop(fixture.begin_send(0, 12, &fetch_request(it, 0, 0))));
         })
     });
 }
@@ -99,8 +103,8 @@ fn copy_quota_limits_upload_rate() {
     let key = "remote.log.manager.copy.max.bytes.per.second";
     assert_effect(ConfigSource::for_broker_setting(key, "5000"), |source| {
         let mut fixture = start("", source);
-        fixture.write_segments(TOPIC, 9);
-        fixture.time_until(|it| it.remote_segments() == 8) > Duration::from_secs(10)
+        write_segments(&mut fixture, TOPIC, 9);
+        time_until(&mut fixture, |it| remote_segments(it) == 8) > Duration::from_secs(10)
     });
 }
 
@@ -109,7 +113,7 @@ fn fetch_quota_limits_remote_read_rate() {
     let key = "remote.log.manager.fetch.max.bytes.per.second";
     assert_effect(ConfigSource::for_broker_setting(key, "2000"), |source| {
         let mut fixture = start_with_remote_records("", source);
-        let read = |offset| fixture.time_until(|it| it.fetches_records(TOPIC, offset));
+        let read = |offset| time_until(&mut fixture, |it| fetches_records(it, TOPIC, offset));
         (0..4).map(read).sum::<Duration>() > Duration::from_secs(10)
     });
 }
@@ -124,12 +128,12 @@ fn removing_copy_quota_speeds_up_pending_uploads() {
     let key = "remote.log.manager.copy.max.bytes.per.second";
     let mut fixture = start("", &ConfigSource::Unset);
     set_quota(&mut fixture, key, 100);
-    fixture.write_segments(TOPIC, 4);
+    write_segments(&mut fixture, TOPIC, 4);
     fixture.run_for_ms(3000);
-    assert_eq!(fixture.remote_segments(), 0);
+    assert_eq!(remote_segments(&fixture), 0);
     set_quota(&mut fixture, key, i64::MAX);
     // At the old rate, the first segment alone takes 100 s.
-    assert!(fixture.time_until(|it| it.remote_segments() == 3) < Duration::from_secs(40));
+    assert!(time_until(&mut fixture, |it| remote_segments(it) == 3) < Duration::from_secs(40));
 }
 
 #[test]
@@ -137,8 +141,8 @@ fn raising_fetch_quota_ends_throttling() {
     let key = "remote.log.manager.fetch.max.bytes.per.second";
     let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
     set_quota(&mut fixture, key, 100);
-    fixture.time_until(|it| it.fetches_records(TOPIC, 0));
-    assert!(!fixture.fetches_records(TOPIC, 1));
+    time_until(&mut fixture, |it| fetches_records(it, TOPIC, 0));
+    assert!(!fetches_records(&mut fixture, TOPIC, 1));
     set_quota(&mut fixture, key, 100_000_000);
-    assert!(fixture.time_until(|it| it.fetches_records(TOPIC, 1)) < Duration::from_secs(2));
+    assert!(time_until(&mut fixture, |it| fetches_records(it, TOPIC, 1)) < Duration::from_secs(2));
 }

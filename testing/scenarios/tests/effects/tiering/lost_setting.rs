@@ -13,8 +13,8 @@ fn start_on_zookeeper(brokers: usize) -> Fixture {
     let properties = format!("{SHORT_LOCAL_LOG}highwater.remote.keep.deleted.ms=0\n");
     let layout = Layout::Zookeeper(brokers);
     let mut fixture = start_with(layout, &properties, &ConfigSource::Unset);
-    fixture.write_segments(TOPIC, 6);
-    fixture.wait_for_uploads(4, 5);
+    write_segments(&mut fixture, TOPIC, 6);
+    wait_for_uploads(&mut fixture, 4, 5);
     fixture
 }
 
@@ -22,14 +22,11 @@ fn start_on_zookeeper(brokers: usize) -> Fixture {
 fn lose_settings(mut fixture: Fixture) -> Fixture {
     let brokers = fixture.cluster.len();
     (0..brokers).for_each(|member| fixture.cluster.crash(member, Crash::Process));
-    let write = Write::Set {
+    fixture.write_znode(Write::Set {
         path: format!("/config/topics/{TOPIC}"),
         data: r#"{"version":1,"config":{}}"#.into(),
         version: None,
-    };
-    let simulation = &mut fixture.cluster.simulation;
-    let written = simulation.with_zookeeper(|it, now| it.write_as_operator(now, &[write]));
-    written.expect("the znode exists");
+    });
     fixture.run_for_ms(30_000);
     fixture.start();
     fixture.run_for_ms(10_000);
@@ -39,44 +36,40 @@ fn lose_settings(mut fixture: Fixture) -> Fixture {
 #[test]
 fn remote_records_survive_until_tiering_is_enabled_again() {
     let mut fixture = lose_settings(start_on_zookeeper(1));
-    let error = fixture.try_alter_config(TOPIC_RESOURCE, TIERED.0, TIERED.1);
+    let error = fixture.try_alter_config(TEST_TOPIC, TIERED.0, TIERED.1);
     assert_eq!(error.0, 0);
     fixture.run_for_ms(3000);
-    assert_eq!(fixture.remote_segments(), 5);
-    assert!(fixture.fetches_records(TOPIC, 0));
-    assert_eq!(fixture.problems(), "");
+    assert_eq!(remote_segments(&fixture), 5);
+    assert!(fetches_records(&mut fixture, TOPIC, 0));
+    assert_eq!(problems(&mut fixture), "");
 }
 
 #[test]
 fn remote_records_stay_readable_and_the_missing_setting_is_reported() {
     let mut fixture = lose_settings(start_on_zookeeper(1));
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 0));
-    assert_eq!(fixture.list_offset(TOPIC, START_TIME_MS), (0, 0));
-    assert!(fixture.fetches_records(TOPIC, 0));
-    assert!(
-        fixture
-            .problems()
-            .starts_with("0 remote_storage_not_enabled ")
-    );
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 0));
+    assert_eq!(list_offset(&mut fixture, TOPIC, START_TIME_MS), (0, 0));
+    assert!(fetches_records(&mut fixture, TOPIC, 0));
+    assert!(problems(&mut fixture).starts_with("0 remote_storage_not_enabled "));
 }
 
 #[test]
 fn remote_records_are_deleted_after_consent() {
     let mut fixture = lose_settings(start_on_zookeeper(1));
-    fixture.try_alter_config(TOPIC_RESOURCE, "remote.log.delete.on.disable", "true");
-    fixture.time_until(|it| it.remote_segments() == 0);
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 4));
-    assert_eq!(fixture.problems(), "");
+    fixture.try_alter_config(TEST_TOPIC, "remote.log.delete.on.disable", "true");
+    time_until(&mut fixture, |it| remote_segments(it) == 0);
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 4));
+    assert_eq!(problems(&mut fixture), "");
 }
 
 #[test]
 fn new_replica_takes_over_the_remote_records() {
     let mut fixture = lose_settings(start_on_zookeeper(2));
-    fixture.reassign(&[2]);
+    fixture.reassign(TOPIC, &[2]);
     fixture.first_broker = 1;
-    fixture.time_until(|it| it.fetches_records(TOPIC, 0));
+    time_until(&mut fixture, |it| fetches_records(it, TOPIC, 0));
     fixture.run_for_ms(3000);
-    assert_eq!(fixture.remote_segments(), 5);
+    assert_eq!(remote_segments(&fixture), 5);
 }
 
 #[test]
@@ -86,11 +79,11 @@ fn log_that_kafka_has_tiered_keeps_its_remote_records() {
     // Kafka writes no marker.
     let marker = format!("/data/{TOPIC}-0/remote-records");
     fixture
-        .disk()
+        .disk(0)
         .remove_file(Path::new(&marker))
         .expect("it exists");
     fixture.run_for_ms(30_000);
     fixture.start();
     fixture.run_for_ms(10_000);
-    assert!(lose_settings(fixture).fetches_records(TOPIC, 0));
+    assert!(fetches_records(&mut lose_settings(fixture), TOPIC, 0));
 }

@@ -13,37 +13,35 @@ use super::*;
 
 const FREQUENT_SCANS: &str = "highwater.remote.orphan.scan.interval.ms=5000\n";
 
-impl Fixture {
-    /// Stores the objects of a segment without cataloguing it. Returns the key of its records.
-    fn insert_segment(&mut self, offsets: Range<i64>) -> String {
-        let image = self.cluster.broker(0).expect("it runs").image();
-        let partition = RemotePartition {
-            topic: TOPIC.to_owned(),
-            topic_id: image.topic(TOPIC).expect("it exists").id,
-            partition: PartitionIndex(0),
-        };
-        let segment = SegmentMetadata {
-            id: Uuid::from_u128(offsets.end.unsigned_abs().into()),
-            start_offset: Offset(offsets.start),
-            end_offset: Offset(offsets.end - 1),
-            max_timestamp: Timestamp(START_TIME_MS),
-            size: 100,
-            epochs: vec![(LeaderEpoch(0), Offset(offsets.start))],
-            is_txn_index_empty: true,
-            custom: None,
-        };
-        let (time, sizes) = (segment.max_timestamp, IndexSizes::default());
-        let manifest = Manifest::plain(&partition, &segment, BrokerId(1), time, sizes);
-        let key = |kind| object_key(&partition, segment.start_offset, segment.id, kind);
-        for kind in ObjectKind::ALL {
-            (self.cluster.simulation).insert_object(&key(kind), manifest.to_bytes());
-        }
-        key(ObjectKind::Log)
+/// Stores the objects of a segment without cataloguing it. Returns the key of its records.
+fn insert_segment(fixture: &mut Fixture, offsets: Range<i64>) -> String {
+    let image = fixture.broker(0).image();
+    let partition = RemotePartition {
+        topic: TOPIC.to_owned(),
+        topic_id: image.topic(TOPIC).expect("it exists").id,
+        partition: PartitionIndex(0),
+    };
+    let segment = SegmentMetadata {
+        id: Uuid::from_u128(offsets.end.unsigned_abs().into()),
+        start_offset: Offset(offsets.start),
+        end_offset: Offset(offsets.end - 1),
+        max_timestamp: Timestamp(START_TIME_MS),
+        size: 100,
+        epochs: vec![(LeaderEpoch(0), Offset(offsets.start))],
+        is_txn_index_empty: true,
+        custom: None,
+    };
+    let (time, sizes) = (segment.max_timestamp, IndexSizes::default());
+    let manifest = Manifest::plain(&partition, &segment, BrokerId(1), time, sizes);
+    let key = |kind| object_key(&partition, segment.start_offset, segment.id, kind);
+    for kind in ObjectKind::ALL {
+        (fixture.cluster.simulation).insert_object(&key(kind), manifest.to_bytes());
     }
+    key(ObjectKind::Log)
+}
 
-    fn has_object(&self, key: &str) -> bool {
-        self.cluster.simulation.store().get(key).is_some()
-    }
+fn has_object(fixture: &Fixture, key: &str) -> bool {
+    fixture.cluster.simulation.store().get(key).is_some()
 }
 
 #[test]
@@ -64,7 +62,7 @@ fn orphan_is_deleted_after_scan_interval() {
         fixture.run_for_ms(5000);
         assert!(fixture.cluster.simulation.store().get(&orphan).is_some());
         fixture.run_for_ms(30_000);
-        assert_eq!(fixture.remote_segments(), 5);
+        assert_eq!(remote_segments(&fixture), 5);
         fixture.cluster.simulation.store().get(&orphan).is_none()
     });
 }
@@ -72,12 +70,15 @@ fn orphan_is_deleted_after_scan_interval() {
 #[test]
 fn segment_is_deleted_only_if_all_of_its_offsets_have_another_copy() {
     let mut fixture = start_with_remote_records(FREQUENT_SCANS, &ConfigSource::Unset);
-    let [copied, partly_copied] = [3..5, 4..6].map(|it| fixture.insert_segment(it));
-    fixture.time_until(|it| !it.has_object(&copied));
-    let catalogue_end = fixture.list_offset(REMOTE_LOG_METADATA, -1);
+    let [copied, partly_copied] = [3..5, 4..6].map(|it| insert_segment(&mut fixture, it));
+    time_until(&mut fixture, |it| !has_object(it, &copied));
+    let catalogue_end = list_offset(&mut fixture, REMOTE_LOG_METADATA, -1);
     fixture.run_for_ms(20_000);
-    assert!(fixture.has_object(&partly_copied));
-    assert_eq!(fixture.list_offset(REMOTE_LOG_METADATA, -1), catalogue_end);
+    assert!(has_object(&fixture, &partly_copied));
+    assert_eq!(
+        list_offset(&mut fixture, REMOTE_LOG_METADATA, -1),
+        catalogue_end
+    );
 }
 
 #[test]
@@ -87,10 +88,10 @@ fn isolated_leader_of_the_catalogue_deletes_nothing() {
          rlmm.config.remote.log.metadata.topic.replication.factor=3\n"
     );
     let mut fixture = start_with(Layout::Combined(3), &properties, &ConfigSource::Unset);
-    fixture.write_segments(TOPIC, 3);
-    fixture.wait_for_uploads(0, 2);
-    let orphan = fixture.insert_segment(0..1);
-    let image = fixture.cluster.broker(0).expect("it runs").image();
+    write_segments(&mut fixture, TOPIC, 3);
+    wait_for_uploads(&mut fixture, 0, 2);
+    let orphan = insert_segment(&mut fixture, 0..1);
+    let image = fixture.broker(0).image();
     let catalogue = image.topic(REMOTE_LOG_METADATA).expect("it exists");
     let leader = catalogue
         .partition(PartitionIndex(0))
@@ -98,7 +99,7 @@ fn isolated_leader_of_the_catalogue_deletes_nothing() {
         .leader;
     let leader = fixture.cluster.process(leader.0 as usize - 1);
     // Only the leader reaches the store, and it cannot tell whether it has been replaced.
-    fixture.set_store_availability(StoreAvailability::Down);
+    set_store_availability(&mut fixture, StoreAvailability::Down);
     let processes = [0, 1, 2].map(|member| fixture.cluster.process(member));
     let simulation = &mut fixture.cluster.simulation;
     simulation.set_store_faults_of(leader, StoreFaults::default());
@@ -107,20 +108,22 @@ fn isolated_leader_of_the_catalogue_deletes_nothing() {
         simulation.partition_one_way(leader, other);
     }
     fixture.run_for_ms(20_000);
-    assert!(fixture.has_object(&orphan));
-    fixture.set_store_availability(StoreAvailability::Up);
-    fixture.cluster.simulation.heal();
-    fixture.time_until(|it| !it.has_object(&orphan));
+    assert!(has_object(&fixture, &orphan));
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    fixture.heal();
+    time_until(&mut fixture, |it| !has_object(it, &orphan));
 }
 
 #[test]
 fn purge_of_a_deleted_topic_also_deletes_the_only_copy_of_records() {
     let properties = format!("{FREQUENT_SCANS}highwater.remote.keep.deleted.ms=0\n");
     let mut fixture = start_with_remote_records(&properties, &ConfigSource::Unset);
-    let only_copy = fixture.insert_segment(20..30);
+    let only_copy = insert_segment(&mut fixture, 20..30);
     fixture.run_for_ms(20_000);
-    assert!(fixture.has_object(&only_copy));
-    assert_eq!(fixture.remote_segments(), 6);
+    assert!(has_object(&fixture, &only_copy));
+    assert_eq!(remote_segments(&fixture), 6);
     fixture.delete_topic(TOPIC);
-    fixture.time_until(|it| it.cluster.simulation.store().objects().is_empty());
+    time_until(&mut fixture, |it| {
+        it.cluster.simulation.store().objects().is_empty()
+    });
 }

@@ -11,7 +11,7 @@ fn offset_lookups_cover_remote_records() {
         let batch = single_record_batch(START_TIME_MS + delay, &[b'.'; RECORD_BYTES]);
         assert_eq!(fixture.produce(TOPIC, batch).error_code, 0);
     }
-    fixture.wait_for_uploads(4, 5);
+    wait_for_uploads(&mut fixture, 4, 5);
     for (timestamp, offset) in [
         (-2, 0),
         (-3, 2),
@@ -22,7 +22,7 @@ fn offset_lookups_cover_remote_records() {
         (START_TIME_MS + 91, -1),
     ] {
         assert_eq!(
-            fixture.list_offset(TOPIC, timestamp),
+            list_offset(&mut fixture, TOPIC, timestamp),
             (0, offset),
             "{timestamp}"
         );
@@ -33,7 +33,7 @@ fn offset_lookups_cover_remote_records() {
 fn lost_or_corrupt_object_is_storage_error_until_it_is_put_back() {
     for is_lost in [true, false] {
         let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
-        let key = fixture.log_object(1);
+        let key = log_object(&fixture, 1);
         let simulation = &mut fixture.cluster.simulation;
         let (original, finding) = match is_lost {
             true => (simulation.lose_object(&key), "0 remote_object_missing "),
@@ -41,14 +41,14 @@ fn lost_or_corrupt_object_is_storage_error_until_it_is_put_back() {
         };
         let error = fixture.fetch(TOPIC, 1).error_code;
         assert_eq!(error, ErrorCode::KafkaStorageError.code());
-        assert!(fixture.fetches_records(TOPIC, 2));
+        assert!(fetches_records(&mut fixture, TOPIC, 2));
         fixture.run_for_ms(1000);
-        let problems = fixture.problems();
-        assert!(problems.starts_with(finding), "{problems}");
+        let reported = problems(&mut fixture);
+        assert!(reported.starts_with(finding), "{reported}");
 
         let original = original.expect("it existed");
         fixture.cluster.simulation.insert_object(&key, original);
-        fixture.time_until(|it| it.fetches_records(TOPIC, 1));
-        assert_eq!(fixture.problems(), "");
+        time_until(&mut fixture, |it| fetches_records(it, TOPIC, 1));
+        assert_eq!(problems(&mut fixture), "");
     }
 }

@@ -4,10 +4,6 @@ use std::sync::Arc;
 
 use environment_sim::Crash;
 use protocol::ErrorCode;
-use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
-use protocol::messages::write_txn_markers::{
-    WritableTxnMarker, WritableTxnMarkerTopic, WriteTxnMarkersRequest,
-};
 use types::Offset;
 
 use super::*;
@@ -21,9 +17,9 @@ fn objects_of_deleted_topic_are_kept_for_configured_time() {
         let mut fixture = start_with_remote_records("", source);
         fixture.delete_topic(TOPIC);
         fixture.run_for_ms(8000);
-        assert_eq!(fixture.remote_segments(), 5);
+        assert_eq!(remote_segments(&fixture), 5);
         fixture.run_for_ms(8000);
-        fixture.remote_segments() == 0
+        remote_segments(&fixture) == 0
     });
 }
 
@@ -42,16 +38,16 @@ fn delete_and_restore(fixture: &mut Fixture, replicas: i16) {
 fn topic_with_restore_source_has_uploaded_records() {
     let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
     delete_and_restore(&mut fixture, 1);
-    fixture.time_until(|it| it.list_offset(TOPIC, -1) == (0, 5));
+    time_until(&mut fixture, |it| list_offset(it, TOPIC, -1) == (0, 5));
     for offset in 0..5 {
-        assert!(fixture.fetches_records(TOPIC, offset), "{offset}");
+        assert!(fetches_records(&mut fixture, TOPIC, offset), "{offset}");
     }
 }
 
 #[test]
 fn truncated_object_is_not_restored() {
     let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
-    let key = fixture.log_object(0);
+    let key = log_object(&fixture, 0);
     let simulation = &mut fixture.cluster.simulation;
     let truncated = simulation
         .store()
@@ -60,32 +56,32 @@ fn truncated_object_is_not_restored() {
         .slice(..1000);
     simulation.insert_object(&key, truncated);
     delete_and_restore(&mut fixture, 1);
-    fixture.time_until(|it| it.list_offset(TOPIC, -1) == (0, 5));
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 1));
+    time_until(&mut fixture, |it| list_offset(it, TOPIC, -1) == (0, 5));
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 1));
 }
 
 #[test]
 fn records_deleted_inside_segment_are_not_restored() {
     let mut fixture = start("", &ConfigSource::Unset);
     assert!(fixture.write(0, 10));
-    fixture.write_segments(TOPIC, 2);
-    fixture.wait_for_uploads(0, 2);
-    assert_eq!(fixture.delete_records(TOPIC, 1), 0);
+    write_segments(&mut fixture, TOPIC, 2);
+    wait_for_uploads(&mut fixture, 0, 2);
+    assert_eq!(fixture.try_delete_records(TOPIC, 1), 0);
     fixture.run_for_ms(1000);
     delete_and_restore(&mut fixture, 1);
-    fixture.time_until(|it| it.list_offset(TOPIC, -1) == (0, 2));
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 1));
+    time_until(&mut fixture, |it| list_offset(it, TOPIC, -1) == (0, 2));
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 1));
 }
 
 #[test]
 fn records_deleted_just_before_their_topic_are_not_restored() {
     let properties = "remote.log.manager.task.interval.ms=30000\n";
     let mut fixture = start_with_remote_records(properties, &ConfigSource::Unset);
-    assert_eq!(fixture.delete_records(TOPIC, 3), 0);
+    assert_eq!(fixture.try_delete_records(TOPIC, 3), 0);
     fixture.run_for_ms(100);
     delete_and_restore(&mut fixture, 1);
-    fixture.time_until(|it| it.list_offset(TOPIC, -1) == (0, 5));
-    assert_eq!(fixture.list_offset(TOPIC, -2), (0, 3));
+    time_until(&mut fixture, |it| list_offset(it, TOPIC, -1) == (0, 5));
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 3));
 }
 
 /// Starts two brokers. Offsets 0 and 1 of the topic are uploaded, but not the marker that commits
@@ -99,18 +95,9 @@ fn start_with_local_marker() -> Fixture {
         write_transactional(&mut fixture, 9, (7, 0), START_TIME_MS),
         0
     );
-    fixture.write_segments(TOPIC, 2);
-    let markers = vec![WritableTxnMarker {
-        producer_id: 7,
-        transaction_result: true,
-        topics: vec![WritableTxnMarkerTopic {
-            name: TOPIC.into(),
-            partition_indexes: vec![0],
-        }],
-        ..WritableTxnMarker::default()
-    }];
-    fixture.send(1, &WriteTxnMarkersRequest { markers });
-    fixture.wait_for_uploads(0, 2);
+    write_segments(&mut fixture, TOPIC, 2);
+    fixture.send(1, &txn_marker_request(TOPIC, (7, 0), TxnResult::Commit));
+    wait_for_uploads(&mut fixture, 0, 2);
     fixture
 }
 
@@ -121,7 +108,7 @@ fn open_transaction_is_aborted_at_end_of_restore() {
         delete_and_restore(&mut fixture, 2);
         if leader_fails {
             // Stop the leader when its follower has the restored records, but not the marker.
-            let follower = Arc::clone(fixture.cluster.broker(2).expect("it runs"));
+            let follower = Arc::clone(fixture.broker(2));
             let is_rebuilt = |_: &_| {
                 let mut views = follower.replica_views().into_iter();
                 views.any(|it| it.name.topic.as_str() == TOPIC && it.log_end == Offset(2))
@@ -132,7 +119,9 @@ fn open_transaction_is_aborted_at_end_of_restore() {
             fixture.first_broker = 2;
         }
         // The check for hanging transactions would abort it only much later.
-        let waited = fixture.time_until(|it| it.fetch(TOPIC, 2).last_stable_offset == 3);
+        let waited = time_until(&mut fixture, |it| {
+            it.fetch(TOPIC, 2).last_stable_offset == 3
+        });
         assert!(waited < Duration::from_secs(10), "{waited:?}");
     }
 }
@@ -145,22 +134,10 @@ fn restore_requires_alter_on_cluster() {
     let restore = [TIERED, ("highwater.remote.restore.from", source)];
     fixture.create_topic("allowed", 1, &restore);
     // Once the cluster has an ACL for the node's host, all other hosts lose their access to it.
-    let creations = vec![AclCreation {
-        resource_type: 4,
-        resource_name: "kafka-cluster".into(),
-        resource_pattern_type: 3,
-        principal: "User:*".into(),
-        host: "n1".into(),
-        operation: 2,
-        permission_type: 3,
-    }];
-    let response = fixture.send(3, &CreateAclsRequest { creations });
-    assert_eq!(response.results[0].error_code, 0);
+    fixture.create_acls([allow_host(ACL_CLUSTER, "n1", ALL_OPERATIONS)]);
     fixture.run_for_ms(1000);
     fixture.create_topic("ordinary", 1, &[TIERED]);
     let denied = ErrorCode::ClusterAuthorizationFailed.code();
-    assert_eq!(
-        fixture.try_create_topic("denied", 1, &restore).error_code,
-        denied
-    );
+    let request = assigned_topic_request("denied", &[&[1]], &restore);
+    assert_eq!(fixture.send(7, &request).topics[0].error_code, denied);
 }

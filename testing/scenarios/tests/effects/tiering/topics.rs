@@ -20,13 +20,13 @@ fn segments_are_uploaded_only_if_cluster_and_topic_enable_it() {
     ] {
         let mut fixture = Fixture::start_new(Layout::Combined(1), properties);
         fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS]);
-        fixture.write_segments(TOPIC, 3);
+        write_segments(&mut fixture, TOPIC, 3);
         fixture.run_for_ms(3000);
-        assert_eq!(fixture.remote_segments(), 0);
-        let (code, _) = fixture.try_alter_config(TOPIC_RESOURCE, "remote.storage.enable", "true");
+        assert_eq!(remote_segments(&fixture), 0);
+        let (code, _) = fixture.try_alter_config(TEST_TOPIC, "remote.storage.enable", "true");
         assert_eq!(code, error.code());
         fixture.run_for_ms(3000);
-        assert_eq!(fixture.remote_segments(), uploads);
+        assert_eq!(remote_segments(&fixture), uploads);
     }
 }
 
@@ -38,10 +38,10 @@ fn local_retention_removes_uploaded_segments_from_disk() {
     ] {
         assert_effect(ConfigSource::for_topic_setting(key, value), |source| {
             let mut fixture = start("", source);
-            fixture.write_segments(TOPIC, 6);
+            write_segments(&mut fixture, TOPIC, 6);
             fixture.run_for_ms(3000);
-            assert!(fixture.fetches_records(TOPIC, 0));
-            fixture.local_start(TOPIC) >= 4
+            assert!(fetches_records(&mut fixture, TOPIC, 0));
+            local_start_offset(&mut fixture, TOPIC) >= 4
         });
     }
 }
@@ -51,8 +51,8 @@ fn copy_lag_by_time_delays_uploads() {
     let sources = ConfigSource::for_topic_setting("remote.copy.lag.ms", "8000");
     assert_effect(sources, |source| {
         let mut fixture = start("", source);
-        fixture.write_segments(TOPIC, 2);
-        fixture.time_until(|it| it.remote_segments() == 1) > Duration::from_secs(5)
+        write_segments(&mut fixture, TOPIC, 2);
+        time_until(&mut fixture, |it| remote_segments(it) == 1) > Duration::from_secs(5)
     });
 }
 
@@ -61,9 +61,9 @@ fn copy_lag_by_size_releases_segments_before_their_time() {
     let sources = ConfigSource::for_topic_setting("remote.copy.lag.bytes", "25000");
     assert_effect(sources, |source| {
         let mut fixture = start("log.remote.copy.lag.ms=3600000\n", source);
-        fixture.write_segments(TOPIC, 5);
+        write_segments(&mut fixture, TOPIC, 5);
         fixture.run_for_ms(3000);
-        fixture.remote_segments() == 2
+        remote_segments(&fixture) == 2
     });
 }
 
@@ -72,9 +72,9 @@ fn disabled_copying_stops_uploads() {
     let sources = ConfigSource::for_topic_setting("remote.log.copy.disable", "true");
     assert_effect(sources, |source| {
         let mut fixture = start("", source);
-        fixture.write_segments(TOPIC, 3);
+        write_segments(&mut fixture, TOPIC, 3);
         fixture.run_for_ms(3000);
-        fixture.remote_segments() == 0
+        remote_segments(&fixture) == 0
     });
 }
 
@@ -83,9 +83,9 @@ fn disabling_with_consent_deletes_remote_records() {
     let sources = ConfigSource::for_topic_setting("remote.log.delete.on.disable", "true");
     assert_effect(sources, |source| {
         let mut fixture = start_with_remote_records("highwater.remote.keep.deleted.ms=0\n", source);
-        fixture.try_alter_config(TOPIC_RESOURCE, "remote.storage.enable", "false");
+        fixture.try_alter_config(TEST_TOPIC, "remote.storage.enable", "false");
         fixture.run_for_ms(3000);
-        fixture.remote_segments() == 0 && fixture.list_offset(TOPIC, -2) == (0, 4)
+        remote_segments(&fixture) == 0 && list_offset(&mut fixture, TOPIC, -2) == (0, 4)
     });
 }
 
@@ -94,12 +94,12 @@ fn task_interval_sets_how_soon_segment_is_uploaded() {
     let key = "remote.log.manager.task.interval.ms";
     assert_effect(ConfigSource::for_broker_setting(key, "10000"), |source| {
         let mut fixture = start("", source);
-        fixture.write_segments(TOPIC, 1);
+        write_segments(&mut fixture, TOPIC, 1);
         // The first upload also waits for the catalogue's creation.
         let delays = [1, 2, 3].map(|count| {
             fixture.run_for_ms(1000);
-            fixture.write_segments(TOPIC, 1);
-            fixture.time_until(|it| it.remote_segments() == count)
+            write_segments(&mut fixture, TOPIC, 1);
+            time_until(&mut fixture, |it| remote_segments(it) == count)
         });
         delays[2] > Duration::from_secs(5)
     });
@@ -111,9 +111,9 @@ fn catalogue_is_created_with_configured_size() {
                       rlmm.config.remote.log.metadata.topic.replication.factor=2\n\
                       rlmm.config.remote.log.metadata.topic.min.isr=1\n";
     let mut fixture = start_with(Layout::Combined(3), properties, &ConfigSource::Unset);
-    fixture.write_segments(TOPIC, 2);
-    fixture.time_until(|it| it.remote_segments() == 1);
-    let image = fixture.cluster.broker(0).expect("it runs").image();
+    write_segments(&mut fixture, TOPIC, 2);
+    time_until(&mut fixture, |it| remote_segments(it) == 1);
+    let image = fixture.broker(0).image();
     let catalogue = image.topic("__remote_log_metadata").expect("it exists");
     let replicas = catalogue.partitions.iter().map(|(_, it)| it.replicas.len());
     assert_eq!(replicas.collect::<Vec<_>>(), [2; 4]);
@@ -131,24 +131,27 @@ fn new_follower_can_skip_uploaded_segments() {
         fixture.configured_node = 1;
         fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
         fixture.apply(source);
-        fixture.write_segments(TOPIC, 6);
-        fixture.wait_for_uploads(2, 5);
-        fixture.reassign(&[1, 2]);
+        write_segments(&mut fixture, TOPIC, 6);
+        wait_for_uploads(&mut fixture, 2, 5);
+        fixture.reassign(TOPIC, &[1, 2]);
         fixture.run_for_ms(3000);
-        let views = fixture.cluster.broker(1).expect("it runs").replica_views();
+        let views = fixture.broker(1).replica_views();
         let view = views.iter().find(|it| it.name.topic.as_str() == TOPIC);
         assert_eq!(view.expect("a replica").log_end, Offset(6));
         fixture.first_broker = 1;
-        fixture.count_files(".log") == 1
+        fixture.count_files(TOPIC, ".log") == 1
     });
 }
 
 #[test]
 fn records_of_catalogue_cannot_be_deleted() {
     let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
-    let error = fixture.delete_records("__remote_log_metadata", 1);
+    let error = fixture.try_delete_records("__remote_log_metadata", 1);
     assert_eq!(error, ErrorCode::PolicyViolation.code());
-    assert_eq!(fixture.list_offset("__remote_log_metadata", -2), (0, 0));
+    assert_eq!(
+        list_offset(&mut fixture, "__remote_log_metadata", -2),
+        (0, 0)
+    );
 }
 
 #[test]
@@ -158,25 +161,25 @@ fn records_deleted_before_tiering_do_not_look_remote_after_a_crash() {
         let mut fixture = Fixture::start_new(Layout::Combined(1), &properties);
         let consent = ("remote.log.delete.on.disable", "true");
         fixture.create_topic(TOPIC, 1, &[SMALL_SEGMENTS, consent]);
-        fixture.write_segments(TOPIC, 6);
-        let set = |it: &mut Fixture, key, value| it.try_alter_config(TOPIC_RESOURCE, key, value);
+        write_segments(&mut fixture, TOPIC, 6);
+        let set = |it: &mut Fixture, key, value| it.try_alter_config(TEST_TOPIC, key, value);
         if was_tiered_before {
             set(&mut fixture, TIERED.0, "true");
-            fixture.wait_for_uploads(0, 5);
+            wait_for_uploads(&mut fixture, 0, 5);
             set(&mut fixture, TIERED.0, "false");
             fixture.run_for_ms(1000);
         }
-        fixture.write_segments(TOPIC, 6);
+        write_segments(&mut fixture, TOPIC, 6);
         set(&mut fixture, "retention.bytes", "25000");
-        fixture.time_until(|it| it.list_offset(TOPIC, -2) == (0, 9));
+        time_until(&mut fixture, |it| list_offset(it, TOPIC, -2) == (0, 9));
         set(&mut fixture, "retention.bytes", "-1");
-        fixture.set_store_availability(StoreAvailability::Down);
+        set_store_availability(&mut fixture, StoreAvailability::Down);
         set(&mut fixture, TIERED.0, "true");
         fixture.cluster.crash(0, Crash::Process);
-        fixture.set_store_availability(StoreAvailability::Up);
+        set_store_availability(&mut fixture, StoreAvailability::Up);
         fixture.start();
-        fixture.wait_for_uploads(9, 11);
-        assert_eq!(fixture.list_offset(TOPIC, -2), (0, 9));
-        assert_eq!(fixture.problems(), "");
+        wait_for_uploads(&mut fixture, 9, 11);
+        assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 9));
+        assert_eq!(problems(&mut fixture), "");
     }
 }
