@@ -409,6 +409,16 @@ impl BrokerSessions {
         is_silent.then_some(HeartbeatGap { since, had_contact })
     }
 
+    /// Returns when half of the initial session of all brokers other than `local_id` has passed, or
+    /// `None` if one of them has sent a heartbeat.
+    pub(crate) fn first_contact_deadline(&self, local_id: BrokerId) -> Option<Instant> {
+        let others = || self.sessions.iter().filter(|(id, _)| **id != local_id);
+        if others().any(|(_, session)| session.has_heartbeat) {
+            return None;
+        }
+        Some(others().map(|(_, session)| session.renewed_at).max()? + self.timeout / 2)
+    }
+
     /// Postpones fencing until `until`. Sessions still expire, so a restarted broker can register.
     pub(crate) fn postpone_fencing(&mut self, until: Instant) {
         self.fence_not_before = until;

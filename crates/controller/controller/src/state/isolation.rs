@@ -37,6 +37,8 @@ pub(super) struct IsolationState {
     pub(super) resign_check_at: Option<Instant>,
     /// Whether fencing is postponed until some broker sends a heartbeat.
     pub(super) is_fencing_postponed: bool,
+    /// Whether `resign_if_never_reached` has yet to decide in this term.
+    pub(super) awaits_first_contact: bool,
 }
 
 impl State {
@@ -76,6 +78,32 @@ impl State {
                 let fencing = Fencing(expired, Cause::SessionExpired);
                 self.driver.push(Box::new(fencing), now.instant);
             }
+        }
+    }
+
+    pub(super) fn first_contact_deadline(&self) -> Instant {
+        let deadline = || self.sessions.first_contact_deadline(self.settings.node_id);
+        let deadline = self.isolation.awaits_first_contact.then(deadline);
+        deadline.flatten().unwrap_or(Instant::NEVER)
+    }
+
+    /// Resigns if no other broker has reached this controller half a session after its election.
+    ///
+    /// With ZooKeeper, a node that is cut off from its peers can win an election. Writes may have
+    /// waited for the ZooKeeper session of its predecessor already.
+    pub(super) fn resign_if_never_reached(&mut self, now: Now, effects: &mut Effects) {
+        if self.first_contact_deadline() > now.instant {
+            return;
+        }
+        self.isolation.awaits_first_contact = false;
+        let gap = (self.sessions).heartbeat_gap(&self.image, self.settings.node_id, now.instant);
+        if gap.is_some_and(|gap| self.should_resign(gap, now.instant)) {
+            tracing::warn!(
+                name: "an unreachable new controller resigns",
+                "no other broker has sent a heartbeat since the election: resigning as the active \
+                 controller, because this node may be cut off. Check its network"
+            );
+            self.resign_isolated(now, effects);
         }
     }
 

@@ -31,6 +31,7 @@ impl State {
         self.leader = (epoch, Some(self.settings.node_id));
         self.cluster_settings.cluster_id = self.cluster_id().unwrap_or_default();
         self.sessions.reset_sessions(&self.image, now.instant);
+        self.isolation.awaits_first_contact = true;
         self.balancer.activate(&self.image, now.instant);
         self.next_recovery_check = now.instant;
         self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
@@ -121,6 +122,7 @@ impl State {
                 .reject_older_than(cutoff, ErrorCode::NotController, effects);
             return;
         }
+        self.resign_if_never_reached(now, effects);
         self.fence_expired_brokers(now, effects);
         self.resign_if_fencing_blocks_writes(now, effects);
         if self.next_leaderless_sweep <= now.instant {

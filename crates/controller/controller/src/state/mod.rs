@@ -206,6 +206,8 @@ impl State {
         self.last_call = Some(now);
         if now.instant.since(self.requested_wakeup) > STALL_THRESHOLD {
             self.sessions.extend_all(SESSION_AFTER_STALL, now.instant);
+            // The first heartbeats may be queued behind this call.
+            self.isolation.awaits_first_contact = false;
         }
         if self.campaign_at <= now.instant {
             self.campaign_at = Instant::NEVER;
@@ -478,6 +480,7 @@ impl State {
             deadline = deadline
                 .min(self.sessions.next_deadline(&self.image))
                 .min(self.isolation.resign_check_at.unwrap_or(Instant::NEVER))
+                .min(self.first_contact_deadline())
                 .min(self.next_leaderless_sweep)
                 .min(self.next_preferred_sweep)
                 .min(self.next_recovery_check)
