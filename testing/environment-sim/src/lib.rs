@@ -21,8 +21,8 @@ mod zookeeper;
 
 pub use clock::{SimClock, SimEntropy};
 pub use disk::{
-    Crash, CrashPoint, DiskCopy, DiskCorruption, DiskDelay, DiskFault, DiskOperation, SimDisk,
-    SimFile,
+    Crash, CrashPoint, DirectoryVersion, DiskCopy, DiskCorruption, DiskDelay, DiskFault,
+    DiskOperation, SimDisk, SimFile,
 };
 pub use names::NameServer;
 pub use network::NetworkSettings;

@@ -14,6 +14,13 @@ impl Random {
         Self { state: seed }
     }
 
+    /// Returns a generator that depends only on `seed` and `name`.
+    #[must_use]
+    pub fn named(seed: u64, name: &str) -> Self {
+        name.bytes()
+            .fold(Self::new(seed), |mut random, byte| random.fork(byte.into()))
+    }
+
     /// Derives an independent generator from this one and `name`.
     pub fn fork(&mut self, name: u64) -> Self {
         let seed = self.next_u64() ^ name.wrapping_mul(0x9e37_79b9_7f4a_7c15);

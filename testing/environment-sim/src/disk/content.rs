@@ -239,6 +239,10 @@ impl Content {
         self.changed_from = 0;
     }
 
+    pub(crate) fn version(&self) -> u64 {
+        self.version
+    }
+
     pub(crate) fn first_corruption(&self) -> Option<usize> {
         self.originals.keys().next().copied()
     }

@@ -80,6 +80,7 @@ impl State {
             fault.error,
             format!("simulated failure of {operation:?} of {path}"),
         );
+        *self.failure_counts.entry(operation).or_default() += 1;
         fault.times -= 1;
         if fault.times == 0 {
             self.faults.remove(index);
@@ -94,6 +95,16 @@ impl SimDisk {
         if fault.times > 0 {
             self.state().faults.push(fault);
         }
+    }
+
+    /// Returns how many operations of this type have returned an injected error.
+    #[must_use]
+    pub fn failure_count(&self, operation: DiskOperation) -> u64 {
+        self.state()
+            .failure_counts
+            .get(&operation)
+            .copied()
+            .unwrap_or(0)
     }
 
     /// Lets `skipped` matching operations succeed, and makes the next one fail.

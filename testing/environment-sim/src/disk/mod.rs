@@ -6,6 +6,8 @@ mod faults;
 mod file;
 mod tree;
 
+use std::borrow::Cow;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::io;
 use std::path::{Component, Path};
@@ -32,7 +34,7 @@ pub enum Crash {
 }
 
 /// A kind of operation that fault injection can fail.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DiskOperation {
     /// Opening or creating a file.
     Open,
@@ -57,6 +59,15 @@ pub struct DiskFault {
     pub times: u32,
 }
 
+/// Identifies a state of a directory. See [`SimDisk::directory_version`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct DirectoryVersion {
+    boots_and_mounts: u64,
+    directory: usize,
+    entry_changes: u64,
+    file_changes: u64,
+}
+
 /// The synchronous operations that [`SimDisk::observe`] has seen.
 #[derive(Debug, Default)]
 pub(crate) struct DiskActivity {
@@ -71,6 +82,8 @@ pub(crate) struct State {
     pub(crate) tree: Tree,
     pub(crate) contents: Vec<Content>,
     faults: Vec<DiskFault>,
+    /// Number of operations that a fault has failed.
+    failure_counts: BTreeMap<DiskOperation, u64>,
     /// A fault that becomes active after this number of matching operations.
     delayed_fault: Option<(u32, DiskFault)>,
     /// The path filter and the result of [`SimDisk::record_crash_points`].
@@ -145,10 +158,10 @@ impl Default for SimDisk {
     }
 }
 
-fn path_components(path: &Path) -> Vec<String> {
+fn path_components(path: &Path) -> Vec<Cow<'_, str>> {
     path.components()
         .filter_map(|part| match part {
-            Component::Normal(name) => Some(name.to_string_lossy().into_owned()),
+            Component::Normal(name) => Some(name.to_string_lossy()),
             _ => None,
         })
         .collect()
@@ -173,6 +186,7 @@ impl SimDisk {
             tree: Tree::default(),
             contents: Vec::new(),
             faults: Vec::new(),
+            failure_counts: BTreeMap::new(),
             delayed_fault: None,
             crash_points: None,
             lacks_descriptors: false,
@@ -256,6 +270,21 @@ impl SimDisk {
         let file = state.tree.file(&path_components(path)).ok()?;
         let (from, bytes) = state.contents[file].take_changes();
         Some(inspector(from, &bytes))
+    }
+
+    /// Returns a value that changes whenever a directory's entries or the content of its files may
+    /// have changed, except by injected corruption or [`Self::crash_at`]. Returns `None` if the
+    /// directory does not exist.
+    #[must_use]
+    pub fn directory_version(&self, path: &Path) -> Option<DirectoryVersion> {
+        let state = self.state();
+        let (directory, entry_changes, files) = state.tree.describe_dir(&path_components(path))?;
+        Some(DirectoryVersion {
+            boots_and_mounts: state.boot_count + state.mount_count,
+            directory,
+            entry_changes,
+            file_changes: files.iter().map(|&it| state.contents[it].version()).sum(),
+        })
     }
 
     /// Returns how many times a log segment was truncated, renamed or removed. A checker can

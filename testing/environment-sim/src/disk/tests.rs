@@ -104,6 +104,7 @@ fn flush_covers_only_writes_made_before_it_started() {
         let copy = SimDisk::new();
         let state = disk.state();
         *copy.state() = State {
+            failure_counts: state.failure_counts.clone(),
             tree: state.tree.clone(),
             contents: state.contents.clone(),
             faults: Vec::new(),
@@ -296,4 +297,29 @@ fn overwritten_corruption_can_reappear_after_crash_unless_flushed() {
     let still_corrupt = (0..40).filter(|seed| !after(false, *seed)).count();
     assert!((1..40).contains(&still_corrupt), "{still_corrupt}");
     assert!((0..40).all(|seed| after(true, seed)));
+}
+
+#[test]
+fn directory_version_changes_with_entries_and_content() {
+    let (disk, directory) = (SimDisk::new(), Path::new("/d"));
+    disk.create_dir_all(directory).unwrap();
+    disk.sync_dir(Path::new("/")).unwrap();
+    let (first, second) = (directory.join("a"), directory.join("b"));
+    let (file, copy) = (disk.open(&first, OpenMode::Create).unwrap(), disk.copy());
+    let changes: [&dyn Fn(); 8] = [
+        &|| file.write_all_at(&[b"one"], 0).unwrap(),
+        &|| file.write_all_at(&[b"two"], 0).unwrap(),
+        &|| file.set_len(1).unwrap(),
+        &|| disk.rename(&first, &second).unwrap(),
+        &|| disk.remove_file(&second).unwrap(),
+        &|| disk.crash(Crash::Machine, &mut Random::new(1)),
+        &|| disk.remount(&mut Random::new(1)),
+        &|| disk.restore(&copy),
+    ];
+    let mut versions = Vec::new();
+    for change in changes {
+        versions.push(disk.directory_version(directory));
+        change();
+        assert!(!versions.contains(&disk.directory_version(directory)));
+    }
 }

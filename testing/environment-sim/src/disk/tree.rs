@@ -1,5 +1,6 @@
 //! The directory tree of a simulated disk, including the directory changes that a crash can undo.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io;
 
@@ -20,11 +21,14 @@ struct Dir {
     /// Snapshots of the entries, one taken before each unflushed change. The first is the durable
     /// state.
     history: Vec<Names>,
+    /// Number of changes to the entries.
+    version: u64,
 }
 
 impl Dir {
     fn modify_entries(&mut self, change: impl FnOnce(&mut Names)) {
         self.history.push(self.names.clone());
+        self.version += 1;
         change(&mut self.names);
     }
 }
@@ -43,21 +47,21 @@ impl Default for Tree {
     }
 }
 
-fn split_parent(path: &[String]) -> io::Result<(&[String], &String)> {
+fn split_parent<'a>(path: &'a [Cow<'a, str>]) -> io::Result<(&'a [Cow<'a, str>], &'a str)> {
     path.split_last()
-        .map(|(name, dir)| (dir, name))
+        .map(|(name, dir)| (dir, &**name))
         .ok_or_else(|| io::ErrorKind::InvalidInput.into())
 }
 
 impl Tree {
-    pub(crate) fn find(&self, path: &[String]) -> Option<Child> {
+    pub(crate) fn find(&self, path: &[Cow<'_, str>]) -> Option<Child> {
         path.iter().try_fold(Child::Dir(0), |at, name| match at {
-            Child::Dir(dir) => self.dirs[dir].names.get(name).copied(),
+            Child::Dir(dir) => self.dirs[dir].names.get(&**name).copied(),
             Child::File(_) => None,
         })
     }
 
-    fn dir(&self, path: &[String]) -> io::Result<usize> {
+    fn dir(&self, path: &[Cow<'_, str>]) -> io::Result<usize> {
         match self.find(path) {
             Some(Child::Dir(dir)) => Ok(dir),
             Some(Child::File(_)) => Err(io::ErrorKind::NotADirectory.into()),
@@ -65,7 +69,7 @@ impl Tree {
         }
     }
 
-    pub(crate) fn file(&self, path: &[String]) -> io::Result<usize> {
+    pub(crate) fn file(&self, path: &[Cow<'_, str>]) -> io::Result<usize> {
         match self.find(path) {
             Some(Child::File(file)) => Ok(file),
             Some(Child::Dir(_)) => Err(io::ErrorKind::IsADirectory.into()),
@@ -73,16 +77,16 @@ impl Tree {
         }
     }
 
-    pub(crate) fn add(&mut self, path: &[String], child: Child) -> io::Result<()> {
+    pub(crate) fn add(&mut self, path: &[Cow<'_, str>], child: Child) -> io::Result<()> {
         let (dir, name) = split_parent(path)?;
         let dir = self.dir(dir)?;
         self.dirs[dir].modify_entries(|names| {
-            names.insert(name.clone(), child);
+            names.insert(name.to_owned(), child);
         });
         Ok(())
     }
 
-    pub(crate) fn make_dirs(&mut self, path: &[String]) -> io::Result<()> {
+    pub(crate) fn make_dirs(&mut self, path: &[Cow<'_, str>]) -> io::Result<()> {
         for depth in 1..=path.len() {
             let part = &path[..depth];
             match self.find(part) {
@@ -98,7 +102,7 @@ impl Tree {
         Ok(())
     }
 
-    pub(crate) fn rename(&mut self, from: &[String], to: &[String]) -> io::Result<()> {
+    pub(crate) fn rename(&mut self, from: &[Cow<'_, str>], to: &[Cow<'_, str>]) -> io::Result<()> {
         let child = self.find(from).ok_or(io::ErrorKind::NotFound)?;
         let ((from_dir, from_name), (to_dir, to_name)) = (split_parent(from)?, split_parent(to)?);
         let (from_dir, to_dir) = (self.dir(from_dir)?, self.dir(to_dir)?);
@@ -114,11 +118,11 @@ impl Tree {
         if from_dir == to_dir {
             self.dirs[from_dir].modify_entries(|names| {
                 names.remove(from_name);
-                names.insert(to_name.clone(), child);
+                names.insert(to_name.to_owned(), child);
             });
         } else {
             self.dirs[to_dir].modify_entries(|names| {
-                names.insert(to_name.clone(), child);
+                names.insert(to_name.to_owned(), child);
             });
             self.dirs[from_dir].modify_entries(|names| {
                 names.remove(from_name);
@@ -127,7 +131,7 @@ impl Tree {
         Ok(())
     }
 
-    pub(crate) fn remove(&mut self, path: &[String]) -> io::Result<()> {
+    pub(crate) fn remove(&mut self, path: &[Cow<'_, str>]) -> io::Result<()> {
         self.find(path).ok_or(io::ErrorKind::NotFound)?;
         let (dir, name) = split_parent(path)?;
         let dir = self.dir(dir)?;
@@ -137,7 +141,7 @@ impl Tree {
         Ok(())
     }
 
-    pub(crate) fn list(&self, path: &[String]) -> io::Result<Vec<(String, Child)>> {
+    pub(crate) fn list(&self, path: &[Cow<'_, str>]) -> io::Result<Vec<(String, Child)>> {
         let dir = self.dir(path)?;
         Ok(self.dirs[dir]
             .names
@@ -146,7 +150,14 @@ impl Tree {
             .collect())
     }
 
-    pub(crate) fn sync(&mut self, path: &[String]) -> io::Result<()> {
+    /// Returns a directory's index, the number of changes to its entries, and its files.
+    pub(crate) fn describe_dir(&self, path: &[Cow<'_, str>]) -> Option<(usize, u64, Vec<usize>)> {
+        let (dir, mut files) = (self.dir(path).ok()?, Vec::new());
+        self.collect_files(dir, &mut files);
+        Some((dir, self.dirs[dir].version, files))
+    }
+
+    pub(crate) fn sync(&mut self, path: &[Cow<'_, str>]) -> io::Result<()> {
         let dir = self.dir(path)?;
         self.dirs[dir].history.clear();
         Ok(())
