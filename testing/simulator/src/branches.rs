@@ -3,42 +3,12 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use tracing::{Event, Subscriber};
+use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::layer::{Context, Layer};
 
-pub(crate) const BRANCHES: [&str; 21] = [
-    "a log is recovered",
-    "recovery truncates a log",
-    "recovery finds damage",
-    "scrubbing finds damage",
-    "a damaged leader transfers leadership",
-    "a leader on a slow disk transfers leadership",
-    "damage is repaired",
-    "damage cannot be repaired yet",
-    "a follower is truncated",
-    "a follower is emptied",
-    "a follower is outside of its leader's log",
-    "a voter loads a snapshot",
-    "a voter becomes a candidate",
-    "a broker loads a snapshot",
-    "the last log directory fails",
-    "a session ends",
-    "a refused connection proves a death",
-    "records are lost",
-    "a registration is repeated",
-    "a coordinator is loaded",
-    "a replica is copied again",
-];
-
-/// The code paths of tiered storage.
-pub(crate) const TIERING_BRANCHES: [&str; 3] = [
-    "a follower skips remote records",
-    "a remote read fails",
-    "tiered storage fails",
-];
-
-pub(crate) fn is_branch(name: &str) -> bool {
-    BRANCHES.contains(&name) || TIERING_BRANCHES.contains(&name)
+/// Returns whether an event has an explicit name. The default name is `event FILE:LINE`.
+pub(crate) fn is_branch(metadata: &Metadata<'_>) -> bool {
+    metadata.is_event() && !metadata.name().starts_with("event ")
 }
 
 thread_local! {
@@ -46,7 +16,7 @@ thread_local! {
 }
 
 /// Returns and resets the counts of this thread. A history runs entirely on one thread.
-pub(crate) fn take_counts() -> BTreeMap<&'static str, u64> {
+pub fn take_counts() -> BTreeMap<&'static str, u64> {
     COUNTS.take()
 }
 

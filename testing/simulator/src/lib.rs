@@ -9,7 +9,7 @@
 //! [`checkers`] verify the invariants.
 
 mod audit_log;
-mod branches;
+pub mod branches;
 pub mod checkers;
 pub mod cli;
 pub mod clients;

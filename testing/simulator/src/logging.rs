@@ -25,7 +25,7 @@ pub fn install(filter: Option<&str>) {
             .without_time()
             .with_ansi(false);
         tracing_subscriber::registry()
-            .with(BranchCounter.with_filter(filter_fn(|event| is_branch(event.name()))))
+            .with(BranchCounter.with_filter(filter_fn(is_branch)))
             .with(AuditCaptureLayer.with_filter(filter_fn(|event| event.target() == AUDIT)))
             .with(filter.map(|filter| print.with_filter(filter)))
             .init();

@@ -327,6 +327,17 @@ fn caught_up_follower_joins_isr_as_soon_as_it_is_unfenced() {
     assert_eq!(join(&mut fixture), None, "broker 2 has stopped fetching");
 }
 
+#[test]
+fn write_commits_after_replica_is_fenced_while_joining_isr() {
+    let mut fixture = Fixture::leader(&[1], 0, 1);
+    let proposal = fixture.fetch(2, 0).and_then(|c| c.proposal).expect("joins");
+    let _ = fixture.append(10);
+    let _ = fixture.resolve_proposal(&proposal, ProposalOutcome::Rejected);
+    assert_eq!(fixture.high_watermark(), 0, "broker 2 may still join");
+    let _ = fixture.replica.decide_join(fixture.now, &|_| None);
+    assert_eq!(fixture.high_watermark(), 10);
+}
+
 /// An AlterPartition response can deliver a partition state before the metadata log does.
 #[test]
 fn repeated_metadata_does_not_discard_pending_proposal() {

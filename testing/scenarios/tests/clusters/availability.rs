@@ -4,12 +4,14 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskOperation};
+use environment_sim::{Crash, DiskOperation, NameServer};
 use simulator::histories::{
     Durability, Episode, Flow, LastingDiskFault, LastingFault, Outcome, Plan, Target, run,
 };
 
-const EDITION: u32 = 16;
+use crate::histories::{assert_reaches, on_zookeeper};
+
+const TWO_FAULTS: &str = "liveness checked: two faults at once";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum BatchSize {
@@ -29,16 +31,15 @@ fn run_episode_with_pauses(
     faults: &[LastingFault],
     pause: Duration,
 ) -> Outcome {
-    let is_suitable = |plan: &Plan| {
-        let availability = plan.availability.as_ref();
-        availability.is_some_and(|it| it.request_memory.is_some() == (batches == BatchSize::Large))
-            && (plan.nodes, plan.zookeeper, plan.durability) == (3, None, durability)
-    };
-    let mut plans = (0..).map(|seed| Plan::from_edition(EDITION, seed));
-    let mut plan = plans.find(is_suitable).expect("a suitable plan");
-    plan.topics[0].partitions = 1;
+    let mut plan = Plan::minimal(1);
+    if durability == Durability::Flushed {
+        plan.flush_before_acknowledging();
+    }
+    if batches == BatchSize::Large {
+        plan.exhaust_request_memory();
+    }
     let faults = faults.iter().map(|fault| (pause, *fault)).collect();
-    plan.availability.as_mut().expect("lasting faults").episodes = vec![Episode { faults }];
+    plan.availability.get_or_insert_default().episodes = vec![Episode { faults }];
     let outcome = run(&plan, false);
     assert_eq!(outcome.violations, [""; 0], "{plan}");
     outcome
@@ -93,18 +94,6 @@ fn leader_with_read_errors_is_replaced() {
     assert_eq!(outcome.counters.get("lasting: disk errors"), Some(&1));
 }
 
-fn assert_seed_passes(seed: u64) {
-    let outcome = run(&Plan::from_edition(EDITION, seed), false);
-    assert_eq!(outcome.violations, [""; 0], "seed {seed}");
-}
-
-/// Regression test: after a pause, a follower waited 30 s on a dead connection while another
-/// replica's disk was full.
-#[test]
-fn paused_follower_reconnects_when_its_connections_stop_responding() {
-    assert_seed_passes(4028);
-}
-
 #[test]
 fn leader_with_full_disk_steps_down_after_isr_shrinks() {
     let faults = [
@@ -116,49 +105,153 @@ fn leader_with_full_disk_steps_down_after_isr_shrinks() {
     assert_eq!(outcome.counters.get("lasting: full disk"), Some(&1));
 }
 
-/// Regression test: failover took two timeouts. After the old controller's ZooKeeper session had
-/// expired, the new controller waited a full broker session timeout before it fenced the leader.
-#[test]
-fn leader_is_replaced_in_time_when_controller_fails_too() {
-    assert_seed_passes(1_798_292_186_000_060);
+/// Returns a plan with three voters and three flushed partitions. Each fault follows a pause in
+/// milliseconds.
+fn scripted(seed: u64, nodes: usize, episodes: &[&[(u64, LastingFault)]]) -> Plan {
+    let mut plan = Plan::minimal(seed);
+    (plan.nodes, plan.topics[0].partitions) = (nodes, 3);
+    plan.flush_before_acknowledging();
+    let episodes = episodes.iter().map(|faults| Episode {
+        faults: Vec::from_iter(
+            faults
+                .iter()
+                .map(|&(ms, it)| (Duration::from_millis(ms), it)),
+        ),
+    });
+    plan.availability.get_or_insert_default().episodes = episodes.collect();
+    plan
 }
 
-/// Regression test: after a controller change, a broker was fenced while it was still waiting for
-/// the old controller over a broken link.
+/// The follower is needed as soon as another replica's disk is full.
+#[test]
+fn paused_follower_reconnects_when_its_connections_stop_responding() {
+    let pause = [
+        (2_000, LastingFault::Pause(Target::Node(0))),
+        (3_000, LastingFault::SilentConnections(Target::Node(0))),
+    ];
+    let full_disk = [(
+        2_000,
+        LastingFault::Disk(Target::Node(1), LastingDiskFault::Full),
+    )];
+    assert_reaches(&[TWO_FAULTS, "a volume is full"], |seed| {
+        on_zookeeper(scripted(seed, 3, &[&pause, &full_disk]))
+    });
+}
+
+/// The new controller must not add a broker session timeout to the ZooKeeper session timeout.
+#[test]
+fn leader_is_replaced_in_time_when_controller_fails_too() {
+    let faults = [
+        (3_000, LastingFault::Isolate(Target::Controller, Flow::Both)),
+        (0, LastingFault::CutFromPeers(Target::Leader, Flow::Sent)),
+    ];
+    // The wait is longest if the cut-off leader wins the controller election.
+    let mut unreachable_winners = 0;
+    for plan in (0..16).map(|seed| on_zookeeper(scripted(seed, 5, &[&faults]))) {
+        let outcome = run(&plan, false);
+        assert_eq!(outcome.violations, [""; 0], "{plan}");
+        let counter = outcome
+            .counters
+            .get("an unreachable new controller resigns");
+        unreachable_winners += counter.unwrap_or(&0);
+    }
+    assert!(unreachable_winners > 0);
+}
+
+/// The broker is still waiting for the old controller over the broken link.
 #[test]
 fn broker_is_not_fenced_right_after_controller_change() {
-    assert_seed_passes(400_444);
-    assert_seed_passes(400_808);
+    let faults = [
+        (
+            3_000,
+            LastingFault::CutLink(Target::Controller, Target::Leader, Flow::Both),
+        ),
+        (0, LastingFault::Crash(Target::Node(3), Crash::Machine)),
+    ];
+    let counters = [
+        TWO_FAULTS,
+        "a controller yields to one that may hear a broker",
+    ];
+    assert_reaches(&counters, |seed| scripted(seed, 4, &[&faults]));
 }
 
 #[test]
 fn crash_looping_node_does_not_stay_zookeeper_controller() {
-    assert_seed_passes(400_912);
+    let slow_names = NameServer {
+        delay: Duration::from_secs(20),
+        fails: false,
+    };
+    let flush_errors = LastingDiskFault::Errors(DiskOperation::Flush);
+    let faults = [
+        (3_000, LastingFault::NameServer(slow_names)),
+        (0, LastingFault::Disk(Target::Controller, flush_errors)),
+    ];
+    let exit = "a process that ends itself";
+    assert_reaches(&[TWO_FAULTS, exit], |seed| {
+        on_zookeeper(scripted(seed, 3, &[&faults]))
+    });
+    // With working DNS, the node fails again after each restart.
+    let outcome = assert_reaches(&[exit], |seed| {
+        on_zookeeper(scripted(seed, 3, &[&faults[1..]]))
+    });
+    assert!(outcome.counters[exit] > 1);
 }
 
+/// The first controller resigns, and then its successor is isolated too.
 #[test]
 fn isolated_node_is_not_reelected_as_zookeeper_controller() {
-    assert_seed_passes(401_788);
+    let faults = [
+        (
+            3_000,
+            LastingFault::CutFromPeers(Target::Controller, Flow::Sent),
+        ),
+        (
+            6_000,
+            LastingFault::CutFromPeers(Target::Controller, Flow::Received),
+        ),
+    ];
+    let outcome = assert_reaches(&[TWO_FAULTS], |seed| {
+        on_zookeeper(scripted(seed, 5, &[&faults]))
+    });
+    assert_eq!(outcome.counters["an isolated controller resigns"], 2);
 }
 
-/// Regression test: the controller's link to one voter was down, so commits depended on the
-/// controller's own flush, which hung.
+/// Without its link to one voter, the controller cannot commit unless its own flush returns.
 #[test]
 fn controller_with_hung_disk_and_broken_link_resigns() {
-    assert_seed_passes(402_684);
-    assert_seed_passes(403_640);
+    let faults = [
+        (
+            3_000,
+            LastingFault::CutLink(Target::Controller, Target::Standby, Flow::Both),
+        ),
+        (
+            0,
+            LastingFault::Disk(Target::Controller, LastingDiskFault::HungFlushes),
+        ),
+    ];
+    let counters = [TWO_FAULTS, "a controller with a hung disk resigns"];
+    assert_reaches(&counters, |seed| scripted(seed, 3, &[&faults]));
 }
 
-/// Regression test: the third replica was fenced only because it could not reach the controller,
-/// which ran on the leader's node.
+/// The third replica is fenced only because it cannot reach the controller on the leader's node.
 #[test]
 fn leader_with_hung_flush_hands_over_to_only_remaining_follower() {
-    assert_seed_passes(406_292);
-}
-
-/// Regression test: the high watermark waited for a replica that crashed while joining the ISR, and
-/// no later fetch advanced it.
-#[test]
-fn write_commits_after_replica_is_fenced_while_joining_isr() {
-    assert_seed_passes(404_668);
+    let faults = [
+        (
+            3_000,
+            LastingFault::CutLink(
+                Target::Controller,
+                Target::Standby,
+                Flow::IncomingConnections,
+            ),
+        ),
+        (
+            1_400,
+            LastingFault::Disk(Target::Controller, LastingDiskFault::HungFlushes),
+        ),
+    ];
+    let counters = [TWO_FAULTS, "a leader on a slow disk transfers leadership"];
+    assert_reaches(&counters, |seed| {
+        on_zookeeper(scripted(seed, 3, &[&faults]))
+    });
 }

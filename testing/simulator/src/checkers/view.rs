@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use broker::ReplicaView;
 use environment::Disk;
-use environment_sim::SimDisk;
+use environment_sim::{DirectoryVersion, SimDisk};
 use metadata::Image;
 use metadata::internal_topics::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 use records::{BatchHeader, HEADER_LEN};
@@ -20,7 +20,7 @@ use types::{
 };
 
 use super::COMPACTED_TOPIC;
-use crate::clients::Deletions;
+use crate::clients::{Deletions, EXPIRING_TOPIC};
 use crate::histories::{RETENTION_TOPIC, Retention};
 use crate::log_dirs;
 
@@ -122,7 +122,11 @@ const TRANSACTION_STATE_TOPIC: &str = TRANSACTION_STATE;
 pub struct SegmentCache {
     /// The batches and their positions, by path. Strings compare much faster than paths.
     segments: Mutex<BTreeMap<OsString, Vec<(usize, BatchSummary)>>>,
+    /// All batches of each log directory, for as long as it is unchanged.
+    logs: RefCell<BTreeMap<OsString, CachedLog>>,
 }
+
+type CachedLog = (Option<DirectoryVersion>, Rc<[BatchSummary]>);
 
 impl NodeView<'_> {
     /// Returns the directory with the segments of a replica.
@@ -160,14 +164,20 @@ impl NodeView<'_> {
         if let Some((_, batches)) = self.batch_cache.borrow().iter().find(has_name) {
             return Rc::clone(batches);
         }
-        let batches: Rc<[BatchSummary]> = self.read_batches(name).into();
+        let directory = self.partition_path(name);
+        let version = self.disk.directory_version(&directory);
+        let mut logs = self.segment_cache.logs.borrow_mut();
+        let cached = logs.entry(directory.clone().into()).or_default();
+        if cached.0 != version {
+            *cached = (version, self.read_batches(name, &directory).into());
+        }
+        let batches = Rc::clone(&cached.1);
         let entry = (name.clone(), Rc::clone(&batches));
         self.batch_cache.borrow_mut().push(entry);
         batches
     }
 
-    fn read_batches(&self, name: &TopicPartition) -> Vec<BatchSummary> {
-        let directory = self.partition_path(name);
+    fn read_batches(&self, name: &TopicPartition, directory: &Path) -> Vec<BatchSummary> {
         let mut segments = self
             .segment_cache
             .segments
@@ -175,8 +185,8 @@ impl NodeView<'_> {
             .unwrap_or_else(PoisonError::into_inner);
         let mut batches = Vec::new();
         let mut next = i64::MAX;
-        let corrupt = self.corrupt_ranges(&directory);
-        for entry in self.disk.list(&directory).unwrap_or_default().iter().rev() {
+        let corrupt = self.corrupt_ranges(directory);
+        for entry in self.disk.list(directory).unwrap_or_default().iter().rev() {
             let Some(Ok(base)) = entry.name.strip_suffix(".log").map(str::parse) else {
                 continue;
             };
@@ -326,7 +336,7 @@ impl ClusterView<'_> {
     #[must_use]
     pub fn has_retention(&self, topic: &str) -> bool {
         let retention = self.retention.as_ref();
-        topic == SHARE_GROUP_STATE
+        [SHARE_GROUP_STATE, EXPIRING_TOPIC].contains(&topic)
             || retention.is_some_and(|it| {
                 topic == RETENTION_TOPIC || (it.applies_to_compacted && topic == COMPACTED_TOPIC)
             })

@@ -11,6 +11,7 @@ mod deleter;
 mod fast_failover;
 mod group_members;
 mod groups;
+mod metadata_updater;
 mod permission_probe;
 mod producer;
 mod reader;
@@ -42,6 +43,7 @@ pub(crate) use fast_failover::WriteWait;
 use fast_failover::{FastFailoverProducer, MetadataRefresher};
 pub use group_members::GroupHandle;
 pub use groups::{GroupSettings, GroupSummary, GroupWorkload};
+use metadata_updater::{METADATA_BACKOFF, MetadataUpdater};
 pub use permission_probe::{AppliedPermission, PROTECTED_TOPIC};
 use permission_probe::{PermissionChecker, PermissionProbe};
 pub(crate) use producer::MinIsrRejection;
@@ -51,12 +53,14 @@ use reader::{FinalReader, Reader};
 pub use recorder::Recorder;
 pub(crate) use transactions::{Content, Scan, TableHistory, TransactionOutcome, TransactionStatus};
 pub use transactions::{
-    IDLE_PARTITION, LEDGER_PARTITIONS, LEDGER_TOPIC, ReplicaReaderSettings, ScannedPartition,
-    Script, TABLE_PARTITIONS, TABLE_TOPIC, TransactionalProducerSettings,
+    EXPIRING_TOPIC, IDLE_PARTITION, LEDGER_PARTITIONS, LEDGER_TOPIC, ReplicaReaderSettings,
+    ScannedPartition, Script, TABLE_PARTITIONS, TABLE_TOPIC, TransactionalProducerSettings,
+};
+use transactions::{
+    ExpiringHistory, Ledger, LedgerReader, OffsetReader, ReplicaReader, TransactionalProducer,
 };
 #[cfg(test)]
 pub(crate) use transactions::{KeyedRecord, LogEntry};
-use transactions::{Ledger, LedgerReader, OffsetReader, ReplicaReader, TransactionalProducer};
 pub use workload::{Workload, WorkloadSettings, WorkloadSummary};
 
 /// A topic name and a partition index.
@@ -156,6 +160,7 @@ pub(crate) struct SharedState {
     deletions: Deletions,
     ledger: Ledger,
     table: TableHistory,
+    expiring: ExpiringHistory,
     /// Completed scans that have not been checked yet.
     scans: Vec<Scan>,
     permission: PermissionChecker,
@@ -587,41 +592,5 @@ impl Node for Clients {
             .first_key_value()
             .map_or(soon, |(key, _)| key.0.min(soon));
         out.push(Output::WakeAt(next));
-    }
-}
-
-const METADATA_BACKOFF: Duration = Duration::from_millis(50);
-
-/// Refreshes the leader cache periodically, and soon after an error.
-struct MetadataUpdater;
-
-impl Task for MetadataUpdater {
-    fn next_action(&mut self, context: &mut Context<'_>) -> TaskAction {
-        context.shared.needs_metadata = false;
-        TaskAction::Send(ClientRequest {
-            to: context.shared.random_broker(context.random),
-            frame: wire::metadata(),
-            timeout: Duration::from_secs(1),
-        })
-    }
-
-    fn on_response(
-        &mut self,
-        context: &mut Context<'_>,
-        outcome: Result<Bytes, CallError>,
-    ) -> Duration {
-        let leaders = outcome
-            .map_err(Failure::Call)
-            .and_then(wire::decode_leaders);
-        match leaders {
-            Ok(leaders) => {
-                context.shared.update_leaders(leaders);
-                Duration::from_secs(2)
-            }
-            Err(failure) => {
-                context.shared.record_failure("lookup", &failure);
-                METADATA_BACKOFF
-            }
-        }
     }
 }

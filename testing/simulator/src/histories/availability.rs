@@ -4,15 +4,15 @@
 use std::num::NonZeroU32;
 use std::time::Duration;
 
-use environment_sim::{Crash, DiskOperation, NameServer, Random, SimZookeeperSettings};
+use environment_sim::{Crash, DiskOperation, NameServer, Random};
 
-use super::fault::{Target, random_target};
+use super::fault::random_target;
 use super::lasting_fault::{Flow, LastingDiskFault, LastingFault};
-use super::plan::{Durability, Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
+use super::plan::{Plan, ProducerPlan, random_choice, random_millis};
 
-/// Seeds that are multiples of this number produce an availability plan.
-pub(super) const SEED_INTERVAL: u64 = 4;
-const EPISODE_COUNT: usize = 2;
+/// The number of cases in [`lasting_fault`]. It is odd, so that every fourth seed cycles through
+/// all of them.
+const FAULT_KINDS: u64 = 17;
 /// A value of `queued.max.request.bytes` that a single large batch exhausts.
 const SMALL_REQUEST_MEMORY: u64 = 20_000;
 
@@ -24,7 +24,7 @@ pub struct Episode {
 }
 
 /// The lasting faults of a plan. The liveness checker verifies that writes resume during them.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct AvailabilityPlan {
     /// An override for `queued.max.request.bytes`. If set, the plan also produces large batches.
     pub request_memory: Option<u64>,
@@ -37,6 +37,12 @@ impl AvailabilityPlan {
     pub(super) fn required_bandwidth(&self) -> u32 {
         self.request_memory.map_or(2_000, |_| 200_000)
     }
+
+    /// Adds an episode in which a node loses its link to ZooKeeper.
+    pub(super) fn add_zookeeper_episode(&mut self, random: &mut Random, nodes: usize) {
+        let fault = LastingFault::CutFromZookeeper(random_target(random, nodes));
+        self.episodes.push(random_episode(random, nodes, fault));
+    }
 }
 
 impl Plan {
@@ -45,31 +51,37 @@ impl Plan {
     }
 
     /// Turns a base plan into an availability plan by replacing its cluster, clients and faults.
-    pub(super) fn with_lasting_faults(self, random: &mut Random) -> Self {
+    pub(super) fn use_lasting_faults(&mut self, random: &mut Random) {
         let (nodes, voters) = random_choice(random, &[(3, 3), (3, 3), (4, 3), (5, 3), (5, 5)]);
-        let zookeeper_settings = (random.below(3) == 0).then(|| SimZookeeperSettings {
-            seed: self.seed,
-            ..SimZookeeperSettings::default()
+        // The first faults rotate with the seed, so that a short run injects every kind.
+        let episodes = [0, FAULT_KINDS / 2].map(|shift| {
+            let kind = self.seed.wrapping_add(shift) % FAULT_KINDS;
+            let first = lasting_fault(kind, random, nodes);
+            random_episode(random, nodes, first)
         });
-        let durability = random_choice(
-            random,
-            &[
-                Durability::PageCache,
-                Durability::PageCache,
-                Durability::Flushed,
-            ],
-        );
-        let mut configs = vec![("min.insync.replicas".to_owned(), "2".to_owned())];
-        if durability == Durability::Flushed {
-            configs.push(("flush.messages".to_owned(), "1".to_owned()));
-        }
-        let topic = TopicPlan {
-            name: "t0".to_owned(),
-            partitions: random_choice(random, &[1, 2, 3]),
-            replication_factor: 3,
-            configs,
+        *self = Self {
+            nodes,
+            controllers: voters,
+            network: self.network.clone(),
+            flush_latency: self.flush_latency,
+            availability: Some(AvailabilityPlan {
+                request_memory: None,
+                episodes: episodes.into(),
+            }),
+            ..Self::minimal(self.seed)
         };
-        let request_memory = (random.below(4) == 0).then_some(SMALL_REQUEST_MEMORY);
+        self.topics[0].partitions = random_choice(random, &[1, 2, 3]);
+        if random.below(3) == 0 {
+            self.flush_before_acknowledging();
+        }
+        if random.below(4) == 0 {
+            self.exhaust_request_memory();
+        }
+    }
+
+    /// Lowers the request memory, and adds producers whose batches can each exhaust it.
+    pub fn exhaust_request_memory(&mut self) {
+        self.availability.get_or_insert_default().request_memory = Some(SMALL_REQUEST_MEMORY);
         let large_batches = ProducerPlan {
             topic: 0,
             partition: 0,
@@ -78,51 +90,24 @@ impl Plan {
             pause_max: Duration::from_secs(4),
             padding_max: SMALL_REQUEST_MEMORY,
         };
-        let episodes =
-            (0..EPISODE_COUNT).map(|_| random_episode(random, nodes, zookeeper_settings.is_some()));
-        Self {
-            availability: Some(AvailabilityPlan {
-                request_memory,
-                episodes: episodes.collect(),
-            }),
-            nodes,
-            controllers: if zookeeper_settings.is_some() {
-                nodes
-            } else {
-                voters
-            },
-            zookeeper: zookeeper_settings,
-            durability,
-            allows_unclean_election: false,
-            properties: Vec::new(),
-            topics: vec![topic],
-            producers: vec![large_batches; if request_memory.is_some() { 3 } else { 0 }],
-            follower_reads: false,
-            has_consumer_group: false,
-            fault_duration: Duration::ZERO,
-            faults: Vec::new(),
-            ..self
-        }
+        self.producers.extend([large_batches; 3]);
     }
 }
 
-fn random_episode(random: &mut Random, nodes: usize, has_zookeeper: bool) -> Episode {
-    let mut faults = vec![(
-        random_millis(random, 2_000, 4_000),
-        random_lasting_fault(random, nodes, has_zookeeper),
-    )];
+fn random_episode(random: &mut Random, nodes: usize, first: LastingFault) -> Episode {
+    let mut faults = vec![(random_millis(random, 2_000, 4_000), first)];
     // A DNS fault has an effect only if a second fault forces nodes to reconnect.
-    if matches!(faults[0].1, LastingFault::NameServer(_)) || random.below(2) == 0 {
+    if matches!(first, LastingFault::NameServer(_)) || random.below(2) == 0 {
         let pause_max = random_choice(random, &[0, 2_000, 8_000]);
         faults.push((
             random_millis(random, 0, pause_max),
-            random_lasting_fault(random, nodes, has_zookeeper),
+            lasting_fault(random.below(FAULT_KINDS), random, nodes),
         ));
     }
     Episode { faults }
 }
 
-fn random_lasting_fault(random: &mut Random, nodes: usize, has_zookeeper: bool) -> LastingFault {
+fn lasting_fault(kind: u64, random: &mut Random, nodes: usize) -> LastingFault {
     let target = random_target(random, nodes);
     let flows = [
         Flow::Both,
@@ -132,44 +117,35 @@ fn random_lasting_fault(random: &mut Random, nodes: usize, has_zookeeper: bool) 
         Flow::OutgoingConnections,
     ];
     let flow = random_choice(random, &flows);
-    match random.below(20) {
-        0 | 1 => LastingFault::Crash(
+    match kind {
+        0 => LastingFault::Crash(
             target,
             random_choice(random, &[Crash::Process, Crash::Machine]),
         ),
-        2 => LastingFault::Pause(target),
-        3 | 4 => LastingFault::Isolate(target, flow),
-        5 | 6 => LastingFault::CutFromPeers(target, flow),
-        7 if has_zookeeper => LastingFault::CutFromZookeeper(target),
-        7..10 => LastingFault::CutLink(target, random_target(random, nodes), flow),
-        10 | 11 => LastingFault::SilentConnections(target),
-        12 => {
+        1 => LastingFault::Pause(target),
+        2 | 3 => LastingFault::Isolate(target, flow),
+        4 | 5 => LastingFault::CutFromPeers(target, flow),
+        6 | 7 => LastingFault::CutLink(target, random_target(random, nodes), flow),
+        8 => LastingFault::SilentConnections(target),
+        9 | 10 => {
             let bytes_per_second =
                 NonZeroU32::new(random_choice(random, &[100, 2_000, 20_000, 200_000]));
             LastingFault::SlowLinks(target, bytes_per_second.unwrap_or(NonZeroU32::MIN))
         }
-        13..16 => LastingFault::NameServer(NameServer {
+        11 | 12 => LastingFault::NameServer(NameServer {
             delay: Duration::from_millis(random_choice(random, &[5, 5_000, 20_000])),
             fails: random.below(3) > 0,
         }),
-        _ => random_disk_fault(random, target),
+        13 => LastingFault::Disk(target, LastingDiskFault::Full),
+        14 => {
+            use DiskOperation::{Flush, Read, Write};
+            let operation = random_choice(random, &[Read, Write, Flush]);
+            LastingFault::Disk(target, LastingDiskFault::Errors(operation))
+        }
+        15 => LastingFault::Disk(target, LastingDiskFault::HungFlushes),
+        _ => {
+            let time = Duration::from_millis(random_choice(random, &[300, 1_000, 2_500, 5_000]));
+            LastingFault::Disk(target, LastingDiskFault::SlowFlushes(time))
+        }
     }
-}
-
-fn random_disk_fault(random: &mut Random, target: Target) -> LastingFault {
-    let operations = [
-        DiskOperation::Read,
-        DiskOperation::Write,
-        DiskOperation::Flush,
-    ];
-    let fault = match random.below(8) {
-        0 | 1 => LastingDiskFault::Full,
-        2 | 3 => LastingDiskFault::Errors(random_choice(random, &operations)),
-        4 | 5 => LastingDiskFault::HungFlushes,
-        _ => LastingDiskFault::SlowFlushes(Duration::from_millis(random_choice(
-            random,
-            &[300, 1_000, 2_500, 5_000],
-        ))),
-    };
-    LastingFault::Disk(target, fault)
 }

@@ -9,11 +9,6 @@ use super::fault::Fault;
 use super::plan::{Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
 use crate::checkers::{BalancerChecker, SMALL_TOPIC, SMALL_TOPIC_REPLICAS};
 
-pub(crate) const FIRST_EDITION: u32 = 19;
-
-/// Mixed into the seed of a separate random generator, so that other features of the same edition
-/// do not affect the balancer's plan.
-const SEED_SALT: u64 = 0x6261_6c61_6e63_6572;
 /// The number of nodes that are never drained or killed. They can hold every replica, and they
 /// include all voters.
 const PERMANENT_NODES: usize = 3;
@@ -70,12 +65,8 @@ impl Plan {
         Some(BalancerChecker::new(self.balancer.as_ref()?.config.clone()))
     }
 
-    /// Enables the balancer in half of the plans, and gives those at least four nodes.
-    pub(super) fn add_balancer(&mut self) {
-        let random = &mut Random::new(self.seed ^ SEED_SALT);
-        if random.below(2) == 0 {
-            return;
-        }
+    /// Enables the balancer, and gives the plan at least four nodes.
+    pub(super) fn add_balancer(&mut self, random: &mut Random) {
         self.nodes = self.nodes.max(PERMANENT_NODES + 1);
         self.controllers = match self.zookeeper {
             Some(_) => self.nodes,
@@ -99,7 +90,7 @@ impl Plan {
         if random.below(2) == 0 {
             let at = random_millis(random, 5_000, 45_000);
             self.add_event(at, BalancerEvent::Drain(last_node));
-            if random.below(3) == 0 {
+            if random.below(2) == 0 {
                 self.add_event(
                     at + random_millis(random, 500, 10_000),
                     BalancerEvent::CancelDrain,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use environment_sim::{Crash, Random};
 
 use super::fault::{Fault, Target, TransientDiskFault};
-use super::plan::{Durability, random_choice, random_millis};
+use super::plan::{Durability, Plan, ProducerPlan, random_choice, random_millis};
 
 /// Faults with their delays from the start of the sequence.
 pub(super) type FaultSequence = Vec<(Duration, Fault)>;
@@ -196,9 +196,37 @@ fn leader_crash_below_min_isr(random: &mut Random) -> FaultSequence {
     ]
 }
 
+impl Plan {
+    /// Adds fault sequences for rare scenarios, together with their prerequisites: an `acks=1`
+    /// producer and, in some plans, single-batch fetches.
+    pub(super) fn add_rare_faults(&mut self, random: &mut Random) {
+        if random.below(2) == 0 {
+            self.properties.push("replica.fetch.max.bytes=1".to_owned());
+        }
+        self.producers.push(ProducerPlan {
+            topic: 0,
+            partition: 0,
+            acks: 1,
+            idempotent: false,
+            pause_max: random_millis(random, 100, 400),
+            padding_max: 100,
+        });
+        for _ in 0..1 + random.below(2) {
+            let last = self.fault_duration - Duration::from_secs(15);
+            let at = random.between(Duration::from_secs(2), last);
+            let sequence = random_rare_fault_sequence(random, self.controllers, self.durability);
+            self.faults.extend(
+                sequence
+                    .into_iter()
+                    .map(|(after, fault)| (at + after, fault)),
+            );
+        }
+    }
+}
+
 /// Returns a random fault sequence for a rare scenario. These scenarios occur only if each fetch
 /// returns a single batch or a producer uses `acks=1`, so the caller must add those to the plan.
-pub(super) fn random_rare_fault_sequence(
+fn random_rare_fault_sequence(
     random: &mut Random,
     controllers: usize,
     durability: Durability,

@@ -6,6 +6,10 @@ use super::plan::{Plan, random_choice, random_millis};
 
 /// The lowest `log.cleaner.io.max.bytes.per.second` that a plan uses.
 const THROTTLED_CLEANER_RATE: &str = "20000";
+/// 30 days, which is longer than any injected clock skew.
+const DELETE_RETENTION_MS: &str = "2592000000";
+/// Starts compaction and retention soon after a restart.
+pub(super) const SHORT_TASK_DELAY: &str = "log.initial.task.delay.ms=1000";
 
 impl Plan {
     /// Adds a compacted topic whose segments roll every few seconds.
@@ -20,7 +24,7 @@ impl Plan {
         );
         for line in [
             "log.cleaner.backoff.ms=700".to_owned(),
-            "log.initial.task.delay.ms=1000".to_owned(),
+            SHORT_TASK_DELAY.to_owned(),
             format!("log.cleaner.io.max.bytes.per.second={rate}"),
         ] {
             self.properties.push(line);
@@ -32,14 +36,20 @@ impl Plan {
             ("min.cleanable.dirty.ratio", "0.01"),
             ("segment.ms", segment_ms.as_str()),
             ("file.delete.delay.ms", delay_ms.as_str()),
+            ("delete.retention.ms", DELETE_RETENTION_MS),
         ]));
+        // The recreation must happen between two steps of the cleaner.
+        self.recreates_compacted = rate == THROTTLED_CLEANER_RATE;
     }
 
-    /// Makes the history delete and recreate a compacted topic during compaction. Applies only if
-    /// the cleaner is throttled, because the recreation must happen between two cleaner steps.
-    pub(super) fn add_recreation(&mut self) {
-        let throttled = format!("log.cleaner.io.max.bytes.per.second={THROTTLED_CLEANER_RATE}");
-        self.recreates_compacted = self.properties.contains(&throttled);
+    /// Rolls segments often enough for the offsets topic to be compacted.
+    pub(super) fn compact_offsets_topic(&mut self, random: &mut Random) {
+        let roll_ms = random_choice(random, &[2_000, 5_000, 9_000]);
+        self.properties.extend([
+            format!("log.roll.ms={roll_ms}"),
+            "log.cleaner.min.cleanable.ratio=0.01".to_owned(),
+        ]);
+        self.compacts_offsets_topic = true;
     }
 
     /// Returns the first topic's configuration without its segment settings, extended by

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment_sim::{Crash, Random};
 
-use super::fault::{Fault, Target, TransientDiskFault};
+use super::fault::{Fault, Target};
 use super::plan::{Durability, Plan, random_choice, random_millis};
 use crate::log_dirs;
 
@@ -43,17 +43,7 @@ impl DirectoryEvent {
 }
 
 impl Plan {
-    /// Adds a second log directory to half of the plans without corruption. A move would copy
-    /// corrupt bytes, which the checkers could not distinguish from a wrong copy.
     pub(super) fn add_log_directories(&mut self, random: &mut Random) {
-        if self.has_corruption() || random.below(2) == 0 {
-            return;
-        }
-        // After an I/O error, the node would keep running without the directory and never recover.
-        self.faults.retain(|(_, fault)| {
-            use TransientDiskFault::{CorruptMarker, Fails};
-            !matches!(fault, Fault::Disk(_, CorruptMarker(_) | Fails(_)))
-        });
         let rate = random_choice(random, &[50_000, 200_000, 50_000_000]);
         self.properties.extend([
             format!("log.dirs={}", log_dirs::BOTH.join(",")),

@@ -20,6 +20,7 @@ impl fmt::Display for Plan {
             },
             self.fault_duration
         )?;
+        writeln!(f, "  features: {}", self.feature_list())?;
         if let Some(zookeeper) = &self.zookeeper {
             writeln!(f, "  in ZooKeeper: {zookeeper:?}")?;
         }
@@ -47,6 +48,9 @@ impl fmt::Display for Plan {
         if let Some(retained) = &self.retention_topic {
             writeln!(f, "  a topic with retention: {retained:?}")?;
         }
+        if let Some(configs) = &self.expiring_topic_configs {
+            writeln!(f, "  a transactional topic with retention: {configs:?}")?;
+        }
         for transactor in &self.transactional_producers {
             writeln!(f, "  {transactor:?}")?;
         }
@@ -67,6 +71,11 @@ impl fmt::Display for Plan {
 }
 
 impl Plan {
+    /// Returns the names of the features, separated by commas.
+    pub(crate) fn feature_list(&self) -> String {
+        Vec::from_iter(self.features.iter().map(ToString::to_string)).join(",")
+    }
+
     fn write_faults(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(balancer) = &self.balancer {
             let (racks, late_node) = (balancer.racks, balancer.late_node);

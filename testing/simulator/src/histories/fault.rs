@@ -3,6 +3,7 @@
 //! Most faults take a [`Target`] and a duration. Their variant names appear in the trace, so
 //! renaming one changes the digests.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use environment_sim::{Crash, DiskOperation, Random};
@@ -82,13 +83,6 @@ pub enum TransientDiskFault {
     LostIndexes(Duration),
     /// The process dies, and one bit of a transaction marker flips.
     CorruptMarker(Duration),
-}
-
-impl TransientDiskFault {
-    /// Returns whether the fault silently corrupts log data.
-    pub(super) fn is_corruption(self) -> bool {
-        matches!(self, Self::BitFlip | Self::Misdirected | Self::LostWrite)
-    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -179,9 +173,16 @@ pub enum Fault {
     /// The object store has a fault for this duration. With a target, only that node's requests are
     /// affected.
     Store(Option<Target>, StoreFault, Duration),
+    /// A fault that is tried again until it can be injected, instead of being skipped.
+    Retried(Box<Self>),
 }
 
 impl Fault {
+    #[must_use]
+    pub fn retried(self) -> Self {
+        Self::Retried(Box::new(self))
+    }
+
     /// Returns the name of the fault's counter in the run statistics.
     #[must_use]
     pub fn class(&self) -> &'static str {
@@ -245,12 +246,13 @@ impl Fault {
             Self::Directory(_, event) => event.class(),
             Self::StopCheck(_) => "stop check",
             Self::Store(_, fault, _) => fault.class(),
+            Self::Retried(fault) => fault.class(),
         }
     }
 
     /// Returns the names of all fault classes.
     #[must_use]
-    pub fn classes() -> Vec<&'static str> {
+    pub fn classes() -> BTreeSet<&'static str> {
         let target = Target::Leader;
         let zero = Duration::ZERO;
         let disk = [
@@ -302,6 +304,7 @@ impl Fault {
             Self::Permission(true),
             Self::Permission(false),
             Self::SubscribedTopic(TopicChange::Delete),
+            Self::StopCheck(0),
         ];
         let zookeeper = [
             ZookeeperFault::Expired(target),
@@ -312,31 +315,12 @@ impl Fault {
         ];
         let disk = disk.map(|fault| Self::Disk(target, fault).class());
         let zookeeper = zookeeper.map(|fault| Self::Ensemble(fault).class());
-        let others = others.iter().map(Self::class);
-        let all = others
-            .chain(disk)
-            .chain(zookeeper)
-            .chain(LastingFault::CLASSES);
-        let all = all.chain(Self::store_classes());
-        all.chain(Self::balancer_edition_classes()).collect()
-    }
-
-    /// Returns the names of the fault classes of the object store.
-    pub(crate) fn store_classes() -> Vec<&'static str> {
-        let mut classes = StoreFault::ALL.map(StoreFault::class).to_vec();
-        classes.dedup();
-        classes
-    }
-
-    /// Returns the names of the fault classes that were added together with the balancer.
-    pub(crate) fn balancer_edition_classes() -> Vec<&'static str> {
-        let stop_check = [Self::StopCheck(0).class()];
-        [
-            &BalancerEvent::CLASSES[..],
-            &DirectoryEvent::CLASSES,
-            &stop_check,
-        ]
-        .concat()
+        (others.iter().map(Self::class).chain(disk).chain(zookeeper))
+            .chain(LastingFault::CLASSES)
+            .chain(StoreFault::ALL.map(StoreFault::class))
+            .chain(BalancerEvent::CLASSES)
+            .chain(DirectoryEvent::CLASSES)
+            .collect()
     }
 }
 

@@ -11,8 +11,6 @@ use group_workload::{
 use super::fault::{Fault, Target, TopicChange};
 use super::plan::{Plan, random_choice, random_millis};
 
-pub(crate) const FIRST_EDITION: u32 = 18;
-
 pub(super) const GROWING_TOPIC: &str = "orders-eu";
 pub(super) const FIXED_TOPIC: &str = "orders-us";
 /// The topic that is created, deleted and recreated. It does not exist at first.
@@ -30,18 +28,13 @@ const SUBSCRIPTIONS: [Subscription; 5] = [
 ];
 
 impl Plan {
-    /// Adds a group that uses only the consumer protocol, and one that uses both. Plans with
-    /// unclean elections are skipped, because they may lose committed records of the offsets topic.
+    /// Adds a group that uses only the consumer protocol, and one that uses both.
     pub(super) fn add_groups(&mut self, random: &mut Random) {
-        if self.allows_unclean_election {
-            return;
-        }
         let interval_ms = random_choice(random, &[0, 1_000, 1_000, 3_000]);
         self.properties.extend(BROKER_SETTINGS.map(str::to_owned));
         self.properties.push(format!(
             "group.consumer.assignment.interval.ms={interval_ms}"
         ));
-        self.compact_offsets_topic(random);
         let consumer_only = vec![ProtocolSchedule::Fixed(Protocol::Consumer); 3];
         let mixed = random_mixed_schedules(random);
         self.groups = vec![

@@ -58,9 +58,6 @@ pub enum LastingFault {
 }
 
 impl LastingFault {
-    /// The first version of the plan generator that produces lasting faults.
-    pub(crate) const FIRST_EDITION: u32 = 16;
-
     /// The counter names of these faults in the run statistics.
     pub(crate) const CLASSES: [&str; 13] = [
         "lasting: crash",

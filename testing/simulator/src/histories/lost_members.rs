@@ -6,18 +6,12 @@ use environment_sim::Random;
 
 use super::combination::data_loss_during_isr_expansion;
 use super::fault::Fault;
-use super::plan::{Durability, Plan};
+use super::plan::Plan;
 
 impl Plan {
     /// Adds randomly timed faults, which only occasionally coincide with a pending ISR expansion.
-    pub(super) fn add_losses_during_expansion(&mut self, random: &mut Random) {
-        if !self.allows_follower_data_loss() || random.below(2) == 0 {
-            return;
-        }
-        let single_batch_fetches = "replica.fetch.max.bytes=1".to_owned();
-        if !self.properties.contains(&single_batch_fetches) {
-            self.properties.push(single_batch_fetches);
-        }
+    fn add_losses_during_expansion(&mut self, random: &mut Random) {
+        self.ensure_property("replica.fetch.max.bytes=1");
         for _ in 0..2 {
             let at = self.random_loss_time(random);
             let sequence = data_loss_during_isr_expansion(random).into_iter();
@@ -29,17 +23,13 @@ impl Plan {
     /// Adds precisely timed faults, so that the data loss usually happens while the leader's ISR
     /// expansion request is in flight.
     pub(super) fn add_stale_expansions(&mut self, random: &mut Random) {
-        if !self.allows_follower_data_loss() {
-            return;
+        if random.below(2) == 0 {
+            self.add_losses_during_expansion(random);
         }
         for _ in 0..2 {
             let at = self.random_loss_time(random);
             self.faults.push((at, Fault::StaleExpansion));
         }
-    }
-
-    fn allows_follower_data_loss(&self) -> bool {
-        self.durability == Durability::PageCache && self.controllers > 1
     }
 
     fn random_loss_time(&self, random: &mut Random) -> Duration {

@@ -5,17 +5,20 @@
 //! hold. After the faults end, the cluster must also recover completely. The same plan always
 //! produces the same history, byte for byte.
 //!
-//! The trace and its digest include the `Debug` output of faults, and a plan depends on the order
-//! of its random draws. Changing either changes the digests.
+//! The trace and its digest include the `Debug` output of faults, and a [`Feature`] depends on the
+//! order of its random draws. Changing either changes the digests.
 
 mod availability;
 mod balancer;
+mod base;
 mod combination;
 mod compaction;
-mod corruption;
+mod deletions;
 mod directories;
+mod disks;
 mod display;
 mod fault;
+mod feature;
 mod groups;
 mod lasting_fault;
 mod lost_members;
@@ -33,19 +36,16 @@ mod transactions;
 mod zookeeper;
 
 pub use availability::{AvailabilityPlan, Episode};
-pub(crate) use balancer::FIRST_EDITION as FIRST_BALANCER_EDITION;
 pub use balancer::{BalancerEvent, BalancerPlan};
 pub use directories::{DirectoryEvent, DirectoryPlan};
 pub use fault::{Fault, Target, TopicChange, TransientDiskFault, ZookeeperFault};
-pub(crate) use groups::FIRST_EDITION as FIRST_GROUPS_EDITION;
+pub use feature::{Feature, Features};
 pub use lasting_fault::{Flow, LastingDiskFault, LastingFault};
-pub use plan::{Durability, LATEST_EDITION, Plan, RecreatedTopicPlan, TopicPlan};
+pub use plan::{Durability, Plan, ProducerPlan, RecreatedTopicPlan, TopicPlan};
 pub use retention::{RETENTION_TOPIC, RetainedTopic, Retention};
 pub(crate) use run::{LIVENESS_CHECKED, LOSS_CHECKED};
 pub use run::{Outcome, Run, run};
-pub(crate) use share_and_streams::FIRST_EDITION as FIRST_SHARE_EDITION;
 pub use shrink::shrink;
 pub use table::{LongTransaction, TablePlan};
-pub(crate) use tiering::FIRST_EDITION as FIRST_TIERING_EDITION;
 pub use tiering::{RemoteLoss, StoreFault, TieringPlan};
 pub use transactions::TransactionalProducerPlan;

@@ -45,21 +45,10 @@ const BROKER_LOGIN: &str = "listener.name.plaintext.scram-sha-256.sasl.jaas.conf
                             required username=\"broker\" password=\"secret\";";
 
 impl Plan {
-    /// Restricts the brokers to the `ClusterAction` permission in half of the plans that use
-    /// authentication.
-    pub(super) fn restrict_brokers(&mut self, random: &mut Random) {
-        self.restricts_brokers =
-            self.uses_acls && self.memory_store_faults.is_none() && random.below(2) == 0;
-        if self.restricts_brokers {
-            self.properties.push(BROKER_LOGIN.to_owned());
-        }
-    }
-
-    /// Makes the clients send additional admin requests, for the audit log checker to verify. In
-    /// half of the plans, the write permission is revoked by adding a deny ACL.
-    pub(super) fn add_audited_requests(&mut self, random: &mut Random) {
-        self.sends_audited_requests = self.uses_acls;
-        self.revokes_with_deny_acl = self.uses_acls && random.below(2) == 0;
+    /// Restricts the brokers to the `ClusterAction` permission.
+    pub(super) fn restrict_brokers(&mut self) {
+        self.restricts_brokers = true;
+        self.properties.push(BROKER_LOGIN.to_owned());
     }
 
     /// Returns the audit checker for this plan, or `None` if it has no authorizer.
@@ -70,18 +59,17 @@ impl Plan {
         })
     }
 
-    /// Adds permission changes, half of them shortly after another fault. With KRaft, this also
+    /// Adds permission changes, half of them shortly after a base fault. With KRaft, this also
     /// enables authentication, so that controllers can authorize each other as super users before
     /// they have loaded any ACLs.
     pub(super) fn add_permissions(&mut self, random: &mut Random) {
-        if self.zookeeper.is_some() {
-            return;
-        }
         self.properties
             .extend(AUTHORIZER_SETTINGS.map(str::to_owned));
         self.uses_acls = true;
+        self.revokes_with_deny_acl = random.below(2) == 0;
         let last = self.fault_duration - Duration::from_secs(1);
-        let fault_times: Vec<Duration> = self.faults.iter().map(|(at, _)| *at).collect();
+        let base_faults = Self::base(self.seed).faults;
+        let fault_times: Vec<Duration> = base_faults.iter().map(|(at, _)| *at).collect();
         let changes = 4 + random.below(8);
         let mut changes: Vec<Duration> = (0..changes)
             .map(|_| match random.below(2) {
@@ -177,21 +165,19 @@ impl Run {
                 (true, true) => AdminOperation::DeleteAcl(Acl::DENY_ALL),
                 (true, false) => AdminOperation::CreateAcls(vec![Acl::DENY_ALL]),
             });
-        if self.plan.sends_audited_requests {
-            // No ACL allows these two changes to the protected topic, so they must be denied.
-            self.clients.submit_in_order([
-                AdminOperation::CreatePartitions {
-                    topic: PROTECTED_TOPIC.into(),
-                    partitions: 2,
-                },
-                AdminOperation::SetTopicConfig {
-                    topic: PROTECTED_TOPIC.into(),
-                    key: "max.message.bytes".into(),
-                    value: "500000".into(),
-                },
-                AdminOperation::SetCredential,
-            ]);
-        }
+        // No ACL allows these two changes to the protected topic, so they must be denied.
+        self.clients.submit_in_order([
+            AdminOperation::CreatePartitions {
+                topic: PROTECTED_TOPIC.into(),
+                partitions: 2,
+            },
+            AdminOperation::SetTopicConfig {
+                topic: PROTECTED_TOPIC.into(),
+                key: "max.message.bytes".into(),
+                value: "500000".into(),
+            },
+            AdminOperation::SetCredential,
+        ]);
     }
 
     /// Compares the audit log with the responses that the clients received.

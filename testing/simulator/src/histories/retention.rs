@@ -4,7 +4,8 @@ use std::time::Duration;
 
 use environment_sim::Random;
 
-use super::plan::{Plan, random_choice, random_millis};
+use super::compaction::SHORT_TASK_DELAY;
+use super::plan::{Plan, random_millis, set_config};
 
 /// The topic whose producers exceed its retention limits.
 pub const RETENTION_TOPIC: &str = "retained";
@@ -27,9 +28,7 @@ pub struct RetainedTopic {
 
 impl Plan {
     /// Adds a topic whose producers exceed its retention limits, and sometimes applies the same
-    /// limits to the compacted topic. The compacted topic keeps tombstones for longer than any
-    /// injected clock skew. Also enables compaction of the offsets topic, unless the plan injects
-    /// corruption.
+    /// limits to the compacted topic.
     pub(super) fn add_retention(&mut self, random: &mut Random) {
         let limits = Retention {
             age_max: random_millis(random, 3_000, 15_000),
@@ -39,6 +38,7 @@ impl Plan {
         let check_ms = random_millis(random, 500, 3_000).as_millis();
         let line = format!("log.retention.check.interval.ms={check_ms}");
         self.properties.push(line);
+        self.ensure_property(SHORT_TASK_DELAY);
         let age_max = limits.age_max.as_millis().to_string();
         let bytes_max = limits.bytes_max.to_string();
         let segment_ms = random_millis(random, 300, 3_000).as_millis().to_string();
@@ -53,38 +53,24 @@ impl Plan {
         ];
         let configs = self.topic_configs_with(&[limit_configs, segment_configs].concat());
         self.retention_topic = Some(RetainedTopic { limits, configs });
-        if let Some(compacted) = &mut self.compacted_topic_configs {
-            let mut set = |key: &str, value: &str| {
-                compacted.retain(|(existing, _)| existing != key);
-                compacted.push((key.to_owned(), value.to_owned()));
-            };
-            set("delete.retention.ms", DELETE_RETENTION_MS);
-            if limits.applies_to_compacted {
-                set("cleanup.policy", "compact,delete");
-                limit_configs
-                    .iter()
-                    .for_each(|(key, value)| set(key, value));
+        if let Some(compacted) = &mut self.compacted_topic_configs
+            && limits.applies_to_compacted
+        {
+            set_config(compacted, "cleanup.policy", "compact,delete");
+            for (key, value) in limit_configs {
+                set_config(compacted, key, value);
             }
         }
-        if self.has_consumer_group {
-            self.compact_offsets_topic(random);
-        }
     }
 
-    /// Rolls segments often enough for the offsets topic to be compacted, unless the plan injects
-    /// corruption.
-    pub(super) fn compact_offsets_topic(&mut self, random: &mut Random) {
-        if self.compacts_offsets_topic || self.has_corruption() {
-            return;
-        }
-        let roll_ms = random_choice(random, &[2_000, 5_000, 9_000]);
-        self.properties.extend([
-            format!("log.roll.ms={roll_ms}"),
-            "log.cleaner.min.cleanable.ratio=0.01".to_owned(),
-        ]);
-        self.compacts_offsets_topic = true;
+    /// Adds a topic whose retention time is shorter than most of its transactions.
+    pub(super) fn add_expiring_topic(&mut self, random: &mut Random) {
+        let retention_ms = random_millis(random, 1_000, 3_000).as_millis().to_string();
+        let segment_ms = random_millis(random, 500, 1_500).as_millis().to_string();
+        self.expiring_topic_configs = Some(self.topic_configs_with(&[
+            ("retention.ms", &retention_ms),
+            ("segment.ms", &segment_ms),
+            ("file.delete.delay.ms", "1000"),
+        ]));
     }
 }
-
-/// 30 days.
-const DELETE_RETENTION_MS: &str = "2592000000";

@@ -28,10 +28,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment_sim::{DiskCopy, NetworkSettings, ProcessId, Random, SimulationSettings};
+use environment_sim::{
+    DiskCopy, DiskOperation, NetworkSettings, ProcessId, Random, SimulationSettings,
+};
 use group_workload::Workload;
 use history::Entry;
-use metadata::{Image, Position};
+use metadata::{Image, LeaderRecoveryState, Position};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant};
 
 use super::fault::Fault;
@@ -381,6 +383,8 @@ impl Run {
         let mut audit = self.audit_checker.take();
         let view = self.view();
         checker.check(&view);
+        let has_deposed_controller =
+            view.active_image().is_none() && view.nodes.iter().any(|it| it.is_active);
         if let Some(audit) = &mut audit {
             audit.observe_controllers(&view);
         }
@@ -389,6 +393,9 @@ impl Run {
             .take_scans(|scans, history| scan_checker.check(&view, scans, history));
         (self.checker, self.scan_checker, self.audit_checker) = (checker, scan_checker, audit);
         self.outcome.violations.extend(checked.err());
+        if has_deposed_controller {
+            self.increment_counter("the only active controller has outdated metadata");
+        }
         self.observe_timeline();
         self.check_moves();
         self.check_directories();
@@ -401,8 +408,7 @@ impl Run {
 
     /// Writes changes of partition state to the trace.
     fn trace_partition_changes(&mut self) {
-        let view = self.view();
-        let Some(image) = view.newest_image() else {
+        let Some(image) = self.newest_image() else {
             return;
         };
         if self.traced_position >= Some(image.position()) {
@@ -424,6 +430,14 @@ impl Run {
                 );
                 if self.traced_partitions.get(&name) != Some(&state) {
                     changes.push((name, state));
+                    if !registration.has_leader() {
+                        self.increment_counter(match registration.leader_recovery_state {
+                            LeaderRecoveryState::Recovering => {
+                                "an unclean leader fails during recovery"
+                            }
+                            _ => "a partition has no leader",
+                        });
+                    }
                 }
             }
         }
@@ -534,7 +548,17 @@ impl Run {
             .map(BalancerChecker::move_count);
         let directory_moves = self.directory_checker.as_ref();
         let directory_moves = directory_moves.map_or(0, DirectoryChecker::move_count);
+        let disks =
+            (0..self.plan.nodes).map(|it| self.cluster.simulation.disk(self.cluster.process(it)));
+        let failures = |operation| disks.clone().map(|it| it.failure_count(operation)).sum();
         for (name, count) in [
+            ("a read fails with EIO", failures(DiskOperation::Read)),
+            ("a write fails with EIO", failures(DiskOperation::Write)),
+            ("a flush fails with EIO", failures(DiskOperation::Flush)),
+            (
+                "a partly deleted open transaction is checked",
+                self.clients.partial_deletion_count(),
+            ),
             ("a move between log directories", directory_moves),
             ("a move by the balancer", moves.unwrap_or(0)),
             ("an unclean election", self.checker.unclean_elections()),

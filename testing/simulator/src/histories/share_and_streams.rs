@@ -12,27 +12,12 @@ use super::fault::{Fault, Target};
 use super::groups::{FIXED_TOPIC, GROWING_TOPIC};
 use super::plan::{Plan, random_choice, random_millis};
 
-pub(crate) const FIRST_EDITION: u32 = 20;
-
 pub(super) const QUEUE_TOPIC: &str = "queue";
 /// The number of partitions of [`QUEUE_TOPIC`] and of `__share_group_state`.
 const PARTITION_COUNT: i32 = 2;
 
 impl Plan {
-    /// Adds each of the two groups to half of the plans that have consumer groups.
-    pub(super) fn add_share_and_streams_groups(&mut self, random: &mut Random) {
-        if self.groups.is_empty() {
-            return;
-        }
-        if random.below(2) == 0 {
-            self.add_share_group(random);
-        }
-        if random.below(2) == 0 {
-            self.add_streams_group(random);
-        }
-    }
-
-    fn add_share_group(&mut self, random: &mut Random) {
+    pub(super) fn add_share_group(&mut self, random: &mut Random) {
         let prune_ms = random_choice(random, &[2_000, 8_000, 20_000]);
         let update_count = random_choice(random, &[1, 5, 50]);
         (self.properties).extend(SHARE_BROKER_SETTINGS.map(str::to_owned));
@@ -58,7 +43,7 @@ impl Plan {
         }
     }
 
-    fn add_streams_group(&mut self, random: &mut Random) {
+    pub(super) fn add_streams_group(&mut self, random: &mut Random) {
         let interval_ms = random_choice(random, &[0, 1_000]);
         (self.properties).extend(STREAMS_BROKER_SETTINGS.map(str::to_owned));
         (self.properties).push(format!(

@@ -3,8 +3,8 @@
 use super::plan::Plan;
 use super::run::run;
 
-/// Removes faults, episodes and clients one at a time, keeping each removal after which the plan
-/// still fails. Runs at most `runs_max` histories.
+/// Removes features, faults, episodes and clients one at a time, keeping each removal after which
+/// the plan still fails. Runs at most `runs_max` histories.
 #[must_use]
 pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
     let mut smallest = plan.clone();
@@ -13,6 +13,12 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
         runs += 1;
         runs <= runs_max && !run(candidate, false).violations.is_empty()
     };
+    for &feature in plan.features.iter().rev() {
+        let candidate = smallest.without(&[feature]);
+        if still_fails(&candidate) {
+            smallest = candidate;
+        }
+    }
     // Find the shortest failing prefix of the faults first, then try removing each fault.
     for count in 0..smallest.faults.len() {
         let mut candidate = smallest.clone();
@@ -58,15 +64,6 @@ pub fn shrink(plan: &Plan, runs_max: usize) -> Plan {
         if still_fails(&candidate) {
             smallest = candidate;
         }
-    }
-    let mut candidate = smallest.clone();
-    if candidate.share_group.take().is_some() && still_fails(&candidate) {
-        smallest = candidate;
-    }
-    let mut candidate = smallest.clone();
-    candidate.has_consumer_group = false;
-    if still_fails(&candidate) {
-        smallest = candidate;
     }
     smallest
 }

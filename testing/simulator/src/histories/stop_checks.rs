@@ -8,12 +8,8 @@ use super::fault::{Fault, Target};
 use super::plan::{Plan, random_millis};
 
 impl Plan {
-    /// Adds two stop checks to half of the plans: one at a random time, and one right after another
-    /// node has crashed. The in-memory store does not support the check.
+    /// Adds a stop check at a random time, and one right after another node has crashed.
     pub(super) fn add_stop_checks(&mut self, random: &mut Random) {
-        if self.memory_store_faults.is_some() || random.below(2) == 0 {
-            return;
-        }
         let last = self.fault_duration - Duration::from_secs(5);
         let [at, crash_at] = [(); 2].map(|()| random.between(Duration::from_secs(2), last));
         let node = self.random_node(random);

@@ -52,9 +52,10 @@ impl Plan {
             configs: self.topic_configs_with(&settings),
             long_transaction: None,
         };
+        let is_long = random.below(2) == 0;
         if self.allows_unclean_election {
-            self.add_lost_marker(&mut table, random);
-        } else if self.restricts_brokers && random.below(2) == 0 {
+            self.add_lost_marker(&mut table, &mut self.stream("lost marker"));
+        } else if self.restricts_brokers && is_long {
             // Commit only after all faults, because a leader change restarts hanging transaction
             // detection.
             let commit_at = self.fault_duration + HANGING_CHECK_DURATION;
@@ -91,38 +92,42 @@ impl Plan {
         ]);
     }
 
-    fn add_table_faults(&mut self, random: &mut Random) {
-        let replicas = [Target::TableLeader(0), Target::TableFollower(0)];
-        let mut add =
-            |random: &mut Random, fault: fn(Target, Duration) -> Fault, down: Duration| {
-                let at = random.between(Duration::from_secs(4), self.fault_duration - down);
-                self.faults
-                    .push((at, fault(random_choice(random, &replicas), down)));
+    /// Adds a fault that takes a replica of the busy partition down for `down`.
+    fn add_outage(
+        &mut self,
+        random: &mut Random,
+        fault: fn(Target, Duration) -> Fault,
+        down: Duration,
+    ) {
+        let at = random.between(Duration::from_secs(4), self.fault_duration - down);
+        let target = random_choice(random, &[Target::TableLeader(0), Target::TableFollower(0)]);
+        self.faults.push((at, fault(target, down)));
+    }
+
+    pub(super) fn add_corrupt_markers(&mut self, random: &mut Random) {
+        for _ in 0..1 + random.below(2) {
+            let down = random_millis(random, 50, 800);
+            let fault = |target, down| {
+                Fault::Disk(target, TransientDiskFault::CorruptMarker(down)).retried()
             };
+            self.add_outage(random, fault, down);
+        }
+    }
+
+    fn add_table_faults(&mut self, random: &mut Random) {
         if random.below(2) == 0 {
             // The outage is long enough for a tombstone to be written, compacted and expired.
             let absence = random_millis(random, 10_000, 18_000);
             let crash = |target, down| Fault::Crash(target, Crash::Process, down);
             let fault = random_choice(random, &[crash, Fault::Stop, Fault::Isolate]);
-            add(random, fault, absence);
+            self.add_outage(random, fault, absence);
         }
         // Keep these restarts short: after a long outage the replica is copied again, which would
         // hide any bug.
         for _ in 0..random.below(3) {
             let down = random_millis(random, 50, 800);
             let fault = |target, down| Fault::Disk(target, TransientDiskFault::LostIndexes(down));
-            add(random, fault, down);
-        }
-        // After an unclean election, there may be no intact replica to repair the corruption from.
-        let corruptions = if self.allows_unclean_election {
-            0
-        } else {
-            random.below(3)
-        };
-        for _ in 0..corruptions {
-            let down = random_millis(random, 50, 800);
-            let fault = |target, down| Fault::Disk(target, TransientDiskFault::CorruptMarker(down));
-            add(random, fault, down);
+            self.add_outage(random, fault, down);
         }
         if self.durability != Durability::ProcessesOnly {
             self.add_remount(random);

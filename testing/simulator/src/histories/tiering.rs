@@ -9,9 +9,8 @@ use super::plan::{Plan, ProducerPlan, TopicPlan, random_choice, random_millis};
 use super::retention::RETENTION_TOPIC;
 use super::run::RECREATED_TOPIC;
 use super::share_and_streams::QUEUE_TOPIC;
+use crate::checkers::SMALL_TOPIC;
 use crate::clients::LEDGER_TOPIC;
-
-pub(crate) const FIRST_EDITION: u32 = 21;
 
 /// The topic whose two replicas diverge by whole remote segments.
 pub(super) const FORKED_TOPIC: &str = "two-lineages";
@@ -105,18 +104,20 @@ impl StoreFault {
 }
 
 impl Plan {
-    /// Tiers the first topic of a third of the plans, and each other uncompacted topic of most of
-    /// these.
-    pub(super) fn add_tiering(&mut self, edition: u32, random: &mut Random) {
-        if edition < FIRST_EDITION || self.seed % 3 == 1 || random.below(2) == 0 {
-            return;
-        }
+    /// Tiers the first topic, and most other topics that are not compacted.
+    pub(super) fn add_tiering(&mut self, random: &mut Random) {
         let mut topics = vec![self.topics[0].name.clone()];
         let others = self.topics[1..].iter().map(|it| it.name.as_str());
-        let others = others.chain([RETENTION_TOPIC, LEDGER_TOPIC, QUEUE_TOPIC, RECREATED_TOPIC]);
+        let others = others.chain([
+            RETENTION_TOPIC,
+            LEDGER_TOPIC,
+            QUEUE_TOPIC,
+            RECREATED_TOPIC,
+            SMALL_TOPIC,
+        ]);
         topics.extend(others.filter(|_| random.below(4) > 0).map(str::to_owned));
         if self.allows_unclean_election {
-            self.add_forked_topic(random);
+            self.add_forked_topic(&mut self.stream(FORKED_TOPIC));
             topics.push(FORKED_TOPIC.to_owned());
         }
         let (objects, catalogue) = (Some(RemoteLoss::Objects), Some(RemoteLoss::Catalogue));
@@ -170,7 +171,7 @@ impl Plan {
 
     fn add_store_faults(&mut self, random: &mut Random) {
         let last = self.fault_duration - Duration::from_secs(5);
-        for _ in 0..2 + random.below(5) {
+        for _ in 0..3 + random.below(5) {
             let at = random.between(Duration::from_secs(3), last);
             let fault = random_choice(random, &StoreFault::ALL);
             let target = (random.below(3) == 0).then(|| random_target(random, self.nodes));

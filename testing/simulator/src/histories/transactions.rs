@@ -15,6 +15,8 @@ use crate::clients::{
 
 /// The producer number of the first transactional producer.
 const FIRST_PRODUCER: u32 = 3000;
+/// The producer number of the first producer of the expiring topic.
+const FIRST_EXPIRING_PRODUCER: u32 = 8000;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct TransactionalProducerPlan {
@@ -92,6 +94,25 @@ impl Run {
             (0..LEDGER_PARTITIONS)
                 .for_each(|partition| self.clients.start_ledger_reader(partition));
         }
+    }
+
+    /// Starts one producer per transaction version, and a reader.
+    pub(super) fn start_expiring_topic_clients(&self) {
+        if self.plan.expiring_topic_configs.is_none() {
+            return;
+        }
+        for (number, uses_transaction_v1) in (FIRST_EXPIRING_PRODUCER..).zip([false, true]) {
+            self.clients
+                .start_transactional_producer(TransactionalProducerSettings {
+                    number,
+                    transactional_id: Arc::from(format!("expiring-{number}")),
+                    uses_transaction_v1,
+                    timeout: Duration::from_secs(15),
+                    pause_max: Duration::from_secs(3),
+                    script: Script::Expiring,
+                });
+        }
+        self.clients.start_expiring_reader();
     }
 
     /// Waits until no transaction is open, and starts the final read.

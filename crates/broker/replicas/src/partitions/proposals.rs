@@ -79,6 +79,8 @@ impl Replicas {
     /// Sends the queued proposals, unless a request is in flight or the broker is not registered.
     pub fn send_proposals(&self, cx: &mut Context<'_>) {
         let Some(epoch) = self.shared.controllers.broker_epoch() else {
+            tracing::debug!(name: "an ISR change waits for registration",
+                "delaying ISR changes until the broker is registered");
             return;
         };
         let mut state = locked(&self.proposals.state);

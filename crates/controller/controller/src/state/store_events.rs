@@ -35,6 +35,8 @@ impl State {
             }
             // Elected again during shutdown, so resign again.
             StoreEvent::Elected { epoch } if self.stop_deadline.is_some() => {
+                tracing::debug!(name: "a stopping controller is elected", %epoch,
+                    "elected during shutdown: resigning");
                 self.store.as_store_mut().resign(now, epoch, effects);
             }
             StoreEvent::Elected { epoch } => self.on_elected(now, epoch, effects),

@@ -500,6 +500,21 @@ fn aborted_transactions_survive_restart_and_truncation() {
     );
 }
 
+#[test]
+fn truncating_transaction_marker_reopens_transaction() {
+    let mut fixture = Fixture::new(small_config());
+    let (first, marker) = write_transactions(&mut fixture, |_| {}).pop().unwrap();
+    fixture.restart_clean();
+    let now = fixture.now;
+    let log = fixture.log();
+    assert_eq!(log.producers().unwrap().first_unstable_offset(), None);
+    log.truncate_to(marker, now).unwrap();
+    assert_eq!(
+        log.producers().unwrap().first_unstable_offset(),
+        Some(first)
+    );
+}
+
 /// A segment may be flushed to its end before the next roll, and recovery then never scans it.
 #[test]
 fn flushed_aborted_transactions_survive_machine_crash() {

@@ -37,6 +37,7 @@ pub(crate) enum Content {
 #[derive(Debug)]
 pub(super) struct FetchedData {
     pub(super) entries: Vec<LogEntry>,
+    pub(super) log_start: i64,
     pub(super) high_watermark: i64,
     pub(super) last_stable: i64,
     /// The offset after the last batch.
@@ -105,6 +106,7 @@ pub(super) fn decode_committed_fetch(
     }
     Ok(FetchedData {
         entries,
+        log_start: partition.log_start_offset,
         high_watermark: partition.high_watermark,
         last_stable: partition.last_stable_offset,
         end,

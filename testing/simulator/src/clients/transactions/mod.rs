@@ -3,6 +3,7 @@
 
 mod atomicity;
 mod consumer;
+mod expiring;
 mod ledger_reader;
 mod offset_reader;
 mod producer;
@@ -19,6 +20,8 @@ use history::Value;
 pub(crate) use consumer::Content;
 #[cfg(test)]
 pub(crate) use consumer::LogEntry;
+pub use expiring::EXPIRING_TOPIC;
+pub(crate) use expiring::ExpiringHistory;
 pub(crate) use ledger_reader::LedgerReader;
 pub(crate) use offset_reader::OffsetReader;
 pub(crate) use producer::TransactionalProducer;

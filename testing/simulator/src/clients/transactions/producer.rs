@@ -127,10 +127,10 @@ impl TransactionalProducer {
     fn begin_transaction(&mut self, context: &mut Context<'_>) {
         let value = Value(self.settings.number, self.next_transaction_number);
         self.next_transaction_number += 1;
-        let planned = self
-            .settings
-            .script
-            .plan_transaction(value.1, context.random);
+        let planned =
+            self.settings
+                .script
+                .plan_transaction(value.1, context.now.instant, context.random);
         let mut batches = VecDeque::new();
         let mut counts = BTreeMap::new();
         for PlannedBatch { partition, records } in planned.batches {
@@ -390,7 +390,12 @@ impl TransactionalProducer {
             return;
         };
         let sequence = self.sequences.entry(batch.partition).or_default();
-        *sequence += i32::try_from(batch.records.len()).unwrap_or(0);
+        let count = i32::try_from(batch.records.len()).unwrap_or(0);
+        *sequence += count;
+        if self.settings.script == Script::Expiring {
+            let offsets = base_offset..base_offset + i64::from(count);
+            (context.shared.expiring).record_write(open.summary.value, offsets);
+        }
         let writes = &mut context.shared.table.writes;
         for (offset, record) in (base_offset..).zip(batch.records.into_iter().flatten()) {
             writes.insert((batch.partition, offset), (record, open.summary.value));
@@ -402,7 +407,8 @@ impl TransactionalProducer {
         let was_end_txn = self.request_kind == RequestKind::EndTxn;
         // Bump the epoch. In transaction version 1, a delayed `EndTxn` request could otherwise end
         // the next transaction (a documented limitation).
-        self.needs_new_epoch |= was_end_txn && self.settings.script == Script::Table;
+        self.needs_new_epoch |=
+            was_end_txn && matches!(self.settings.script, Script::Table | Script::Expiring);
         if !matches!(failure, Failure::Unexpected(_)) && wire::is_retriable(failure) {
             match self.request_kind {
                 RequestKind::FindCoordinator
@@ -499,6 +505,9 @@ impl Task for TransactionalProducer {
             {
                 let min = Duration::from_micros(100);
                 context.random.between(min, self.settings.pause_max)
+            }
+            Ok(()) if self.request_kind == RequestKind::Produce => {
+                self.settings.script.pause_after_batch(context.random)
             }
             Ok(()) => Duration::ZERO,
             Err(failure) => self.on_failure(context, &failure),

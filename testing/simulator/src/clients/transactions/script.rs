@@ -1,10 +1,12 @@
 //! Chooses the content and the outcome of a producer's transactions.
 
+use std::time::Duration;
+
 use environment_sim::Random;
 use types::Instant;
 
 use super::table::{IDLE_PARTITION, KeyedRecord, TABLE_TOPIC};
-use super::{LEDGER_PARTITIONS, LEDGER_TOPIC};
+use super::{EXPIRING_TOPIC, LEDGER_PARTITIONS, LEDGER_TOPIC};
 
 /// Number of distinct keys. It is large enough that many keys go several seconds without an update.
 const TABLE_KEYS: u64 = 64;
@@ -16,6 +18,8 @@ pub enum Script {
     Ledger,
     /// Random transactions with keys and tombstones on partition 0 of the compacted `table` topic.
     Table,
+    /// Slow transactions on the `expiring` topic, which outlast its retention time.
+    Expiring,
     /// One transaction in the otherwise idle partition of the `table` topic, committed at the given
     /// time.
     CommitAt(Instant),
@@ -44,20 +48,34 @@ impl Script {
     pub(super) fn topic(self) -> &'static str {
         match self {
             Self::Ledger => LEDGER_TOPIC,
+            Self::Expiring => EXPIRING_TOPIC,
             _ => TABLE_TOPIC,
+        }
+    }
+
+    /// Returns how long the producer waits after a batch is acknowledged.
+    pub(super) fn pause_after_batch(self, random: &mut Random) -> Duration {
+        match self {
+            Self::Expiring => random.between(Duration::ZERO, Duration::from_millis(1_500)),
+            _ => Duration::ZERO,
         }
     }
 
     /// Returns whether the script has a transaction with this number. The first is number 1.
     pub(super) fn has_transaction(self, number: u64) -> bool {
         match self {
-            Self::Ledger | Self::Table => true,
+            Self::Ledger | Self::Table | Self::Expiring => true,
             Self::CommitAt(_) => number <= 1,
             Self::AbortAtAndRestart(_) => number <= 2,
         }
     }
 
-    pub(super) fn plan_transaction(self, number: u64, random: &mut Random) -> PlannedTransaction {
+    pub(super) fn plan_transaction(
+        self,
+        number: u64,
+        now: Instant,
+        random: &mut Random,
+    ) -> PlannedTransaction {
         let single = |partition, commits, open_until| {
             let (key, is_tombstone) = (0, false);
             let records = vec![Some(KeyedRecord { key, is_tombstone })];
@@ -84,6 +102,18 @@ impl Script {
                 has_offset: false,
                 should_commit: random.below(3) > 0,
                 open_until: Instant(0),
+                should_restart: false,
+            },
+            Self::Expiring => PlannedTransaction {
+                batches: (0..=random.below(10))
+                    .map(|_| PlannedBatch {
+                        partition: 0,
+                        ..ledger_batch(random)
+                    })
+                    .collect(),
+                has_offset: false,
+                should_commit: random.below(2) == 0,
+                open_until: now + random.between(Duration::ZERO, Duration::from_secs(8)),
                 should_restart: false,
             },
             Self::CommitAt(at) => single(IDLE_PARTITION, true, at),

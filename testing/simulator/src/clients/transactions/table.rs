@@ -36,6 +36,7 @@ pub(crate) enum TransactionStatus {
 pub(crate) struct TableHistory {
     /// Each record and its transaction, by partition and offset.
     pub(crate) writes: BTreeMap<(i32, i64), (KeyedRecord, Value)>,
+    /// Also has the transactions of the expiring topic.
     pub(crate) statuses: BTreeMap<Value, TransactionStatus>,
 }
 

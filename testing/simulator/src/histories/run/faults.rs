@@ -22,6 +22,7 @@ use crate::histories::tiering::FORKED_TOPIC;
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upper bound on the simulated duration of a history.
 const HISTORY_DURATION_MAX: Duration = Duration::from_secs(300);
+const RETRY_INTERVAL: Duration = Duration::from_millis(500);
 
 impl Run {
     pub(super) fn perform_action(&mut self, action: Action) {
@@ -143,7 +144,18 @@ impl Run {
 
     fn inject_fault(&mut self, fault: &Fault) {
         self.note(format!("fault: {fault:?}"));
-        let is_injected = match fault {
+        if self.try_inject(fault) {
+            self.increment_counter(fault.class());
+        } else if matches!(fault, Fault::Retried(_)) {
+            self.schedule(RETRY_INTERVAL, Action::Inject(fault.clone()));
+        } else {
+            self.increment_counter("a fault is skipped");
+        }
+    }
+
+    fn try_inject(&mut self, fault: &Fault) -> bool {
+        match fault {
+            Fault::Retried(fault) => self.try_inject(fault),
             Fault::Crash(target, crash, down) => {
                 let member = self.resolve_target(*target);
                 self.crash(member, *crash, *down)
@@ -203,9 +215,6 @@ impl Run {
             Fault::StopCheck(member) => self.check_stop(*member),
             Fault::Store(target, fault, time) => self.inject_store_fault(*target, *fault, *time),
             change => self.submit_admin_change(change),
-        };
-        if is_injected {
-            self.increment_counter(fault.class());
         }
     }
 

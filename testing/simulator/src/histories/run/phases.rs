@@ -9,7 +9,9 @@ use types::Instant;
 
 use super::{Action, Run};
 use crate::checkers::{COMPACTED_TOPIC, health_problems, replica_differences};
-use crate::clients::{AdminOperation, GroupSettings, PartitionKey, ProducerSettings};
+use crate::clients::{
+    AdminOperation, EXPIRING_TOPIC, GroupSettings, PartitionKey, ProducerSettings,
+};
 use crate::histories::RETENTION_TOPIC;
 use crate::histories::plan::{Plan, RecreatedTopicPlan};
 
@@ -117,6 +119,7 @@ impl Run {
         let others = [
             (COMPACTED_TOPIC, self.plan.compacted_topic_configs.clone()),
             (RETENTION_TOPIC, retained),
+            (EXPIRING_TOPIC, self.plan.expiring_topic_configs.clone()),
         ];
         for (topic, configs) in others {
             if let Some(configs) = configs {
@@ -183,6 +186,7 @@ impl Run {
         }
         self.start_cleanup_topic_producers();
         self.start_transactional_clients();
+        self.start_expiring_topic_clients();
         self.start_permission_probes();
         self.start_table_clients();
         self.start_recreated_topic_producers();
@@ -205,10 +209,8 @@ impl Run {
         }
     }
 
-    /// Starts the producers of the compacted topic and the retention topic. Plans with retention
-    /// also get `acks=1` producers.
+    /// Starts an `acks=all` and an `acks=1` producer for the compacted and the retention topic.
     fn start_cleanup_topic_producers(&mut self) {
-        let has_retention = self.plan.retention_topic.is_some();
         let compacted = ProducerSettings {
             number: FIRST_COMPACTED_PRODUCER,
             partition: (COMPACTED_TOPIC.into(), 0),
@@ -217,16 +219,10 @@ impl Run {
             batch_records_max: 6,
             padding_max: 200,
             keys: Some(23),
-            tombstones: has_retention,
+            tombstones: true,
             pause_max: Duration::from_millis(200),
             until: Instant::NEVER,
         };
-        if self.plan.compacted_topic_configs.is_some() {
-            self.clients.start_producer(compacted.clone());
-        }
-        if !has_retention {
-            return;
-        }
         let with_acks_one = |settings: &ProducerSettings| ProducerSettings {
             number: settings.number + 1,
             acks: 1,
@@ -240,13 +236,15 @@ impl Run {
             tombstones: false,
             ..compacted.clone()
         };
-        let all = [
-            with_acks_one(&compacted),
-            with_acks_one(&retained),
-            retained,
-        ];
-        all.into_iter()
-            .for_each(|it| self.clients.start_producer(it));
+        if self.plan.compacted_topic_configs.is_some() {
+            self.clients.start_producer(with_acks_one(&compacted));
+            self.clients.start_producer(compacted);
+        }
+        if self.plan.retention_topic.is_none() {
+            return;
+        }
+        self.clients.start_producer(with_acks_one(&retained));
+        self.clients.start_producer(retained);
         // Tell the history checker that any record may be deleted.
         let operation = Operation::Delete {
             topic: RETENTION_TOPIC.into(),
@@ -281,6 +279,7 @@ impl Run {
     pub(super) fn recreate_topic(&mut self) {
         let idle_since = self.clients.idle_since(RECREATED_TOPIC);
         if idle_since.is_none_or(|since| self.now().since(since) < REQUEST_DELAY_MAX) {
+            self.increment_counter("a topic recreation is postponed");
             self.schedule(Duration::from_secs(1), Action::RecreateTopic);
             return;
         }

@@ -11,7 +11,6 @@ use records::{BatchHeader, HEADER_LEN};
 use super::corruption::batch_ranges_below;
 use super::table::transactional_partitions;
 use super::{Action, Run};
-use crate::histories::{Fault, Target, TransientDiskFault};
 use crate::log_dirs;
 
 fn partition_directory(disk: &SimDisk, (topic, partition): (&str, i32)) -> PathBuf {
@@ -82,18 +81,13 @@ impl Run {
     }
 
     /// Kills the broker and flips one bit of a marker in an active segment, where recovery will
-    /// find it. The fault is postponed until all other replicas are intact and in sync.
+    /// find it. The fault is skipped unless all other replicas are intact and in sync.
     pub(super) fn corrupt_marker(&mut self, member: usize, down: Duration) -> bool {
-        // Wait until the broker is registered. Otherwise it would not trust its unflushed data
+        // The broker must be registered. Otherwise it would not trust its unflushed data
         // after the crash, and would truncate the marker.
         let broker = self.cluster.broker(member);
         let is_registered = broker.is_some_and(|broker| broker.is_registered());
         if !is_registered || !self.may_corrupt(member) {
-            let fault = Fault::Disk(
-                Target::Node(member),
-                TransientDiskFault::CorruptMarker(down),
-            );
-            self.schedule(Duration::from_secs(1), Action::Inject(fault));
             return false;
         }
         let mut segments = self.segments_with_markers(member);
