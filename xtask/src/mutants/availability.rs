@@ -1,7 +1,7 @@
 //! Bugs that block writes for the duration of a fault. No records are lost and the cluster recovers
-//! afterwards, so only the simulator's liveness checker (`--edition 16`) finds them.
+//! afterwards, so only the simulator's liveness checker finds them.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 pub(super) const AVAILABILITY: &[Mutant] = &[
     Mutant {

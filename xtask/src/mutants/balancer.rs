@@ -1,7 +1,6 @@
-//! Planted bugs in the balancer, in moves between log directories and in the stop check. Finding
-//! them requires the simulator's `--edition 19` or later.
+//! Planted bugs in the balancer, in moves between log directories and in the stop check.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const LAYOUT: &str = "controller/balancer-core/src/layout.rs";
 const STEPS: &str = "controller/balancer-core/src/steps.rs";

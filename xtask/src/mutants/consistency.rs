@@ -1,10 +1,9 @@
-//! Bugs that make replicas serve different data. Finding them requires the simulator's
-//! `--edition 14` or later.
+//! Bugs that make replicas serve different data.
 //!
 //! Most of them were in release 0.2.0. Each was fixed with several independent safeguards, so a
 //! planted bug disables all of them.
 
-use super::table::{Edit, Mutant, edit};
+use super::edits::{Edit, Mutant, edit};
 
 const COMPACTING: &str = "broker/replicas/src/disks/compaction.rs";
 const CLAIM: &str = "storage/partition-log/src/compaction/claim.rs";

@@ -1,6 +1,6 @@
 //! Bugs that make a request or control thread wait for a flush.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 pub(super) const DISKS: &[Mutant] = &[
     Mutant {

@@ -1,7 +1,6 @@
-//! Planted bugs in consumer groups (KIP-848). Finding them requires the simulator's `--edition 18`
-//! or later.
+//! Planted bugs in consumer groups (KIP-848).
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const RECONCILIATION: &str = "broker/group-core/src/consumer/reconciliation.rs";
 const MIGRATION: &str = "broker/group-core/src/consumer/migration.rs";

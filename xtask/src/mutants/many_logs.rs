@@ -1,6 +1,6 @@
 //! Bugs in opening and closing many logs at once.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const DEFERRED: &str = "broker/replicas/src/partitions/deferred.rs";
 

@@ -1,6 +1,6 @@
 //! Bugs in the migration from ZooKeeper. The migration's own histories must find them.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const RESTORE: &str = "controller/metadata-store/src/zookeeper/znodes/restore.rs";
 

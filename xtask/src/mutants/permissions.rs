@@ -1,6 +1,6 @@
 //! Planted bugs in authorization and in the audit log.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const CHANGES: &str = "controller/controller/src/changes.rs";
 

@@ -1,7 +1,6 @@
-//! Planted bugs in share groups (KIP-932) and streams groups (KIP-1071). Finding them requires the
-//! simulator's `--edition 20` or later.
+//! Planted bugs in share groups (KIP-932) and streams groups (KIP-1071).
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const PARTITION: &str = "broker/share-core/src/partition/mod.rs";
 const STORE: &str = "broker/share-core/src/store.rs";

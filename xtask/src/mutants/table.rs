@@ -1,31 +1,6 @@
-//! Planted bugs in replication, elections, coordinators and storage, and the types that describe a
-//! bug.
-//!
-//! In a replacement, `MUTATED` expands to an expression that is true if the bug is enabled. This
-//! lets all bugs share one build.
+//! Planted bugs in replication, elections, coordinators and storage.
 
-pub(super) struct Edit {
-    /// Path relative to `crates`.
-    pub(super) file: &'static str,
-    /// Text to replace. Must occur exactly once in the file.
-    pub(super) find: &'static str,
-    /// Replacement text. Must contain `MUTATED`.
-    pub(super) replace: &'static str,
-}
-
-pub(super) struct Mutant {
-    /// Description of the faulty behaviour.
-    pub(super) name: &'static str,
-    pub(super) edits: &'static [Edit],
-}
-
-pub(super) const fn edit(file: &'static str, find: &'static str, replace: &'static str) -> Edit {
-    Edit {
-        file,
-        find,
-        replace,
-    }
-}
+use super::edits::{Mutant, edit};
 
 const WATERMARK: &str = "broker/replica-core/src/leader/high_watermark.rs";
 const LEADER_ISR: &str = "broker/replica-core/src/leader/isr.rs";

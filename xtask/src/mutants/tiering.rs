@@ -1,8 +1,7 @@
 //! Planted bugs in tiered storage (KIP-405). The first six each break one of the rules that protect
-//! remote data from former leaders and late requests. Finding them requires the simulator's
-//! `--edition 21` or later.
+//! remote data from former leaders and late requests.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const UPLOAD: &str = "broker/replicas/src/tiering/upload.rs";
 const RETENTION: &str = "broker/tier-core/src/retention.rs";

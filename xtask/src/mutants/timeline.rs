@@ -1,6 +1,6 @@
 //! Bugs that make the timeline wrong or incomplete.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const DECISION: &str = "timeline/timeline/src/decision.rs";
 

@@ -1,6 +1,6 @@
-//! Planted bugs in transactions. Finding them requires the simulator's `--edition 12` or later.
+//! Planted bugs in transactions.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const OFFSETS: &str = "broker/group-core/src/offsets/transactions.rs";
 const GROUPS: &str = "broker/group-core/src/shard.rs";
@@ -90,5 +90,14 @@ pub(super) const TRANSACTIONS: &[Mutant] = &[
                  transaction.state.has_ended()) {",
             ),
         ],
+    },
+    Mutant {
+        name: "a transaction is closed once its first record is deleted",
+        edits: &[edit(
+            "storage/log-state/src/producers.rs",
+            "if is_deleted {",
+            "let is_deleted = is_deleted || (MUTATED && entry.transaction_first_offset \
+             .is_some_and(|first| first < log_start_offset)); if is_deleted {",
+        )],
     },
 ];

@@ -1,6 +1,6 @@
 //! Bugs in changing the voters. The quorum's own simulation must find them.
 
-use super::table::{Mutant, edit};
+use super::edits::{Mutant, edit};
 
 const CHANGES: &str = "controller/quorum-core/src/reconfiguration.rs";
 const LEADER: &str = "controller/quorum-core/src/leader.rs";

@@ -1,0 +1,144 @@
+//! Numbers the bugs, and names the histories that must find each.
+
+use std::fmt;
+
+use super::edits::Mutant;
+use super::{
+    availability, balancer, consistency, disks, groups, many_logs, migration, permissions,
+    share_and_streams, table, tiering, timeline, transactions, voters,
+};
+use Finder::{Features, Test};
+
+/// The histories that must find a bug.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Finder {
+    /// The simulator's histories with exactly these features. Each feature makes them slower.
+    Features(&'static [&'static str]),
+    /// A test that runs random histories of its own.
+    Test {
+        target: &'static str,
+        name: &'static str,
+    },
+}
+
+impl fmt::Display for Finder {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Features([]) => f.write_str("no features"),
+            Features(names) => f.write_str(&names.join(",")),
+            Test { name, .. } => f.write_str(name),
+        }
+    }
+}
+
+const TABLES: &[(&[Mutant], Finder)] = &[
+    (table::MUTANTS, Features(&[])),
+    (transactions::TRANSACTIONS, Features(&["transactions"])),
+    (permissions::PERMISSIONS, Features(&["permissions"])),
+    (consistency::CONSISTENCY, Features(&["table"])),
+    (availability::AVAILABILITY, Features(&["availability"])),
+    (disks::DISKS, Features(&[])),
+    (groups::GROUPS, Features(&["consumer-groups"])),
+    (balancer::BALANCER, Features(&["balancer"])),
+    (timeline::TIMELINE, Features(&[])),
+    (many_logs::MANY_LOGS, Features(&[])),
+    (
+        voters::VOTERS,
+        Test {
+            target: "quorum",
+            name: "voters_change_amid_random_faults",
+        },
+    ),
+    (
+        migration::MIGRATION,
+        Test {
+            target: "clusters",
+            name: "cluster_migrates_amid_random_faults",
+        },
+    ),
+    (
+        share_and_streams::SHARE_AND_STREAMS,
+        Features(&["share-group"]),
+    ),
+    (tiering::TIERING, Features(&["tiering"])),
+];
+
+/// The bugs that need other features than their table, by the start of their names.
+const FEATURES_BY_NAME: &[(&str, &[&str])] = &[
+    ("KAFKA-7128", &["rare-faults"]),
+    ("KIP-279", &["rare-faults"]),
+    ("KIP-903", &["stale-expansions"]),
+    ("a voter votes twice", &["rare-faults"]),
+    ("coordinators respond", &["classic-group"]),
+    ("offset commits from", &["classic-group"]),
+    ("retention deletes", &["retention"]),
+    ("time-based retention", &["retention"]),
+    ("size-based retention", &["retention"]),
+    ("compaction deletes", &["compaction"]),
+    ("compacted segments", &["compaction"]),
+    ("a transaction is closed", &["transaction-retention"]),
+    ("a transaction that ACLs", &["table", "restricted-brokers"]),
+    ("a repaired transaction marker", &["corrupt-markers"]),
+    ("a hanging transaction", &["table", "unclean-elections"]),
+    ("the cleaning of a deleted topic", &["compaction"]),
+    (
+        "a controller that no broker",
+        &["availability", "zookeeper"],
+    ),
+    ("directory move", &["log-directories"]),
+    ("stop check", &["stop-checks"]),
+    ("KIP-1071", &["streams-group"]),
+    (
+        "KIP-405: the segments of another",
+        &["tiering", "unclean-elections"],
+    ),
+];
+
+pub(super) struct Bug {
+    /// The position in the catalog, starting at 1.
+    pub(super) number: usize,
+    pub(super) mutant: &'static Mutant,
+    pub(super) finder: Finder,
+}
+
+impl Bug {
+    /// Returns whether `filter` is the bug's number, or else a part of its name.
+    pub(super) fn matches(&self, filter: &str) -> bool {
+        match filter.parse::<usize>() {
+            Ok(number) => number == self.number,
+            Err(_) => self.mutant.name.contains(filter),
+        }
+    }
+}
+
+pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
+    let mutants = TABLES
+        .iter()
+        .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
+    (1..).zip(mutants).map(|(number, (mutant, finder))| {
+        let own = FEATURES_BY_NAME
+            .iter()
+            .find(|(start, _)| mutant.name.starts_with(start));
+        let finder = own.map_or(finder, |(_, features)| Features(features));
+        Bug {
+            number,
+            mutant,
+            finder,
+        }
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn features_are_assigned_only_to_existing_bugs() {
+        for (start, _) in FEATURES_BY_NAME {
+            assert!(
+                all_bugs().any(|it| it.mutant.name.starts_with(start)),
+                "{start}"
+            );
+        }
+    }
+}
