@@ -7,7 +7,7 @@ use std::path::Path;
 use serde_json::Value;
 
 use super::features::Features;
-use super::{RELEASES, read, write};
+use super::{V0_2, is_at_least, quorum, read, tiering, write};
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
 use crate::harness::cluster::{Cluster, Layout, Node};
@@ -73,7 +73,7 @@ const QUERIES: [&[&str]; 10] = [
     &["explain", "long-0"],
     &["consume", LONG_TOPIC, "--offset", "100", "-n", "1"],
 ];
-const VOLATILE_FIELDS: [&str; 11] = [
+const VOLATILE_FIELDS: [&str; 19] = [
     "address",
     "connect",
     "store",
@@ -85,6 +85,14 @@ const VOLATILE_FIELDS: [&str; 11] = [
     "end_offset",
     "caught_up",
     "open_seconds",
+    "version",
+    "lag_seconds",
+    "catch_up",
+    "catch_up_seconds",
+    "consume_rate",
+    "produce_rate",
+    "retention_limit",
+    "retention_seconds",
 ];
 
 fn layout(state: &RecordedVariant) -> Layout {
@@ -110,6 +118,12 @@ pub(super) fn cli(cluster: &Cluster, arguments: &[&str], stdin: String) -> Resul
     run.stdin(stdin).output()?.require_success()
 }
 
+pub(super) fn cli_json(cluster: &Cluster, arguments: &[&str]) -> Result<Value, Failure> {
+    let as_json = [&["-o", "json"], arguments].concat();
+    let printed = cli(cluster, &as_json, String::new())?.text();
+    serde_json::from_str(&printed).map_err(|error| format!("{arguments:?}: {error}"))
+}
+
 /// Creates a topic with one partition and the given `key=value` settings.
 pub(super) fn create_topic(
     cluster: &Cluster,
@@ -129,9 +143,12 @@ pub(super) fn record(
     dir: &Path,
 ) -> Result<(), Failure> {
     let mut cluster = Cluster::prepare(kind, &layout(state))?;
-    let features = Features::enable(&mut cluster, state.in_zookeeper)?;
+    let features = Features::enable(&mut cluster, dir, state.in_zookeeper)?;
     use_relative_log_dir(cluster.node(0)?)?;
     cluster.launch()?;
+    if features.has_dynamic_quorum {
+        quorum::fill(&mut cluster)?;
+    }
     fill(&cluster)?;
     features.fill(&cluster)?;
     write(
@@ -143,7 +160,7 @@ pub(super) fn record(
         true => node.kill(),
         false => node.stop()?,
     }
-    let mut kept = vec!["node-0/data"];
+    let mut kept = vec!["node-0/data", tiering::STORE_DIRECTORY];
     if state.in_zookeeper {
         cluster.zookeeper()?.kill(0);
         kept.push("zookeeper-1/data");
@@ -264,10 +281,7 @@ pub(super) fn summarize_records(cluster: &Cluster, topic: &str) -> Result<String
 
 /// Returns a line with a command and its JSON output, without the values that vary between runs.
 pub(super) fn query(cluster: &Cluster, arguments: &[&str]) -> Result<String, Failure> {
-    let as_json = [&["-o", "json"], arguments].concat();
-    let printed = cli(cluster, &as_json, String::new())?.text();
-    let mut output: Value =
-        serde_json::from_str(&printed).map_err(|error| format!("{arguments:?}: {error}"))?;
+    let mut output = cli_json(cluster, arguments)?;
     clear_volatile_fields(&mut output);
     Ok(format!("{}: {output}\n", arguments.join(" ")))
 }
@@ -354,10 +368,13 @@ fn reopen_and_compare(
         cluster.zookeeper()?.start(0)?;
     }
     // The recording of the first release has only plain topics, groups and settings.
-    let features = match release.ends_with(RELEASES[0]) {
-        true => None,
-        false => Some(Features::enable(&mut cluster, state.in_zookeeper)?),
+    let features = match is_at_least(release, V0_2) {
+        true => Some(Features::enable(&mut cluster, release, state.in_zookeeper)?),
+        false => None,
     };
+    if features.as_ref().is_some_and(|it| it.has_dynamic_quorum) {
+        quorum::remove_static_voters(&mut cluster)?;
+    }
     cluster.launch()?;
     let mut actual = snapshot(&cluster)?;
     if let Some(features) = &features {
@@ -368,8 +385,8 @@ fn reopen_and_compare(
     }
     let mut line_pairs = expected.lines().zip(actual.lines());
     line_pairs.try_for_each(|(before, now)| check_compatible_output(before, now))?;
-    if features.is_some() {
-        Features::resume(&cluster)?;
+    if let Some(features) = &features {
+        features.resume(&mut cluster)?;
     }
     // The node accepts new records and shuts down cleanly.
     cli(&cluster, &["produce", LONG_TOPIC], "one more\n".to_owned())?;

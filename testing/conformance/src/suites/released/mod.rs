@@ -7,8 +7,12 @@
 mod compaction;
 mod data;
 mod features;
+mod groups;
 mod offered;
+mod quorum;
+mod routes;
 mod security;
+mod tiering;
 mod transactions;
 
 use std::path::{Path, PathBuf};
@@ -22,8 +26,19 @@ use crate::{Failure, root};
 pub use data::VARIANTS;
 pub(crate) use transactions::CommittedView;
 
+const V0_1: &str = "fa2b89d";
+const V0_2: &str = "edbad26";
+const V0_3: &str = "bf6062e";
+
 /// The commits of all releases, oldest first. Each has a [`release_dir`].
-pub const RELEASES: [&str; 2] = ["fa2b89d", "edbad26"];
+pub const RELEASES: [&str; 3] = [V0_1, V0_2, V0_3];
+
+/// Returns whether a recording is of the release `commit` or a later one. A release that is not
+/// listed yet is the latest.
+fn is_at_least(release: &Path, commit: &str) -> bool {
+    let mut earlier = RELEASES.iter().take_while(|it| **it != commit);
+    !earlier.any(|it| release.ends_with(it))
+}
 
 /// A lifetime for recorded data that must not expire, in milliseconds.
 const CENTURY_MS: &str = "3155760000000";
@@ -55,11 +70,15 @@ pub fn record(kind: &BrokerKind, commit: &str) -> Result<(), Failure> {
 #[must_use]
 pub fn check(kind: &BrokerKind) -> Vec<Outcome> {
     let mut outcomes = Vec::new();
+    let interfaces = offered::current(kind);
     for name in RELEASES {
         let release = release_dir(name);
         let check_name =
-            format!("released {name}: commands, flags, settings, metrics and requests");
-        outcomes.push(Outcome::of(&check_name, offered::check(kind, &release)));
+            format!("released {name}: commands, flags, settings, metrics, requests and routes");
+        let result = interfaces
+            .clone()
+            .and_then(|it| offered::check(&it, &release));
+        outcomes.push(Outcome::of(&check_name, result));
         for state in &VARIANTS {
             let check_name = format!("released {name}: data, {}", state.name);
             outcomes.push(data::check(kind, state, &release, &check_name));

@@ -1,4 +1,4 @@
-//! The public interfaces of a release: commands, flags, settings, metrics and API versions.
+//! The public interfaces of a release: commands, flags, settings, metrics, API versions and routes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use protocol::messages::api_versions::ApiVersionsRequest;
 
-use super::{read, write};
+use super::{V0_3, is_at_least, read, routes, write};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::{Broker, BrokerKind};
@@ -14,9 +14,11 @@ use crate::harness::process::Run;
 
 type ListEntriesFn = fn(&BrokerKind) -> Result<BTreeSet<String>, Failure>;
 
+const ROUTES_FILE: &str = "routes.txt";
+
 /// For each interface list: its file name, the function that records it, and the function that
 /// returns the current entries. The current entries may be a superset of the recorded ones.
-const INTERFACE_LISTS: [(&str, ListEntriesFn, ListEntriesFn); 4] = [
+const INTERFACE_LISTS: [(&str, ListEntriesFn, ListEntriesFn); 5] = [
     ("commands.txt", commands, commands),
     ("settings.txt", settings, mentioned_settings),
     ("metrics.txt", metrics, mentioned_metrics),
@@ -25,6 +27,7 @@ const INTERFACE_LISTS: [(&str, ListEntriesFn, ListEntriesFn); 4] = [
         supported_api_versions,
         supported_api_versions,
     ),
+    (ROUTES_FILE, routes::list, routes::list),
 ];
 
 pub(super) fn record(kind: &BrokerKind, dir: &Path) -> Result<(), Failure> {
@@ -38,11 +41,21 @@ pub(super) fn record(kind: &BrokerKind, dir: &Path) -> Result<(), Failure> {
     Ok(())
 }
 
+/// Returns the entries that a binary offers, for each of [`INTERFACE_LISTS`].
+pub(super) fn current(kind: &BrokerKind) -> Result<Vec<BTreeSet<String>>, Failure> {
+    INTERFACE_LISTS
+        .iter()
+        .map(|(_, _, source)| source(kind))
+        .collect()
+}
+
 /// Checks that every interface of the release still exists.
-pub(super) fn check(kind: &BrokerKind, release: &Path) -> Result<(), Failure> {
+pub(super) fn check(current: &[BTreeSet<String>], release: &Path) -> Result<(), Failure> {
     let mut missing = Vec::new();
-    for (file, _, source) in INTERFACE_LISTS {
-        let now = source(kind)?;
+    for ((file, ..), now) in INTERFACE_LISTS.into_iter().zip(current) {
+        if file == ROUTES_FILE && !is_at_least(release, V0_3) {
+            continue;
+        }
         let before = read(&release.join(file))?;
         missing.extend(
             before
