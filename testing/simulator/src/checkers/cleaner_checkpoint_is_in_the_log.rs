@@ -36,7 +36,7 @@ pub(super) fn cleaner_checkpoint_is_in_the_log(
             let committed_end = committed.log(topic, partition).map_or(0, |log| log.end);
             let end = committed_end.max(replica.log_end.0);
             if let Some(cleaned) = entry.flatten().filter(|cleaned| *cleaned > end)
-                && !committed.is_unclean(topic, partition)
+                && !committed.has_accepted_loss(topic, partition)
             {
                 violations.push(format!(
                     "the cleaner checkpoint is in the log: {} on broker {} ends at {end}, but is \

@@ -1,8 +1,12 @@
 //! Below the high watermark, all replicas have the same batches, and these never change.
 //!
 //! The checker builds a reference log for each partition from the committed batches that it
-//! observes, and compares every replica with it. Only an unclean election may truncate the
-//! reference log. Other checkers use it as the definition of what is committed.
+//! observes, and compares every replica with it. Other checkers use it as the definition of what is
+//! committed.
+//!
+//! The reference log is truncated, and checks are relaxed, only if the plan allows unclean
+//! elections and the disk of an elected replica lacks committed records. In any other plan, such a
+//! leader violates [`super::isr_has_committed_records`], whatever recovery state it has.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -19,14 +23,24 @@ pub(super) struct CommittedLog {
     batches: Vec<BatchSummary>,
     /// The offset after the last committed record.
     pub(super) end: i64,
-    /// The leader epoch of the latest unclean election. After such an election only leaders are
-    /// checked, because followers may still hold batches that the new leader lacks.
-    unclean_since: Option<LeaderEpoch>,
+    /// The latest unclean election.
+    election: Option<UncleanElection>,
+    /// Whether committed records were lost in a permitted unclean election. From then on only
+    /// leaders are checked, because followers may still hold batches that the new leader lacks.
+    has_accepted_loss: bool,
+}
+
+#[derive(Debug)]
+struct UncleanElection {
+    epoch: LeaderEpoch,
+    /// The batches that the elected replica had beyond the end of the reference log.
+    uncommitted: Vec<BatchSummary>,
 }
 
 /// The reference logs of all partitions.
 #[derive(Debug, Default)]
 pub(super) struct CommittedNeverChanges {
+    allows_unclean_election: bool,
     logs: BTreeMap<(TopicId, PartitionIndex), CommittedLog>,
     pub(super) unclean_elections: u64,
     pub(super) lost_records: u64,
@@ -54,8 +68,7 @@ impl CommittedLog {
 
     /// Truncates the reference log to match an uncleanly elected leader. Returns the number of
     /// committed records lost.
-    fn reset_to_leader(&mut self, epoch: LeaderEpoch, batches: &[BatchSummary], end: i64) -> u64 {
-        self.unclean_since = Some(epoch);
+    fn reset_to_leader(&mut self, batches: &[BatchSummary], end: i64) -> u64 {
         let before = self.end;
         let mut cursor = 0;
         let differs = batches.iter().position(|batch| {
@@ -72,6 +85,7 @@ impl CommittedLog {
         let replaced = self.first_replaced_offset(batches).unwrap_or(before);
         self.end = same_end.min(replaced);
         self.batches.retain(|batch| batch.end <= self.end);
+        self.has_accepted_loss |= self.end < before;
         u64::try_from(before - self.end).unwrap_or(0)
     }
 
@@ -91,9 +105,24 @@ impl CommittedLog {
         replaced.map(|committed| committed.base)
     }
 
+    /// Returns whether a committed batch predates the latest unclean election, and the elected
+    /// replica lacked it. A deposed leader can commit such batches until it learns of the election.
+    fn is_lost_in_election(&self, batch: &BatchSummary) -> bool {
+        self.election.as_ref().is_some_and(|election| {
+            batch.epoch < election.epoch.0
+                && !election.uncommitted.contains(batch)
+                && (batch.base >= self.end || self.find_difference([batch]).is_some())
+        })
+    }
+
+    fn election_epoch(&self) -> Option<LeaderEpoch> {
+        self.election.as_ref().map(|election| election.epoch)
+    }
+
     fn is_authoritative(&self, replica: &ReplicaView) -> bool {
-        self.unclean_since
-            .is_none_or(|since| replica.isr_if_leader.is_some() && replica.leader_epoch >= since)
+        !self.has_accepted_loss
+            || (replica.isr_if_leader.is_some()
+                && Some(replica.leader_epoch) >= self.election_epoch())
     }
 
     /// Returns the committed batches from `start` to a replica's high watermark, including those
@@ -166,6 +195,13 @@ impl CommittedLog {
 }
 
 impl CommittedNeverChanges {
+    pub(super) fn new(allows_unclean_election: bool) -> Self {
+        Self {
+            allows_unclean_election,
+            ..Self::default()
+        }
+    }
+
     pub(super) fn check(&mut self, view: &ClusterView<'_>, violations: &mut Vec<String>) {
         self.detect_unclean_elections(view);
         for node in &view.nodes {
@@ -175,14 +211,19 @@ impl CommittedNeverChanges {
                 }
                 let key = (replica.topic_id, replica.name.partition);
                 let log = self.logs.entry(key).or_default();
-                if !log.is_authoritative(replica) {
-                    continue;
-                }
                 let batches = node.batches(&replica.name);
                 let kept = batches
                     .iter()
                     .filter(|batch| batch.base >= replica.log_start.0);
-                if let Some(difference) = log.compare_and_extend(kept, replica.high_watermark.0) {
+                let end = replica.high_watermark.0;
+                if self.allows_unclean_election && !log.has_accepted_loss {
+                    let mut committed = kept.clone().filter(|batch| batch.end <= end);
+                    log.has_accepted_loss = committed.any(|batch| log.is_lost_in_election(batch));
+                }
+                if !log.is_authoritative(replica) {
+                    continue;
+                }
+                if let Some(difference) = log.compare_and_extend(kept, end) {
                     violations.push(format!(
                         "committed never changes: {} on broker {}: {difference}",
                         replica.name, node.id.0
@@ -213,7 +254,7 @@ impl CommittedNeverChanges {
                     ref leader => (registration.leader_epoch, Some(leader)),
                 };
                 let elected = view.nodes.iter().find(|node| Some(&node.id) == elected);
-                let (Some(leader), true) = (elected, log.unclean_since < Some(epoch)) else {
+                let (Some(leader), true) = (elected, log.election_epoch() < Some(epoch)) else {
                     continue;
                 };
                 let name = TopicPartition {
@@ -221,10 +262,15 @@ impl CommittedNeverChanges {
                     partition: *partition,
                 };
                 let batches = leader.batches(&name);
-                let end = leader.log_end_offset(&name, &batches);
-                self.lost_records += log.reset_to_leader(epoch, &batches, end);
+                if self.allows_unclean_election {
+                    let end = leader.log_end_offset(&name, &batches);
+                    self.lost_records += log.reset_to_leader(&batches, end);
+                }
+                let uncommitted = batches.iter().filter(|batch| batch.base >= log.end);
+                let uncommitted = uncommitted.copied().collect();
+                log.election = Some(UncleanElection { epoch, uncommitted });
                 self.unclean_elections += 1;
-                if view.is_tiered(topic.name.as_str()) {
+                if log.has_accepted_loss && view.is_tiered(topic.name.as_str()) {
                     // The leader's remote batches were not compared, and may be of another lineage.
                     let local_start = leader.local_start(&name);
                     log.batches.retain(|batch| batch.base >= local_start);
@@ -241,10 +287,10 @@ impl CommittedNeverChanges {
         self.logs.get(&(topic, partition))
     }
 
-    /// Returns whether an unclean election may have lost committed records of a partition.
-    pub(super) fn is_unclean(&self, topic: TopicId, partition: PartitionIndex) -> bool {
+    /// Returns whether a partition has lost committed records in a permitted unclean election.
+    pub(super) fn has_accepted_loss(&self, topic: TopicId, partition: PartitionIndex) -> bool {
         let log = self.log(topic, partition);
-        log.is_some_and(|log| log.unclean_since.is_some())
+        log.is_some_and(|log| log.has_accepted_loss)
     }
 
     pub(super) fn record_count(&self) -> u64 {
@@ -252,3 +298,6 @@ impl CommittedNeverChanges {
         u64::try_from(ends.sum::<i64>()).unwrap_or(0)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -82,7 +82,7 @@ impl CompactionKeepsLatest {
             return;
         };
         // Skip after an unclean election, since it is unknown which keys were lost.
-        if committed.is_unclean(topic.id, partition) {
+        if committed.has_accepted_loss(topic.id, partition) {
             return;
         }
         for node in view

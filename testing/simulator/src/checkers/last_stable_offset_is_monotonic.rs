@@ -52,7 +52,7 @@ impl LastStableOffsetIsMonotonic {
                         && current.log_end >= before.log_end
                 });
                 if let Some(before) = regressed_from
-                    && !committed.is_unclean(replica.topic_id, partition)
+                    && !committed.has_accepted_loss(replica.topic_id, partition)
                 {
                     violations.push(format!(
                         "the last stable offset never goes back: {} on broker {} had {}, and has \

@@ -122,7 +122,7 @@ impl LogStartOffsetChecker {
         let applies = leadership.is_some_and(|leadership| {
             leadership.leader == deletion.broker && leadership.since < deletion.requested_at
         });
-        if !applies || committed.is_unclean(topic.id, partition) {
+        if !applies || committed.has_accepted_loss(topic.id, partition) {
             return;
         }
         for node in &view.nodes {
@@ -175,7 +175,7 @@ fn check_replicas(
         };
         if start < lowest
             && !non_empty.is_some_and(was_emptied)
-            && !committed.is_unclean(replica.topic_id, partition)
+            && !committed.has_accepted_loss(replica.topic_id, partition)
             && !is_being_copied(node.disk, &replica.name.to_string())
         {
             violations.push(format!(

@@ -101,6 +101,16 @@ pub struct ClusterChecker {
 }
 
 impl ClusterChecker {
+    /// Creates a checker. Unless `allows_unclean_election` is set, any loss of committed records is
+    /// a violation.
+    #[must_use]
+    pub fn new(allows_unclean_election: bool) -> Self {
+        Self {
+            committed: CommittedNeverChanges::new(allows_unclean_election),
+            ..Self::default()
+        }
+    }
+
     /// Checks the cluster and records any violations. Does nothing once a violation has been found.
     pub fn check(&mut self, view: &ClusterView<'_>) {
         if !self.violations.is_empty() {

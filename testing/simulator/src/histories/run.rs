@@ -218,7 +218,7 @@ impl Run {
             group_workloads: Vec::new(),
             group_topics_position: None,
             recorder,
-            checker: ClusterChecker::default(),
+            checker: ClusterChecker::new(plan.allows_unclean_election),
             timeline_checker: TimelineChecker::default(),
             scan_checker: ReplicasServeSameData::new(
                 plan.allows_unclean_election,

@@ -56,7 +56,7 @@ impl RetentionChecker {
         let partition = PartitionIndex(0);
         // After an unclean election, offsets are reused for other records.
         if self.newest_position > Some(image.position())
-            || committed.is_unclean(topic.id, partition)
+            || committed.has_accepted_loss(topic.id, partition)
         {
             return;
         }

@@ -131,7 +131,7 @@ fn read_segment(
     // After an unclean election, the segment may belong to another lineage.
     let (topic, index) = (log.partition.topic_id, log.partition.partition);
     let reference = committed.log(topic, index);
-    let reference = reference.filter(|_| !committed.is_unclean(topic, index));
+    let reference = reference.filter(|_| !committed.has_accepted_loss(topic, index));
     let live = batches.iter().filter(|it| it.end > log.deleted_below);
     match reference.and_then(|it| it.find_difference(live)) {
         Some(difference) => Err(difference),

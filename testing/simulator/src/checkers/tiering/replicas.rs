@@ -86,11 +86,11 @@ impl TieringChecker {
             return Ok(());
         }
         self.replicas.insert((node.id, id), state);
-        let is_unclean = committed.is_unclean(topic, index);
+        let has_accepted_loss = committed.has_accepted_loss(topic, index);
         let epochs = replica.epochs.as_deref().unwrap_or_default();
         let missing = log.first_uncopied(remote_offsets.start, epochs);
         // The segments of another lineage expire without raising the log start offset.
-        let may_expire = is_unclean && view.has_retention(replica.name.topic.as_str());
+        let may_expire = has_accepted_loss && view.has_retention(replica.name.topic.as_str());
         if missing < remote_offsets.end && !may_expire {
             return Err(format!(
                 "retained records are local or remote: offset {missing} has no copy, and the \
@@ -98,7 +98,7 @@ impl TieringChecker {
                 remote_offsets.end
             ));
         }
-        let reference = committed.log(topic, index).filter(|_| !is_unclean);
+        let reference = committed.log(topic, index).filter(|_| !has_accepted_loss);
         let reference = reference.filter(|_| node.disk.corrupted_files().is_empty());
         let expected = reference.and_then(|it| replay(it, node, replica, remote_offsets));
         let (Some(expected), Some(actual)) = (expected, broker.producer_views(topic, index)) else {
