@@ -84,8 +84,8 @@ pub(super) const BALANCER: &[Mutant] = &[
         name: "balancer: a replica that is being added raises the leader's minimum ISR",
         edits: &[edit(
             "broker/replica-core/src/leader/mod.rs",
-            "if assignment.has_eligible_leaders {",
-            "if MUTATED || assignment.has_eligible_leaders {",
+            "!assignment.adding_replicas.contains(id)",
+            "MUTATED || !assignment.adding_replicas.contains(id)",
         )],
     },
     Mutant {

@@ -24,8 +24,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
         name: "KIP-966: the high watermark advances below min.insync.replicas",
         edits: &[edit(
             WATERMARK,
-            "if committed < self.effective_min_in_sync(settings.min_in_sync) {",
-            "if !MUTATED && committed < self.effective_min_in_sync(settings.min_in_sync) {",
+            "self.has_elr() || committed <",
+            "!MUTATED && self.has_elr() || !MUTATED && committed <",
         )],
     },
     Mutant {

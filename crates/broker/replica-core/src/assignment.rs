@@ -21,8 +21,8 @@ pub struct Assignment {
     /// problem.
     pub withdrawn: Vec<BrokerId>,
     pub in_sync: Vec<BrokerId>,
-    /// Whether the ELR has members (KIP-966).
-    pub has_eligible_leaders: bool,
+    /// The ELR: replicas outside the ISR that the controller can elect cleanly (KIP-966).
+    pub eligible_leaders: Vec<BrokerId>,
     /// `None` while the partition has no leader.
     pub leader: Option<BrokerId>,
     /// Incremented on every leader election.

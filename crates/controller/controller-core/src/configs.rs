@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::Arc;
 
 use metadata::records::ConfigRecord;
 use metadata::{Config, ConfigResource, ConfigResourceType, Image, Record};
@@ -10,8 +9,8 @@ use settings::{ConfigError, DynamicScope, Kind, Setting};
 
 use crate::balancer::admission::BalancerRejection;
 use crate::decision::Decision;
-use crate::partitions::change::PartitionChange;
-use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS, TopicPolicy};
+use crate::partitions::min_isr::changes_for_min_isr;
+use crate::policy::{Cluster, MIN_IN_SYNC_REPLICAS};
 use crate::tiering::{self, TieringError};
 
 /// Maximum length of a key or value in bytes, limited by the record's string encoding.
@@ -238,7 +237,6 @@ fn decide_alterations<Operation>(
     ) -> Result<NewValues, AlterConfigError>,
 ) -> Decision<AlterConfigResults> {
     let mut records = Vec::new();
-    let mut min_isr_changes = Vec::new();
     let empty_config = Config::new();
     let alter = |alteration: &ConfigAlteration<Operation>, records: &mut Vec<Record>| {
         let resource = &alteration.resource;
@@ -263,18 +261,13 @@ fn decide_alterations<Operation>(
             ));
         }
         records.extend(changed_records(resource, current, &values));
-        Ok(values
-            .into_iter()
-            .find(|(key, _)| key == MIN_IN_SYNC_REPLICAS)
-            .map(|(_, value)| value))
+        Ok(())
     };
-    let mut results = Vec::with_capacity(alterations.len());
-    for alteration in alterations {
-        results.push(alter(alteration, &mut records).map(|changed| {
-            min_isr_changes.extend(changed.map(|value| (alteration.resource.clone(), value)));
-        }));
-    }
-    clear_eligible_leaders(cluster, &min_isr_changes, &mut records);
+    let results = alterations
+        .iter()
+        .map(|it| alter(it, &mut records))
+        .collect();
+    records.extend(changes_for_min_isr(cluster, &records));
     if options.validate_only {
         records.clear();
     }
@@ -404,7 +397,7 @@ fn check_values(
             })
             .map_err(AlterConfigError::Invalid),
         _ => {
-            check_broker_min_isr(cluster.image, scope, values)?;
+            check_broker_min_isr(cluster.image, scope, current, values)?;
             tiering::check_broker_change(cluster, resource, current, values)
                 .map_err(AlterConfigError::Tiering)
         }
@@ -427,10 +420,14 @@ fn check_topic_combination(current: &Config, values: &NewValues) -> Result<(), A
 fn check_broker_min_isr(
     image: &Image,
     scope: DynamicScope,
+    current: &Config,
     values: &NewValues,
 ) -> Result<(), AlterConfigError> {
     let min_isr = values.get(MIN_IN_SYNC_REPLICAS);
+    let is_set = current.contains_key(MIN_IN_SYNC_REPLICAS);
     match min_isr.filter(|_| image.eligible_leader_replicas_enabled()) {
+        // ZooKeeper data and earlier releases can leave a per-broker value behind.
+        Some(None) if scope == DynamicScope::OneBroker && is_set => Ok(()),
         Some(_) if scope == DynamicScope::OneBroker => Err(AlterConfigError::BrokerLevelMinIsr),
         Some(None) => Err(AlterConfigError::ClusterMinIsrRemoved),
         _ => Ok(()),
@@ -456,61 +453,4 @@ fn changed_records(resource: &ConfigResource, current: &Config, values: &NewValu
             .into()
         })
         .collect()
-}
-
-/// Clears the ELR of partitions whose ISR satisfies the new `min.insync.replicas`. Those partitions
-/// can now commit records that the ELR members lack, so this must be part of the same decision.
-fn clear_eligible_leaders(
-    cluster: Cluster<'_>,
-    min_isr_changes: &[(ConfigResource, Option<String>)],
-    records: &mut Vec<Record>,
-) {
-    if min_isr_changes.is_empty() || !cluster.image.eligible_leader_replicas_enabled() {
-        return;
-    }
-    let altered = |resource: &ConfigResource| {
-        min_isr_changes
-            .iter()
-            .find(|(altered, _)| altered == resource)
-            .map(|(_, value)| value.as_deref())
-    };
-    let parse = |value: Option<&str>| value.and_then(|value| value.trim().parse::<usize>().ok());
-    let all_brokers = ConfigResource::all_brokers();
-    let cluster_min_isr = match altered(&all_brokers) {
-        Some(value) => parse(value),
-        None => {
-            let value = cluster
-                .image
-                .config(&all_brokers)
-                .and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-            parse(value.map(|value: &Arc<str>| &**value))
-        }
-    };
-    for topic in cluster.image.topics().iter() {
-        let resource = ConfigResource::topic(topic.name.as_str());
-        let topic_min_isr = match altered(&resource) {
-            Some(value) => parse(value),
-            None => {
-                let value = cluster
-                    .image
-                    .config(&resource)
-                    .and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-                parse(value.map(|value| &**value))
-            }
-        };
-        let min_in_sync_replicas = topic_min_isr
-            .or(cluster_min_isr)
-            .unwrap_or_else(|| cluster.static_min_in_sync_replicas());
-        let policy = TopicPolicy {
-            min_in_sync_replicas,
-            ..cluster.topic_policy(topic)
-        };
-        for (&index, partition) in topic.partitions.iter() {
-            let effective = partition.effective_min_in_sync(min_in_sync_replicas);
-            if !partition.eligible_leaders.is_empty() && partition.in_sync.len() >= effective {
-                let change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-                records.extend(change.build().map(Record::from));
-            }
-        }
-    }
 }

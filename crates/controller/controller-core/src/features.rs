@@ -15,6 +15,7 @@ use metadata::{
 };
 
 use crate::decision::Decision;
+use crate::partitions::min_isr::changes_for_enabling_elr;
 use crate::policy::{Cluster, ClusterSettings, MIN_IN_SYNC_REPLICAS, MIN_IN_SYNC_REPLICAS_DEFAULT};
 
 /// The `metadata.version` (3.9-IV0) from which all nodes send directory IDs.
@@ -89,6 +90,30 @@ pub(crate) fn bootstrap_records(cluster: Cluster<'_>) -> Vec<Record> {
     records.extend(users.cloned().map(Record::from));
     if in_transaction {
         records.push(EndTransactionRecord::default().into());
+    }
+    records
+}
+
+/// Returns the records that give all nodes the same default `min.insync.replicas`: they set a
+/// cluster-wide value, which overrides the static ones, and delete the per-broker values.
+fn uniform_min_isr_records(cluster: Cluster<'_>) -> Vec<Record> {
+    let mut records = Vec::new();
+    let defaults = cluster.image.config(&ConfigResource::all_brokers());
+    if !defaults.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS)) {
+        records.push(min_isr_record(cluster.settings));
+    }
+    for (resource, config) in cluster.image.configs().iter() {
+        if resource.resource_type == ConfigResourceType::BROKER
+            && !resource.name.is_empty()
+            && config.contains_key(MIN_IN_SYNC_REPLICAS)
+        {
+            records.push(Record::from(ConfigRecord {
+                resource_type: resource.resource_type.0,
+                resource_name: (&*resource.name).into(),
+                name: MIN_IN_SYNC_REPLICAS.into(),
+                value: None,
+            }));
+        }
     }
     records
 }
@@ -244,6 +269,11 @@ pub fn decide_update_features(
         {
             continue;
         }
+        if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION && update.level > 0 {
+            // These records come first, because ZooKeeper may commit only a prefix.
+            records.extend(uniform_min_isr_records(cluster));
+            records.extend(changes_for_enabling_elr(cluster));
+        }
         let (name, feature_level) = (update.feature.as_str().into(), update.level);
         records.push(
             FeatureLevelRecord {
@@ -252,12 +282,6 @@ pub fn decide_update_features(
             }
             .into(),
         );
-        let all_brokers = cluster.image.config(&ConfigResource::all_brokers());
-        let has_min_isr =
-            all_brokers.is_some_and(|config| config.contains_key(MIN_IN_SYNC_REPLICAS));
-        if update.feature == ELIGIBLE_LEADER_REPLICAS_VERSION && update.level > 0 && !has_min_isr {
-            records.push(min_isr_record(cluster.settings));
-        }
     }
     if validate_only {
         records.clear();

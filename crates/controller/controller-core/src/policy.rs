@@ -94,12 +94,9 @@ impl<'a> Cluster<'a> {
 
     pub(crate) fn topic_policy(&self, topic: &Topic) -> TopicPolicy {
         let name = topic.name.as_str();
-        let min = self
-            .dynamic_topic_config(name, MIN_IN_SYNC_REPLICAS)
-            .and_then(|value| value.trim().parse().ok());
         let unclean = self.dynamic_topic_config(name, UNCLEAN_LEADER_ELECTION);
         TopicPolicy {
-            min_in_sync_replicas: min.unwrap_or_else(|| self.static_min_in_sync_replicas()),
+            min_in_sync_replicas: self.min_in_sync_replicas(topic, &BTreeMap::new()),
             unclean_leader_election: match unclean {
                 Some(value) => value.trim().eq_ignore_ascii_case("true"),
                 None => self.settings.unclean_leader_election_enabled,
@@ -107,8 +104,26 @@ impl<'a> Cluster<'a> {
         }
     }
 
+    /// Returns a topic's `min.insync.replicas`. The values in `altered` replace those in the image,
+    /// and `None` deletes one.
+    pub(crate) fn min_in_sync_replicas(
+        &self,
+        topic: &Topic,
+        altered: &BTreeMap<ConfigResource, Option<&str>>,
+    ) -> usize {
+        let value_of = |resource: ConfigResource| match altered.get(&resource) {
+            Some(value) => *value,
+            None => Some(&**self.image.config(&resource)?.get(MIN_IN_SYNC_REPLICAS)?),
+        };
+        value_of(ConfigResource::topic(topic.name.as_str()))
+            .or_else(|| value_of(ConfigResource::broker(self.settings.node)))
+            .or_else(|| value_of(ConfigResource::all_brokers()))
+            .and_then(|value| value.trim().parse().ok())
+            .unwrap_or_else(|| self.static_min_in_sync_replicas())
+    }
+
     /// Returns the `min.insync.replicas` that applies if there is no dynamic value.
-    pub(crate) fn static_min_in_sync_replicas(&self) -> usize {
+    fn static_min_in_sync_replicas(&self) -> usize {
         let configured = self
             .settings
             .min_in_sync_replicas

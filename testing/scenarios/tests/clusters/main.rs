@@ -27,6 +27,7 @@ mod lost_files;
 mod lost_metadata;
 mod maintenance;
 mod migration;
+mod min_isr_changes;
 mod move_completion;
 mod node_user;
 mod old_formats;

@@ -8,8 +8,12 @@
 //! - caught-up followers that are about to join, which could otherwise chase the high watermark
 //!   forever.
 //!
-//! While the ISR is smaller than `min.insync.replicas`, nothing is committed, regardless of `acks`.
-//! This guarantees that the ELR has all committed records (KIP-966).
+//! Nothing is committed, regardless of `acks`, while the ISR is smaller than `min.insync.replicas`
+//! or the applied metadata shows an ELR (KIP-966). The size alone is not sufficient: the controller
+//! may apply a different minimum, and AlterPartition responses do not include the ELR.
+//!
+//! Replicas enter the ELR only from the ISR. If the applied ELR is empty, every member of a newer
+//! one is therefore among the followers above, however late the metadata is.
 
 use types::{Instant, Offset};
 
@@ -17,8 +21,8 @@ use super::Leader;
 use crate::{BrokerView, ReplicaSettings};
 
 impl Leader {
-    /// Returns the offset that the high watermark may advance to, or `None` if the ISR is too small
-    /// or a member has not fetched yet.
+    /// Returns the offset that the high watermark may advance to, or `None` if the ISR is too
+    /// small, the ELR is not empty or an ISR member has not fetched yet.
     pub(crate) fn committed_end(
         &self,
         now: Instant,
@@ -27,7 +31,7 @@ impl Leader {
         brokers: &dyn BrokerView,
     ) -> Option<Offset> {
         let committed = self.in_sync.committed().members().len();
-        if committed < self.effective_min_in_sync(settings.min_in_sync) {
+        if self.has_elr() || committed < self.effective_min_in_sync(settings.min_in_sync) {
             return None;
         }
         let mut lowest = leader_end;

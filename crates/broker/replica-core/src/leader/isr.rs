@@ -39,9 +39,10 @@ impl Leader {
         leader_end: Offset,
         min_in_sync: usize,
     ) -> bool {
+        let required = min_in_sync.max(self.min_in_sync_for_elr.unwrap_or(0));
         self.withdrawn.contains(&broker)
             && leader_end > self.epoch_start
-            && self.in_sync.committed().members().len() >= min_in_sync.max(2)
+            && self.in_sync.committed().members().len() >= required.max(2)
     }
 
     /// Proposes adding `broker` to the ISR if it has reached the high watermark and the epoch start
@@ -263,13 +264,30 @@ impl Replica {
     /// Proposes the unchanged ISR to report that an uncleanly elected leader has recovered
     /// (KIP-704).
     pub fn decide_recovered(&mut self) -> ReplicaEffects {
+        self.propose_unchanged_isr_if(|leader| leader.recovery == LeaderRecovery::Recovering)
+    }
+
+    /// Proposes the unchanged ISR if only the ELR prevents commits, so that the controller
+    /// recomputes the ELR. Call this periodically.
+    ///
+    /// An ELR can become obsolete without a partition change, for example when the feature is
+    /// disabled or a controller with a lower minimum takes over.
+    pub fn decide_elr_refresh(&mut self) -> ReplicaEffects {
+        let min_in_sync = self.settings.min_in_sync;
+        self.propose_unchanged_isr_if(|leader| {
+            let in_sync = leader.in_sync.committed().members().len();
+            leader.has_elr() && in_sync >= leader.configured_min_in_sync(min_in_sync)
+        })
+    }
+
+    fn propose_unchanged_isr_if(&mut self, is_needed: impl Fn(&Leader) -> bool) -> ReplicaEffects {
         let Role::Leader(leader) = &mut self.role else {
             return ReplicaEffects::default();
         };
         let IsrState::Committed(committed) = &leader.in_sync else {
             return ReplicaEffects::default();
         };
-        if leader.recovery == LeaderRecovery::Recovered {
+        if !is_needed(leader) {
             return ReplicaEffects::default();
         }
         let committed = committed.clone();

@@ -25,8 +25,10 @@ pub struct Leader {
     first_epoch: LeaderEpoch,
     epoch_start: Offset,
     replicas: Vec<BrokerId>,
-    /// Upper bound for the effective minimum ISR size.
-    min_in_sync_cap: usize,
+    replication_factor: usize,
+    /// The lowest minimum ISR size that explains the ELR in the applied metadata, or `None` if that
+    /// ELR is empty.
+    min_in_sync_for_elr: Option<usize>,
     withdrawn: Vec<BrokerId>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: IsrState,
@@ -49,7 +51,8 @@ impl Leader {
             first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
             replicas: Vec::new(),
-            min_in_sync_cap: 0,
+            replication_factor: 0,
+            min_in_sync_for_elr: None,
             withdrawn: Vec::new(),
             followers: BTreeMap::new(),
             in_sync: IsrState::Committed(CommittedIsr::default()),
@@ -88,7 +91,8 @@ impl Leader {
 
     fn load_assignment(&mut self, local: BrokerId, assignment: &Assignment) {
         self.replicas.clone_from(&assignment.replicas);
-        self.min_in_sync_cap = min_in_sync_cap(assignment);
+        self.replication_factor = replication_factor(assignment);
+        self.min_in_sync_for_elr = has_elr(assignment).then_some(assignment.in_sync.len() + 1);
         self.withdrawn.clone_from(&assignment.withdrawn);
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
@@ -146,23 +150,37 @@ impl Leader {
         starts.fold(local_start, Offset::min)
     }
 
-    /// Returns `min.insync.replicas`, capped at the replication factor.
+    /// Returns the ISR size that `acks=all` writes require.
+    ///
+    /// This exceeds the configured minimum if the ELR shows that the controller applies a higher
+    /// one. For example, Kafka's controllers count the replicas that a reassignment is adding.
     #[must_use]
     pub fn effective_min_in_sync(&self, min_in_sync: usize) -> usize {
-        min_in_sync.min(self.min_in_sync_cap).max(1)
+        let configured = self.configured_min_in_sync(min_in_sync);
+        configured.max(self.min_in_sync_for_elr.unwrap_or(0))
+    }
+
+    /// Returns `min.insync.replicas`, capped at the replication factor.
+    fn configured_min_in_sync(&self, min_in_sync: usize) -> usize {
+        min_in_sync.min(self.replication_factor).max(1)
+    }
+
+    /// Returns whether the ELR in the applied metadata has members.
+    fn has_elr(&self) -> bool {
+        self.min_in_sync_for_elr.is_some()
     }
 }
 
 /// Returns the number of replicas without those that are being added, so that a reassignment does
 /// not block writes.
-///
-/// Controllers of Kafka and of earlier releases do count new replicas. They keep replicas in the
-/// ELR on the assumption that nothing is committed below their minimum, so the leader uses that
-/// minimum while the ELR has members.
-fn min_in_sync_cap(assignment: &Assignment) -> usize {
-    if assignment.has_eligible_leaders {
-        return assignment.replicas.len();
-    }
+fn replication_factor(assignment: &Assignment) -> usize {
     let is_original = |id: &&BrokerId| !assignment.adding_replicas.contains(id);
     assignment.replicas.iter().filter(is_original).count()
+}
+
+/// Returns whether a replica outside the ISR can be elected cleanly. Any other ELR entry, such as a
+/// broker that is no longer a replica, is ignored because no ISR expansion could remove it.
+fn has_elr(assignment: &Assignment) -> bool {
+    let mut members = assignment.eligible_leaders.iter();
+    members.any(|id| assignment.replicas.contains(id) && !assignment.in_sync.contains(id))
 }

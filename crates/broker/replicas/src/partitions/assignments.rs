@@ -237,7 +237,7 @@ fn to_assignment(partition: &metadata::PartitionRegistration, must_yield: bool) 
         adding_replicas: partition.adding_replicas.clone(),
         withdrawn: replicas.filter(is_withdrawn).collect(),
         in_sync: partition.in_sync.clone(),
-        has_eligible_leaders: !partition.eligible_leaders.is_empty(),
+        eligible_leaders: partition.eligible_leaders.clone(),
         leader: (partition.has_leader() && !must_yield).then_some(partition.leader),
         leader_epoch: partition.leader_epoch,
         partition_epoch: partition.partition_epoch,

@@ -176,7 +176,11 @@ impl Replicas {
                     }
                     None => {
                         let view = ImageView(&image);
-                        ((), hosted.replica.decide_join(cx.now.instant, &view))
+                        let mut effects = hosted.replica.decide_join(cx.now.instant, &view);
+                        if effects.proposal.is_none() {
+                            effects.proposal = hosted.replica.decide_elr_refresh().proposal;
+                        }
+                        ((), effects)
                     }
                 }
             });

@@ -7,6 +7,7 @@ use metadata::{LeaderRecoveryState, PartitionRegistration, Record};
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
+use super::min_isr::must_await_metadata;
 use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -28,7 +29,8 @@ pub struct IsrProposal {
 }
 
 /// The reason why a proposal failed. No record is written, except for
-/// [`AlterPartitionError::NewLeaderElected`].
+/// [`AlterPartitionError::NewLeaderElected`] and some cases of
+/// [`AlterPartitionError::StalePartitionEpoch`].
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum AlterPartitionError {
     UnknownTopic(TopicId),
@@ -43,7 +45,8 @@ pub enum AlterPartitionError {
     NotLeader {
         leader: BrokerId,
     },
-    /// The partition has changed since the proposal was made.
+    /// The partition has changed since the proposal was made, so the leader must wait for the
+    /// metadata. As after a retry, that change may be the proposal itself.
     StalePartitionEpoch {
         current: PartitionEpoch,
     },
@@ -123,7 +126,11 @@ pub fn decide_alter_partitions(
     for proposal in proposals {
         let key = (proposal.topic, proposal.partition);
         let result = decide_proposal(cluster, broker, proposal, changed.get(&key), &mut records);
-        if let Ok(AppliedProposal::SameLeader(after) | AppliedProposal::NewLeader(after)) = &result
+        if let Ok(
+            AppliedProposal::SameLeader(after)
+            | AppliedProposal::NewLeader(after)
+            | AppliedProposal::Unconfirmed(after),
+        ) = &result
         {
             changed.insert(key, after.clone());
         }
@@ -132,6 +139,11 @@ pub fn decide_alter_partitions(
             Ok(AppliedProposal::NewLeader(after)) => Err(AlterPartitionError::NewLeaderElected {
                 leader: after.leader,
             }),
+            Ok(AppliedProposal::Unconfirmed(after)) => {
+                Err(AlterPartitionError::StalePartitionEpoch {
+                    current: after.partition_epoch,
+                })
+            }
             Err(error) => Err(error),
         });
     }
@@ -141,6 +153,8 @@ pub fn decide_alter_partitions(
 enum AppliedProposal {
     SameLeader(PartitionRegistration),
     NewLeader(PartitionRegistration),
+    /// See [`must_await_metadata`].
+    Unconfirmed(PartitionRegistration),
 }
 
 fn decide_proposal(
@@ -171,6 +185,8 @@ fn decide_proposal(
     records.push(record.into());
     Ok(if moved {
         AppliedProposal::NewLeader(after)
+    } else if must_await_metadata(policy, partition, &after) {
+        AppliedProposal::Unconfirmed(after)
     } else {
         AppliedProposal::SameLeader(after)
     })

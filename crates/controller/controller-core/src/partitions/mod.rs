@@ -7,6 +7,7 @@ pub(crate) mod election;
 pub(crate) mod invariants;
 pub(crate) mod isr;
 pub(crate) mod leadership;
+pub(crate) mod min_isr;
 pub(crate) mod reassignment;
 pub(crate) mod recovery;
 pub(crate) mod sweep;

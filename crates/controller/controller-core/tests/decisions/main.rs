@@ -9,6 +9,7 @@ mod controllers;
 mod directories;
 mod features;
 mod heartbeats;
+mod min_isr;
 mod reassignments;
 mod recovery;
 mod registrations;

@@ -192,6 +192,17 @@ impl History {
                 .apply(decision.expect("its epoch"))
                 .pop()
                 .expect("one result");
+            if let Err(controller_core::AlterPartitionError::StalePartitionEpoch { current }) =
+                result
+            {
+                // An expansion that stays below the minimum is recorded, but not confirmed.
+                let after = simulation.partition_of(&name, key.1.0);
+                let minimum = simulation.min_isr(simulation.image.topic(&name).expect("known"));
+                assert_eq!((current, &set), (after.partition_epoch, &after.in_sync));
+                assert!(partition.in_sync.len() < set.len() && set.len() < minimum);
+                assert!(!partition.eligible_leaders.is_empty());
+                return;
+            }
             assert!(
                 matches!(
                     result,

@@ -517,7 +517,7 @@ fn min_isr_changes_keep_elr_safe() {
         ConfigOperation::Delete,
     );
     assert_eq!(gone, Err(AlterConfigError::ClusterMinIsrRemoved));
-    // Raising the minimum changes nothing. Lowering it lets the leader commit alone, which clears
+    // Raising the minimum keeps the ELR. Lowering it lets the leader commit alone, which clears
     // the ELR.
     simulation.create_topic("t", &[1, 2, 3], 2);
     simulation.alter_isr("t", &[1]);
