@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::edits::Mutant;
 use super::{
-    availability, balancer, consistency, disks, groups, many_logs, migration, permissions,
+    availability, balancer, consistency, disks, groups, many_logs, migration, min_isr, permissions,
     share_and_streams, table, tiering, timeline, transactions, voters,
 };
 use Finder::{Features, Test};
@@ -14,7 +14,7 @@ use Finder::{Features, Test};
 pub(super) enum Finder {
     /// The simulator's histories with exactly these features. Each feature makes them slower.
     Features(&'static [&'static str]),
-    /// A test that runs random histories of its own.
+    /// A test that runs seeded histories of its own.
     Test {
         target: &'static str,
         name: &'static str,
@@ -61,6 +61,13 @@ const TABLES: &[(&[Mutant], Finder)] = &[
         Features(&["share-group"]),
     ),
     (tiering::TIERING, Features(&["tiering"])),
+    (
+        min_isr::MIN_ISR,
+        Test {
+            target: "clusters",
+            name: "leader_that_misses_raised_min_isr_commits_nothing_without_elr",
+        },
+    ),
 ];
 
 /// The bugs that need other features than their table, by the start of their names.

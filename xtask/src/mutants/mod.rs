@@ -14,6 +14,7 @@ mod edits;
 mod groups;
 mod many_logs;
 mod migration;
+mod min_isr;
 mod permissions;
 mod search;
 mod share_and_streams;
