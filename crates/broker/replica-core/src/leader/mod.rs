@@ -24,12 +24,12 @@ pub struct Leader {
     /// First epoch of this uninterrupted leadership.
     first_epoch: LeaderEpoch,
     epoch_start: Offset,
-    replicas: Vec<BrokerId>,
+    replicas: Box<[BrokerId]>,
     replication_factor: usize,
     /// The lowest minimum ISR size that explains the ELR in the applied metadata, or `None` if that
     /// ELR is empty.
     min_in_sync_for_elr: Option<usize>,
-    withdrawn: Vec<BrokerId>,
+    withdrawn: Box<[BrokerId]>,
     followers: BTreeMap<BrokerId, FollowerProgress>,
     in_sync: IsrState,
     /// Followers that an AlterPartition response has removed from the ISR. They limit the high
@@ -50,10 +50,10 @@ impl Leader {
             leader_epoch: assignment.leader_epoch,
             first_epoch: assignment.leader_epoch,
             epoch_start: log_end,
-            replicas: Vec::new(),
+            replicas: Box::default(),
             replication_factor: 0,
             min_in_sync_for_elr: None,
-            withdrawn: Vec::new(),
+            withdrawn: Box::default(),
             followers: BTreeMap::new(),
             in_sync: IsrState::Committed(CommittedIsr::default()),
             leaving_followers: Vec::new(),
@@ -90,10 +90,10 @@ impl Leader {
     }
 
     fn load_assignment(&mut self, local: BrokerId, assignment: &Assignment) {
-        self.replicas.clone_from(&assignment.replicas);
+        self.replicas = assignment.replicas.as_slice().into();
         self.replication_factor = replication_factor(assignment);
         self.min_in_sync_for_elr = has_elr(assignment).then_some(assignment.in_sync.len() + 1);
-        self.withdrawn.clone_from(&assignment.withdrawn);
+        self.withdrawn = assignment.withdrawn.as_slice().into();
         self.recovery = assignment.recovery;
         for (id, progress) in &mut self.followers {
             if self.in_sync.committed().contains(*id) && !assignment.in_sync.contains(id) {
