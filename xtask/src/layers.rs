@@ -8,7 +8,7 @@ use serde_json::Value;
 /// Crate names by layer, lowest first, without the `highwater-` prefix. A new dependency that does
 /// not point downward requires a decision record and a change to this table.
 const LAYERS: [&[&str]; 12] = [
-    &["types", "devtools"],
+    &["types", "fail-stop", "devtools"],
     &[
         "authentication",
         "codec",

@@ -34,7 +34,9 @@ where
     for attempt in attempts {
         let sender = sender.clone();
         // Sending fails if another attempt has already succeeded.
-        thread::spawn(move || drop(sender.send(attempt())));
+        thread::spawn(fail_stop::inherit_scope(move || {
+            drop(sender.send(attempt()))
+        }));
         match receiver.recv_timeout(head_start) {
             Ok(result) if is_final(&result) => return Some(result),
             Ok(failure) => last_failure = Some(failure),

@@ -58,7 +58,9 @@ impl Cluster {
         };
         let joined: Vec<_> = thread::scope(|scope| {
             let run = &run;
-            let threads = targets.into_iter().map(|it| scope.spawn(move || run(it)));
+            let threads = targets
+                .into_iter()
+                .map(|it| scope.spawn(fail_stop::inherit_scope(move || run(it))));
             let threads: Vec<_> = threads.collect();
             threads.into_iter().map(|thread| thread.join()).collect()
         });

@@ -159,7 +159,9 @@ impl Cluster {
         thread::scope(|scope| {
             let spawn = |broker: &'a Broker| {
                 let id = BrokerId(broker.id);
-                scope.spawn(move || (id, self.query_broker(broker, stopping, disks)))
+                scope.spawn(fail_stop::inherit_scope(move || {
+                    (id, self.query_broker(broker, stopping, disks))
+                }))
             };
             let threads: Vec<_> = brokers.map(spawn).collect();
             let joined = threads.into_iter().map(|thread| thread.join());

@@ -191,7 +191,9 @@ impl<C: BorrowMut<Cluster>> TopicReader<C> {
                     move |it: &mut Connection| it.call_within(&request, i16::MAX, REQUEST_TIMEOUT);
                 Some((
                     partitions,
-                    scope.spawn(move || leader.run(cluster, id, query)),
+                    scope.spawn(fail_stop::inherit_scope(move || {
+                        leader.run(cluster, id, query)
+                    })),
                 ))
             });
             for (partitions, thread) in threads.collect::<Vec<_>>() {

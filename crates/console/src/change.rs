@@ -16,8 +16,8 @@ use crate::error::Error;
 use crate::fields::Fields;
 use crate::http::{BODY_BYTES_MAX, response};
 use crate::login::{TOKEN_FIELD, random_secret};
+use crate::openapi;
 use crate::ui::{self, Page, Section, layout};
-use crate::{lock, openapi};
 
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 /// The field that selects the step: `edit`, `apply`, or by default the preview.
@@ -259,7 +259,7 @@ impl<'a> Form<'a> {
         let id = format!("{:.8}", random_secret().0);
         let separator = if url.contains('?') { '&' } else { '?' };
         let location = format!("{url}{separator}{}={id}", layout::NOTICE_FIELD);
-        *lock(&self.context.account().notice) = Some((id, message));
+        *self.context.account().notice.lock() = Some((id, message));
         response::redirect(&location)
     }
 }

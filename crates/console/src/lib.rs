@@ -28,7 +28,7 @@ mod routes;
 mod ui;
 
 use std::net::{SocketAddr, TcpListener};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::{io, thread};
 
 pub use config::{AccessPolicy, Config, Login, PublicUrl};
@@ -76,9 +76,4 @@ impl Console {
             Login::None | Login::Sasl(_) => base,
         }
     }
-}
-
-/// Locks a mutex, even if a handler panicked while holding it.
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,6 @@
 //! A broker and a controller that share listeners, as in ZooKeeper mode.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use broker::{Broker, FollowedQuorum, Voter};
 use bytes::Bytes;
@@ -9,6 +9,7 @@ use environment::{
     AuthenticationState, CallError, CallId, ConnectionInfo, Event, Node, Output, Reply, RequestId,
     Response,
 };
+use fail_stop::Mutex;
 use metadata::Image;
 use metadata_store::QuorumClaim;
 use types::{BrokerId, ControllerEpoch, Now};
@@ -41,10 +42,7 @@ impl CombinedNode {
 
     /// Makes the broker follow the quorum that has claimed the metadata, or else ZooKeeper.
     fn update_metadata_source(&self, now: Now, out: &mut Vec<Output>) {
-        let mut followed = self
-            .followed_quorum
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut followed = self.followed_quorum.lock();
         let claim = self.controller.quorum_claim();
         if *followed == claim {
             return;
@@ -107,10 +105,7 @@ impl CombinedNode {
         let (epoch, active) = self.controller.active();
         let active_id = active.as_ref().map(|(id, _)| *id);
         let has_changed = {
-            let mut reported = self
-                .reported_controller
-                .lock()
-                .unwrap_or_else(PoisonError::into_inner);
+            let mut reported = self.reported_controller.lock();
             let current = (epoch, active_id);
             *reported != current && {
                 *reported = current;

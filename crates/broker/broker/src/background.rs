@@ -105,6 +105,8 @@ impl<B> Background<B> {
         cx: &mut Context<'_>,
         task: impl FnOnce(&B, &mut Context<'_>),
     ) {
+        // The owner may be a request thread, and unwinding would never release the ownership.
+        let _critical = fail_stop::CriticalSection::enter();
         cx.owns_background = true;
         task(broker, cx);
         cx.owns_background = false;

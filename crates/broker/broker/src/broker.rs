@@ -483,6 +483,7 @@ impl LifecycleListener for Broker {
     fn on_stopped(&self, cx: &mut Context<'_>) {
         // Queue behind any running metadata update, which may still open logs and start fetches.
         self.background.run(self, cx, |broker, cx| {
+            fail_stop::injection_point("shutdown");
             broker.replicas.fetcher.stop();
             broker.replicas.close_logs(cx);
             broker.timeline_sync.save_and_stop(cx);

@@ -26,17 +26,8 @@ pub mod runtime;
 pub mod tiering;
 pub mod waiting;
 
-use std::sync::PoisonError;
-
-use crate::runtime::sync::{Mutex, MutexGuard};
-
 pub use monitoring::losses::Loss;
 pub use monitoring::replica_views::ReplicaView;
 pub use replicas::Replicas;
 pub use runtime::controllers::{FollowedQuorum, Voter};
-
-/// Acquires a mutex, ignoring poisoning. A panic under a lock is a failed assertion, which the
-/// process reports separately, so other threads continue with the existing state.
-pub fn locked<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
+pub use runtime::sync::locked;

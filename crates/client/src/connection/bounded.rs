@@ -1,10 +1,10 @@
 //! Requests whose response must fit a memory limit.
 
 use std::io::{self, Read as _};
-use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
+use fail_stop::Mutex;
 use protocol::{Request, decode_response};
 
 use super::Connection;
@@ -22,7 +22,7 @@ struct PooledBuffer(Vec<u8>);
 
 impl PooledBuffer {
     fn with_capacity(capacity: usize) -> Self {
-        let mut free = FREE_BUFFERS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut free = FREE_BUFFERS.lock();
         Self(free.pop().unwrap_or_else(|| Vec::with_capacity(capacity)))
     }
 }
@@ -36,7 +36,7 @@ impl AsRef<[u8]> for PooledBuffer {
 impl Drop for PooledBuffer {
     fn drop(&mut self) {
         self.0.clear();
-        let mut free = FREE_BUFFERS.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut free = FREE_BUFFERS.lock();
         free.push(std::mem::take(&mut self.0));
     }
 }

@@ -5,15 +5,14 @@
 
 use std::any::{Any, TypeId};
 use std::collections::HashMap;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, Instant};
 
+use fail_stop::{Condvar, Mutex};
 use tokio::sync::Semaphore;
 
 use crate::error::Error;
-use crate::lock;
 
 /// How long a page waits for a query if an older result is available.
 const REFRESH_WAIT: Duration = Duration::from_millis(300);
@@ -85,13 +84,13 @@ impl Cache {
     /// Returns the latest result if it is a success, without starting or waiting for a query.
     pub(crate) fn peek<T: Send + Sync + 'static>(&self, key: &str) -> Option<Arc<T>> {
         let key = (TypeId::of::<T>(), key.to_owned());
-        let (_, entry) = lock(&self.entries).get(&key)?.clone();
-        let (_, value) = lock(&entry.state).result.clone()?;
+        let (_, entry) = self.entries.lock().get(&key)?.clone();
+        let (_, value) = entry.state.lock().result.clone()?;
         value.ok()?.downcast().ok()
     }
 
     fn entry(&self, key: Key, max_age: Duration) -> Arc<Entry> {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let entry = entries
             .remove(&key)
             .map(|(_, entry)| entry)
@@ -109,11 +108,11 @@ impl Cache {
 
     /// Discards all results, including those of running queries.
     pub(crate) fn clear(&self) {
-        lock(&self.entries).clear();
+        self.entries.lock().clear();
     }
 
     pub(super) fn expire(&self, now: Instant) {
-        lock(&self.entries).retain(|_, (expiry, _)| now < *expiry);
+        self.entries.lock().retain(|_, (expiry, _)| now < *expiry);
     }
 }
 
@@ -124,7 +123,7 @@ impl Entry {
         started: Instant,
         query: Query,
     ) -> Option<(Duration, Value)> {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state
             .result
             .take_if(|(time, _)| time.elapsed() > max_age + STALE_MAX);
@@ -142,7 +141,7 @@ impl Entry {
             let waited = self
                 .completed
                 .wait_timeout_while(state, wait, |it| it.is_running);
-            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+            state = waited.0;
         }
         let (time, value) = state.result.as_ref()?;
         Some((time.elapsed(), value.clone()))
@@ -154,10 +153,9 @@ impl Entry {
             return false;
         };
         let run = move || {
-            let value =
-                catch_unwind(AssertUnwindSafe(query)).unwrap_or_else(|_| Err(Error::internal()));
+            let value = fail_stop::catch(query).unwrap_or_else(|| Err(Error::internal()));
             drop(permit);
-            *lock(&self.state) = State {
+            *self.state.lock() = State {
                 result: Some((Instant::now(), value)),
                 is_running: false,
             };

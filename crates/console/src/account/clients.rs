@@ -1,13 +1,14 @@
 //! Opens and pools Kafka clients.
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use authentication::Credentials;
 use client::{ClientError, Cluster};
+use fail_stop::Mutex;
 use views::Failure;
 
-use crate::{Config, Login, lock};
+use crate::{Config, Login};
 
 /// Timeout for a request that only reads.
 pub(crate) const QUERY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -43,7 +44,7 @@ impl Connector {
         if let Login::Sasl(_) = self.config.login {
             options.sasl_credentials = credentials.cloned();
         }
-        for address in &*lock(&self.brokers) {
+        for address in &*self.brokers.lock() {
             if !options.bootstrap.split(',').any(|it| it.trim() == address) {
                 options.bootstrap = format!("{},{address}", options.bootstrap);
             }
@@ -58,8 +59,8 @@ impl Connector {
         let addresses = cluster
             .brokers()
             .map(|it| format!("{}:{}", it.host, it.port));
-        *lock(&self.brokers) = addresses.collect();
-        *lock(&self.cluster_id) = Some(cluster.cluster_id().to_owned());
+        *self.brokers.lock() = addresses.collect();
+        *self.cluster_id.lock() = Some(cluster.cluster_id().to_owned());
     }
 }
 
@@ -81,7 +82,7 @@ impl Clients {
 
     /// Returns `None` until the console has reached the cluster.
     pub(crate) fn cluster_id(&self) -> Option<String> {
-        lock(&self.connector.cluster_id).clone()
+        self.connector.cluster_id.lock().clone()
     }
 
     /// Opens a client that is not pooled.
@@ -101,7 +102,7 @@ impl Clients {
     }
 
     fn take(&self) -> Result<Cluster, ClientError> {
-        let pooled = lock(&self.idle).pop();
+        let pooled = self.idle.lock().pop();
         let Some((_, mut cluster)) = pooled else {
             return self.connect(QUERY_TIMEOUT);
         };
@@ -111,13 +112,15 @@ impl Clients {
 
     fn put_back(&self, cluster: Cluster) {
         self.connector.remember_cluster(&cluster);
-        let mut idle = lock(&self.idle);
+        let mut idle = self.idle.lock();
         if idle.len() < IDLE_CLIENTS_MAX {
             idle.push((Instant::now(), cluster));
         }
     }
 
     pub(super) fn expire(&self, now: Instant) {
-        lock(&self.idle).retain(|(since, _)| now < *since + IDLE_TIMEOUT);
+        self.idle
+            .lock()
+            .retain(|(since, _)| now < *since + IDLE_TIMEOUT);
     }
 }

@@ -3,13 +3,12 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::thread;
 use std::time::{Duration, Instant};
 
+use fail_stop::Mutex;
 use tokio::sync::Semaphore;
-
-use crate::lock;
 
 pub(crate) const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between the first samples, so that a new chart fills quickly.
@@ -89,7 +88,7 @@ pub(crate) struct Histories(Arc<Samplers>);
 impl Default for Histories {
     fn default() -> Self {
         let samplers = Arc::default();
-        let mut accounts = lock(&ACCOUNTS);
+        let mut accounts = ACCOUNTS.lock();
         accounts.retain(|it| it.strong_count() > 0);
         accounts.push(Arc::downgrade(&samplers));
         Self(samplers)
@@ -98,15 +97,17 @@ impl Default for Histories {
 
 /// Stops the least recently viewed sampler of all accounts if there are too many.
 fn enforce_total_limit() {
-    let accounts = lock(&ACCOUNTS);
+    let accounts = ACCOUNTS.lock();
     let mut times = Vec::new();
     for samplers in accounts.iter().filter_map(Weak::upgrade) {
-        times.extend(lock(&samplers).values().map(|it| it.last_viewed));
+        times.extend(samplers.lock().values().map(|it| it.last_viewed));
     }
     if times.len() > TOTAL_SAMPLERS_MAX {
         let oldest = times.into_iter().min();
         for samplers in accounts.iter().filter_map(Weak::upgrade) {
-            lock(&samplers).retain(|_, it| Some(it.last_viewed) != oldest);
+            samplers
+                .lock()
+                .retain(|_, it| Some(it.last_viewed) != oldest);
         }
     }
 }
@@ -121,10 +122,10 @@ struct Sampler {
 impl Histories {
     /// Returns the samples for `key`, and starts sampling with `measure` if necessary.
     pub(crate) fn get(&self, key: &str, interval: Duration, measure: Measure) -> History {
-        let mut samplers = lock(&self.0);
+        let mut samplers = self.0.lock();
         if let Some(sampler) = samplers.get_mut(key) {
             sampler.last_viewed = Instant::now();
-            return lock(&sampler.history).clone();
+            return sampler.history.lock().clone();
         }
         if samplers.len() >= SAMPLERS_MAX {
             let oldest = samplers.values().map(|it| it.last_viewed).min();
@@ -137,7 +138,9 @@ impl Histories {
     }
 
     pub(super) fn expire(&self, now: Instant) {
-        lock(&self.0).retain(|_, it| now < it.last_viewed + IDLE_TIMEOUT);
+        self.0
+            .lock()
+            .retain(|_, it| now < it.last_viewed + IDLE_TIMEOUT);
     }
 }
 
@@ -171,8 +174,9 @@ fn sample_until(
     history: &Mutex<History>,
 ) {
     for count in 1.. {
-        let (time, sample) = (Instant::now(), measure());
-        lock(history).push(time, sample);
+        let time = Instant::now();
+        let sample = fail_stop::catch(&mut measure).unwrap_or_default();
+        history.lock().push(time, sample);
         let interval = if count < INITIAL_SAMPLES {
             INITIAL_INTERVAL
         } else {
@@ -213,7 +217,7 @@ mod tests {
         for account in &accounts {
             account.get("a", SAMPLE_INTERVAL, Box::new(Sample::new));
         }
-        assert!(lock(&accounts[0].0).is_empty());
-        assert_eq!(lock(&accounts[TOTAL_SAMPLERS_MAX].0).len(), 1);
+        assert!(accounts[0].0.lock().is_empty());
+        assert_eq!(accounts[TOTAL_SAMPLERS_MAX].0.lock().len(), 1);
     }
 }

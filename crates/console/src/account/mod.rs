@@ -5,11 +5,12 @@ mod cache;
 mod clients;
 mod history;
 
+use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, Mutex};
 use std::time::Instant;
 
 use authentication::Credentials;
+use fail_stop::Mutex;
 
 pub(crate) use cache::Cache;
 pub(crate) use clients::{Clients, Connector, QUERY_TIMEOUT};

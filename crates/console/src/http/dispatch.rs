@@ -63,8 +63,8 @@ impl Limit {
         work: impl FnOnce() -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         let permit = self.acquire().await?;
-        let task = tokio::task::spawn_blocking(move || (work(), permit).0);
-        task.await.unwrap_or_else(|_| Err(Error::internal()))
+        let task = tokio::task::spawn_blocking(move || (fail_stop::catch(work), permit).0);
+        task.await.ok().flatten().ok_or_else(Error::internal)?
     }
 }
 

@@ -2,12 +2,13 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Router;
 use axum::http::Request;
 use axum::response::Response;
+use fail_stop::Mutex;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
 use hyper::service::{Service as _, service_fn};
@@ -20,7 +21,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
 
 use super::{guard, response};
-use crate::{Config, lock};
+use crate::Config;
 
 const CONNECTIONS_MAX: usize = 64;
 /// Maximum size of the request line and headers.
@@ -46,14 +47,14 @@ struct Activity {
 impl Peer {
     /// Records progress of an authenticated request.
     pub(super) fn record_activity(&self) {
-        *lock(&self.activity) = Activity {
+        *self.activity.lock() = Activity {
             is_authenticated: true,
             time: Instant::now(),
         };
     }
 
     async fn stalled(&self) {
-        let deadline = || lock(&self.activity).time + STALL_TIMEOUT;
+        let deadline = || self.activity.lock().time + STALL_TIMEOUT;
         while Instant::now() < deadline() {
             sleep_until(deadline()).await;
         }
@@ -66,7 +67,7 @@ impl<T: AsyncRead + AsyncWrite + Send + Unpin> Transport for T {}
 
 /// Accepts connections until the process exits.
 pub(super) async fn accept(listener: TcpListener, router: Router, config: &Arc<Config>) {
-    let mut connections: Vec<(Arc<Peer>, JoinHandle<()>)> = Vec::new();
+    let mut connections: Vec<(Arc<Peer>, JoinHandle<_>)> = Vec::new();
     loop {
         let Ok((stream, mut address)) = listener.accept().await else {
             // The process is probably out of file descriptors.
@@ -75,7 +76,7 @@ pub(super) async fn accept(listener: TcpListener, router: Router, config: &Arc<C
         };
         connections.retain(|(_, task)| !task.is_finished());
         if connections.len() >= CONNECTIONS_MAX {
-            connections.sort_by_cached_key(|(peer, _)| *lock(&peer.activity));
+            connections.sort_by_cached_key(|(peer, _)| *peer.activity.lock());
             connections.remove(0).1.abort();
         }
         address.set_ip(address.ip().to_canonical());
@@ -90,7 +91,7 @@ pub(super) async fn accept(listener: TcpListener, router: Router, config: &Arc<C
             router.clone(),
             Arc::clone(config),
         );
-        connections.push((peer, tokio::spawn(task)));
+        connections.push((peer, tokio::spawn(fail_stop::catch_async(task))));
         tokio::task::yield_now().await;
     }
 }
@@ -106,7 +107,7 @@ async fn serve(stream: TcpStream, peer: Arc<Peer>, router: Router, config: Arc<C
         },
     };
     let service = service_fn(|mut request: Request<Incoming>| {
-        lock(&peer.activity).time = Instant::now();
+        peer.activity.lock().time = Instant::now();
         request.extensions_mut().insert(Arc::clone(&peer));
         async {
             let mut response = route(request, &router, &config).await;

@@ -51,7 +51,7 @@ pub(super) fn respond(mut source: EventSource) -> Result<Response, Error> {
         let _permit = permit;
         let mut chunk = HEARTBEAT.to_owned();
         while sender.blocking_send(chunk).is_ok() {
-            chunk = match source() {
+            chunk = match fail_stop::catch(&mut source).unwrap_or_else(|| Err(Error::internal())) {
                 Ok(events) if events.is_empty() => HEARTBEAT.to_owned(),
                 Ok(events) => events.into_iter().map(|event| event.0).collect(),
                 Err(error) => return drop(sender.blocking_send(Event::json("failure", &error).0)),

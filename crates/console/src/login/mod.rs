@@ -7,12 +7,13 @@ mod throttle;
 mod verifier;
 
 use std::net::SocketAddr;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Instant;
 
 use authentication::Secret;
 use axum::http::{HeaderMap, StatusCode};
 use base64ct::{Base64UrlUnpadded, Encoding as _};
+use fail_stop::Mutex;
 
 use self::sessions::{Session, Sessions};
 use self::throttle::Throttle;
@@ -21,7 +22,7 @@ use crate::account::{Account, Connector};
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::http::header;
-use crate::{Config, Login, lock};
+use crate::{Config, Login};
 
 pub(crate) use page::{LoginHandler, LoginRequest, ROUTES};
 
@@ -125,10 +126,14 @@ impl Logins {
         browser: SocketAddr,
         verify: impl FnOnce(&Verifier, &Proof, SocketAddr) -> Result<Arc<Account>, Error>,
     ) -> Result<Arc<Account>, Error> {
-        lock(&self.throttle).check(browser.ip(), proof, Instant::now())?;
+        self.throttle
+            .lock()
+            .check(browser.ip(), proof, Instant::now())?;
         let account = verify(&self.verifier, proof, browser);
         if is_rejected(&account) {
-            lock(&self.throttle).record_failure(browser.ip(), proof, Instant::now());
+            self.throttle
+                .lock()
+                .record_failure(browser.ip(), proof, Instant::now());
         }
         account
     }
@@ -142,7 +147,7 @@ impl Logins {
     }
 
     pub(crate) fn new_link_secret(&self) -> String {
-        lock(&self.link_secret).insert(random_secret()).0.clone()
+        self.link_secret.lock().insert(random_secret()).0.clone()
     }
 
     /// Forgets expired sessions and credentials, and closes idle connections.

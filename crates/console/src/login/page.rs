@@ -11,11 +11,11 @@ use maud::{Markup, html};
 
 use super::verifier::{Proof, Verifier};
 use super::{Logins, TOKEN_FIELD, check_token};
+use crate::Login;
 use crate::error::Error;
 use crate::fields::Fields;
 use crate::http::{header, response};
 use crate::ui::{self, layout};
-use crate::{Login, lock};
 
 pub(crate) struct LoginRequest {
     pub(crate) browser: SocketAddr,
@@ -38,7 +38,9 @@ fn show(logins: &Logins, request: &LoginRequest) -> Result<Response, Error> {
         Login::Sasl(_) => Ok(respond_with_form(logins, request, None)),
         Login::Link => {
             let given = request.fields.get("secret");
-            if lock(&logins.link_secret)
+            if logins
+                .link_secret
+                .lock()
                 .take_if(|it| it.matches(given))
                 .is_some()
             {

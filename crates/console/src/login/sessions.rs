@@ -1,15 +1,14 @@
 //! Browser sessions and their cookies. Sessions exist only in the memory of this process.
 
 use std::collections::HashMap;
-use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use authentication::Secret;
 use axum::http::HeaderMap;
+use fail_stop::Mutex;
 
 use super::verifier::Proof;
 use super::{fingerprint, random_secret};
-use crate::lock;
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 const LIFETIME: Duration = Duration::from_secs(12 * 3600);
@@ -60,7 +59,7 @@ impl Sessions {
             created: now,
             last_used: now,
         };
-        let mut sessions = lock(&self.sessions);
+        let mut sessions = self.sessions.lock();
         if sessions.len() >= SESSIONS_MAX {
             // Users who sign in repeatedly displace their own sessions first.
             let oldest = sessions
@@ -74,7 +73,7 @@ impl Sessions {
     }
 
     pub(super) fn find(&self, headers: &HeaderMap, now: Instant) -> Option<Session> {
-        let mut sessions = lock(&self.sessions);
+        let mut sessions = self.sessions.lock();
         let session = sessions
             .get_mut(&self.key(headers)?)
             .filter(|it| it.is_valid(now))?;
@@ -84,12 +83,14 @@ impl Sessions {
 
     pub(super) fn remove(&self, headers: &HeaderMap) {
         if let Some(key) = self.key(headers) {
-            lock(&self.sessions).remove(&key);
+            self.sessions.lock().remove(&key);
         }
     }
 
     pub(super) fn expire(&self, now: Instant) {
-        lock(&self.sessions).retain(|_, session| session.is_valid(now));
+        self.sessions
+            .lock()
+            .retain(|_, session| session.is_valid(now));
     }
 
     /// Returns the `Set-Cookie` value that deletes the cookie.
@@ -145,7 +146,7 @@ mod tests {
         for _ in 0..2 * SESSIONS_MAX {
             open(&sessions, "b", start + Duration::from_secs(1));
         }
-        assert_eq!(lock(&sessions.sessions).len(), SESSIONS_MAX);
+        assert_eq!(sessions.sessions.lock().len(), SESSIONS_MAX);
         assert!(sessions.find(&first, start).is_some());
     }
 }

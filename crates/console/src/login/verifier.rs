@@ -2,19 +2,20 @@
 
 use std::collections::HashMap;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use authentication::{Credentials, Mechanism, Secret};
 use axum::http::StatusCode;
 use base64ct::{Base64, Encoding as _};
 use client::ClientError;
+use fail_stop::Mutex;
 
 use super::fingerprint;
 use crate::account::{Account, Connector, QUERY_TIMEOUT};
 use crate::error::Error;
-use crate::{Config, Login, lock};
+use crate::{Config, Login};
 
 /// How long credentials are trusted before a broker must accept them again.
 const VERIFICATION_INTERVAL: Duration = Duration::from_secs(5 * 60);
@@ -100,7 +101,7 @@ impl Verifier {
         proof: &Proof,
         browser: SocketAddr,
     ) -> Result<Arc<Account>, Error> {
-        let known = lock(&self.accounts).get(&proof.key()).cloned();
+        let known = self.accounts.lock().get(&proof.key()).cloned();
         let known = known.filter(|it| !it.account.is_rejected.load(Ordering::Relaxed));
         match known.filter(|it| proof.is_trusted(it.time.elapsed(), SystemTime::now())) {
             Some(known) => Ok(known.account),
@@ -118,7 +119,7 @@ impl Verifier {
                 remedy,
             ));
         };
-        let mut accounts = lock(&self.accounts);
+        let mut accounts = self.accounts.lock();
         let known = accounts.remove(&proof.key()).map(|it| it.account);
         let account = known
             .filter(|it| it.clients.credentials.as_ref() == Some(&credentials))
@@ -187,7 +188,7 @@ impl Verifier {
             _ => return Vec::new(),
         };
         mechanisms.retain(|it| (*it == Mechanism::OauthBearer) == proof.user.is_empty());
-        let known = lock(&self.accounts).get(&proof.key()).cloned();
+        let known = self.accounts.lock().get(&proof.key()).cloned();
         let previous =
             known.and_then(|it| Some(it.account.clients.credentials.as_ref()?.mechanism));
         mechanisms.sort_by_key(|it| (Some(*it) != previous, *it == Mechanism::Plain));
@@ -195,11 +196,11 @@ impl Verifier {
     }
 
     pub(super) fn forget(&self, proof: &Proof) {
-        lock(&self.accounts).remove(&proof.key());
+        self.accounts.lock().remove(&proof.key());
     }
 
     pub(super) fn expire(&self, now: Instant) {
-        let mut accounts = lock(&self.accounts);
+        let mut accounts = self.accounts.lock();
         accounts.retain(|_, it| now < it.time + 2 * VERIFICATION_INTERVAL);
         accounts.values().for_each(|it| it.account.expire(now));
     }

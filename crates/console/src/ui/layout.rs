@@ -11,7 +11,6 @@ use super::{Page, Section, Tone, notice, problem, sentence, target, text, visibl
 use crate::context::{Context, Freshness};
 use crate::error::Error;
 use crate::http::{asset_url, response};
-use crate::lock;
 use crate::login::TOKEN_FIELD;
 
 /// The query parameter with the ID of the message about a completed change.
@@ -23,7 +22,7 @@ pub(crate) fn respond(context: &Context, page: &Page) -> Response {
     let freshness = context.freshness.get();
     let is_loading = freshness.is_pending || freshness.is_stale;
     let refresh = is_loading.then_some(PENDING_REFRESH).or(page.refresh);
-    let completed = lock(&context.account().notice).clone();
+    let completed = context.account().notice.lock().clone();
     let completed = completed.filter(|(id, _)| id == context.query.get(NOTICE_FIELD));
     let body = html! {
         a.skip href="#main" { "Skip to content" }

@@ -38,7 +38,7 @@ pub enum ObstacleKind {
     LeaderUnreachable,
     /// Rack placement pauses because only some brokers have a rack.
     RackMissing,
-    /// The planner has failed because of a bug.
+    /// The planner has failed because of a bug. Only controllers of release 0.3.0 report this.
     PlannerFailed,
     /// A broker stays above the disk limit, or has no room for its share of the replicas.
     DiskFull,

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use environment::{
     CallId, ConnectionInfo, Disk, Endpoint, Entropy, Event, JobId, Node, Output, Reply, RequestId,
 };
+use fail_stop::{Mutex, MutexGuard};
 use metadata_store::{
     Effects, Embedded, EmbeddedSettings, Memory, QuorumClaim, Zookeeper, ZookeeperSettings,
 };
@@ -113,7 +114,7 @@ impl Controller {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Runs `call` on the locked state, then updates the driver's connection limits. If the
@@ -127,7 +128,7 @@ impl Controller {
         let result = call(&mut state, out);
         let shares_listeners = matches!(state.store, ControllerStore::Zookeeper(_));
         if let Some(config) = state.settings.node.as_deref().filter(|_| !shares_listeners) {
-            let mut limits = self.limits.lock().unwrap_or_else(PoisonError::into_inner);
+            let mut limits = self.limits.lock();
             limits.update(state.settings.node_id, config, state.image(), out);
         }
         result
@@ -257,7 +258,10 @@ impl Node for Controller {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        self.with_state(out, |state, out| state.handle(now, from, id, request, out))
+        self.with_state(out, |state, out| {
+            fail_stop::injection_point("controller-request");
+            state.handle(now, from, id, request, out)
+        })
     }
 
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {

@@ -5,10 +5,11 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use codec::{Piece, Records};
+use fail_stop::{Mutex, MutexGuard};
 use metadata::Record;
 use quorum_core::{FetchPlan, LogPosition, QuorumError};
 use types::{BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
@@ -186,7 +187,7 @@ impl Memory {
     }
 
     fn lock(&self) -> MutexGuard<'_, SharedState> {
-        self.shared.lock().unwrap_or_else(PoisonError::into_inner)
+        self.shared.lock()
     }
 
     /// Deposes the active controller, as a session expiry would. The controller may be notified

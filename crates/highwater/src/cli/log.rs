@@ -6,16 +6,19 @@
 use std::backtrace::{Backtrace, BacktraceStatus};
 use std::collections::VecDeque;
 use std::io::{self, IsTerminal as _, Write};
-use std::panic::{self, PanicHookInfo};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::panic::PanicHookInfo;
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use authentication::ClientText;
 use authorizer_core::AUDIT;
+use fail_stop::{Condvar, Mutex, MutexGuard, Severity};
 use tracing::{Level, Metadata};
 use tracing_subscriber::filter::LevelFilter;
 use tracing_subscriber::fmt::MakeWriter;
+use tracing_subscriber::fmt::format::Writer;
+use tracing_subscriber::fmt::time::{FormatTime as _, SystemTime};
 use tracing_subscriber::layer::SubscriberExt as _;
 
 use super::log_filter;
@@ -26,11 +29,13 @@ use crate::server::{audit, log_levels};
 const FILTER_VARIABLE: &str = "HIGHWATER_LOG";
 /// Maximum number of queued lines. Further lines are dropped.
 const QUEUED_LINES_MAX: usize = 10_000;
+/// Maximum number of queued lines that are still written before a fatal panic's message.
+const FINAL_LINES_MAX: usize = 100;
 /// Timeout for flushing the queue on exit.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Starts logging at `level`, unless `HIGHWATER_LOG` sets a filter. Dropping the returned guard
-/// flushes the queued lines.
+/// Starts logging at `level`, unless `HIGHWATER_LOG` sets a filter, and makes panics fatal.
+/// Dropping the returned guard flushes the queued lines.
 pub(crate) fn start(level: &str) -> FlushGuard {
     let env_filter = std::env::var(FILTER_VARIABLE).ok();
     let env_filter = env_filter.and_then(|filter| log_filter::parse(&filter));
@@ -66,7 +71,21 @@ pub(crate) fn start(level: &str) -> FlushGuard {
         // If the thread cannot be started, the node runs without a log.
         let _ = builder.spawn(move || writer_queue.write_all(&mut io::stderr()));
         let panic_queue = Arc::clone(&lines);
-        panic::set_hook(Box::new(move |panic| panic_queue.push(format_panic(panic))));
+        fail_stop::install_hook(move |panic, severity| {
+            let line = format_panic(panic, severity, is_journal);
+            match severity {
+                Severity::Recoverable => panic_queue.push(line),
+                Severity::Fatal => panic_queue.push_final(line),
+            }
+            // The message goes first, because the process may exit while symbols are resolved.
+            let backtrace = Backtrace::capture();
+            if backtrace.status() == BacktraceStatus::Captured {
+                panic_queue.push(backtrace.to_string().into_bytes());
+            }
+            if severity == Severity::Fatal {
+                panic_queue.flush(FLUSH_TIMEOUT);
+            }
+        });
     }
     FlushGuard(lines)
 }
@@ -87,21 +106,34 @@ pub(crate) struct FlushGuard(Arc<LineQueue>);
 impl Drop for FlushGuard {
     fn drop(&mut self) {
         self.0.flush(FLUSH_TIMEOUT);
+        // The main thread must not exit with code 0 while another reports a fatal panic.
+        fail_stop::block_if_exiting();
     }
 }
 
-/// Formats a panic like the default hook, which is not used because it could block on standard
-/// error.
-fn format_panic(panic: &PanicHookInfo<'_>) -> Vec<u8> {
+/// Formats a panic as a log line. It bypasses `tracing`, so that no filter can suppress it.
+fn format_panic(panic: &PanicHookInfo<'_>, severity: Severity, is_journal: bool) -> Vec<u8> {
+    let mut prefix = String::new();
+    if is_journal {
+        prefix.push_str("<3>");
+    } else if SystemTime
+        .format_time(&mut Writer::new(&mut prefix))
+        .is_ok()
+    {
+        prefix.push(' ');
+    }
+    let consequence = match severity {
+        Severity::Recoverable => "a request failed",
+        Severity::Fatal => "the node is exiting",
+    };
     let thread = thread::current();
     let thread = thread.name().unwrap_or("<unnamed>");
-    let backtrace = Backtrace::capture();
-    let backtrace = match backtrace.status() {
-        BacktraceStatus::Captured => format!("{backtrace}"),
-        _ => String::new(),
-    };
     let panic = ClientText::with_limit(panic, MESSAGE_BYTES_MAX);
-    format!("thread '{thread}' {panic}\n{backtrace}").into_bytes()
+    format!(
+        "{prefix}ERROR {consequence} because of a bug in Highwater. Please report it: \
+         thread '{thread}' {panic}\n"
+    )
+    .into_bytes()
 }
 
 /// The queue between the logging threads and the writer thread.
@@ -121,7 +153,7 @@ struct QueueState {
 
 impl LineQueue {
     fn lock(&self) -> MutexGuard<'_, QueueState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Queues a line, or drops it if the queue is full. Never waits for the log's reader.
@@ -136,6 +168,16 @@ impl LineQueue {
         self.changed.notify_all();
     }
 
+    /// Queues the message of a fatal panic, and drops a backlog that would delay it.
+    fn push_final(&self, line: Vec<u8>) {
+        let mut state = self.lock();
+        let excess = state.lines.len().saturating_sub(FINAL_LINES_MAX);
+        state.lines.drain(..excess);
+        state.dropped_lines += excess as u64;
+        state.lines.push_back(line);
+        self.changed.notify_all();
+    }
+
     /// Waits for the next line. Returns it with the number of lines dropped since the previous
     /// call.
     fn next(&self) -> (Vec<u8>, u64) {
@@ -147,8 +189,7 @@ impl LineQueue {
                 state.is_writing = true;
                 return (line, std::mem::take(&mut state.dropped_lines));
             }
-            let woken = self.changed.wait(state);
-            state = woken.unwrap_or_else(PoisonError::into_inner);
+            state = self.changed.wait(state);
         }
     }
 
@@ -312,5 +353,14 @@ mod tests {
         }
         assert_eq!(lines.next(), (b"0".to_vec(), 5));
         assert_eq!(lines.next(), (b"1".to_vec(), 0));
+    }
+
+    #[test]
+    fn final_line_replaces_backlog_of_full_queue() {
+        let lines = LineQueue::default();
+        (0..QUEUED_LINES_MAX).for_each(|_| lines.push(Vec::new()));
+        lines.push_final(b"panic".to_vec());
+        assert_eq!(lines.lock().lines[FINAL_LINES_MAX], b"panic");
+        assert_eq!(lines.next().1, (QUEUED_LINES_MAX - FINAL_LINES_MAX) as u64);
     }
 }

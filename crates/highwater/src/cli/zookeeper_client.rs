@@ -1,7 +1,7 @@
 //! A blocking ZooKeeper client for commands, built on the same session driver as the broker.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -11,6 +11,7 @@ use environment::{
     ZookeeperRequest,
 };
 use environment_os::{Driver, DriverSettings, HostedNodeSpec, OsClock};
+use fail_stop::{Condvar, Mutex, MutexGuard};
 use metadata_store::ZnodeTree;
 use types::Now;
 
@@ -44,9 +45,7 @@ struct EventCollector {
 
 impl EventCollector {
     fn lock(&self) -> MutexGuard<'_, SessionStatus> {
-        self.status
-            .lock()
-            .unwrap_or_else(|poisoned| poisoned.into_inner())
+        self.status.lock()
     }
 
     fn wait(
@@ -70,8 +69,7 @@ impl EventCollector {
                     timeout.as_secs()
                 ));
             }
-            let waited = self.changed.wait_timeout(status, remaining);
-            status = waited.map_or_else(|poisoned| poisoned.into_inner().0, |(status, _)| status);
+            status = self.changed.wait_timeout(status, remaining).0;
         }
     }
 }

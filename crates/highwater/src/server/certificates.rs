@@ -2,10 +2,11 @@
 //! or settings change.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use environment_os::{Admission, ReloadableTls};
+use fail_stop::{Mutex, MutexGuard};
 use metrics::{Exposition, metric};
 use settings::{BrokerConfig, TlsConfig};
 use tls::rustls::{ClientConfig, ServerConfig};
@@ -35,7 +36,7 @@ pub(crate) struct CertificateExpiries(Arc<Mutex<BTreeMap<String, u64>>>);
 
 impl CertificateExpiries {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     fn update(&self, listener: &str, configs: &TlsConfigs) {
@@ -185,7 +186,7 @@ fn log_new_certificates(name: &str) {
 
 impl ListenerTls {
     fn loaded(&self) -> MutexGuard<'_, Arc<LoadedStores>> {
-        self.loaded.lock().unwrap_or_else(PoisonError::into_inner)
+        self.loaded.lock()
     }
 
     fn snapshot(&self) -> Arc<LoadedStores> {

@@ -4,10 +4,11 @@
 mod saved;
 
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use broker::{ListenerSecurity, SecurityPlatform, StoreReload, stored_listener_settings};
+use fail_stop::Mutex;
 use settings::{
     BrokerConfig, HostEnvironment, KeySource, ListenerSettings, SecurityValues, SigningKeys,
     TlsConfig, TrustSource,
@@ -175,7 +176,7 @@ impl SecurityPlatform for OsSecurity {
     }
 
     fn save(&self, listener: &str, applied: SecurityValues) {
-        let mut saved = self.saved.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut saved = self.saved.lock();
         if let Err(error) = saved.store(listener, applied) {
             tracing::error!(
                 "cannot write {}: {error}. The next start uses outdated TLS and SASL settings to \

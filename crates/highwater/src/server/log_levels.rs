@@ -4,13 +4,13 @@
 //! DEBUG and TRACE expire, so that a forgotten setting cannot fill a disk.
 
 use std::collections::BTreeMap;
-use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::{Duration, Instant};
 
 use authentication::ClientText;
 use authorizer_core::{AUDIT, Origin};
 use broker::{Diagnostics, LogLevelChanges};
+use fail_stop::{Condvar, Mutex, MutexGuard};
 use tracing::{Level, Subscriber};
 use tracing_subscriber::filter::{LevelFilter, Targets};
 use tracing_subscriber::layer::SubscriberExt as _;
@@ -72,7 +72,7 @@ pub(crate) fn install(
 }
 
 fn lock() -> MutexGuard<'static, Option<LiveFilter>> {
-    FILTER.lock().unwrap_or_else(PoisonError::into_inner)
+    FILTER.lock()
 }
 
 /// Returns the effective filter. It never hides the audit log or the changes of log levels.
@@ -169,13 +169,8 @@ fn run_expiry_thread() {
     let mut guard = lock();
     while let Some(filter) = guard.as_mut() {
         guard = match filter.expire(Instant::now()) {
-            Some(timeout) => {
-                CHANGED
-                    .wait_timeout(guard, timeout)
-                    .unwrap_or_else(PoisonError::into_inner)
-                    .0
-            }
-            None => CHANGED.wait(guard).unwrap_or_else(PoisonError::into_inner),
+            Some(timeout) => CHANGED.wait_timeout(guard, timeout).0,
+            None => CHANGED.wait(guard),
         };
     }
 }

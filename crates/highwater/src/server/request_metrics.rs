@@ -8,11 +8,12 @@
 mod software;
 
 use std::collections::{BTreeMap, HashMap};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, Event, Node, Output, Reply, RequestId};
+use fail_stop::{Mutex, MutexGuard};
 use metrics::{Counter, DurationHistogram, Exposition, HistogramSnapshot, metric};
 use protocol::ApiKey;
 use types::Now;
@@ -187,7 +188,7 @@ impl RequestMetrics {
 
     fn lock_shard(&self, id: ConnectionId) -> Option<MutexGuard<'_, Connections>> {
         let index = usize::try_from(id.0 % SHARD_COUNT).unwrap_or(0);
-        self.connections.get(index).map(lock)
+        self.connections.get(index).map(Mutex::lock)
     }
 
     fn record_connect(&self, from: &ConnectionInfo) {
@@ -293,7 +294,7 @@ impl RequestMetrics {
             text.labelled(&metric::FAILED_AUTHENTICATIONS, &[listener], failed);
         }
         let now = self.snapshot();
-        let mut past = lock(&self.snapshots);
+        let mut past = self.snapshots.lock();
         let [older, newer] = &mut *past;
         expose_connection_rates(text, older, &now);
         let idle = idle_ratio(older, &now, self.threads);
@@ -310,7 +311,7 @@ impl RequestMetrics {
         let mut counts: BTreeMap<_, usize> = listeners.map(|it| (it.clone(), 0)).collect();
         let mut clients = ConnectionCounts::default();
         for connections in &self.connections {
-            for state in lock(connections).values() {
+            for state in connections.lock().values() {
                 *counts.entry(state.listener.to_string()).or_default() += 1;
                 if let Some(software) = &state.software {
                     clients.add(software, &state.listener);
@@ -406,10 +407,6 @@ fn idle_ratio(from: &Snapshot, to: &Snapshot, threads: usize) -> f64 {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 #[cfg(test)]
 mod tests {
     use types::{Instant as At, Timestamp};
@@ -434,14 +431,14 @@ mod tests {
             _: Bytes,
             _: &mut Vec<Output>,
         ) -> Reply {
-            lock(&self.0).push(id);
+            self.0.lock().push(id);
             Reply::Later
         }
 
         fn on(&self, _: Now, _: Event, _: &mut Vec<Output>) {}
 
         fn tick(&self, _: Now, out: &mut Vec<Output>) {
-            let deferred = std::mem::take(&mut *lock(&self.0));
+            let deferred = std::mem::take(&mut *self.0.lock());
             out.extend(
                 deferred
                     .into_iter()

@@ -12,6 +12,8 @@ mod health;
 mod maintenance;
 mod nodes;
 mod open_files;
+#[cfg(debug_assertions)]
+mod panics;
 mod permissions;
 mod record_commands;
 mod refused_starts;

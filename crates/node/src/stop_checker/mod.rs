@@ -6,11 +6,12 @@
 
 mod check;
 
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use broker::Broker;
 use controller::Controller;
 use environment::{Event, Node, Output};
+use fail_stop::Mutex;
 use maintenance_core::Assessment;
 use types::{BrokerId, Now};
 
@@ -67,10 +68,6 @@ struct Progress {
     finished: Option<(CheckNumber, Arc<StopCheckResult>)>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl StopChecker {
     #[must_use]
     pub fn new(
@@ -92,20 +89,20 @@ impl StopChecker {
     /// Requests a check that starts after this call. The caller must then have the driver call
     /// [`Node::tick`].
     pub fn request(&self) -> CheckNumber {
-        let mut progress = lock(&self.progress);
+        let mut progress = self.progress.lock();
         progress.requested = CheckNumber(progress.started.0 + 1);
         progress.requested
     }
 
     /// Returns the result of the given check or a later one, or `None` if it has not finished.
     pub fn result(&self, number: CheckNumber) -> Option<Arc<StopCheckResult>> {
-        let progress = lock(&self.progress);
+        let progress = self.progress.lock();
         let (finished, result) = progress.finished.as_ref()?;
         (*finished >= number).then(|| Arc::clone(result))
     }
 
     fn start_requested_check(&self) -> bool {
-        let mut progress = lock(&self.progress);
+        let mut progress = self.progress.lock();
         let requested = progress.requested;
         std::mem::replace(&mut progress.started, requested) < requested
     }
@@ -115,7 +112,7 @@ impl Node for StopChecker {
     fn on(&self, now: Now, event: Event, out: &mut Vec<Output>) {
         match event {
             Event::CallCompleted(call, response) => {
-                if let Some(check) = &mut lock(&self.running).check {
+                if let Some(check) = &mut self.running.lock().check {
                     check.on_response(now.instant, call, response);
                 }
             }
@@ -125,13 +122,13 @@ impl Node for StopChecker {
     }
 
     fn tick(&self, now: Now, out: &mut Vec<Output>) {
-        let Running { check, call_count } = &mut *lock(&self.running);
+        let Running { check, call_count } = &mut *self.running.lock();
         if let Some(running) = check {
             let Some(result) = running.poll(&self.local, now.instant, call_count, out) else {
                 return;
             };
             *check = None;
-            let mut progress = lock(&self.progress);
+            let mut progress = self.progress.lock();
             progress.finished = Some((progress.started, Arc::new(result)));
         }
         if self.start_requested_check() {

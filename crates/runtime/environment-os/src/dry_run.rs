@@ -6,10 +6,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use codec::External;
 use environment::{Disk, DiskUsage, Entry, File, OpenMode};
+use fail_stop::{Mutex, MutexGuard};
 use rustix::fs::{Access, AtFlags, CWD};
 
 use crate::OsDisk;
@@ -44,11 +45,11 @@ impl DryRunDisk {
     }
 
     pub fn lock_holders(&self) -> BTreeSet<u32> {
-        lock(&self.lock_holders).clone()
+        self.lock_holders.lock().clone()
     }
 
     fn changes(&self) -> MutexGuard<'_, BTreeMap<PathBuf, OverlayEntry>> {
-        lock(&self.changes)
+        self.changes.lock()
     }
 
     fn record_change(&self, path: &Path, change: OverlayEntry) {
@@ -103,10 +104,6 @@ fn is_full(path: &Path) -> io::Result<bool> {
         false => volume.f_bavail,
     };
     Ok(volume.f_blocks > 0 && free == 0)
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 fn or_current_dir(path: &Path) -> &Path {
@@ -261,7 +258,7 @@ impl Disk for DryRunDisk {
                 check_access(path, Access::WRITE_OK)?;
                 match find_lock_holder(&file) {
                     Some(process) if self.ignores_locks => {
-                        lock(&self.lock_holders).insert(process);
+                        self.lock_holders.lock().insert(process);
                     }
                     Some(process) => return Err(lock_held_error(Some(process))),
                     None => {}
@@ -307,7 +304,7 @@ fn to_usize(len: u64) -> io::Result<usize> {
 
 impl DryRunFile {
     fn content(&self) -> MutexGuard<'_, Content> {
-        lock(&self.0)
+        self.0.lock()
     }
 }
 

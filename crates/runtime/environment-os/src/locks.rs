@@ -8,8 +8,8 @@ use std::fs::{self, File, Metadata};
 use std::io;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::Path;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use fail_stop::{Mutex, MutexGuard};
 use rustix::fs::FlockOperation::{NonBlockingLockExclusive, Unlock};
 use rustix::fs::{fcntl_lock, flock, major, minor};
 use rustix::io::Errno;
@@ -22,7 +22,7 @@ type FileId = (u64, u64);
 static LOCKED_FILES: Mutex<BTreeSet<FileId>> = Mutex::new(BTreeSet::new());
 
 fn locked_files() -> MutexGuard<'static, BTreeSet<FileId>> {
-    LOCKED_FILES.lock().unwrap_or_else(PoisonError::into_inner)
+    LOCKED_FILES.lock()
 }
 
 fn file_id(file: &Metadata) -> FileId {

@@ -2,9 +2,10 @@
 
 use std::fmt;
 use std::io;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::Arc;
 use std::time::Duration;
 
+use fail_stop::RwLock;
 use tls::rustls::pki_types::ServerName;
 use tls::rustls::{ClientConfig, ServerConfig};
 use tokio::net::TcpStream;
@@ -57,11 +58,11 @@ impl<T> ReloadableTls<T> {
     }
 
     pub fn replace(&self, config: Arc<T>) {
-        *self.current.write().unwrap_or_else(PoisonError::into_inner) = config;
+        *self.current.write() = config;
     }
 
     fn current(&self) -> Arc<T> {
-        Arc::clone(&self.current.read().unwrap_or_else(PoisonError::into_inner))
+        Arc::clone(&self.current.read())
     }
 }
 

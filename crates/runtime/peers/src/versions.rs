@@ -1,11 +1,12 @@
 //! Requests and caches the API versions that other nodes support.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use codec::Frame;
 use environment::{Endpoint, Versions};
+use fail_stop::{Mutex, MutexGuard};
 use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::{decode_response, encode_request};
 
@@ -84,7 +85,7 @@ pub struct VersionCache(Arc<Mutex<BTreeMap<Endpoint, Arc<SupportedVersions>>>>);
 
 impl VersionCache {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<Endpoint, Arc<SupportedVersions>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     pub(crate) fn get(&self, endpoint: &Endpoint) -> Option<Arc<SupportedVersions>> {

@@ -10,8 +10,9 @@
 //! bounded by the sum of the limit, the reserve, two requests, and a small amount per connection.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Mutex, PoisonError};
 use std::task::Waker;
+
+use fail_stop::Mutex;
 
 use crate::traffic::TrafficClass;
 
@@ -122,17 +123,13 @@ impl Budget {
     /// Wakes `waker` once when memory may be available again. To avoid a lost wakeup, check for
     /// memory again after calling this.
     pub fn register_waker(&self, waker: &Waker) {
-        self.waiting
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .push(waker.clone());
+        self.waiting.lock().push(waker.clone());
         self.has_waiters.store(true, Ordering::SeqCst);
     }
 
     fn wake_waiters(&self) {
         if self.has_waiters.swap(false, Ordering::SeqCst) {
-            let waiting =
-                std::mem::take(&mut *self.waiting.lock().unwrap_or_else(PoisonError::into_inner));
+            let waiting = std::mem::take(&mut *self.waiting.lock());
             waiting.into_iter().for_each(Waker::wake);
         }
     }

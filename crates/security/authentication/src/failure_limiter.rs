@@ -1,9 +1,10 @@
 //! Limits the log lines that unauthenticated clients can cause.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
+use fail_stop::Mutex;
 use types::Instant;
 
 const WINDOW: Duration = Duration::from_secs(60);
@@ -30,7 +31,7 @@ impl FailureLimiter {
     /// Returns `None` if this failure must not be logged. Otherwise returns the number of failures
     /// suppressed since the last line.
     pub fn admit(&self, now: Instant, host: &Arc<str>) -> Option<u64> {
-        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.0.lock();
         if now >= state.window_end {
             *state = State {
                 window_end: now + WINDOW,
@@ -49,13 +50,13 @@ impl FailureLimiter {
 
     /// Returns the end of the current window if failures were suppressed since the last line.
     pub fn summary_due(&self) -> Option<Instant> {
-        let state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.0.lock();
         (state.suppressed_count > 0).then_some(state.window_end)
     }
 
     /// Returns the number of failures suppressed since the last line, and resets it.
     pub fn take_suppressed(&self) -> u64 {
-        let mut state = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.0.lock();
         std::mem::take(&mut state.suppressed_count)
     }
 }

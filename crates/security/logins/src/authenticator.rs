@@ -1,11 +1,12 @@
 //! Tracks SASL exchanges in progress, and decides which requests a connection may send.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use authentication::AuthenticationFailure;
 use bytes::Bytes;
 use environment::{AuthenticationState, ConnectionId, ConnectionInfo, Entropy, Reply};
+use fail_stop::{Mutex, MutexGuard};
 use protocol::{ApiKey, decode_request_header};
 use types::Now;
 
@@ -59,9 +60,7 @@ impl Authenticator {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, SaslExchange>> {
-        self.exchanges
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.exchanges.lock()
     }
 
     /// Returns the request if it is allowed in the connection's authentication state. Otherwise

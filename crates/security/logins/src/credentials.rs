@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use authentication::{
     Bearer, CredentialStore, DelegationToken, DelegationTokenKey, Hash, ITERATIONS_MIN, ScramKeys,
     Secret,
 };
+use fail_stop::{Mutex, MutexGuard};
 use metadata::Image;
 use settings::SaslConfig;
 use types::{Principal, Timestamp};
@@ -151,7 +152,7 @@ impl ScramKeyCache {
     }
 
     fn lock(&self) -> MutexGuard<'_, CacheEntries> {
-        self.entries.lock().unwrap_or_else(PoisonError::into_inner)
+        self.entries.lock()
     }
 
     fn derive_with_defaults(

@@ -1,9 +1,8 @@
 //! Rate-limited reporting of authentication failures.
 
-use std::sync::{Mutex, MutexGuard, PoisonError};
-
 use authentication::{AuthenticationFailure, ClientText, FailureLimiter};
 use environment::{ConnectionInfo, Output};
+use fail_stop::{Mutex, MutexGuard};
 use types::{Instant, Principal};
 
 use crate::guard::CredentialSource;
@@ -46,8 +45,7 @@ pub(crate) struct FailureReporter {
 
 impl FailureReporter {
     fn lock(&self) -> MutexGuard<'_, Option<Failure>> {
-        let last = self.last_suppressed.lock();
-        last.unwrap_or_else(PoisonError::into_inner)
+        self.last_suppressed.lock()
     }
 
     pub(crate) fn report(&self, now: Instant, source: &dyn CredentialSource, failure: Failure) {

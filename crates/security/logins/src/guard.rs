@@ -1,13 +1,14 @@
 //! Wraps a node whose listeners use SASL.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use authentication::{AuthenticationFailure, KeySet};
 use bytes::Bytes;
 use environment::{
     AuthenticationState, ConnectionInfo, Entropy, Event, Node, Output, Reply, RequestId,
 };
+use fail_stop::{Mutex, MutexGuard};
 use metadata::Image;
 use protocol::ApiKey;
 use settings::{SaslConfig, Secret, SigningKeys};
@@ -94,9 +95,7 @@ impl SaslGuard {
     }
 
     fn lock_early_requests(&self) -> MutexGuard<'_, Vec<HeldRequest>> {
-        self.early_requests
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
+        self.early_requests.lock()
     }
 
     fn context<'a>(&'a self, now: Now, from: &'a ConnectionInfo) -> AuthContext<'a> {

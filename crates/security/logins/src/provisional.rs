@@ -8,11 +8,11 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use authentication::Hash;
 use bytes::Bytes;
 use environment::{ConnectionId, ConnectionInfo, RequestId};
+use fail_stop::{Mutex, MutexGuard};
 use metadata::Image;
 use protocol::ApiKey;
 
@@ -107,8 +107,7 @@ impl ProvisionalLogins {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<ConnectionId, Connection>> {
-        let connections = self.connections.lock();
-        connections.unwrap_or_else(PoisonError::into_inner)
+        self.connections.lock()
     }
 
     pub(crate) fn is_caught_up(&self) -> bool {

@@ -7,10 +7,11 @@ mod checkpoints;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use environment::File;
+use fail_stop::Mutex;
 use types::{Instant, Now, Timestamp, TopicPartition};
 
 pub(crate) use checkpoint_file::CheckpointFile;
@@ -55,10 +56,6 @@ pub(crate) struct DirectoryState {
     closed: AtomicBool,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl DirectoryState {
     pub(crate) fn new(
         files: Arc<FileCache>,
@@ -89,7 +86,9 @@ impl DirectoryState {
 
     /// Stores the cluster ID in `meta.properties`.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
-        lock(&self.identity).set_cluster_id(&**self.file_cache.disk(), &self.path, cluster_id)
+        self.identity
+            .lock()
+            .set_cluster_id(&**self.file_cache.disk(), &self.path, cluster_id)
     }
 
     /// Sets the disk reserve: free space that appends must leave unused, capped at 2% of the
@@ -129,7 +128,7 @@ impl DirectoryState {
                 < reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         });
         self.free_space.is_low.store(is_low, Ordering::Relaxed);
-        let has_space = !is_low || lock(&self.metadata_partition).as_ref() == Some(partition);
+        let has_space = !is_low || self.metadata_partition.lock().as_ref() == Some(partition);
         if !has_space {
             self.record_rejected_append(bytes);
         }
@@ -181,7 +180,7 @@ impl DirectoryState {
     }
 
     pub(crate) fn set_metadata_partition(&self, partition: &TopicPartition) {
-        *lock(&self.metadata_partition) = Some(partition.clone());
+        *self.metadata_partition.lock() = Some(partition.clone());
     }
 
     /// Rejects further appends to all logs except the metadata log.
@@ -192,29 +191,31 @@ impl DirectoryState {
     /// Returns whether the log must no longer be written to.
     pub(crate) fn is_closed_for(&self, partition: &TopicPartition) -> bool {
         self.closed.load(Ordering::SeqCst)
-            && lock(&self.metadata_partition).as_ref() != Some(partition)
+            && self.metadata_partition.lock().as_ref() != Some(partition)
     }
 
     pub(crate) fn schedule_removal(&self, path: PathBuf, due: Instant) {
-        lock(&self.pending_removals).insert((due, path));
+        self.pending_removals.lock().insert((due, path));
     }
 
     /// Removes the directories that are due, and returns the next deadline.
     pub(crate) fn remove_due(&self, now: Instant) -> Result<Option<Instant>, LogError> {
         let later = (now + std::time::Duration::from_nanos(1), PathBuf::new());
-        let due: Vec<_> = lock(&self.pending_removals)
+        let due: Vec<_> = self
+            .pending_removals
+            .lock()
             .extract_if(..later, |_| true)
             .collect();
         for (_, path) in due {
             crate::files::allow_missing(self.file_cache.disk().remove_dir_all(&path))
                 .context(|| format!("removing {}", path.display()))?;
         }
-        Ok(lock(&self.pending_removals).first().map(|(at, _)| *at))
+        Ok(self.pending_removals.lock().first().map(|(at, _)| *at))
     }
 
     /// Returns the wall-clock time for retention, with jumps filtered out by [`WallClock`].
     pub(crate) fn retention_time(&self, now: Now) -> Timestamp {
-        lock(&self.clock).read(now)
+        self.clock.lock().read(now)
     }
 }
 

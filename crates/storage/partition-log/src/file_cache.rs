@@ -5,9 +5,10 @@ mod evicting_disk;
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::io;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Weak};
 
 use environment::{Disk, File, OpenMode};
+use fail_stop::{Mutex, MutexGuard};
 use types::Offset;
 
 use crate::names::FileKind;
@@ -39,7 +40,7 @@ struct SharedEntries(Mutex<CacheEntries>);
 
 impl SharedEntries {
     fn lock(&self) -> MutexGuard<'_, CacheEntries> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 
     /// Evicts the older half of the files. Returns `false` if the cache is empty.

@@ -8,9 +8,10 @@ mod markers;
 
 use std::io;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use environment::{File, Job};
+use fail_stop::{Mutex, MutexGuard};
 use log_state::LeaderEpochs;
 use records::BatchHeader;
 use types::Offset;
@@ -68,11 +69,11 @@ struct SliceResult {
 
 impl ScrubJob {
     fn outcome(&self) -> MutexGuard<'_, Option<SliceResult>> {
-        self.outcome.lock().unwrap_or_else(PoisonError::into_inner)
+        self.outcome.lock()
     }
 
     fn markers(&self) -> MutexGuard<'_, SliceTransactions> {
-        self.markers.lock().unwrap_or_else(PoisonError::into_inner)
+        self.markers.lock()
     }
 
     fn verify_slice(&self) -> Result<SliceResult, LogError> {

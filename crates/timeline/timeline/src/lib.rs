@@ -11,11 +11,12 @@ pub mod wire;
 
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 use std::{fmt, io, mem};
 
 use environment::{Disk, File, Job, JobId, Output};
+use fail_stop::Mutex;
 use timeline_core::{Cursor, Event, EventId, Journal, Line, Message};
 use types::{BrokerId, Instant, Uuid};
 
@@ -60,10 +61,6 @@ struct State {
     flush_at: Option<Instant>,
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 impl fmt::Debug for Timeline {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Timeline").finish_non_exhaustive()
@@ -77,7 +74,7 @@ impl Timeline {
         let [_, _, _, _, _, _, _, _, low @ ..] = start.0;
         let start = u64::from_be_bytes(low);
         let timeline = Self::default();
-        lock(&timeline.state).next_id = EventId {
+        timeline.state.lock().next_id = EventId {
             node: node.0,
             start,
             sequence: 0,
@@ -93,8 +90,8 @@ impl Timeline {
         for line in directories.iter().flat_map(|it| file.read(it)) {
             journal.insert(line);
         }
-        *lock(&self.file) = Some(file);
-        let mut state = lock(&self.state);
+        *self.file.lock() = Some(file);
+        let mut state = self.state.lock();
         (state.journal, state.directories) = (journal, directories);
         drop(state);
         self
@@ -102,14 +99,14 @@ impl Timeline {
 
     /// Stops using a failed directory. The file moves to the next one.
     pub fn abandon_directory(&self, path: &Path) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.needs_rewrite |= state.directories.first().is_some_and(|it| it == path);
         state.directories.retain(|it| it != path);
     }
 
     pub fn record(&self, event: Event) {
         self.merge(Line::encode(event, || {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             let id = state.next_id;
             state.next_id.sequence = id.sequence.wrapping_add(1);
             id
@@ -118,7 +115,7 @@ impl Timeline {
 
     /// Queues a decision in constant time. A job compares its images later.
     pub fn record_decision(&self, decision: CommittedDecision) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if state.decisions.len() < QUEUED_DECISIONS_MAX {
             state.decisions.push_back(decision);
         }
@@ -126,7 +123,7 @@ impl Timeline {
 
     /// Adds encoded events, ignoring duplicates.
     pub fn merge(&self, lines: Vec<Line>) {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         for line in lines {
             if state.journal.insert(line.clone()) {
                 state.unwritten.push(line);
@@ -140,13 +137,13 @@ impl Timeline {
 
     /// Returns whether committed decisions have not become events yet.
     pub fn has_queued_decisions(&self) -> bool {
-        let state = lock(&self.state);
+        let state = self.state.lock();
         state.is_converting || !state.decisions.is_empty()
     }
 
     /// Calls `read` under the journal's lock.
     pub fn with_journal<T>(&self, read: impl FnOnce(&Journal) -> T) -> T {
-        read(&lock(&self.state).journal)
+        read(&self.state.lock().journal)
     }
 
     /// Returns this node's cursor and, if the receiver's is known, the events that it needs.
@@ -173,7 +170,7 @@ impl Timeline {
                 Arc::new(TimelineJob { timeline, task }),
             ));
         };
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         if !state.decisions.is_empty() && !mem::replace(&mut state.is_converting, true) {
             start(Task::ConvertDecisions);
         }
@@ -188,9 +185,9 @@ impl Timeline {
 
     /// Turns the queued decisions into events. Only jobs and the shutdown call this.
     pub fn convert_decisions(&self) {
-        let _order = lock(&self.conversion);
+        let _order = self.conversion.lock();
         loop {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             let Some(decision) = state.decisions.pop_front() else {
                 state.is_converting = false;
                 return;
@@ -211,7 +208,7 @@ impl Timeline {
         out: &mut Vec<Output>,
     ) -> Option<Instant> {
         self.start_jobs(now, out);
-        let state = lock(&self.state);
+        let state = self.state.lock();
         let is_pending = state.is_converting
             || state.write_not_before == Instant::NEVER
             || (state.write_not_before <= now && !state.unwritten.is_empty());
@@ -221,8 +218,8 @@ impl Timeline {
     }
 
     fn write(&self, now: Instant) {
-        let mut file = lock(&self.file);
-        let mut state = lock(&self.state);
+        let mut file = self.file.lock();
+        let mut state = self.state.lock();
         let (Some(file), Some(directory)) = (&mut *file, state.directories.first().cloned()) else {
             return;
         };
@@ -242,7 +239,7 @@ impl Timeline {
             tracing::warn!(path = %directory.display(), %error,
                 "cannot write the timeline file: keeping the events in memory and trying again");
         }
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         state.needs_rewrite |= result.is_err();
         state.write_not_before = result.map_or(now + WRITE_RETRY_BACKOFF, |()| now);
     }
@@ -281,12 +278,12 @@ mod tests {
     #[test]
     fn shutdown_stops_waiting_for_hung_write() {
         let timeline = Arc::new(Timeline::default());
-        lock(&timeline.state).directories.push("/data".into());
+        timeline.state.lock().directories.push("/data".into());
         let (start, mut out) = (Instant::default(), Vec::new());
         assert_eq!(timeline.poll_save(start, start, &mut out), None);
 
         timeline.record(Event::default());
-        let _hung_write = lock(&timeline.file);
+        let _hung_write = timeline.file.lock();
         assert!(timeline.poll_save(start, start, &mut out).is_some());
         let deadline = start + SAVE_TIMEOUT;
         assert_eq!(timeline.poll_save(start, deadline, &mut out), None);

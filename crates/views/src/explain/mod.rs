@@ -101,7 +101,9 @@ fn collect(name: &PartitionName, cluster: &mut Cluster) -> Result<PartitionSnaps
         let (state, cluster) = (&state, &*cluster);
         let spawn = |&id: &i32| {
             let broker = brokers.get(&id);
-            scope.spawn(move || (id, collect_replica_state(name, state, broker, cluster)))
+            scope.spawn(fail_stop::inherit_scope(move || {
+                (id, collect_replica_state(name, state, broker, cluster))
+            }))
         };
         let threads: Vec<_> = state.replicas.iter().map(spawn).collect();
         let results = threads.into_iter().map(|thread| thread.join());

@@ -4,7 +4,7 @@
 //! the size of an empty header. The records here borrow from the batch and allocate nothing.
 
 use std::sync::{LazyLock, mpsc};
-use std::{panic, thread};
+use std::thread;
 
 use bytes::{Buf as _, Bytes};
 use client::READER_BATCH_BYTES_MAX;
@@ -18,7 +18,8 @@ pub(super) const DECODED_BYTES_MAX: usize = READER_BATCH_BYTES_MAX;
 /// Size up to which an uncompressed batch is decoded on the caller's thread, in bytes.
 const DIRECT_BYTES_MAX: usize = 64 << 10;
 
-type DecodeResult = thread::Result<Result<DecodedBatch, BatchError>>;
+/// `None` if decoding has panicked.
+type DecodeResult = Option<Result<DecodedBatch, BatchError>>;
 
 /// The queue of the thread that decodes compressed and large batches, one at a time. A lock would
 /// not bound memory, because the allocator retains freed buffers separately for each thread.
@@ -28,7 +29,7 @@ static DECODER: LazyLock<mpsc::Sender<(Batch, mpsc::SyncSender<DecodeResult>)>> 
         thread::spawn(move || {
             for (batch, reply) in requests {
                 // The caller waits for the result, so sending cannot fail.
-                let _ = reply.send(panic::catch_unwind(move || DecodedBatch::decode(&batch)));
+                let _ = reply.send(fail_stop::catch(move || DecodedBatch::decode(&batch)));
             }
         });
         sender
@@ -55,7 +56,7 @@ impl DecodedBatch {
             .send((batch.clone(), reply))
             .expect("the decoder never exits");
         let result = result.recv().expect("the decoder always responds");
-        result.unwrap_or_else(|payload| panic::resume_unwind(payload))
+        result.expect("decoding does not panic")
     }
 
     fn decode(batch: &Batch) -> Result<Self, BatchError> {

@@ -7,7 +7,7 @@
 use protocol::offset_timestamps::LATEST;
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Range;
-use std::sync::{Mutex, PoisonError};
+use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
 use client::{Cluster, TopicReader};
@@ -183,7 +183,8 @@ impl TailState {
         entries: usize,
         update: &mut TailUpdate,
     ) -> Result<(), Failure> {
-        let _guard = SCANNING.lock().unwrap_or_else(PoisonError::into_inner);
+        // The lock protects no state, so a panic in a scan affects only its own request.
+        let _guard = SCANNING.lock();
         let limits = Limits {
             entries,
             page_bytes: UPDATE_BYTES_MAX,

@@ -60,7 +60,8 @@ impl Broker {
         });
     }
 
-    /// Handles one request and runs its effects.
+    /// Handles one request and runs its effects. They run even if the handler panics, because other
+    /// requests and partitions wait for them.
     pub(crate) fn serve_request(
         &self,
         now: Now,
@@ -69,9 +70,10 @@ impl Broker {
         request: Bytes,
         out: &mut Vec<Output>,
     ) -> Reply {
-        let mut cx = Context::new(now, out);
-        let reply = dispatch(self, &mut cx, from, id, request);
-        self.run_effects(&mut cx);
-        reply
+        fail_stop::with_cleanup(
+            &mut Context::new(now, out),
+            |cx| dispatch(self, cx, from, id, request),
+            |cx| self.run_effects(cx),
+        )
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +13,7 @@ use environment::{
     Output, Reply, RequestId, Response,
 };
 use environment_sim::SimDisk;
+use fail_stop::{Mutex, MutexGuard};
 use metadata::records::register_broker::BrokerEndpoint;
 use metadata::records::{
     PartitionChangeRecord, PartitionRecord, RegisterBrokerRecord, RemoveTopicRecord, TopicRecord,
@@ -62,7 +63,7 @@ struct FakeEnvironment(Mutex<u8>);
 
 impl Entropy for FakeEnvironment {
     fn fill(&self, buffer: &mut [u8]) {
-        let mut count = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut count = self.0.lock();
         *count = count.wrapping_add(1);
         buffer.fill(*count);
     }
@@ -260,10 +261,7 @@ impl Fixture {
             connection: from.id,
             sequence,
         };
-        self.requests
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .insert(id, request.clone());
+        self.requests.lock().insert(id, request.clone());
         let mut out = Vec::new();
         let now = time_after(Duration::ZERO);
         match self
@@ -300,14 +298,11 @@ impl Fixture {
         let Reply::Now(frame) = reply else {
             panic!("request {id:?} ends with {reply:?}");
         };
-        let requests = self.requests.lock().unwrap_or_else(PoisonError::into_inner);
+        let requests = self.requests.lock();
         let request = requests.get(&id).expect("a request that was made").clone();
         drop(requests);
         let response = frame.into_bytes().expect("a disk in memory");
-        let mut responses = self
-            .responses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut responses = self.responses.lock();
         responses.entry(id).or_default().push((request, response));
     }
 
@@ -402,7 +397,7 @@ impl Fixture {
 
     /// The outputs that await a completion. The guard must be dropped before the broker is called.
     pub(super) fn pending(&self) -> MutexGuard<'_, PendingOutputs> {
-        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
+        self.pending.lock()
     }
 
     /// Expires the timer of `task` and ticks the broker.
@@ -458,10 +453,7 @@ impl Fixture {
             connection: ConnectionId(connection),
             sequence,
         };
-        let responses = self
-            .responses
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner);
+        let responses = self.responses.lock();
         let received = responses.get(&id).map_or(&[][..], Vec::as_slice);
         assert_eq!(
             received.len(),

@@ -82,6 +82,7 @@ impl HostedPartition {
             };
             (limits, settings.codec(), segment_bytes)
         };
+        fail_stop::injection_point("produce");
         // Validation and decompression cost far more than the append, so they run without the lock.
         let (validated, batch) = prepare_for_storage(new.batch, &limits, codec, segment_bytes)
             .map_err(AppendFailure::Batch)?;
@@ -90,6 +91,7 @@ impl HostedPartition {
             ..*new
         };
         self.append_and_wait(now, waiter, effects, |hosted| {
+            fail_stop::injection_point("partition-lock");
             hosted.append_validated(now, &new, validated, brokers)
         })
     }

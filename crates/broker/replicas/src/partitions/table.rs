@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Deref;
-use std::sync::{Arc, PoisonError};
+use std::sync::Arc;
 
 use types::{PartitionIndex, TopicId};
 
@@ -41,10 +41,7 @@ impl PartitionTable {
             .entry(partition.directory())
             .or_default() += 1;
         let key = (partition.topic_id, partition.name.partition);
-        let mut partitions = self
-            .partitions
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut partitions = self.partitions.write();
         let topic_range = (key.0, PartitionIndex(0))..=(key.0, PartitionIndex(i32::MAX));
         if let Some((_, other)) = partitions.range(topic_range).next() {
             partition.share_counters(other.counters());
@@ -58,10 +55,7 @@ impl PartitionTable {
         topic: TopicId,
         partition: PartitionIndex,
     ) -> Option<Arc<HostedPartition>> {
-        let mut partitions = self
-            .partitions
-            .write()
-            .unwrap_or_else(PoisonError::into_inner);
+        let mut partitions = self.partitions.write();
         let removed = partitions.remove(&(topic, partition))?;
         drop(partitions);
         *locked(&self.directory_counts)
@@ -102,8 +96,7 @@ impl PartitionTable {
     }
 
     fn read(&self) -> impl Deref<Target = Partitions> {
-        let partitions = self.partitions.read();
-        partitions.unwrap_or_else(PoisonError::into_inner)
+        self.partitions.read()
     }
 
     /// Returns the partitions that match `predicate`, which must not wait for a lock. If few match,

@@ -5,12 +5,11 @@
 //! bounded time, which is long enough to get through on a partition that is merely busy.
 
 // Uses `std` atomics: the counters are only hints, so Shuttle need not interleave them.
-use std::sync::TryLockError;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use crate::locked;
-use crate::runtime::sync::{Mutex, MutexGuard, pause};
+use crate::runtime::sync::{Mutex, MutexGuard, pause, try_locked};
 
 /// The number of retries after which the holder of a lock counts as stalled.
 const STALL_RETRIES: u32 = 200;
@@ -86,11 +85,7 @@ impl<T> WatchedLock<T> {
     }
 
     fn try_lock(&self) -> Option<MutexGuard<'_, T>> {
-        match self.mutex.try_lock() {
-            Ok(guard) => Some(self.on_acquired(guard)),
-            Err(TryLockError::Poisoned(poisoned)) => Some(self.on_acquired(poisoned.into_inner())),
-            Err(TryLockError::WouldBlock) => None,
-        }
+        try_locked(&self.mutex).map(|guard| self.on_acquired(guard))
     }
 
     fn on_acquired<'a>(&self, guard: MutexGuard<'a, T>) -> MutexGuard<'a, T> {

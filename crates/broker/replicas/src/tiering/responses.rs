@@ -7,11 +7,12 @@ use std::any::Any;
 use std::io;
 // Uses `std` locks and atomics, because the driver reads and drops the responses.
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, PoisonError, RwLock, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
 use codec::{External, FileRange, Piece, Records};
+use fail_stop::RwLock;
 use tier_core::{ByteQuota, READ_PROTECTION};
 use types::Instant;
 
@@ -57,14 +58,14 @@ struct Buffer {
 
 impl Buffer {
     fn release(&self) {
-        let mut parts = self.parts.write().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = self.parts.write();
         let size = total_len(&std::mem::take(&mut *parts));
         self.used.fetch_sub(size, Ordering::Relaxed);
     }
 
     fn unshare(&self) {
         let copy = self.parts_in_memory(0, u64::MAX).concat();
-        let mut parts = self.parts.write().unwrap_or_else(PoisonError::into_inner);
+        let mut parts = self.parts.write();
         if !parts.is_empty() {
             *parts = vec![copy.into()];
         }
@@ -99,7 +100,7 @@ impl External for Buffer {
     fn parts_in_memory(&self, position: u64, len: u64) -> Vec<Bytes> {
         let [mut skip, mut len] =
             [position, len].map(|it| usize::try_from(it).unwrap_or(usize::MAX));
-        let parts = self.parts.read().unwrap_or_else(PoisonError::into_inner);
+        let parts = self.parts.read();
         let cut = |part: &Bytes| {
             let start = skip.min(part.len());
             let count = len.min(part.len() - start);

@@ -2,17 +2,17 @@
 
 mod entries;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::AclOperation;
+use fail_stop::Mutex;
 use maud::{Markup, html};
 use views::timeline::{Timeline, TimelineFollower, TimelineKind, TimelineQuery, TimelineReader};
 
 use crate::context::Context;
 use crate::error::Error;
 use crate::http::{Event, EventSource};
-use crate::lock;
 use crate::routes::Routes;
 use crate::ui::{self, Input, Page, Section, Tone};
 
@@ -70,7 +70,7 @@ fn read(context: &Context, query: &TimelineQuery) -> Result<Arc<Timeline>, Error
     let reader = cache.get("timeline", COPY_AGE_MAX, context.started, new_reader);
     let reader = reader.ok_or_else(Error::pending)?.1?;
     context.cached(&format!("{query:?}"), RESULT_AGE_MAX, move |cluster| {
-        lock(&reader).read(cluster, &filter)
+        reader.lock().read(cluster, &filter)
     })
 }
 

@@ -22,8 +22,7 @@ pub enum BalancerRejection {
     DrainBlocked(BrokerId, Box<Obstacle>),
     #[error("The balancer cannot move anything: {0}")]
     RequestBlocked(Box<Obstacle>),
-    #[error("The planner has failed. This is a bug in Highwater; see the controller's log.")]
-    PlannerFailed,
+
     #[error("Changing {0} requires the Alter permission on the cluster, as well as AlterConfigs.")]
     NotAuthorized(&'static str),
 }

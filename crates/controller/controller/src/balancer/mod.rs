@@ -312,13 +312,11 @@ impl Balancer {
             let permanent = status.obstacles.iter().filter(|it| !it.kind.is_temporary());
             self.unmet_request = permanent.cloned().collect();
         }
-        // No record or report announces the end of these obstacles, so plan again periodically.
-        self.is_dirty |= status.obstacles.iter().any(|it| {
-            matches!(
-                it.kind,
-                ObstacleKind::LeaderUnreachable | ObstacleKind::PlannerFailed
-            )
-        });
+        // No record or report announces the end of this obstacle, so plan again periodically.
+        self.is_dirty |= status
+            .obstacles
+            .iter()
+            .any(|it| it.kind == ObstacleKind::LeaderUnreachable);
         self.log_obstacles(&status.obstacles);
         self.last_plan = Some(LastPlan {
             planned_at,
@@ -345,37 +343,5 @@ impl Balancer {
         self.pending_steps = None;
         self.is_dirty = true;
         self.plan_at = self.plan_at.min(now + PAUSE_MAX);
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn job_without_result_is_reported_and_retried_after_the_interval() {
-        let (image, mut driver) = (Image::default(), StoreDriver::default());
-        let mut balancer = Balancer::new(None);
-        balancer.file_config.mode = BalancerMode::Repair;
-        balancer.activate(&image, Instant(0));
-        let mut outputs = Vec::new();
-        balancer.run_due_tasks(
-            &image,
-            Connectivity::default,
-            &mut driver,
-            Instant(0),
-            &mut outputs,
-        );
-        let [Output::Run(id, _)] = outputs[..] else {
-            panic!("expected a planning job: {outputs:?}");
-        };
-        balancer.on_job_completed(id, &mut driver, Instant(0));
-        let status = balancer.status(&image, Instant(0));
-        assert_eq!(status.activity, Activity::Blocked);
-        assert_eq!(status.obstacles[0].kind, ObstacleKind::PlannerFailed);
-        assert_eq!(
-            balancer.next_deadline(),
-            Instant(0) + balancer.config.interval
-        );
     }
 }

@@ -1,14 +1,15 @@
 //! Runs the planner on an offload thread, so that it never delays heartbeats or elections.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 use std::{fmt, io};
 
-use balancer_core::{Activity, Goals, Obstacle, ObstacleKind, Plan, Status, Step};
+use balancer_core::{Activity, Goals, Obstacle, ObstacleKind, Status, Step};
 use controller_core::{
     BalancerRejection, BalancerSnapshot, CopyProgress, PlannedSteps, check_balancer_work,
 };
 use environment::File;
+use fail_stop::Mutex;
 use settings::BalancerConfig;
 use types::{BrokerId, DirectoryId, Instant};
 
@@ -60,13 +61,9 @@ impl PlanningJob {
         }
     }
 
-    /// Returns the result of a completed job. If the planner has panicked, the result reports that.
+    /// Returns the result of a completed job.
     pub(super) fn take_result(&self) -> TaskResult {
-        let mut result = self.result.lock().unwrap_or_else(PoisonError::into_inner);
-        result.take().unwrap_or_else(|| match &self.task {
-            Task::Plan { .. } => TaskResult::Planned(Box::new(self.failed_plan())),
-            Task::Check { current } => self.verdict(current, Err(BalancerRejection::PlannerFailed)),
-        })
+        self.result.lock().take().expect("the job has completed")
     }
 
     fn verdict(
@@ -79,22 +76,6 @@ impl PlanningJob {
             proposed: self.snapshot.config.clone(),
             result,
         }))
-    }
-
-    /// Returns a blocked plan without steps. A pending request is kept for the next attempt.
-    fn failed_plan(&self) -> PlanResult {
-        let obstacle = Obstacle {
-            kind: ObstacleKind::PlannerFailed,
-            problem: "the planner has failed, and is retried periodically".to_owned(),
-            remedy: "report this bug with the panic message in the controller's log".to_owned(),
-            ..Obstacle::default()
-        };
-        let plan = Plan {
-            obstacles: vec![obstacle],
-            ..Plan::default()
-        };
-        let status = Status::new(self.snapshot.config.mode.name(), &plan);
-        self.plan_result(plan.steps, status, true)
     }
 
     fn plan_result(&self, steps: Vec<Step>, mut status: Status, has_advice: bool) -> PlanResult {
@@ -152,7 +133,7 @@ impl environment::Job for PlanningJob {
                 self.verdict(current, check_balancer_work(current, &self.snapshot))
             }
         };
-        *self.result.lock().unwrap_or_else(PoisonError::into_inner) = Some(result);
+        *self.result.lock() = Some(result);
         Ok(())
     }
 }

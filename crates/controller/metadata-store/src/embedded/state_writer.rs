@@ -6,9 +6,10 @@
 
 use std::io;
 use std::mem;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
 use environment::{Disk, File, Job, JobId, Output, Reply, RequestId};
+use fail_stop::Mutex;
 use quorum_core::{ElectionState, Membership, Request, RequestTag, State};
 use types::{BrokerId, Instant, LeaderEpoch, Now};
 
@@ -56,7 +57,7 @@ impl Job for StateWrite {
     }
 
     fn run(&self) -> io::Result<()> {
-        let mut changes = self.changes.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut changes = self.changes.lock();
         if let Some(election) = changes.election {
             let voters = self.static_voters.as_deref();
             self.files.store_election(&*self.disk, election, voters)?;

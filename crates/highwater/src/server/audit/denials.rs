@@ -3,11 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Debug;
 use std::io;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
 use authorizer_core::DENIALS;
+use fail_stop::Mutex;
 use tracing::field::{Field, Visit};
 use tracing::{Event, Subscriber};
 use tracing_subscriber::fmt::format::{DefaultVisitor, Writer};
@@ -34,7 +35,7 @@ impl DenialRateLimit {
         let timer = thread::Builder::new().name("denials".to_owned());
         timer.spawn(move || {
             thread::sleep(WINDOW);
-            let suppressed = std::mem::take(&mut *lock(&window)).suppressed;
+            let suppressed = std::mem::take(&mut *window.lock()).suppressed;
             if suppressed > 0 {
                 tracing::info!(
                     target: DENIALS,
@@ -57,17 +58,13 @@ impl<S: Subscriber> Layer<S> for DenialRateLimit {
         }
         let mut denial = Denial::default();
         event.record(&mut denial);
-        let mut window = lock(&self.window);
+        let mut window = self.window.lock();
         if !window.has_timer {
             // If the thread cannot be started, the next denial tries again.
             window.has_timer = self.start_timer().is_ok();
         }
         window.admit(denial)
     }
-}
-
-fn lock(window: &Mutex<Window>) -> MutexGuard<'_, Window> {
-    window.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 #[derive(Default)]

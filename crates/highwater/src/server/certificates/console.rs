@@ -3,8 +3,9 @@
 //! The listener's own configurations are not suitable: its server side may request a certificate
 //! from browsers, and its client side would authenticate every console user as this node.
 
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::Arc;
 
+use fail_stop::Mutex;
 use tls::rustls::{ClientConfig, ServerConfig};
 use tls::{ClientTls, ServerTls, client_config, server_config};
 
@@ -64,7 +65,7 @@ impl<T> DerivedConfig<T> {
     }
 
     pub(crate) fn current(&self) -> Arc<T> {
-        let mut cached = self.cached.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = self.cached.lock();
         let (source, config) = &mut *cached;
         let loaded = self.certificates.listeners[&self.listener].snapshot();
         if loaded.config != source.config || !loaded.stores.is_same_version(&source.stores) {

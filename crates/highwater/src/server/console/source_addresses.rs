@@ -5,8 +5,9 @@
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, ToSocketAddrs as _, UdpSocket};
-use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
+
+use fail_stop::Mutex;
 
 const CACHE_LIFETIME: Duration = Duration::from_secs(10);
 
@@ -26,7 +27,7 @@ struct Lookup {
 impl SourceAddresses {
     /// Returns `None` if an endpoint does not resolve or has no route.
     pub(super) fn get(&self, endpoints: Endpoints) -> Option<BTreeSet<IpAddr>> {
-        let mut cached = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut cached = self.0.lock();
         cached.take_if(|it| it.endpoints != endpoints || it.finished_at.elapsed() > CACHE_LIFETIME);
         let lookup = cached.get_or_insert_with(|| Lookup {
             addresses: resolve(&endpoints),

@@ -47,14 +47,14 @@ impl<T: Clone + Send + 'static> Coalesced<T> {
         let task = tokio::task::spawn_blocking(move || {
             *last_run = None;
             let started_at = Instant::now();
-            let result = compute();
+            let result = fail_stop::catch(&*compute)?;
             *last_run = Some(Run {
                 started_at,
                 next_at: Instant::now() + (started_at.elapsed() * PAUSE_FACTOR).min(PAUSE_MAX),
                 result: result.clone(),
             });
-            result
+            Some(result)
         });
-        task.await.ok()
+        task.await.ok()?
     }
 }

@@ -54,6 +54,6 @@ async fn serve_connection(stream: TcpStream, router: Router) {
         .half_close(true)
         .title_case_headers(true)
         .serve_connection(TokioIo::new(stream), TowerToHyperService::new(router));
-    // An error or a timeout affects only this client.
-    let _ = tokio::time::timeout(CONNECTION_TIMEOUT, connection).await;
+    // An error, a panic or a timeout affects only this client.
+    let _ = tokio::time::timeout(CONNECTION_TIMEOUT, fail_stop::catch_async(connection)).await;
 }

@@ -97,7 +97,10 @@ impl HttpServer {
         let readiness = ReadinessCheck::new(sources.broker.clone(), sources.controller.clone());
         let process = ProcessMetrics::new();
         self.endpoints.components.get_or_init(|| Components {
-            metrics: Coalesced::new(move || sources.render(&process).into()),
+            metrics: Coalesced::new(move || {
+                fail_stop::injection_point("metrics");
+                sources.render(&process).into()
+            }),
             readiness: Coalesced::new(move || readiness.check()),
         });
         let endpoints = Arc::clone(&self.endpoints);
@@ -122,6 +125,7 @@ impl HttpServer {
 }
 
 async fn metrics(State(endpoints): State<Arc<Endpoints>>) -> Response {
+    fail_stop::injection_point("http-request");
     let Some(components) = endpoints.components.get() else {
         return probes::fail(STARTING).into_response();
     };

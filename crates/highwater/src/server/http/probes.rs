@@ -2,13 +2,14 @@
 //!
 //! They need no authentication, so their responses never name a topic.
 
+use std::sync::Arc;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use axum::extract::State;
 use axum::http::{StatusCode, Uri};
 use environment_os::DriverHandle;
+use fail_stop::{Mutex, MutexGuard};
 use maintenance_core::{Assessment, Downtime};
 use node::{NotReady, StopChecker};
 
@@ -53,9 +54,8 @@ impl RunningNode {
         }
     }
 
-    fn ping_sent_at(&self) -> std::sync::MutexGuard<'_, Option<Instant>> {
-        let sent_at = self.ping_sent_at.lock();
-        sent_at.unwrap_or_else(PoisonError::into_inner)
+    fn ping_sent_at(&self) -> MutexGuard<'_, Option<Instant>> {
+        self.ping_sent_at.lock()
     }
 
     fn unresponsive_for(&self) -> Duration {

@@ -2,12 +2,13 @@
 //! by its own thread.
 
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread;
 use std::time::Duration;
 
 use authentication::KeySet;
+use fail_stop::Mutex;
 use node::KeyServers;
 use settings::{BrokerConfig, KeysEndpoint, SigningKeys};
 
@@ -34,10 +35,6 @@ struct CachedKeySet {
 #[derive(Default)]
 pub(crate) struct KeySetCache(Mutex<Vec<CachedKeySet>>);
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
-}
-
 fn parse(text: &[u8]) -> LoadResult {
     KeySet::parse(text)
         .map(Arc::new)
@@ -47,7 +44,7 @@ fn parse(text: &[u8]) -> LoadResult {
 impl KeySetCache {
     /// Loads the keys that the listeners need at startup, and logs failures.
     pub(crate) fn preload(&self, config: &BrokerConfig) {
-        let mut entries = lock(&self.0);
+        let mut entries = self.0.lock();
         for tokens in config.sasl.values().filter_map(|it| it.tokens.as_ref()) {
             if entries.iter().all(|entry| entry.source != tokens.keys) {
                 entries.push(CachedKeySet::start(&tokens.keys, FirstLoad::Blocking));
@@ -128,7 +125,7 @@ impl Refresher {
     fn reload_file(&self, path: &Path) -> Duration {
         let text = std::fs::read(path).map_err(|error| error.to_string());
         let loaded = text.and_then(|text| parse(&text));
-        let previous = std::mem::replace(&mut *lock(&self.newest), loaded.clone());
+        let previous = std::mem::replace(&mut *self.newest.lock(), loaded.clone());
         if let Err(reason) = &loaded
             && previous != loaded
         {
@@ -154,7 +151,7 @@ impl Refresher {
                 backoff.record_failure(server, "the token signing keys", reason)
             }
         };
-        let mut newest = lock(&self.newest);
+        let mut newest = self.newest.lock();
         if loaded.is_ok() || newest.is_err() {
             *newest = loaded;
         }
@@ -164,9 +161,9 @@ impl Refresher {
 
 impl KeyServers for KeySetCache {
     fn cached_keys(&self, source: &SigningKeys) -> LoadResult {
-        let mut entries = lock(&self.0);
+        let mut entries = self.0.lock();
         if let Some(entry) = entries.iter().find(|entry| entry.source == *source) {
-            return lock(&entry.newest).clone();
+            return entry.newest.lock().clone();
         }
         // A dynamic config change added this source. Load a file synchronously, so that the first
         // authentication does not fail.
@@ -175,13 +172,13 @@ impl KeyServers for KeySetCache {
             _ => FirstLoad::Background,
         };
         let entry = CachedKeySet::start(source, first_load);
-        let newest = lock(&entry.newest).clone();
+        let newest = entry.newest.lock().clone();
         entries.push(entry);
         newest
     }
 
     fn request_refresh(&self, source: &SigningKeys) {
-        if let Some(entry) = lock(&self.0).iter().find(|entry| entry.source == *source) {
+        if let Some(entry) = self.0.lock().iter().find(|entry| entry.source == *source) {
             // A request may already be pending.
             let _ = entry.refresh_requests.try_send(());
         }

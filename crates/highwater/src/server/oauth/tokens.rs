@@ -2,13 +2,14 @@
 //! credentials grant (RFC 6749, section 4.4), and refreshes them before they expire.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use authentication::{Credentials, Mechanism};
 use base64ct::{Base64, Encoding as _};
 use environment_os::NodeCredentials;
+use fail_stop::Mutex;
 use serde_json::Value;
 use settings::{BrokerConfig, Secret, TokenEndpoint};
 
@@ -23,10 +24,6 @@ const REFRESH_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// The current token for each listener on which this node authenticates with OAUTHBEARER.
 #[derive(Default)]
 pub(crate) struct NodeTokens(BTreeMap<String, Arc<Mutex<Secret>>>);
-
-fn lock(token: &Mutex<Secret>) -> MutexGuard<'_, Secret> {
-    token.lock().unwrap_or_else(PoisonError::into_inner)
-}
 
 /// Applies `application/x-www-form-urlencoded` encoding.
 fn form_encode(text: &str) -> String {
@@ -134,7 +131,7 @@ impl NodeTokens {
         if let Some(credentials) = credentials.as_mut().filter(uses_oauth)
             && let Some(token) = self.0.get(listener)
         {
-            credentials.password = lock(token).clone();
+            credentials.password = token.lock().clone();
         }
     }
 }
@@ -143,7 +140,7 @@ impl NodeTokens {
 fn refresh(endpoint: &TokenEndpoint, token: &Mutex<Secret>, backoff: &mut Backoff) -> Duration {
     match fetch(endpoint) {
         Ok(new) => {
-            *lock(token) = new.value;
+            *token.lock() = new.value;
             backoff.reset(&endpoint.server);
             new.expires_in
                 .mul_f64(REFRESH_FACTOR)

@@ -15,12 +15,13 @@ mod worker;
 use std::cell::RefCell;
 use std::collections::VecDeque;
 use std::io;
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 use std::task::Waker;
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
 use async_task::Runnable;
+use fail_stop::{Condvar, Mutex, MutexGuard};
 use tokio::runtime::{Builder, Handle, Runtime};
 
 use load::{Load, SAMPLE_INTERVAL};
@@ -113,8 +114,7 @@ impl DataThreads {
         self.monitor_needed.notify_all();
         let (mut state, _) = self
             .worker_exited
-            .wait_timeout_while(state, timeout, |state| state.thread_count > 0)
-            .unwrap_or_else(PoisonError::into_inner);
+            .wait_timeout_while(state, timeout, |state| state.thread_count > 0);
         let reactor = state.reactor.take();
         drop(state);
         if let Some(reactor) = reactor {
@@ -128,7 +128,7 @@ impl DataThreads {
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn pop_task(&self) -> Option<Runnable> {
@@ -185,15 +185,13 @@ impl DataThreads {
         while !state.is_stopped {
             (state, _) = self
                 .monitor_needed
-                .wait_timeout_while(state, SAMPLE_INTERVAL, |state| !state.is_stopped)
-                .unwrap_or_else(PoisonError::into_inner);
+                .wait_timeout_while(state, SAMPLE_INTERVAL, |state| !state.is_stopped);
             state.is_monitor_asleep = state.load.is_idle();
             state.load.sample(Instant::now());
             self.call_worker(&mut state);
             state = self
                 .monitor_needed
-                .wait_while(state, |state| state.is_monitor_asleep && !state.is_stopped)
-                .unwrap_or_else(PoisonError::into_inner);
+                .wait_while(state, |state| state.is_monitor_asleep && !state.is_stopped);
         }
     }
 }

@@ -134,10 +134,14 @@ fn task_woken_by_task_that_then_blocks_still_runs() {
 }
 
 #[test]
-fn panicking_task_does_not_end_its_worker() {
+fn caught_panic_does_not_end_its_worker() {
     let threads = DataThreads::start(1).unwrap();
-    threads.spawn(async { run_blocking(|| panic!("a defect, on purpose")) });
-    threads.spawn(async { panic!("a defect, on purpose") });
+    threads.spawn(async {
+        fail_stop::catch(|| run_blocking(|| panic!("a defect, on purpose")));
+    });
+    threads.spawn(async {
+        fail_stop::catch(|| panic!("a defect, on purpose"));
+    });
     assert_is_served(&mut spawn_reader(&threads));
     threads.stop(TIMEOUT);
     assert_eq!(threads.lock().thread_count, 0);

@@ -1,13 +1,13 @@
 //! The loop of a data thread: it runs tasks, polls the reactor, or parks while it is not needed.
 
 use std::future::poll_fn;
-use std::panic::{self, AssertUnwindSafe};
-use std::sync::{Arc, MutexGuard};
+use std::sync::Arc;
 use std::task::Poll;
 use std::thread;
 use std::time::{Duration, Instant};
 
 use async_task::Runnable;
+use fail_stop::MutexGuard;
 use tokio::runtime::Runtime;
 
 use super::{DataThreads, RUNNING_IN, State};
@@ -85,8 +85,7 @@ impl DataThreads {
             self.monitor_needed.notify_one();
         }
         RUNNING_IN.set(Some(Arc::clone(self)));
-        // The panic hook has reported the panic, and unwinding has closed the task's connection.
-        let _ = panic::catch_unwind(AssertUnwindSafe(|| task.run()));
+        task.run();
         RUNNING_IN.set(None);
         let now = Instant::now();
         let mut state = self.lock();

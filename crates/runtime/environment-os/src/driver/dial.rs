@@ -4,17 +4,18 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::future::pending;
 use std::io;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use environment::{CallError, Endpoint};
+use fail_stop::Mutex;
 use tls::rustls::ClientConfig;
 use tokio::runtime::Handle;
 use tracing::{debug, warn};
 
 use super::dialer::{AddressChange, Dialer};
 use super::serve;
-use super::shared::{Shared, lock};
+use super::shared::Shared;
 use super::stream::Stream;
 use crate::ReloadableTls;
 
@@ -70,7 +71,7 @@ impl Connector {
     fn warn(&self, endpoint: &Endpoint, phase: SetupPhase, cause: &dyn fmt::Display) {
         {
             let key = (endpoint.clone(), phase);
-            let mut last_warnings = lock(&self.last_warnings);
+            let mut last_warnings = self.last_warnings.lock();
             let last = last_warnings.get(&key);
             if last.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
                 return;

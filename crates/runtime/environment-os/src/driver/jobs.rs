@@ -3,14 +3,14 @@
 
 use std::collections::VecDeque;
 use std::io;
-use std::panic::{self, AssertUnwindSafe};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use environment::{Event, File, Job, JobId, is_out_of_descriptors};
+use fail_stop::Mutex;
 use tracing::warn;
 
-use super::shared::{Shared, lock};
+use super::shared::Shared;
 use crate::{OsFile, descriptors};
 
 /// Delay before retrying a job that ran out of file descriptors.
@@ -50,10 +50,7 @@ impl DiskWork {
                 }
                 Ok(())
             }
-            Self::Job(job) if job.file().is_some() => job.run(),
-            // The node waits for the completion, and the thread pool must not lose its thread.
-            Self::Job(job) => panic::catch_unwind(AssertUnwindSafe(|| job.run()))
-                .unwrap_or_else(|_| Err(io::Error::other("the job panicked"))),
+            Self::Job(job) => job.run(),
         }
     }
 }
@@ -95,7 +92,7 @@ impl Shared {
 }
 
 fn warn_out_of_descriptors() {
-    let mut last_warning = lock(&LAST_WARNING);
+    let mut last_warning = LAST_WARNING.lock();
     if last_warning.is_some_and(|at| at.elapsed() < WARNING_INTERVAL) {
         return;
     }
@@ -105,27 +102,4 @@ fn warn_out_of_descriptors() {
         "flushes of log files wait: this process has too many open files, and may have {limit}. \
          Raise the limit (ulimit -n, LimitNOFILE of systemd), or close connections"
     );
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[derive(Debug)]
-    struct PanickingJob;
-
-    impl Job for PanickingJob {
-        fn file(&self) -> Option<&Arc<dyn File>> {
-            None
-        }
-
-        fn run(&self) -> io::Result<()> {
-            panic!("a bug in the job");
-        }
-    }
-
-    #[test]
-    fn offloaded_job_that_panics_completes_with_an_error() {
-        assert!(DiskWork::Job(Arc::new(PanickingJob)).run().is_err());
-    }
 }

@@ -1,13 +1,11 @@
 //! Passes replies and close requests to the task of an accepted connection.
 
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::task::Waker;
 
 use environment::Reply;
+use fail_stop::Mutex;
 use types::Instant;
-
-use super::shared::lock;
 
 #[derive(Debug, Default)]
 pub(super) struct Mailbox {
@@ -30,7 +28,7 @@ impl Mailbox {
 
     fn update(&self, change: impl FnOnce(&mut MailboxState)) {
         let waker = {
-            let mut state = lock(&self.state);
+            let mut state = self.state.lock();
             change(&mut state);
             state.waker.take()
         };
@@ -53,13 +51,13 @@ impl Mailbox {
     }
 
     pub(super) fn is_closing(&self) -> bool {
-        lock(&self.state).closing
+        self.state.lock().closing
     }
 
     /// Moves the delivered replies into `replies`. If there are none, registers `waker` for the
     /// next one. Returns whether the connection must be closed once its responses are sent.
     pub(super) fn take_replies(&self, replies: &mut Vec<(u64, Reply)>, waker: &Waker) -> bool {
-        let mut state = lock(&self.state);
+        let mut state = self.state.lock();
         replies.append(&mut state.replies);
         state.waker = replies.is_empty().then(|| waker.clone());
         state.closing

@@ -180,7 +180,7 @@ impl Driver {
         }
         for (hosted, out) in shared.nodes().iter().zip(&mut initial_outputs) {
             let now = shared.now();
-            hosted.call_node("the first tick", |node| node.tick(now, out));
+            hosted.node.tick(now, out);
         }
         for (index, mut out) in initial_outputs.into_iter().enumerate() {
             timer::start(&shared, index)?;

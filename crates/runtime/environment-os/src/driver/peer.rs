@@ -4,18 +4,19 @@
 use std::future::Future;
 use std::io;
 use std::pin::Pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use environment::{Call, CallError, ConnectionSelector, Event, Output};
+use fail_stop::Mutex;
 use peers::{Peer, PeerAction, PeerKey};
 use tokio::time::Sleep;
 use tracing::debug;
 
 use super::dial::dial;
 use super::dialer::AddressChange;
-use super::shared::{Shared, lock};
+use super::shared::Shared;
 use super::stream::Stream;
 use crate::buffers;
 use crate::data_threads::TimeSlice;
@@ -41,10 +42,10 @@ struct MailboxState {
 /// Passes a call to the task of its connection, spawning the task if necessary.
 pub(super) fn submit_call(shared: &Arc<Shared>, node: usize, call: Call) {
     let key = PeerKey::for_call(&call);
-    let mut peers = lock(&shared.node(node).peers);
+    let mut peers = shared.node(node).peers.lock();
     if let Some(mailbox) = peers.get(&key) {
         // Keep the table locked: an exiting task checks for new calls under the same lock.
-        let mut state = lock(&mailbox.state);
+        let mut state = mailbox.state.lock();
         state.calls.push(call);
         let waker = state.waker.take();
         drop(state);
@@ -89,9 +90,9 @@ pub(super) fn submit_call(shared: &Arc<Shared>, node: usize, call: Call) {
 
 /// Closes the selected connections and fails their calls.
 pub(super) fn disconnect(shared: &Shared, node: usize, connections: ConnectionSelector) {
-    for (key, mailbox) in lock(&shared.node(node).peers).iter() {
+    for (key, mailbox) in shared.node(node).peers.lock().iter() {
         if connections.contains(key.peer, key.role, key.lane) {
-            let mut state = lock(&mailbox.state);
+            let mut state = mailbox.state.lock();
             state.must_disconnect = true;
             if let Some(waker) = state.waker.take() {
                 waker.wake();
@@ -119,7 +120,7 @@ struct PeerTask {
 
 impl PeerTask {
     fn take_calls(&mut self, waker: &Waker) -> bool {
-        let mut state = lock(&self.mailbox.state);
+        let mut state = self.mailbox.state.lock();
         std::mem::swap(&mut self.calls, &mut state.calls);
         state.waker = if self.calls.is_empty() {
             Some(waker.clone())
@@ -203,9 +204,11 @@ impl PeerTask {
             progressed = true;
             let (now, out) = (self.shared.now(), &mut self.out);
             let hosted = self.shared.node(self.node);
-            hosted.call_node("the response to a call", |node| {
-                node.on(now, Event::CallCompleted(id, outcome), out);
+            fail_stop::injection_point(match self.key.lane.uses_control_thread() {
+                true => "control-response",
+                false => "data-response",
             });
+            hosted.node.on(now, Event::CallCompleted(id, outcome), out);
             self.shared.execute(self.node, &mut self.out, None);
         }
         progressed
@@ -271,8 +274,8 @@ impl PeerTask {
     /// Removes the connection from the table and returns `true`, unless a new call has just
     /// arrived.
     fn try_unregister(&self) -> bool {
-        let mut peers = lock(&self.shared.node(self.node).peers);
-        let unused = lock(&self.mailbox.state).calls.is_empty();
+        let mut peers = self.shared.node(self.node).peers.lock();
+        let unused = self.mailbox.state.lock().calls.is_empty();
         if unused {
             peers.remove(&self.key);
         }
@@ -286,7 +289,7 @@ impl Future for PeerTask {
     fn poll(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<()> {
         let this = self.get_mut();
         // A response often causes the next call, which must not wake this task once more.
-        lock(&this.mailbox.state).waker = None;
+        this.mailbox.state.lock().waker = None;
         let mut slice = TimeSlice::default();
         loop {
             if slice.must_yield(cx.waker()) {

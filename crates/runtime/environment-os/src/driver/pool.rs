@@ -1,11 +1,11 @@
 //! Bounded per-disk thread pools, which keep blocking disk I/O off the request threads.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::sync::{Arc, Condvar, Mutex, PoisonError};
+use std::sync::Arc;
 use std::thread;
 use std::time::Duration;
 
-use super::shared::lock;
+use fail_stop::{Condvar, Mutex};
 
 /// Time after which an idle thread exits.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -45,17 +45,17 @@ impl DiskPools {
 
     /// Queues a job in the pool of `device`.
     pub(super) fn run(&self, device: u64, job: impl FnOnce() + Send + 'static) {
-        let pool = lock(&self.pools).entry(device).or_default().clone();
-        let mut queue = lock(&pool.queue);
+        let pool = self.pools.lock().entry(device).or_default().clone();
+        let mut queue = pool.queue.lock();
         queue.jobs.push_back(Box::new(job));
         if queue.idle_threads >= queue.jobs.len() {
             pool.job_available.notify_one();
         } else if queue.thread_count < self.parallelism {
             queue.thread_count += 1;
-            let running = pool.clone();
+            let (running, name) = (pool.clone(), self.name);
             let started = thread::Builder::new()
                 .name(self.name.into())
-                .spawn(move || running.run_worker());
+                .spawn(move || running.run_worker(name));
             if started.is_err() {
                 queue.thread_count -= 1;
                 if queue.thread_count == 0 {
@@ -69,22 +69,23 @@ impl DiskPools {
     }
 
     pub(super) fn stop(&self) {
-        for pool in lock(&self.pools).values() {
-            lock(&pool.queue).stopped = true;
+        for pool in self.pools.lock().values() {
+            pool.queue.lock().stopped = true;
             pool.job_available.notify_all();
         }
     }
 }
 
 impl Pool {
-    fn run_worker(&self) {
+    fn run_worker(&self, name: &str) {
         while let Some(job) = self.next_job() {
+            fail_stop::injection_point(name);
             job();
         }
     }
 
     fn next_job(&self) -> Option<Job> {
-        let mut queue = lock(&self.queue);
+        let mut queue = self.queue.lock();
         loop {
             if let Some(job) = queue.jobs.pop_front() {
                 return Some(job);
@@ -94,10 +95,7 @@ impl Pool {
                 return None;
             }
             queue.idle_threads += 1;
-            let (relocked, wait_result) = self
-                .job_available
-                .wait_timeout(queue, IDLE_TIMEOUT)
-                .unwrap_or_else(PoisonError::into_inner);
+            let (relocked, wait_result) = self.job_available.wait_timeout(queue, IDLE_TIMEOUT);
             queue = relocked;
             queue.idle_threads -= 1;
             if wait_result.timed_out() && queue.jobs.is_empty() {
@@ -125,15 +123,15 @@ mod tests {
             pools.run(7, move || {
                 started.send(()).expect("awaited");
                 // The wait ends with an error when the test finishes and drops the sender.
-                lock(&released).recv().ok();
+                released.lock().recv().ok();
             });
         }
         for _ in 0..2 {
             starts.recv().expect("two jobs start");
         }
         {
-            let pools = lock(&pools.pools);
-            let queue = lock(&pools[&7].queue);
+            let pools = pools.pools.lock();
+            let queue = pools[&7].queue.lock();
             assert_eq!((queue.thread_count, queue.jobs.len()), (2, 1));
         }
         release.send(()).expect("awaited");

@@ -7,16 +7,16 @@
 use std::collections::{BTreeMap, HashMap};
 use std::net::IpAddr;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use environment::ConnectionId;
+use fail_stop::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::Notify;
 use tracing::warn;
 
 use super::mailbox::Mailbox;
-use super::shared::lock;
 
 /// Minimum time between repeated warnings, since rejected clients keep retrying.
 const LOG_INTERVAL: Duration = Duration::from_secs(60);
@@ -105,7 +105,9 @@ impl Slot {
     pub(super) fn attach(&mut self, id: ConnectionId, mailbox: &Arc<Mailbox>) {
         self.connection = Some(id);
         if !self.is_protected {
-            lock(&self.quotas.counts)
+            self.quotas
+                .counts
+                .lock()
                 .evictable
                 .insert(id, mailbox.clone());
         }
@@ -114,7 +116,7 @@ impl Slot {
 
 impl Drop for Slot {
     fn drop(&mut self) {
-        let mut counts = lock(&self.quotas.counts);
+        let mut counts = self.quotas.counts.lock();
         if let Some(id) = self.connection {
             counts.evictable.remove(&id);
         }
@@ -180,7 +182,7 @@ impl ConnectionQuotas {
         let addresses = quota.per_ip_overrides.iter();
         let addresses = addresses.filter_map(|(host, limit)| Some((host.parse().ok()?, *limit)));
         {
-            let mut counts = lock(&self.counts);
+            let mut counts = self.counts.lock();
             counts.overrides = addresses.collect();
             counts.limits = quota;
             counts.evict_excess_clients();
@@ -191,7 +193,7 @@ impl ConnectionQuotas {
     /// Records the resolved addresses of an override, unless the limits have changed in the
     /// meantime.
     fn add_resolved_override(&self, quota: &ConnectionLimits, host: &str, addresses: &[IpAddr]) {
-        let mut counts = lock(&self.counts);
+        let mut counts = self.counts.lock();
         if let Some(&limit) = quota.per_ip_overrides.get(host)
             && counts.limits == *quota
         {
@@ -216,7 +218,7 @@ impl ConnectionQuotas {
             let entry = self.try_acquire_slot(listener, address);
             let full = matches!(entry, SlotResult::Full);
             if queued != full {
-                let mut counts = lock(&self.counts);
+                let mut counts = self.counts.lock();
                 if full && counts.queued_count >= self.queue_max {
                     return None;
                 }
@@ -240,7 +242,7 @@ impl ConnectionQuotas {
     }
 
     fn try_acquire_slot(self: &Arc<Self>, listener: &Arc<str>, address: IpAddr) -> SlotResult {
-        let mut counts = lock(&self.counts);
+        let mut counts = self.counts.lock();
         let (now, is_protected) = (Instant::now(), self.is_protected_listener(listener));
         let limit = counts.limits.total;
         if !is_protected && counts.open_count >= limit {

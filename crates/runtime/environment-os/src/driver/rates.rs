@@ -1,15 +1,13 @@
 //! Limits the rate of new connections per node, per listener and per client address.
 
 use std::net::IpAddr;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use environment::ConnectionRates;
+use fail_stop::Mutex;
 use quota_core::{AddressLimits, ConnectionLimits, ConnectionQuota, Windows};
 use types::Instant;
-
-use super::shared::lock;
 
 #[derive(Debug, Default)]
 pub(super) struct ConnectionRateLimiter {
@@ -33,7 +31,7 @@ impl ConnectionRateLimiter {
             },
         };
         let is_limited = limits != ConnectionLimits::default();
-        lock(&self.quota).set_limits(windows, limits);
+        self.quota.lock().set_limits(windows, limits);
         self.is_limited.store(is_limited, Ordering::Relaxed);
     }
 
@@ -43,7 +41,7 @@ impl ConnectionRateLimiter {
 
     /// Returns how long the listener must wait before it accepts another connection.
     pub(super) fn delay(&self, listener: &str, is_for_brokers: bool, now: Instant) -> Duration {
-        lock(&self.quota).delay(listener, is_for_brokers, now)
+        self.quota.lock().delay(listener, is_for_brokers, now)
     }
 
     /// If the address exceeds its rate, returns the delay after which to close the connection.
@@ -54,6 +52,8 @@ impl ConnectionRateLimiter {
         address: IpAddr,
         now: Instant,
     ) -> Option<Duration> {
-        lock(&self.quota).check_address(listener, is_for_brokers, address, now)
+        self.quota
+            .lock()
+            .check_address(listener, is_for_brokers, address, now)
     }
 }

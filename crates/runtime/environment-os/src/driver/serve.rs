@@ -47,10 +47,13 @@ pub(super) fn start(
             }
         }
         let client = UnauthenticatedClient::new(&listener, &host);
-        let Some(stream) = accept_tls(&shared, &client, stream).await else {
-            return;
+        let handshake = async {
+            let stream = accept_tls(&shared, &client, stream).await?;
+            Some((identify_client(&shared, &client, &stream)?, stream))
         };
-        let Some(principal) = identify_client(&shared, &client, &stream) else {
+        // Boxed, so that the handshake's memory is freed once it has completed.
+        let Some((principal, stream)) = fail_stop::catch_async(Box::pin(handshake)).await.flatten()
+        else {
             return;
         };
         let (id, mailbox) = shared.connections().add();
@@ -213,8 +216,7 @@ impl ConnectionTask {
             let (now, info, out) = (self.shared.now(), self.connection.info(), &mut self.out);
             self.mailbox.mark_used(now.instant);
             let hosted = self.shared.node(self.node);
-            let reply =
-                hosted.call_node("a request", |node| node.handle(now, info, id, request, out));
+            let reply = fail_stop::catch(|| hosted.node.handle(now, info, id, request, out));
             let reply =
                 reply.unwrap_or_else(|| Reply::Close("the request handler panicked".into()));
             self.connection.complete(id.sequence, reply);

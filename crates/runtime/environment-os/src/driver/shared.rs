@@ -3,21 +3,20 @@
 use std::collections::{BTreeMap, HashMap};
 use std::fmt;
 use std::io;
-use std::panic::{self, AssertUnwindSafe};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Instant as StdInstant;
 
 use authentication::SaslClient;
 use environment::{
     Clock, ConnectionId, Endpoint, Entropy as _, Event, Lane, Node, Output, Reply, Role,
 };
+use fail_stop::{Condvar, Mutex, MutexGuard};
 use peers::PeerKey;
 use server::Budget;
 use tls::rustls::ClientConfig;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
-use tracing::error;
 use types::{Instant, Now};
 
 use super::dial::Connector;
@@ -66,26 +65,6 @@ pub(super) struct HostedNode {
     credentials: CredentialsProvider,
 }
 
-impl HostedNode {
-    /// Calls the node and catches panics. A panic is logged and the call returns `None`, but the
-    /// driver's threads and connections keep running.
-    pub(super) fn call_node<T>(
-        &self,
-        operation: &str,
-        call: impl FnOnce(&dyn Node) -> T,
-    ) -> Option<T> {
-        let result = panic::catch_unwind(AssertUnwindSafe(|| call(&*self.node)));
-        if result.is_err() {
-            error!(
-                "{operation} caused a panic in the {}, which keeps running. This is a defect in \
-                 Highwater: please report it with the panic message above",
-                self.name
-            );
-        }
-        result.ok()
-    }
-}
-
 const SHARD_COUNT: usize = 16;
 
 /// The mailboxes of all accepted connections.
@@ -118,7 +97,7 @@ impl ConnectionTable {
 
     fn shard(&self, id: ConnectionId) -> MutexGuard<'_, HashMap<ConnectionId, Arc<Mailbox>>> {
         let index = usize::try_from(id.0 % SHARD_COUNT as u64).unwrap_or_default();
-        lock(self.shards.get(index).unwrap_or(&self.shards[0]))
+        self.shards[index].lock()
     }
 
     fn reply(&self, connection: ConnectionId, sequence: u64, reply: Reply) {
@@ -130,7 +109,7 @@ impl ConnectionTable {
 
     fn close_all(&self) {
         for shard in &self.shards {
-            let mailboxes: Vec<_> = lock(shard).values().cloned().collect();
+            let mailboxes: Vec<_> = shard.lock().values().cloned().collect();
             for mailbox in mailboxes {
                 mailbox.close();
             }
@@ -147,12 +126,12 @@ struct ChangeNotifier {
 
 impl ChangeNotifier {
     fn notify(&self) {
-        let _held = lock(&self.lock);
+        let _held = self.lock.lock();
         self.condition.notify_all();
     }
 
     fn wait_until(&self, deadline: StdInstant, is_done: impl Fn() -> bool) -> bool {
-        let mut guard = lock(&self.lock);
+        let mut guard = self.lock.lock();
         loop {
             if is_done() {
                 return true;
@@ -161,17 +140,9 @@ impl ChangeNotifier {
             if remaining.is_zero() {
                 return false;
             }
-            guard = self
-                .condition
-                .wait_timeout(guard, remaining)
-                .unwrap_or_else(PoisonError::into_inner)
-                .0;
+            guard = self.condition.wait_timeout(guard, remaining).0;
         }
     }
-}
-
-pub(super) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
 /// Returns a node's initial connection limits. A privileged listener is exempt from
@@ -396,7 +367,7 @@ impl Shared {
     /// Closes all ZooKeeper sessions, so that their ephemeral znodes are deleted immediately.
     pub(super) fn close_sessions(&self, deadline: StdInstant) -> bool {
         for hosted in &self.nodes {
-            lock(&hosted.zookeeper).close();
+            hosted.zookeeper.lock().close();
         }
         self.changed.wait_until(deadline, || {
             self.zookeeper_session_count.load(Ordering::Relaxed) == 0
@@ -416,8 +387,7 @@ impl Shared {
     ) {
         let mut out = Vec::new();
         let now = self.now();
-        self.node(node)
-            .call_node("an event", |node| node.on(now, event, &mut out));
+        self.node(node).node.on(now, event, &mut out);
         self.execute(node, &mut out, current_connection);
     }
 
@@ -474,7 +444,7 @@ impl Shared {
                 }
                 Output::Exit(reason) => self.request_exit(ExitReason::Exit(reason)),
                 Output::Stopped => {
-                    if let Some(stopped) = lock(&self.stopped_nodes).get_mut(node) {
+                    if let Some(stopped) = self.stopped_nodes.lock().get_mut(node) {
                         *stopped = true;
                     }
                     self.changed.notify();
@@ -497,21 +467,21 @@ impl Shared {
     }
 
     pub(super) fn request_exit(&self, reason: ExitReason) {
-        lock(&self.exit_reason).get_or_insert(reason);
+        self.exit_reason.lock().get_or_insert(reason);
         self.changed.notify();
     }
 
     /// Waits until a node is ready. Returns `false` if an exit has been requested.
     pub(super) fn wait_for_ready(&self) -> bool {
-        let is_exiting = || lock(&self.exit_reason).is_some();
+        let is_exiting = || self.exit_reason.lock().is_some();
         self.wait_until(|| self.ready.load(Ordering::Relaxed) || is_exiting());
         !is_exiting()
     }
 
     pub(super) fn wait_for_exit(&self) -> ExitReason {
         loop {
-            self.wait_until(|| lock(&self.exit_reason).is_some());
-            if let Some(reason) = lock(&self.exit_reason).clone() {
+            self.wait_until(|| self.exit_reason.lock().is_some());
+            if let Some(reason) = self.exit_reason.lock().clone() {
                 return reason;
             }
         }
@@ -524,7 +494,7 @@ impl Shared {
 
     pub(super) fn wait_for_stopped(&self, node: usize, deadline: StdInstant) -> bool {
         self.changed.wait_until(deadline, || {
-            lock(&self.stopped_nodes).get(node) == Some(&true)
+            self.stopped_nodes.lock().get(node) == Some(&true)
         })
     }
 

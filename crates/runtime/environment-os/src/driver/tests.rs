@@ -4,8 +4,8 @@ use std::any::Any;
 use std::io::{Read, Write};
 use std::net::{Shutdown, TcpStream};
 use std::path::Path;
+use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, channel};
-use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use codec::{External, FileRange, Frame, Piece};
@@ -13,9 +13,9 @@ use environment::{
     Call, CallError, CallId, ConnectionId, ConnectionInfo, Disk, Endpoint, File, Job, JobId, Lane,
     OpenMode, Reply, RequestId,
 };
+use fail_stop::Mutex;
 use types::BrokerId;
 
-use super::shared::lock;
 use super::*;
 use crate::{OsDisk, OsFile};
 
@@ -41,7 +41,7 @@ struct TestNode {
 
 impl TestNode {
     fn report(&self, event: NodeEvent) {
-        let _ = lock(&self.events).send(event);
+        let _ = self.events.lock().send(event);
     }
 }
 
@@ -57,12 +57,12 @@ impl Node for TestNode {
         match request.get(8) {
             Some(b'e') => Reply::Now(Frame::from(request)),
             Some(b'p') => {
-                lock(&self.parked).push((id, request));
+                self.parked.lock().push((id, request));
                 self.report(NodeEvent::Parked(id));
                 Reply::Later
             }
             Some(b'r') => {
-                for (id, request) in lock(&self.parked).drain(..).rev() {
+                for (id, request) in self.parked.lock().drain(..).rev() {
                     out.push(Output::Reply(id, Reply::Now(Frame::from(request))));
                 }
                 Reply::Now(Frame::from(request))
@@ -565,7 +565,7 @@ impl File for FlakyDirectory {
     }
 
     fn sync_data(&self) -> io::Result<()> {
-        let failure = lock(&self.failures_left).pop();
+        let failure = self.failures_left.lock().pop();
         failure.map_or(Ok(()), |code| Err(io::Error::from_raw_os_error(code)))
     }
 
@@ -597,10 +597,10 @@ fn disk_jobs_are_retried_when_out_of_file_descriptors() {
     let flush = Output::Flush(JobId(1), files);
     fixture.driver.execute(0, vec![flush]);
     assert_eq!(fixture.next_event(), NodeEvent::JobCompleted(JobId(1)));
-    assert_eq!(*lock(&directory.failures_left), [0; 0]);
-    lock(&directory.failures_left).push(EMFILE);
+    assert_eq!(*directory.failures_left.lock(), [0; 0]);
+    directory.failures_left.lock().push(EMFILE);
     let job = Output::Run(JobId(2), directory.clone());
     fixture.driver.execute(0, vec![job]);
     assert_eq!(fixture.next_event(), NodeEvent::JobCompleted(JobId(2)));
-    assert_eq!(*lock(&directory.failures_left), [0; 0]);
+    assert_eq!(*directory.failures_left.lock(), [0; 0]);
 }

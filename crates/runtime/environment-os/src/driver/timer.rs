@@ -72,6 +72,7 @@ pub(super) fn start(shared: &Arc<Shared>, node: usize) -> io::Result<()> {
 fn run(shared: &Arc<Shared>, node: usize) {
     let hosted = shared.node(node);
     let timer = &hosted.timer;
+    let thread = thread::current();
     let mut out = Vec::new();
     while !timer.stopped.load(Ordering::SeqCst) {
         let now = shared.now();
@@ -82,7 +83,8 @@ fn run(shared: &Arc<Shared>, node: usize) {
                 .store(Instant::NEVER.0, Ordering::SeqCst);
             let started = &timer.tick_started_nanos;
             started.store(now.instant.0, Ordering::Relaxed);
-            hosted.call_node("a tick", |node| node.tick(now, &mut out));
+            fail_stop::injection_point(thread.name().unwrap_or_default());
+            hosted.node.tick(now, &mut out);
             shared.execute(node, &mut out, None);
             started.store(Instant::NEVER.0, Ordering::Relaxed);
         } else if due == Instant::NEVER {

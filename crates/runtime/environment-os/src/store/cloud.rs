@@ -47,7 +47,7 @@ impl Cloud {
         if let Err(error) = &result {
             // If this fails too, only a lifecycle rule of the bucket removes the parts.
             let abort = tokio::spawn(async move {
-                let _ = tokio::time::timeout(timeout, upload.abort()).await;
+                let _ = tokio::time::timeout(timeout, fail_stop::catch_async(upload.abort())).await;
             });
             if *error != StoreError::TimedOut {
                 let _ = abort.await;
@@ -69,7 +69,8 @@ impl Cloud {
                 None if body.has_remaining() && parts.len() < PARTS_IN_MEMORY => {
                     let part = upload.put_part(body.next_part(timeout).await?.into());
                     let errors = self.errors.clone();
-                    parts.spawn(async move { within(timeout, errors.translate(part)).await });
+                    let request = async move { within(timeout, errors.translate(part)).await };
+                    parts.spawn(errors::catch_panic(request));
                     continue;
                 }
                 None => match parts.join_next().await {

@@ -68,12 +68,15 @@ pub(super) fn names_missing_object(error: &object_store::Error) -> bool {
     matches!(code, Some("NoSuchKey" | "BlobNotFound"))
 }
 
-pub(super) fn task_failed<T>(error: JoinError) -> Result<T> {
-    let reason = match error.is_panic() {
-        true => "the client panicked",
-        false => "the request was cancelled",
-    };
-    Err(StoreError::Failed(reason.into()))
+/// Turns a panic of the client library into an error. The library panics on some malformed
+/// responses, which would otherwise stop every broker that uses the store.
+pub(super) async fn catch_panic<T>(request: impl Future<Output = Result<T>>) -> Result<T> {
+    let result = fail_stop::catch_async(request).await;
+    result.unwrap_or_else(|| Err(StoreError::Failed("the client panicked".into())))
+}
+
+pub(super) fn task_failed<T>(_: JoinError) -> Result<T> {
+    Err(StoreError::Failed("the request was cancelled".into()))
 }
 
 fn causes<'a>(error: &'a (dyn Error + 'static)) -> impl Iterator<Item = &'a (dyn Error + 'static)> {

@@ -11,10 +11,11 @@ mod errors;
 mod http;
 
 use std::fmt;
-use std::sync::{Arc, Mutex, PoisonError, mpsc};
+use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use environment::{StoreError, StoreRequest, StoreResponse};
+use fail_stop::Mutex;
 use settings::{ObjectStoreConfig, StoreBackend};
 use tokio::runtime::{Builder, Handle, Runtime};
 
@@ -115,15 +116,13 @@ impl OsStore {
     ) {
         let location = Arc::clone(&self.location);
         self.handle.spawn(async move {
-            // The second task turns a panic into an error.
-            let task = tokio::spawn(async move { location.execute(request, timeout).await });
-            on_completion(task.await.unwrap_or_else(errors::task_failed));
+            on_completion(errors::catch_panic(location.execute(request, timeout)).await);
         });
     }
 
     /// Cancels all requests, without waiting for blocked threads.
     pub(crate) fn stop(&self) {
-        let mut runtime = self.runtime.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut runtime = self.runtime.lock();
         if let Some(runtime) = runtime.take() {
             runtime.shutdown_background();
         }

@@ -3,10 +3,11 @@
 use std::collections::BTreeMap;
 use std::io;
 use std::ops::{ControlFlow, Range};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use environment::{File, Job};
+use fail_stop::{Mutex, MutexGuard};
 use log_state::AbortedTransaction;
 use records::{AppendLimits, Batch, BatchError};
 use types::{Offset, ProducerId, Timestamp};
@@ -178,7 +179,7 @@ impl Cleaning {
     }
 
     pub(super) fn lock_state(&self) -> MutexGuard<'_, CleaningState> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     fn run_step(&self, state: &mut CleaningState) -> Result<(), LogError> {

@@ -7,9 +7,9 @@
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use environment::{Entry, OpenMode};
+use fail_stop::{Mutex, MutexGuard};
 use types::{DirectoryId, Instant, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
@@ -40,7 +40,7 @@ impl Departures {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeSet<(Replica, DirectoryId)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }
 

@@ -1,8 +1,8 @@
 //! The minimum log end offsets implied by the checkpoints at startup, used to detect lost files.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use fail_stop::{Mutex, MutexGuard};
 use types::{Offset, TopicPartition};
 
 use super::{ListedDirectory, Restart};
@@ -54,6 +54,6 @@ impl ExpectedEndOffsets {
     }
 
     fn lock(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, Offset>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.0.lock()
     }
 }

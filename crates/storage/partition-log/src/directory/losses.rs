@@ -2,7 +2,6 @@
 //! per incident.
 
 use std::path::PathBuf;
-use std::sync::PoisonError;
 
 use environment::OpenMode;
 
@@ -29,7 +28,7 @@ impl DirectoryHandle {
     pub fn append_loss_report(&self, line: &str) -> Result<(), LogError> {
         debug_assert!(!line.contains('\n'), "a loss must fit on one line");
         let writer = &self.environment.loss_file_lock;
-        let _writer = writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let _writer = writer.lock();
         let path = self.losses_path();
         let mut lines = self.read_loss_reports()?;
         let mut bytes: usize = lines.iter().map(|line| line.len() + 1).sum();

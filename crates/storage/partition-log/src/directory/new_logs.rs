@@ -9,9 +9,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::io;
 use std::path::Path;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use environment::{Disk, File, OpenMode};
+use fail_stop::{Mutex, MutexGuard};
 use types::{PartitionIndex, TopicId, TopicName, TopicPartition};
 
 use super::restart::Restart;
@@ -77,7 +78,7 @@ impl NewLogs {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Returns whether the partition is listed with this topic ID.

@@ -158,6 +158,7 @@ pub(super) fn write_clean_shutdown_marker(
         epoch => format!("{{\"version\":0,\"brokerEpoch\":{epoch}}}"),
     };
     let clean = path.join(CLEAN_SHUTDOWN_MARKER);
+    fail_stop::block_if_exiting();
     disk.write_atomically(&clean, marker.as_bytes())
         .context(|| format!("writing {}", clean.display()))?;
     let running = path.join(RUNNING_MARKER);

@@ -5,9 +5,9 @@
 //! replica, and after a retention time.
 
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, PoisonError};
 
 use environment::Disk;
+use fail_stop::{Mutex, MutexGuard};
 use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::{ListedDirectory, read_if_present};
@@ -119,8 +119,8 @@ impl StrayDirectories {
         Ok(due)
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Vec<StrayDirectory>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, Vec<StrayDirectory>> {
+        self.0.lock()
     }
 }
 

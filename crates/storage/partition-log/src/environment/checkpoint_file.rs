@@ -1,11 +1,12 @@
 //! One checkpoint file: an offset per partition, readable while the file is being replaced.
 
 use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
+use fail_stop::Mutex;
 use types::{Offset, TopicPartition};
 
-use super::{DirectoryState, lock};
+use super::DirectoryState;
 use crate::error::{IoContext, LogError};
 use crate::text_files;
 
@@ -45,7 +46,7 @@ impl CheckpointFile {
 
     /// Returns the durable entry of a partition. Never waits for a write.
     pub(crate) fn get(&self, partition: &TopicPartition) -> Option<Offset> {
-        lock(&self.versions).durable.get(partition).copied()
+        self.versions.lock().durable.get(partition).copied()
     }
 
     /// Returns whether a partition's entry satisfies `condition` both in the durable file and in
@@ -55,7 +56,7 @@ impl CheckpointFile {
         partition: &TopicPartition,
         condition: impl Fn(Option<Offset>) -> bool,
     ) -> bool {
-        let versions = lock(&self.versions);
+        let versions = self.versions.lock();
         let mut possible = versions.in_flight.iter().chain([&versions.durable]);
         possible.all(|offsets| condition(offsets.get(partition).copied()))
     }
@@ -72,9 +73,9 @@ impl CheckpointFile {
         environment: &DirectoryState,
         choose: impl FnOnce(&Offsets) -> Option<Offsets>,
     ) -> Result<(), LogError> {
-        let _writer = lock(&self.write_lock);
+        let _writer = self.write_lock.lock();
         let offsets = {
-            let mut versions = lock(&self.versions);
+            let mut versions = self.versions.lock();
             let Some(offsets) = choose(&versions.durable) else {
                 return Ok(());
             };
@@ -86,7 +87,7 @@ impl CheckpointFile {
             .file_cache
             .disk()
             .write_atomically(&path, &content);
-        let mut versions = lock(&self.versions);
+        let mut versions = self.versions.lock();
         versions.in_flight = None;
         if written.is_ok() {
             versions.durable = offsets;
@@ -121,7 +122,7 @@ impl CheckpointFile {
 
     /// Lowers each entry to its `limit` in memory only, and returns whether any has changed.
     pub(super) fn lower_in_memory(&self, limit: impl Fn(&TopicPartition) -> Offset) -> bool {
-        let mut versions = lock(&self.versions);
+        let mut versions = self.versions.lock();
         let mut is_lowered = false;
         for (partition, offset) in Arc::make_mut(&mut versions.durable) {
             let limit = limit(partition);
@@ -133,6 +134,6 @@ impl CheckpointFile {
 
     /// Blocks until the write in flight, if any, has ended.
     pub(super) fn wait_for_writer(&self) {
-        drop(lock(&self.write_lock));
+        drop(self.write_lock.lock());
     }
 }

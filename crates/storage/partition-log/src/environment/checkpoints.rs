@@ -5,13 +5,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
-use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use fail_stop::Mutex;
 use types::{Offset, TopicPartition};
 
+use super::DirectoryState;
 use super::checkpoint_file::{CheckpointFile, Offsets};
-use super::{DirectoryState, lock};
 use crate::error::{IoContext, LogError};
 use crate::files::allow_missing;
 
@@ -129,7 +129,7 @@ impl Checkpoints {
             };
             Some((partition.clone(), offset?))
         };
-        lock(&self.logs).iter().filter_map(entry).collect()
+        self.logs.lock().iter().filter_map(entry).collect()
     }
 
     /// Updates the offsets of a log. Returns `false` if the log is unknown.
@@ -138,7 +138,7 @@ impl Checkpoints {
         partition: &TopicPartition,
         change: impl FnOnce(&mut LogOffsets),
     ) -> bool {
-        lock(&self.logs).get_mut(partition).map(change).is_some()
+        self.logs.lock().get_mut(partition).map(change).is_some()
     }
 
     /// Prevents all periodic writes that have not begun.
@@ -158,7 +158,7 @@ impl Checkpoints {
 impl DirectoryState {
     /// Returns the published offsets of a log, which initially come from the checkpoint files.
     pub(crate) fn log_offsets(&self, partition: &TopicPartition) -> LogOffsets {
-        let logs = lock(&self.checkpoints.logs);
+        let logs = self.checkpoints.logs.lock();
         logs.get(partition).copied().unwrap_or_default()
     }
 
@@ -170,7 +170,7 @@ impl DirectoryState {
         log_start: Option<Offset>,
         state: LogState,
     ) {
-        let mut logs = lock(&self.checkpoints.logs);
+        let mut logs = self.checkpoints.logs.lock();
         let entry = match logs.get_mut(partition) {
             Some(entry) => entry,
             None => logs.entry(partition.clone()).or_default(),
@@ -291,7 +291,7 @@ impl DirectoryState {
         });
         let is_absent = |file: &CheckpointFile| file.guarantees(partition, |it| it.is_none());
         if is_absent(&checkpoints.recovery_points) && is_absent(&checkpoints.log_starts) {
-            lock(&checkpoints.logs).remove(partition);
+            checkpoints.logs.lock().remove(partition);
         }
     }
 
@@ -308,7 +308,7 @@ impl DirectoryState {
         });
         self.write_unless_guaranteed(CheckpointKind::RecoveryPoints, partition, |it| it.is_none())?;
         self.write_unless_guaranteed(CheckpointKind::LogStarts, partition, |it| it.is_none())?;
-        lock(&checkpoints.logs).remove(partition);
+        checkpoints.logs.lock().remove(partition);
         let high_watermarks = &checkpoints.high_watermarks;
         high_watermarks.update(self, partition, |_| None)?;
         self.remove_cleaner_offset(partition)
@@ -323,7 +323,11 @@ impl DirectoryState {
         // The log is not open here until the switch.
         let state = LogState::Closed;
         let offsets = LogOffsets { state, ..offsets };
-        let earlier = lock(&self.checkpoints.logs).insert(partition.clone(), offsets);
+        let earlier = self
+            .checkpoints
+            .logs
+            .lock()
+            .insert(partition.clone(), offsets);
         earlier.unwrap_or_default()
     }
 
@@ -379,19 +383,25 @@ impl DirectoryState {
 
     /// Makes the next checkpoint of log start offsets flush a partition directory first.
     pub(crate) fn flush_before_log_starts(&self, directory: PathBuf) {
-        lock(&self.checkpoints.unflushed_directories).insert(directory);
+        self.checkpoints
+            .unflushed_directories
+            .lock()
+            .insert(directory);
     }
 
     fn flush_prerequisites(&self, kind: CheckpointKind) -> Result<(), LogError> {
         if kind != CheckpointKind::LogStarts {
             return Ok(());
         }
-        let unflushed = lock(&self.checkpoints.unflushed_directories).clone();
+        let unflushed = self.checkpoints.unflushed_directories.lock().clone();
         for directory in unflushed {
             // The log may have been deleted since.
             allow_missing(self.file_cache.disk().sync_dir(&directory))
                 .context(|| format!("flushing {}", directory.display()))?;
-            lock(&self.checkpoints.unflushed_directories).remove(&directory);
+            self.checkpoints
+                .unflushed_directories
+                .lock()
+                .remove(&directory);
         }
         Ok(())
     }
@@ -420,8 +430,8 @@ impl DirectoryState {
 
     /// Returns whether any log other than the metadata log is still open.
     pub(crate) fn has_open_logs(&self) -> bool {
-        let metadata_partition = lock(&self.metadata_partition).clone();
-        let logs = lock(&self.checkpoints.logs);
+        let metadata_partition = self.metadata_partition.lock().clone();
+        let logs = self.checkpoints.logs.lock();
         let mut others = logs
             .iter()
             .filter(|(partition, _)| metadata_partition.as_ref() != Some(partition));

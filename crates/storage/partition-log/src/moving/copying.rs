@@ -3,9 +3,10 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::Arc;
 
 use environment::{File, Job, OpenMode};
+use fail_stop::{Mutex, MutexGuard};
 use types::{DirectoryId, Offset, TopicId};
 
 use super::{MoveError, base_offset_of};
@@ -88,7 +89,7 @@ impl LogMove {
     }
 
     fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        self.state.lock()
     }
 
     /// Sets the maximum number of bytes that one job copies.

@@ -3,15 +3,14 @@
 use std::collections::HashMap;
 use std::io;
 use std::net::{IpAddr, SocketAddr, ToSocketAddrs as _};
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
+use fail_stop::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, sleep};
 use tracing::warn;
-
-use crate::driver::shared::lock;
 
 /// Maximum number of concurrent lookups. Each of them blocks a thread.
 pub(super) const LOOKUPS_MAX: usize = 32;
@@ -86,7 +85,7 @@ impl Resolver {
         if let Some(address) = parse_ip_literal(host) {
             return vec![address];
         }
-        let entries = lock(&self.entries);
+        let entries = self.entries.lock();
         let addresses = entries.get(host).map(|entry| entry.addresses.clone());
         addresses.unwrap_or_default()
     }
@@ -99,7 +98,7 @@ impl Resolver {
             return Lookup { started, result };
         }
         let evict_at = started + EVICT_AFTER;
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let entry = entries
             .entry(host.to_owned())
             .or_insert_with(|| CacheEntry {
@@ -116,12 +115,14 @@ impl Resolver {
     /// the [`LOOKUPS_MAX`] concurrent lookups.
     pub(super) async fn refresh_all(self: &Arc<Self>) {
         let hosts: Vec<String> = {
-            let mut entries = lock(&self.entries);
+            let mut entries = self.entries.lock();
             entries.retain(|_, entry| entry.evict_at > Instant::now());
             entries.keys().cloned().collect()
         };
         for host in hosts {
-            let lookup = lock(&self.entries)
+            let lookup = self
+                .entries
+                .lock()
                 .get_mut(&host)
                 .map(|entry| self.join_or_spawn(&host, entry));
             if let Some(mut lookup) = lookup {
@@ -157,7 +158,7 @@ impl Resolver {
     }
 
     fn record_result(&self, host: &str, result: &LookupResult) {
-        let mut entries = lock(&self.entries);
+        let mut entries = self.entries.lock();
         let Some(entry) = entries.get_mut(host) else {
             return;
         };

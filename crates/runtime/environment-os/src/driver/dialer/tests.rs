@@ -1,14 +1,13 @@
 //! Tests the dialer with loopback listeners and a fake name server.
 
 use std::net::TcpListener;
-use std::sync::{Condvar, Mutex};
 use std::task::{Context, Waker};
 
+use fail_stop::{Condvar, Mutex};
 use tokio::sync::watch;
 
 use super::resolver::LOOKUPS_MAX;
 use super::*;
-use crate::driver::shared::lock;
 
 /// Timeout that keeps a failing test from hanging.
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
@@ -33,8 +32,8 @@ impl NameServer {
     fn lookup(&self) -> io::Result<Vec<SocketAddr>> {
         self.lookups.send_modify(|lookups| *lookups += 1);
         let is_hanging = |behavior: &mut LookupBehavior| matches!(behavior, LookupBehavior::Hang);
-        let behavior = self.changed.wait_while(lock(&self.behavior), is_hanging);
-        match &*behavior.expect("not poisoned") {
+        let behavior = self.changed.wait_while(self.behavior.lock(), is_hanging);
+        match &*behavior {
             LookupBehavior::Resolve(ips) => Ok(ips.iter().map(|ip| address(ip, 0)).collect()),
             LookupBehavior::Fail | LookupBehavior::Hang => Err(io::Error::other("no such host")),
         }
@@ -79,7 +78,7 @@ impl Fixture {
     }
 
     fn set_behavior(&self, behavior: LookupBehavior) {
-        *lock(&self.name_server.behavior) = behavior;
+        *self.name_server.behavior.lock() = behavior;
         self.name_server.changed.notify_all();
     }
 

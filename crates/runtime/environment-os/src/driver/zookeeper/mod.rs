@@ -18,7 +18,7 @@ use environment::{
 };
 use tokio::sync::mpsc;
 
-use super::shared::{Shared, lock};
+use super::shared::Shared;
 use session::Session;
 
 /// A command from a node to its session task.
@@ -79,7 +79,7 @@ impl ZookeeperHandle {
 }
 
 pub(super) fn handle_request(shared: &Arc<Shared>, node: usize, request: ZookeeperRequest) {
-    let mut handle = lock(&shared.node(node).zookeeper);
+    let mut handle = shared.node(node).zookeeper.lock();
     match request {
         ZookeeperRequest::Open(number, settings) => {
             handle.close();
