@@ -131,6 +131,12 @@ impl StoreDriver {
             QuotaCharge::apply(mutations, decided.quota_charge.take(), now.instant);
             let job_records = mem::take(&mut decided.records);
             let job_records = image.level().restrict_all(job_records);
+            if let Some(error) = job_records.iter().find_map(|it| it.encode().err()) {
+                tracing::warn!("rejecting a change that does not fit in the metadata log: {error}");
+                let reply = queued.job.error_reply(ErrorCode::InvalidRequest);
+                send_reply(&queued, reply, effects);
+                continue;
+            }
             if job_records.is_empty() && records.is_empty() {
                 // The response does not depend on any uncommitted record.
                 send_reply(&queued, decided.reply, effects);

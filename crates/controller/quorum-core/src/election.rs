@@ -276,6 +276,14 @@ impl Quorum {
     }
 
     fn become_candidate(&mut self, now: Instant, log: &dyn LogView, out: &mut Vec<Action>) {
+        if self.election.epoch.0 == i32::MAX {
+            return out.push(Action::Fail(format!(
+                "the stored epoch {} is the highest possible one, so the quorum-state file or the \
+                 metadata log is corrupt. Restore the metadata log directory, or move it away to \
+                 copy it from the other controllers",
+                self.election.epoch
+            )));
+        }
         let epoch = self.election.epoch.next();
         self.election = ElectionState {
             epoch,

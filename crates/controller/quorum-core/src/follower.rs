@@ -266,7 +266,14 @@ impl Quorum {
         if self.observe_epoch(now, response.epoch, response.leader, out) {
             return;
         }
-        if response.epoch < self.election.epoch || response.error.is_some() {
+        let is_impossible =
+            |it: &LogPosition| it.offset < Offset::ZERO || it.epoch > self.election.epoch;
+        let is_invalid = response
+            .diverging
+            .iter()
+            .chain(&response.snapshot)
+            .any(is_impossible);
+        if response.epoch < self.election.epoch || response.error.is_some() || is_invalid {
             let failure = match response.error {
                 // The peer itself reports that it is not the leader.
                 Some(QuorumError::NotLeader) => Failure::Refused,

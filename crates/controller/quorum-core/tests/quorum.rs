@@ -1,5 +1,6 @@
 //! Scenario tests and seeded fault histories for the quorum protocol.
 
+mod invalid_input;
 mod reconfiguration;
 mod simulation;
 

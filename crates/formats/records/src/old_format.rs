@@ -260,3 +260,48 @@ impl Iterator for OldRecords {
         Some(record)
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Batch, RetainOptions};
+
+    /// Returns a v0 message with an empty key.
+    fn message(offset: i64, codec_id: u8, value: &[u8]) -> Vec<u8> {
+        let length = |extra: usize| i32::try_from(value.len() + extra).unwrap().to_be_bytes();
+        let mut bytes = [
+            &offset.to_be_bytes()[..],
+            &length(14),
+            &[0; 5],
+            &[codec_id],
+            &[0; 4],
+            &length(0),
+            value,
+        ]
+        .concat();
+        let crc = checksum(&bytes);
+        bytes[BATCH_PREFIX..CRC_START].copy_from_slice(&crc.to_be_bytes());
+        bytes
+    }
+
+    #[test]
+    fn message_set_with_unordered_offsets_cannot_be_compacted() {
+        let options = RetainOptions {
+            inflated_bytes_max: 1 << 20,
+            delete_horizon: Timestamp(0),
+            is_expiring: false,
+        };
+        for (middle, is_valid) in [(1, true), (0, false), (1 << 40, false)] {
+            let inner = [0, middle, 2]
+                .map(|offset| message(offset, 0, b"value"))
+                .concat();
+            let wrapper = message(2, 1, &Compression::Gzip.deflate(&inner));
+            let batch = Batch::parse_first(&wrapper.into()).unwrap();
+            assert_eq!(
+                batch.retain(&options, |_| true).is_ok(),
+                is_valid,
+                "{middle}"
+            );
+        }
+    }
+}

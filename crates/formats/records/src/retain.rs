@@ -298,6 +298,13 @@ impl Batch {
                 Some(batch) => batch,
                 None => new_builder()?,
             };
+            let lowest = batch.next_offset().max(header.base_offset);
+            if !(lowest..=header.last_offset()).contains(&record.offset) {
+                return Err(BatchError::BadRecord {
+                    index: 0,
+                    reason: "the offsets of its inner messages are out of order",
+                });
+            }
             batch.append_at(record.offset, record.timestamp, key, value, &[]);
             builder = Some(batch);
         }

@@ -285,3 +285,42 @@ fn shutdown_cannot_overtake_panic_that_waits_for_blocked_stderr() {
     cluster.terminate(0);
     assert_eq!(cluster.wait_for_exit(0), (Some(101), false));
 }
+
+/// Returns a single node whose log of `orders-0` has the leader epoch `epoch`.
+fn restart_with_log_epoch(epoch: i32) -> TestCluster {
+    let mut cluster = TestCluster::start(1, "", None);
+    cluster.terminate(0);
+    assert_eq!(cluster.wait_for_exit(0), (Some(0), true));
+    let segment = cluster.path("data-0/orders-0/00000000000000000000.log");
+    let mut batch = fs::read(&segment).expect("a segment");
+    batch[12..16].copy_from_slice(&epoch.to_be_bytes());
+    fs::write(&segment, batch).expect("written");
+    let checkpoint = segment.with_file_name("leader-epoch-checkpoint");
+    fs::write(checkpoint, format!("0\n1\n{epoch} 0\n")).expect("written");
+    cluster.processes[0] = cluster.spawn(0, None);
+    cluster
+}
+
+#[test]
+fn leader_epoch_catches_up_with_log_that_is_ahead() {
+    let mut cluster = restart_with_log_epoch(20);
+    cluster.run_until_success("cluster health --wait 60");
+    cluster.write();
+    cluster.assert_no_loss();
+}
+
+#[test]
+fn implausible_epoch_in_log_takes_only_its_replica_offline() {
+    let cluster = restart_with_log_epoch(i32::MAX);
+    let other = cluster.run_until_success("consume orders -p 1 --from-beginning --exit-at-end");
+    assert_eq!(other, "1\n");
+    let health = highwater()
+        .args(["-b", &cluster.bootstrap, "cluster", "health"])
+        .output()
+        .expect("it runs");
+    let text = String::from_utf8_lossy(&health.stdout);
+    assert!(
+        !health.status.success() && text.contains("leader epoch 2147483647"),
+        "{text}"
+    );
+}

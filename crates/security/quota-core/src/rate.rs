@@ -156,5 +156,16 @@ impl Rate {
 pub(crate) fn round_to_milliseconds(seconds: f64) -> Duration {
     let longest = f64::from(i32::MAX);
     let rounded = (seconds * 1000.0).round().clamp(0.0, longest);
-    Duration::from_secs_f64(rounded / 1000.0)
+    // A stored limit that is zero or not a number can result in NaN.
+    Duration::try_from_secs_f64(rounded / 1000.0).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn undefined_throttle_time_is_zero() {
+        assert_eq!(round_to_milliseconds(f64::NAN), Duration::ZERO);
+    }
 }

@@ -102,7 +102,12 @@ impl Producers {
         entry.add_batch(append, base_offset);
         if append.transactional && entry.transaction_first_offset.is_none() {
             entry.transaction_first_offset = Some(base_offset);
-            self.ongoing.insert(base_offset, append.producer_id);
+            // A snapshot from another copy of the log may attribute this offset to another
+            // producer.
+            let displaced = self.ongoing.insert(base_offset, append.producer_id);
+            if let Some(entry) = displaced.and_then(|id| self.entries.get_mut(&id)) {
+                entry.transaction_first_offset = None;
+            }
         }
     }
 

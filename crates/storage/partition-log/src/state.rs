@@ -153,20 +153,18 @@ impl PartitionLog {
     }
 
     /// Records that `epoch` starts at the log end offset. A new leader calls this before serving
-    /// requests.
-    ///
-    /// # Panics
-    /// If `epoch` is below the latest epoch.
+    /// requests. Fails if `epoch` is below the latest epoch.
     pub fn assign_epoch(&mut self, epoch: LeaderEpoch) -> Result<(), LogError> {
         let end = self.log_end;
         let epochs = self.epochs_mut()?;
         let latest = epochs
             .latest()
             .map_or(LeaderEpoch::NONE, |latest| latest.epoch);
-        assert!(
-            epoch >= latest,
-            "leader epoch {epoch} begins after {latest}"
-        );
+        if epoch < latest {
+            return Err(LogError::Inconsistent(format!(
+                "cannot start leader epoch {epoch}, because the log already has epoch {latest}"
+            )));
+        }
         if epoch > latest {
             epochs.assign(epoch, end);
             self.epochs_unsaved = true;

@@ -270,6 +270,13 @@ impl PartitionLog {
         keep_below: Offset,
         now: Now,
     ) -> Result<(), LogError> {
+        if offset < Offset::ZERO {
+            return Err(LogError::OutOfRange {
+                offset,
+                log_start_offset: self.log_start_offset(),
+                log_end_offset: self.log_end,
+            });
+        }
         self.flush_swap()?;
         self.truncation_count += 1;
         self.move_slot.note_rewrite(Offset::ZERO, 0);

@@ -137,6 +137,8 @@ impl Group {
         let mut group = Self::new(id, None);
         let protocol = value.protocol.clone().unwrap_or_default();
         for member in value.members {
+            // If the record lists a member twice, the last entry applies.
+            group.remove(&member.member);
             let rebalance_timeout_ms = if member.rebalance_timeout_ms < 0 {
                 member.session_timeout_ms
             } else {
@@ -555,5 +557,35 @@ impl Group {
                 members: Vec::new(),
             }),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn member_listed_twice_in_record_is_loaded_once() {
+        let member = crate::MemberMetadata {
+            member: MemberId::default(),
+            instance_id: None,
+            client_id: "".into(),
+            client_host: "".into(),
+            rebalance_timeout_ms: 1,
+            session_timeout_ms: 1,
+            subscription: Bytes::new(),
+            assignment: Bytes::new(),
+        };
+        let value = GroupMetadata {
+            protocol_type: "consumer".into(),
+            generation: Generation(1),
+            protocol: Some("range".into()),
+            leader: None,
+            current_state_timestamp: Timestamp::NONE,
+            members: vec![member.clone(), member],
+        };
+        let group = Group::from_record(GroupId::default(), value);
+        assert_eq!(group.members.len(), 1);
+        assert_eq!(group.select_protocol().as_deref(), Some("range"));
     }
 }

@@ -134,6 +134,11 @@ impl Replicas {
         if !corrupt.is_empty() {
             problems.push(ReplicaProblem::Corrupt(corrupt));
         }
+        if let Some(epoch) = state.epoch_ahead {
+            problems.push(ReplicaProblem::RejectsWrites(format!(
+                "its log has leader epoch {epoch}, which is ahead of the metadata"
+            )));
+        }
         if state.needs_copy() {
             problems.push(ReplicaProblem::Incomplete);
         }

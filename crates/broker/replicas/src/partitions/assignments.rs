@@ -100,11 +100,12 @@ impl Replicas {
             cx.effects.note_disk_failure(&hosted, &error);
             false
         });
+        let is_ahead = self.decline_if_epoch_is_ahead(&hosted, after);
         self.check_directory(&hosted, after);
         if hosted.needs_repair() {
             cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
         }
-        let assignment = to_assignment(after, must_yield);
+        let assignment = to_assignment(after, must_yield || is_ahead);
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
         if let Err(error) = applied {

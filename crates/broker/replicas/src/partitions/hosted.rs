@@ -74,6 +74,9 @@ pub struct PartitionState {
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
     pub(crate) is_last_resort_leader: bool,
+    /// The log's latest leader epoch, from an election in a lower epoch until the metadata has
+    /// passed it.
+    pub(crate) epoch_ahead: Option<LeaderEpoch>,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
@@ -109,6 +112,7 @@ impl HostedPartition {
             checked_leader: None,
             copy_epoch: LeaderEpoch::NONE,
             is_last_resort_leader: false,
+            epoch_ahead: None,
             ignored_log_start: None,
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,

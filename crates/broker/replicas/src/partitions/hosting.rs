@@ -299,8 +299,10 @@ impl super::PartitionState {
     pub(crate) fn resign(&mut self, now: Now) -> replica_core::ReplicaEffects {
         let leaderless = replica_core::Assignment {
             leader: None,
-            leader_epoch: self.replica.leader_epoch().next(),
-            partition_epoch: self.replica.partition_epoch().next(),
+            leader_epoch: types::LeaderEpoch(self.replica.leader_epoch().0.saturating_add(1)),
+            partition_epoch: types::PartitionEpoch(
+                self.replica.partition_epoch().0.saturating_add(1),
+            ),
             ..replica_core::Assignment::default()
         };
         let no_brokers = |_| None;

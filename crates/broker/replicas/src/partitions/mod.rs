@@ -11,6 +11,7 @@ mod closing;
 mod completeness;
 mod deferred;
 mod due_checks;
+mod epoch_ahead;
 mod follow;
 mod hosted;
 mod hosting;

@@ -109,7 +109,7 @@ impl<'a> PartitionChange<'a> {
             topic_id: self.topic,
             ..Default::default()
         };
-        if record == empty_change {
+        if record == empty_change || self.before.has_exhausted_epoch() {
             return None;
         }
         self.assert_invariants(&record);

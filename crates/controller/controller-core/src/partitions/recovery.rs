@@ -244,6 +244,7 @@ fn available_last_leader(
         return None;
     };
     let is_available = partition.has_no_complete_replica()
+        && !partition.has_exhausted_epoch()
         && cluster.may_host_leader(last, Some(partition.directory(last)?), None);
     is_available.then_some(last)
 }

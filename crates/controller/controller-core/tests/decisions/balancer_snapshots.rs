@@ -14,7 +14,7 @@ use crate::cluster::{Simulation, id, ids};
 use crate::directories::assign_directory;
 
 /// Returns the snapshot of a controller that has just been elected.
-fn snapshot(simulation: &Simulation, mode: BalancerMode) -> BalancerSnapshot {
+pub(crate) fn snapshot(simulation: &Simulation, mode: BalancerMode) -> BalancerSnapshot {
     BalancerSnapshot {
         image: simulation.image.clone(),
         config: BalancerConfig {

@@ -16,5 +16,6 @@ mod registrations;
 mod replicas;
 mod scram;
 mod seeded;
+mod stored_states;
 mod tiering;
 mod topics;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use environment::{JobId, Output};
 use metadata::{METADATA_VERSION, MetadataVersion, Record};
 use partition_log::LogError;
-use quorum_core::{Action, LogPosition};
+use quorum_core::{Action, LogPosition, LogView as _};
 use types::{BrokerId, ControllerEpoch, LeaderEpoch, Now, Offset};
 
 use super::log::leader_change_record;
@@ -99,7 +99,7 @@ impl Embedded {
             Action::AppendFetched => return self.append_fetched(now),
             Action::Truncate(to) => {
                 self.log.truncate(to, now)?;
-                self.cap_in_flight_flush(to);
+                self.cap_in_flight_flush(self.log.end().offset);
                 return Ok(LogChange::Truncated);
             }
             Action::WriteSnapshotChunk {
@@ -145,7 +145,7 @@ impl Embedded {
 
     fn append_fetched(&mut self, now: Now) -> Result<LogChange, EmbeddedError> {
         let payload = self.response_payload.take().unwrap_or_default();
-        match self.log.append_fetched(payload, now) {
+        match self.log.append_fetched(payload, self.quorum.epoch(), now) {
             Ok(()) => Ok(LogChange::Appended),
             // Nothing was appended, so the next fetch requests the same records. While this disk is
             // full, the other voters commit without it.

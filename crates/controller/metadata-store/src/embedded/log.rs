@@ -302,7 +302,12 @@ impl MetadataLog {
 
     /// Appends batches fetched from the leader. Appends nothing if any batch is corrupt or does not
     /// continue the log.
-    pub(crate) fn append_fetched(&mut self, bytes: Bytes, now: Now) -> Result<(), EmbeddedError> {
+    pub(crate) fn append_fetched(
+        &mut self,
+        bytes: Bytes,
+        leader_epoch: LeaderEpoch,
+        now: Now,
+    ) -> Result<(), EmbeddedError> {
         let invalid = |reason: String| EmbeddedError::InvalidRecords(reason);
         let mut batches = Vec::new();
         let mut next = self.end_offset;
@@ -315,6 +320,13 @@ impl MetadataLog {
                 let base_offset = batch.header().base_offset;
                 return Err(invalid(format!(
                     "a batch begins at offset {base_offset}, but the next offset is {next}"
+                )));
+            }
+            // The checksum does not cover the epoch.
+            let epoch = batch.header().leader_epoch;
+            if epoch > leader_epoch {
+                return Err(invalid(format!(
+                    "the batch at offset {next} has epoch {epoch}, but the leader has {leader_epoch}"
                 )));
             }
             let decoded = decode_batch(&batch).map_err(|error| invalid(error.to_string()))?;
@@ -341,6 +353,8 @@ impl MetadataLog {
     /// Removes all records at or above `to`.
     pub(crate) fn truncate(&mut self, to: Offset, now: Now) -> Result<(), EmbeddedError> {
         self.log.truncate_to(to, now)?;
+        // An offset inside a batch removes the whole batch.
+        let to = self.log.log_end_offset();
         self.removal_due = now.instant;
         self.end_offset = to;
         self.voters.truncate(to);
@@ -348,7 +362,6 @@ impl MetadataLog {
         self.epochs
             .retain(|(_, start)| *start < to || latest.is_some_and(|at| at.offset == *start));
         self.uncommitted.retain(|batch| batch.base_offset < to);
-        debug_assert_eq!(self.end_offset, self.log.log_end_offset());
         Ok(())
     }
 

@@ -3,6 +3,7 @@
 
 mod corruption;
 mod durability;
+mod invalid_input;
 mod slow;
 mod snapshots;
 

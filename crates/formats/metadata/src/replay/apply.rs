@@ -338,6 +338,9 @@ impl ImageBuilder {
                 {
                     continue;
                 }
+                if partition.has_exhausted_epoch() {
+                    return Err(ReplayErrorKind::EpochExhausted(topic.id, index));
+                }
                 let after = PartitionRegistration {
                     eligible_leaders: Vec::new(),
                     last_known_eligible_leaders: Vec::new(),
@@ -452,12 +455,22 @@ fn apply_quota(security: &mut SecurityAndQuotas, record: &ClientQuotaRecord) {
 }
 
 impl PartitionRegistration {
+    /// Returns whether an epoch has reached its maximum, so that the partition cannot change.
+    #[must_use]
+    pub fn has_exhausted_epoch(&self) -> bool {
+        self.leader_epoch.0 == i32::MAX || self.partition_epoch.0 == i32::MAX
+    }
+
     /// Returns the registration after applying `record`. The partition epoch always increases by
     /// one. The leader epoch increases if the record sets a leader, even the same one.
     ///
     /// Fails if the leader recovery state is invalid, or the numbers of directories and replicas
     /// differ.
     pub fn with_change(&self, record: &PartitionChangeRecord) -> Result<Self> {
+        let index = PartitionIndex(record.partition_id);
+        if self.has_exhausted_epoch() {
+            return Err(ReplayErrorKind::EpochExhausted(record.topic_id, index));
+        }
         let keep_or = |now: &Option<Vec<i32>>, before: &[BrokerId]| match now {
             Some(now) => broker_ids(now),
             None => before.to_vec(),
@@ -474,7 +487,6 @@ impl PartitionRegistration {
             directories = vec![MIGRATING_DIRECTORY; replicas.len()];
         }
         if directories.len() != replicas.len() {
-            let index = PartitionIndex(record.partition_id);
             return Err(ReplayErrorKind::DirectoriesDoNotMatchReplicas(
                 record.topic_id,
                 index,

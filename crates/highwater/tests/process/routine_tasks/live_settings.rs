@@ -154,6 +154,9 @@ fn token_authenticates_until_it_is_expired_and_acls_guard_log_levels() {
     check(&node, "user remove alice --dry-run", 0, "would remove");
     run_as(alice, "cluster log-level warn", 0, "WARN");
 
+    // The name fits in a request, but not in a metadata record once it has the prefix `User:`.
+    let too_long = format!("token create --renewer {}", "x".repeat(32_767));
+    run_as(alice, &too_long, 3, "INVALID_REQUEST");
     let created = run_as(
         alice,
         "token create --max-lifetime 2d -o json",

@@ -332,3 +332,16 @@ fn producer_with_old_timestamps_is_kept_for_one_hour_after_restart() {
     assert_eq!(loaded.expire(Timestamp(start + hour - 1), DAY_MS), 0);
     assert_eq!(loaded.expire(Timestamp(start + hour), DAY_MS), 1);
 }
+
+#[test]
+fn log_overrides_snapshot_about_who_started_transaction() {
+    let mut other_log = Producers::new();
+    other_log.replay(&transactional_batch(1, 0), Offset(5));
+    let mut producers = Producers::decode_snapshot(&other_log.encode_snapshot()).unwrap();
+    producers.replay(&transactional_batch(2, 0), Offset(5));
+    assert_eq!(
+        producers.replay_marker(&transaction_marker(1, 0, true), Offset(6)),
+        None
+    );
+    assert_eq!(producers.first_unstable_offset(), Some(Offset(5)));
+}

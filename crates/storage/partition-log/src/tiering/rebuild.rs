@@ -32,10 +32,12 @@ impl PartitionLog {
             mut epochs,
             mut producers,
         } = state;
-        assert!(
-            !self.config.discards_remote && start < end,
-            "no remote records"
-        );
+        if self.config.discards_remote || start >= end {
+            return Err(LogError::Inconsistent(format!(
+                "{} has no remote records from offset {start} up to {end}",
+                self.partition()
+            )));
+        }
         epochs.truncate_from_end(end);
         epochs.truncate_from_start(start);
         producers.on_log_start(start);

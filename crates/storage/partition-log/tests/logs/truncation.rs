@@ -379,3 +379,32 @@ fn checkpoint_keeps_start_of_unopened_log_without_recovery_point() {
     fixture.open();
     assert_eq!(log_range(&mut fixture), (Offset(50), Offset(50)));
 }
+
+#[test]
+fn truncation_to_negative_offset_is_rejected() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(2, &["value"]);
+    let (now, log) = (fixture.now, fixture.log());
+    assert!(log.truncate_to(Offset(-5), now).is_err());
+    assert!(log.truncate_fully_and_start_at(Offset(-5), now).is_err());
+    assert_eq!(log_range(&mut fixture), (Offset(0), Offset(1)));
+}
+
+#[test]
+fn empty_remote_range_is_rejected() {
+    let mut fixture = Fixture::new(small_config());
+    let state = partition_log::RemoteState {
+        offsets: Offset(5)..Offset(5),
+        epochs: Default::default(),
+        producers: Default::default(),
+    };
+    let now = fixture.now;
+    assert!(fixture.log().start_after_remote(state, now).is_err());
+}
+
+#[test]
+fn epoch_below_latest_is_rejected() {
+    let mut fixture = Fixture::new(small_config());
+    fixture.append(2, &["value"]);
+    assert!(fixture.log().assign_epoch(LeaderEpoch(1)).is_err());
+}

@@ -31,6 +31,12 @@ pub(crate) fn with_path<T>(path: &str, read: ParseResult<T>) -> Result<T, Malfor
     })
 }
 
+/// Rejects a record that cannot be sent to brokers, because a string from its znode is too long.
+pub(super) fn check_encodable(record: Record) -> ParseResult<Record> {
+    record.encode().map_err(|error| error.to_string())?;
+    Ok(record)
+}
+
 pub(super) fn json_bytes(value: &Value) -> Bytes {
     Bytes::from(value.to_string())
 }
@@ -168,6 +174,7 @@ pub(crate) fn encode_controller_epoch(epoch: ControllerEpoch) -> Bytes {
 pub(crate) fn read_controller_epoch(data: &[u8]) -> ParseResult<ControllerEpoch> {
     let text = std::str::from_utf8(data).unwrap_or_default();
     match text.trim().parse::<i32>() {
+        Ok(i32::MAX) => Err(format!("no election can follow epoch {}", i32::MAX)),
         Ok(epoch) if epoch >= 0 => Ok(ControllerEpoch(epoch)),
         _ => Err(format!("\"{}\" is not an epoch", text.escape_debug())),
     }

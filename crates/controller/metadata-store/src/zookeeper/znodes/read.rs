@@ -130,7 +130,7 @@ pub(crate) fn read_records_lenient(
             if !registration.fenced {
                 reader.unfenced_brokers.insert(registration.id);
             }
-            reader.records.push(registration.to_record().into());
+            reader.push(path, registration.to_record().into());
         }
     }
     for (path, name, (data, _)) in children(cache, paths::CONTROLLERS) {
@@ -139,7 +139,7 @@ pub(crate) fn read_records_lenient(
             with_path(path, read)
         });
         if let Some(registration) = reader.ok_or_collect(read) {
-            reader.records.push(registration.to_record().into());
+            reader.push(path, registration.to_record().into());
         }
     }
     for (path, name, (data, _)) in children(cache, paths::TOPICS) {
@@ -171,6 +171,12 @@ struct TreeReader<'a> {
 }
 
 impl TreeReader<'_> {
+    /// Adds a record that contains strings from the znode at `path`.
+    fn push(&mut self, path: &str, record: Record) {
+        let record = self.ok_or_collect(with_path(path, content::check_encodable(record)));
+        self.records.extend(record);
+    }
+
     fn ok_or_collect<T>(&mut self, read: Result<T, MalformedZnode>) -> Option<T> {
         read.map_err(|error| self.malformed.push(error)).ok()
     }
@@ -213,7 +219,7 @@ impl TreeReader<'_> {
                 name,
                 feature_level,
             };
-            self.records.push(record.into());
+            self.push(paths::FEATURES, record.into());
         }
         Ok(())
     }
@@ -224,7 +230,7 @@ impl TreeReader<'_> {
             name: name.into(),
             topic_id,
         };
-        self.records.push(record.into());
+        self.push(path, record.into());
         let extras_path = paths::topic_extras(name);
         let extras_match_topic = match self.cache.get(&extras_path) {
             Some((data, _)) => {
@@ -342,15 +348,15 @@ impl TreeReader<'_> {
                 }
                 let config = self.ok_or_collect(with_path(path, content::read_config(data)));
                 let config = config.unwrap_or_default();
-                self.records.extend(config.iter().map(|(name, value)| {
+                for (name, value) in &config {
                     let record = ConfigRecord {
                         resource_type: resource.resource_type.0,
                         resource_name: (&*resource.name).into(),
                         name: (&**name).into(),
                         value: Some((&**value).into()),
                     };
-                    Record::from(record)
-                }));
+                    self.push(path, record.into());
+                }
             }
         }
     }
@@ -459,5 +465,27 @@ mod tests {
             _ => None,
         });
         assert_eq!(epochs.collect::<Vec<_>>(), [12]);
+    }
+
+    #[test]
+    fn znode_with_string_too_long_for_record_is_malformed() {
+        let config = r#"{"version":1,"config":{"key":"LONG"}}"#;
+        let acl = r#"{"version":1,"acls":
+            [{"principal":"User:LONG","permissionType":"Allow","operation":"Read","host":"*"}]}"#;
+        for (path, data) in [("/config/brokers/1", config), ("/kafka-acl/Topic/t", acl)] {
+            let read = |length| {
+                let data = data.replace("LONG", &"x".repeat(length));
+                let cache = [(path.into(), (data.into(), Stat::default()))].into();
+                let records = read_records(&cache, ControllerEpoch(1));
+                records.map(|it| it.len()).map_err(|it| it.path)
+            };
+            assert_eq!([read(30_000), read(40_000)], [Ok(1), Err(path.to_owned())]);
+        }
+    }
+
+    #[test]
+    fn controller_epoch_without_successor_is_malformed() {
+        assert!(content::read_controller_epoch(b"2147483646").is_ok());
+        assert!(content::read_controller_epoch(b"2147483647").is_err());
     }
 }

@@ -185,7 +185,8 @@ impl ZnodeSubject {
         let pattern = match self {
             Self::Pattern(pattern) => pattern,
             Self::Entity(entity) => {
-                return entity.reconcile(&content::read_config(data)?, security);
+                let records = entity.reconcile(&content::read_config(data)?, security)?;
+                return records.into_iter().map(content::check_encodable).collect();
             }
         };
         let mut stored = acls::decode(data)?;
@@ -198,7 +199,7 @@ impl ZnodeSubject {
         }
         let added = stored.into_iter();
         records.extend(added.map(|entry| pattern.to_record(entry, ids.next()).into()));
-        Ok(records)
+        records.into_iter().map(content::check_encodable).collect()
     }
 }
 
