@@ -296,7 +296,7 @@ mod tests {
                 .map(|offset| message(offset, 0, b"value"))
                 .concat();
             let wrapper = message(2, 1, &Compression::Gzip.deflate(&inner));
-            let batch = Batch::parse_first(&wrapper.into()).unwrap();
+            let batch = Batch::split_stored(wrapper.into()).next().unwrap().unwrap();
             assert_eq!(
                 batch.retain(&options, |_| true).is_ok(),
                 is_valid,
