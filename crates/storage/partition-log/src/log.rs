@@ -147,7 +147,7 @@ pub struct PartitionLog {
     pub(crate) flush_state: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncation_count: u64,
-    /// Counts segment replacements by compaction, which invalidate file positions.
+    /// Counts segment replacements and repairs, which invalidate file positions.
     pub(crate) replacement_count: u64,
     /// Whether segments were replaced since the directory was last flushed. A crash may restore the
     /// old ones.

@@ -204,6 +204,15 @@ impl PartitionLog {
             if position >= segment.size {
                 break (segment.size, self.segment_end(index));
             }
+            if expected >= self.segment_end(index) {
+                // The segment's last batch is misplaced. The bytes after it have no offsets, so no
+                // scrub can record them.
+                return Ok(Some(CorruptRange {
+                    offsets: corrupt.offsets.start..self.segment_end(index),
+                    segment: segment.base,
+                    bytes: corrupt.bytes.start..segment.size,
+                }));
+            }
             let Ok(header) = scan.read_at(position, segment.base, expected)? else {
                 // Match the next corrupt range by offset, not position: it may have been recorded
                 // before the preceding batches were overwritten. Leave unknown corruption to the
@@ -388,6 +397,7 @@ impl PartitionLog {
     }
 
     fn invalidate_after_repair(&mut self, base: Offset, end: u64) {
+        self.replacement_count += 1;
         self.position_cache.clear();
         self.open_transaction_cache.clear();
         let last = self.segments.last().map(|segment| segment.base);

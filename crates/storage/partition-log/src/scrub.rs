@@ -31,8 +31,8 @@ pub struct ScrubPosition {
     next_offset: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
-    /// The log's count of segment replacements. If compaction has changed the count, `position` is
-    /// invalid.
+    /// The log's count of segment replacements. If compaction or a repair has changed the count,
+    /// `position` is invalid.
     replacement_count: u64,
 }
 

@@ -283,3 +283,44 @@ fn truncation_inside_offset_gap_falls_back_to_previous_batch() {
     fixture.log().truncate_to(Offset(10), now).unwrap();
     assert_eq!(fixture.log().log_end_offset(), Offset(4));
 }
+
+/// Writes two batches of the first segment over the preceding ones, unaligned. They are
+/// followed by `following` batches.
+fn log_with_misplaced_batches(following: usize) -> Fixture {
+    let (fixture, path) = (flushed_log(40), segment_path(0, "log"));
+    let mut content = fixture.disk.content(&path);
+    let positions = batch_positions(&content);
+    let last = positions.len() - 1 - following;
+    let range = positions[last - 2]..positions[last];
+    content.copy_within(range.clone(), range.start - range.len() - 70);
+    content[range].fill(0);
+    fixture.disk.set_content(&path, content);
+    fixture
+}
+
+/// No offset is left for the bytes after the misplaced batches, so a scrub cannot record them.
+#[test]
+fn misplaced_last_batches_of_closed_segment_are_repaired() {
+    let (mut fixture, mut intact) = (log_with_misplaced_batches(0), flushed_log(40));
+    scrub(&mut fixture, 700);
+    repair_with_widening(&mut fixture, &mut intact, (0, 0, 0));
+    let path = segment_path(0, "log");
+    assert!(fixture.disk.content(&path) == intact.disk.content(&path));
+}
+
+/// The end of a misplaced batch is in the middle of another batch after the repair.
+#[test]
+fn scrub_that_overlaps_repair_reports_no_intact_batch() {
+    let (mut fixture, mut intact) = (log_with_misplaced_batches(3), flushed_log(40));
+    let scrub_slice = |fixture: &mut Fixture, from| {
+        let slice = fixture.log().begin_scrub(from, 1 << 20).unwrap().unwrap();
+        environment::Job::run(&slice).unwrap();
+        fixture.log().finish_scrub(&slice).unwrap()
+    };
+    let first = scrub_slice(&mut fixture, None);
+    let second = scrub_slice(&mut fixture, first.next);
+    assert!(second.new_corrupt_offsets.is_some());
+    repair_with_widening(&mut fixture, &mut intact, (0, 0, 0));
+    let third = scrub_slice(&mut fixture, second.next);
+    assert_eq!(third.new_corrupt_offsets, None);
+}
