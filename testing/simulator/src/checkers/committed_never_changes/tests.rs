@@ -206,3 +206,36 @@ fn commit_without_elr_member_is_violation() {
     check(&mut checker, partition, ["ab|", "a|"]);
     assert_violation(&checker, MISSING_RECORDS);
 }
+
+fn batch(offsets: Range<i64>, epoch: i32) -> BatchSummary {
+    BatchSummary {
+        base: offsets.start,
+        end: offsets.end,
+        epoch,
+        crc: 0,
+        bytes: 0,
+        max_timestamp: Timestamp::NONE,
+        producer: None,
+    }
+}
+
+/// The old leader had an empty log that started inside a batch of the elected replica.
+#[test]
+fn unclean_election_tolerates_log_start_offset_inside_batch() {
+    let mut log = CommittedLog::default();
+    assert_eq!(log.compare_and_extend(&[batch(5..7, 2)], 7), None);
+    let elected = [batch(0..4, 1), batch(4..6, 1)];
+    log.reset_to_leader(&elected, 6);
+    assert_eq!(log.compare_and_extend(&elected, 6), None);
+    assert_eq!(log.batches_in(0..7), [elected[1]]);
+}
+
+/// A batch of a newer epoch cannot have been compacted away before a batch of an older epoch.
+#[test]
+fn unclean_leader_with_compacted_log_replaces_newer_batches() {
+    let mut log = CommittedLog::default();
+    let committed = [batch(0..1, 1), batch(1..2, 2), batch(2..3, 2)];
+    assert_eq!(log.compare_and_extend(&committed, 3), None);
+    assert_eq!(log.reset_to_leader(&[batch(2..3, 1)], 3), 2);
+    assert_eq!(log.batches_in(0..3), [committed[0]]);
+}
