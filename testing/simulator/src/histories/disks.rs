@@ -18,14 +18,19 @@ impl Plan {
         ] {
             self.properties.push(line.to_owned());
         }
+        let choices = [
+            TransientDiskFault::BitFlip,
+            TransientDiskFault::Misdirected,
+            TransientDiskFault::LostWrite,
+        ];
+        // The cluster is most likely to be in sync at the start.
+        let (first, isolation) = (random_choice(random, &choices), Duration::from_secs(12));
+        let fault = Fault::IsolatedCorruption(Target::Follower, first, isolation);
+        self.faults
+            .push((random_millis(random, 2_000, 5_000), fault.retried()));
         for _ in 0..2 + random.below(4) {
             let last = self.fault_duration - Duration::from_secs(1);
             let at = random.between(Duration::from_secs(8), last);
-            let choices = [
-                TransientDiskFault::BitFlip,
-                TransientDiskFault::Misdirected,
-                TransientDiskFault::LostWrite,
-            ];
             let disk_fault = random_choice(random, &choices);
             let target = random_target(random, self.nodes);
             self.faults

@@ -145,6 +145,8 @@ pub enum Fault {
     /// A node's wall and monotonic clocks drift by this many parts per million.
     Drift(Target, i64),
     Disk(Target, TransientDiskFault),
+    /// A node gets this corruption, and is isolated for this duration so that its repair fails.
+    IsolatedCorruption(Target, TransientDiskFault, Duration),
     /// A ZooKeeper fault, if the cluster uses ZooKeeper.
     Ensemble(ZookeeperFault),
     /// The in-memory metadata store revokes the active controller's leadership.
@@ -208,7 +210,7 @@ impl Fault {
             Self::BadNetwork(_) => "bad network",
             Self::ClockStep(..) => "clock step",
             Self::Drift(..) => "clock drift",
-            Self::Disk(_, fault) => match fault {
+            Self::Disk(_, fault) | Self::IsolatedCorruption(_, fault, _) => match fault {
                 TransientDiskFault::Fails(DiskOperation::Read) => "disk: EIO on read",
                 TransientDiskFault::Fails(DiskOperation::Write) => "disk: EIO on write",
                 TransientDiskFault::Fails(_) => "disk: EIO on flush",

@@ -92,8 +92,8 @@ impl Feature {
         let percent = match self {
             Self::Availability => return seed.is_multiple_of(4),
             Self::UncleanElections | Self::MemoryStore => 17,
-            Self::Zookeeper | Self::Corruption => 25,
-            Self::TopicRecreation | Self::ClassicGroup | Self::Tiering => 33,
+            Self::Zookeeper => 25,
+            Self::Corruption | Self::TopicRecreation | Self::ClassicGroup | Self::Tiering => 33,
             Self::RareFaults
             | Self::Deletions
             | Self::StopChecks

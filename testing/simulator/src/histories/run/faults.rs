@@ -207,6 +207,11 @@ impl Run {
                 let member = self.resolve_target(*target);
                 self.inject_transient_disk_fault(member, *disk_fault)
             }
+            Fault::IsolatedCorruption(target, fault, time) => {
+                let member = self.resolve_target(*target);
+                self.inject_corruption(member, *fault)
+                    && self.isolate(Target::Node(member), *time, Direction::Both)
+            }
             Fault::Ensemble(disk_fault) => self.inject_zookeeper_fault(*disk_fault),
             Fault::Deposed => self.cluster.depose_controller(),
             Fault::ClockStep(..) | Fault::Drift(..) => self.inject_clock_fault(fault),

@@ -16,7 +16,9 @@ const LOSES_RECORDS_AT: Duration = Duration::from_millis(2_400);
 /// How long the leader's `AlterPartition` request is delayed: long enough for the follower to
 /// register again, but shorter than the leader's session timeout.
 const REQUEST_DELAY: Duration = Duration::from_millis(1_400);
-const DOWNTIME: Duration = Duration::from_millis(50);
+/// Long enough for the controller to find the port closed and fence the broker. Otherwise it would
+/// reject the new registration as a duplicate.
+const DOWNTIME: Duration = Duration::from_millis(200);
 
 impl Run {
     /// Schedules the steps of [`Fault::StaleExpansion`]. Returns `false` if no partition is
