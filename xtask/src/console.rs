@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::{env, fs, io};
 
-use devtools::steps::git;
+use devtools::steps::source_files;
 use devtools::{Failure, build, root, target};
 
 const PACKAGE: &str = "testing/browser/";
@@ -56,8 +56,8 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
 /// Installs a fresh copy of the package and returns its directory.
 fn install() -> Result<PathBuf, Failure> {
     let package = target().join("browser");
-    let files = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
-    let files = files.lines().filter_map(|path| path.strip_prefix(PACKAGE));
+    let files = source_files()?;
+    let files = files.iter().filter_map(|path| path.strip_prefix(PACKAGE));
     copy_package(files, &package).map_err(|error| format!("cannot copy {PACKAGE}: {error}"))?;
     execute(
         Command::new("npm")
@@ -73,7 +73,7 @@ fn copy_package<'a>(files: impl Iterator<Item = &'a str>, destination: &Path) ->
         fs::remove_dir_all(destination)?;
     }
     let source = root().join(PACKAGE);
-    for file in files.filter(|file| source.join(file).exists()) {
+    for file in files {
         let copy = destination.join(file);
         fs::create_dir_all(copy.parent().unwrap_or(destination))?;
         fs::copy(source.join(file), copy)?;

@@ -2,26 +2,19 @@
 
 use std::fmt::Write as _;
 use std::io::{BufRead, BufReader};
-use std::process::Stdio;
+use std::process::{Command, Stdio};
 
-use devtools::{build, today, write_report};
+use devtools::{build, root, today, write_report};
 
 /// Builds and runs the fuzzer. Writes a report after a successful run of all targets.
 pub(crate) fn run(arguments: &[String]) -> Result<(), String> {
-    let mut child = build::cargo()
-        .args([
-            "run",
-            "--quiet",
-            "--locked",
-            "--package",
-            "highwater-fuzz",
-            "--",
-        ])
+    let mut child = Command::new(build::debug("fuzz")?)
+        .current_dir(root())
         .args(arguments)
         .stdin(Stdio::null())
         .stdout(Stdio::piped())
         .spawn()
-        .map_err(|error| format!("cargo: {error}"))?;
+        .map_err(|error| format!("fuzz: {error}"))?;
     let mut lines = Vec::new();
     if let Some(stdout) = child.stdout.take() {
         for line in BufReader::new(stdout).lines() {

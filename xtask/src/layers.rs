@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use devtools::steps::cargo;
-use serde_json::Value;
+use crate::workspace::{self, Package};
 
 /// Crate names by layer, lowest first, without the `highwater-` prefix. A new dependency that does
 /// not point downward requires a decision record and a change to this table.
@@ -73,9 +72,7 @@ const ENVIRONMENT_USERS: [(&str, &[&str]); 2] = [
 
 /// Checks all dependencies between workspace crates, except dev-dependencies.
 pub(crate) fn check() -> Result<(), String> {
-    let text = cargo(&["metadata", "--format-version", "1", "--no-deps", "--locked"])?;
-    let metadata: Value = serde_json::from_str(&text).map_err(|error| error.to_string())?;
-    let problems = find_violations(&metadata);
+    let problems = find_violations(&workspace::packages()?);
     if problems.is_empty() {
         Ok(())
     } else {
@@ -83,33 +80,19 @@ pub(crate) fn check() -> Result<(), String> {
     }
 }
 
-fn short_name(package: &str) -> &str {
-    package.strip_prefix("highwater-").unwrap_or(package)
-}
-
-fn find_violations(metadata: &Value) -> Vec<String> {
+fn find_violations(packages: &[Package]) -> Vec<String> {
     let layers: BTreeMap<&str, usize> = (0..)
         .zip(LAYERS)
         .flat_map(|(layer, crates)| crates.iter().map(move |name| (*name, layer)))
         .collect();
-    let list = |value: &Value| value.as_array().cloned().unwrap_or_default();
-    let text = |value: &Value| short_name(value.as_str().unwrap_or_default()).to_owned();
-    let packages = list(&metadata["packages"]);
-    let names: Vec<String> = packages
-        .iter()
-        .map(|package| text(&package["name"]))
-        .collect();
     let mut problems = Vec::new();
-    for (package, from) in packages.iter().zip(&names) {
+    for package in packages {
+        let from = &package.name;
         let Some(from_layer) = layers.get(from.as_str()) else {
             problems.push(format!("{from} has no layer in xtask/src/layers.rs"));
             continue;
         };
-        for dependency in list(&package["dependencies"]) {
-            let to = text(&dependency["name"]);
-            if !names.contains(&to) || dependency["kind"] == "dev" {
-                continue;
-            }
+        for to in &package.dependencies {
             if layers
                 .get(to.as_str())
                 .is_none_or(|to_layer| to_layer >= from_layer)
@@ -133,35 +116,23 @@ fn find_violations(metadata: &Value) -> Vec<String> {
 mod tests {
     use super::*;
 
-    fn package(name: &str, dependencies: &[(&str, Option<&str>)]) -> Value {
-        let dependencies: Vec<Value> = dependencies
-            .iter()
-            .map(|(name, kind)| serde_json::json!({ "name": name, "kind": kind }))
-            .collect();
-        serde_json::json!({ "name": name, "dependencies": dependencies })
+    fn package(name: &str, dependencies: &[&str]) -> Package {
+        Package {
+            name: name.to_owned(),
+            dependencies: dependencies.iter().map(ToString::to_string).collect(),
+            dev_dependencies: vec!["environment-sim".to_owned()],
+            ..Package::default()
+        }
     }
 
     #[test]
     fn layering_violations_are_reported() {
-        let packages = [
-            package("highwater-types", &[("serde", None)]),
-            package("highwater-records", &[("highwater-types", None)]),
-            package(
-                "highwater-broker",
-                &[
-                    ("highwater-controller", None),
-                    ("highwater-environment-sim", Some("dev")),
-                ],
-            ),
-            package(
-                "highwater-controller",
-                &[("highwater-environment-os", None)],
-            ),
-            package("highwater-environment-sim", &[]),
-            package("highwater-environment-os", &[]),
-            package("highwater-attic", &[]),
-        ];
-        let violations = find_violations(&serde_json::json!({ "packages": packages }));
+        let violations = find_violations(&[
+            package("records", &["types"]),
+            package("broker", &["controller"]),
+            package("controller", &["environment-os"]),
+            package("attic", &[]),
+        ]);
         let words = [
             "broker imports controller",
             "controller imports environment-os",

@@ -1,20 +1,25 @@
 //! Development commands of the workspace. Larger tools are separate binaries, which are built on
-//! demand so that quick commands such as `fix` compile little.
+//! demand so that quick commands such as `tidy` compile little.
 
-mod cargo_tests;
 mod codegen;
 mod console;
 mod fuzz;
 mod layers;
 mod mutants;
+mod parallel;
+mod schedules;
+mod snapshot;
 mod structure;
+mod test;
 mod tidy;
 mod verify;
+mod workspace;
 
 use std::path::Path;
 use std::process::{Command, ExitCode};
 
 use clap::{Args, Parser};
+use devtools::steps::{Steps, cargo, cargo_with};
 use devtools::{Failure, build, root, today};
 
 /// The binary with the conformance and fault suites.
@@ -24,14 +29,12 @@ const CONFORMANCE: &str = "highwater-conformance";
 #[derive(Parser)]
 #[command(bin_name = "cargo xtask")]
 enum Task {
-    /// Run all checks; writes only to the target directory
-    Verify {
-        /// Run only the steps whose names contain one of these words
-        steps: Vec<String>,
-        /// Skip the steps whose names contain this word
-        #[arg(long, value_name = "WORD")]
-        skip: Vec<String>,
-    },
+    /// Run the checks of CI, the quick check or the release check
+    Verify(verify::Options),
+    /// Run some of the tests, with the build of `cargo test`
+    Test(test::Options),
+    /// Check the layers, and the style rules that Clippy does not have
+    Tidy,
     /// Format the code and regenerate the protocol code and the reference pages
     Fix,
     /// Generate Rust code from the message schemas
@@ -44,16 +47,21 @@ enum Task {
     Faults(Forwarded),
     /// Build a Debian package and an archive in target/package
     Package,
+    /// Run the broker under many thread interleavings
+    Schedules,
     /// Run seeded simulations of whole clusters
     Sim(Forwarded),
     /// Plant bugs in a copy of the tree and check that the simulator finds them
     Mutants {
         /// Plant only the bugs with these numbers, or with these words in their names
         bugs: Vec<String>,
+        /// Only check that the bugs compile
+        #[arg(long, conflicts_with = "bugs")]
+        check: bool,
     },
     /// Feed corrupt input to every parser
     Fuzz(Forwarded),
-    /// Run benchmarks on the release build
+    /// Run benchmarks on the dist build
     Bench(Forwarded),
 }
 
@@ -67,18 +75,38 @@ struct Forwarded {
 
 fn main() -> ExitCode {
     devtools::exit_code(match Task::parse() {
-        Task::Verify { steps, skip } => verify::run(&steps, &skip),
-        Task::Fix => verify::fix(),
+        Task::Verify(options) => verify::run(&options),
+        Task::Test(options) => test::run(&options),
+        Task::Tidy => check_sources(),
+        Task::Fix => fix(),
         Task::Codegen(options) => codegen::run(options),
         Task::Conformance(Forwarded { args }) => conformance(&[], &args),
         Task::Console(options) => console::run(&options),
         Task::Faults(Forwarded { args }) => conformance(&["faults"], &args),
         Task::Package => conformance(&["package", "--build"], &[]),
+        Task::Schedules => schedules::run(),
         Task::Sim(Forwarded { args }) => build::debug("sim").and_then(|sim| execute(&sim, &args)),
-        Task::Mutants { bugs } => mutants::run(&bugs),
+        Task::Mutants { check: true, .. } => mutants::check(),
+        Task::Mutants { bugs, .. } => mutants::run(&bugs),
         Task::Fuzz(Forwarded { args }) => fuzz::run(&args),
         Task::Bench(Forwarded { args }) => bench(args),
     })
+}
+
+fn check_sources() -> Result<(), Failure> {
+    let mut steps = Steps::default();
+    steps.step("layers", layers::check);
+    steps.step("style", tidy::check);
+    steps.step("structure", structure::check);
+    steps.step("planted bugs apply", mutants::check);
+    steps.result()
+}
+
+fn fix() -> Result<(), Failure> {
+    codegen::run(codegen::Options::default())?;
+    cargo(&["fmt", "--all"])?;
+    let reference_pages = ["test", "--bin", "highwater", "reference_is_up_to_date"];
+    cargo_with(&reference_pages, &[("UPDATE_GOLDEN", "1")]).map(drop)
 }
 
 fn conformance(subcommand: &[&str], args: &[String]) -> Result<(), Failure> {
@@ -89,7 +117,7 @@ fn conformance(subcommand: &[&str], args: &[String]) -> Result<(), Failure> {
 
 fn bench(mut args: Vec<String>) -> Result<(), Failure> {
     if std::env::var_os("HIGHWATER_BINARY").is_none() {
-        build::release("highwater")?;
+        build::dist("highwater")?;
     }
     let name = args.first().cloned().unwrap_or_default();
     if matches!(name.as_str(), "one-broker" | "cluster") {
@@ -97,7 +125,7 @@ fn bench(mut args: Vec<String>) -> Result<(), Failure> {
     }
     // The other benchmarks measure only the broker's process, so a debug build is enough.
     let build = match name.as_str() {
-        "one-broker" | "micro" | "balancer" => build::release,
+        "one-broker" | "micro" | "balancer" => build::dist,
         _ => build::debug,
     };
     execute(&build("highwater-benches")?, &args)

@@ -1,5 +1,5 @@
-//! Style checks that the compiler does not cover: size limits, module comments, type names, markers
-//! of unfinished work, purity of the core crates, undocumented dependencies and broken links.
+//! Style checks that Clippy does not have: file sizes, line lengths, module comments, type names,
+//! markers of unfinished work, undocumented dependencies and broken links.
 
 mod line_scanner;
 
@@ -7,28 +7,22 @@ use std::fs;
 use std::path::Path;
 
 use devtools::root;
-use devtools::steps::git;
+use devtools::steps::source_files;
 
 use crate::codegen;
 use line_scanner::{LineScanner, LineSyntax};
 
 const FILE_LINES_MAX: usize = 600;
-const FUNCTION_LINES_MAX: usize = 70;
 /// Maximum line length for code and comments. See [`is_unbreakable`] for the exceptions.
 const LINE_CHARACTERS_MAX: usize = 100;
-
-/// Exemptions from the rules, as (path, rule, reason). Do not add to this list.
-const EXEMPTIONS: [(&str, &str, &str); 0] = [];
 
 const BANNED_SUFFIXES: [&str; 7] = [
     "Manager", "Util", "Utils", "Helper", "Common", "Impl", "Base",
 ];
 
-/// Crates that must be deterministic and free of I/O.
-const PURE_CRATES: [&str; 21] = [
+/// Crates that must be deterministic and free of I/O, in addition to those named `*-core`.
+const PURE_CRATES: [&str; 8] = [
     "types",
-    "lag-core",
-    "timeline-core",
     "codec",
     "records",
     "protocol",
@@ -36,43 +30,15 @@ const PURE_CRATES: [&str; 21] = [
     "remote-format",
     "log-state",
     "settings",
-    "replica-core",
-    "quorum-core",
-    "controller-core",
-    "coordinator-core",
-    "assignor-core",
-    "group-core",
-    "share-core",
-    "tier-core",
-    "transaction-core",
-    "authorizer-core",
-    "quota-core",
 ];
-
-/// Names that pure crates must not use: clocks, threads, files, sockets, the process environment,
-/// and collections whose iteration order varies between runs.
-const IMPURE_NAMES: [&str; 10] = [
-    "std::fs",
-    "std::net",
-    "std::thread",
-    "std::env",
-    "std::time::Instant",
-    "SystemTime",
-    "HashMap",
-    "HashSet",
-    "tokio",
-    "async fn",
-];
+/// Enables the rules of `clippy.toml` for a pure crate.
+const PURITY_ATTRIBUTE: &str = "#![deny(clippy::disallowed_methods, clippy::disallowed_types)]";
 
 /// Markers of unfinished work. Each is split in two so that this file passes the check.
-const UNFINISHED_MARKERS: [&str; 6] = [
+const UNFINISHED_MARKERS: [&str; 3] = [
     concat!("FIX", "ME"),
     concat!("TO", "DO"),
     concat!("XX", "X"),
-    concat!("todo", "!("),
-    concat!("unimplemented", "!("),
-    // An ignored test must state what it needs, so that `verify` can run it.
-    concat!("#[ig", "nore]"),
 ];
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -84,9 +50,9 @@ struct Violation {
 
 /// Checks all files that git does not ignore.
 pub(crate) fn check() -> Result<(), String> {
-    let listed = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
+    let listed = source_files()?;
     let mut problems = Vec::new();
-    for path in listed.lines().filter(|path| root().join(path).is_file()) {
+    for path in &listed {
         let text = fs::read(root().join(path)).map_err(|error| format!("{path}: {error}"))?;
         let Ok(text) = String::from_utf8(text) else {
             continue;
@@ -99,13 +65,10 @@ pub(crate) fn check() -> Result<(), String> {
             problems.extend(broken_links(path, &text));
         }
     }
-    problems.extend(duplicate_decision_numbers(listed.lines()));
+    problems.extend(duplicate_decision_numbers(
+        listed.iter().map(String::as_str),
+    ));
     problems.extend(undocumented_dependencies()?);
-    problems.retain(|problem| {
-        !EXEMPTIONS
-            .iter()
-            .any(|(path, rule, _)| *path == problem.path && *rule == problem.rule)
-    });
     if problems.is_empty() {
         return Ok(());
     }
@@ -122,15 +85,11 @@ fn is_generated(path: &str) -> bool {
         .any(|dir| path.starts_with(dir))
 }
 
-/// Returns whether the file is non-test code of a pure crate.
-fn is_pure(path: &str) -> bool {
-    let rest = path
-        .strip_prefix("crates/")
-        .and_then(|rest| rest.split_once("/src/"));
-    rest.is_some_and(|(directory, file)| {
-        let package = directory.rsplit('/').next().unwrap_or(directory);
-        PURE_CRATES.contains(&package) && !file.contains("tests/") && !file.ends_with("tests.rs")
-    })
+/// Returns whether the file is one of a pure crate, and has this path within the crate.
+fn is_in_pure_crate(path: &str, file: &str) -> bool {
+    let directory = path.strip_suffix(file).unwrap_or_default();
+    let name = directory.rsplit('/').nth(1).unwrap_or_default();
+    name.ends_with("-core") || PURE_CRATES.contains(&name)
 }
 
 fn check_file(path: &str, text: &str) -> Vec<Violation> {
@@ -148,6 +107,12 @@ fn check_file(path: &str, text: &str) -> Vec<Violation> {
             "lints",
             "does not inherit the workspace's lints".into(),
         ));
+    }
+    if is_in_pure_crate(path, "Cargo.toml") && text.contains("tokio") {
+        problems.push(problem("purity", "depends on Tokio".into()));
+    }
+    if is_in_pure_crate(path, "src/lib.rs") && !text.lines().any(|it| it == PURITY_ATTRIBUTE) {
+        problems.push(problem("purity", format!("lacks {PURITY_ATTRIBUTE}")));
     }
     if !path.ends_with(".rs") {
         return problems;
@@ -174,47 +139,29 @@ fn check_file(path: &str, text: &str) -> Vec<Violation> {
             problems.push(problem("line length", format!("line {number} is too long")));
         }
     }
-    if is_pure(path) {
-        let code = text.lines().take_while(|line| *line != "#[cfg(test)]");
-        for (number, line) in (1..)
-            .zip(code)
-            .filter(|(_, line)| !line.trim_start().starts_with("//"))
-        {
-            if let Some(word) = IMPURE_NAMES.iter().find(|word| line.contains(*word)) {
-                problems.push(problem("purity", format!("line {number} has {word}")));
-            }
-        }
-    }
     if is_generated(path) || path.contains("/tests/") || path.ends_with("tests.rs") {
         return problems;
     }
-    problems.extend(check_sizes(path, text));
+    let lines = count_lines_outside_tests(text);
+    if lines > FILE_LINES_MAX {
+        let message = format!("{lines} lines, the limit is {FILE_LINES_MAX}");
+        problems.push(problem("file size", message));
+    }
     problems
 }
 
-/// Checks the length of a file and of its functions, excluding the test module.
-fn check_sizes(path: &str, text: &str) -> Vec<Violation> {
-    let violation = |rule, message| Violation {
-        path: path.to_owned(),
-        rule,
-        message,
-    };
-    let mut violations = Vec::new();
-    let code: Vec<&str> = text
-        .lines()
-        .take_while(|line| *line != "#[cfg(test)]")
-        .collect();
-    if code.len() > FILE_LINES_MAX {
-        let message = format!("{} lines, the limit is {FILE_LINES_MAX}", code.len());
-        violations.push(violation("file size", message));
-    }
-    for (name, lines) in function_lengths(&code) {
-        if lines > FUNCTION_LINES_MAX {
-            let message = format!("{name} has {lines} lines, the limit is {FUNCTION_LINES_MAX}");
-            violations.push(violation("function size", message));
+/// Relies on rustfmt: a test module ends at the next closing brace that is not indented.
+fn count_lines_outside_tests(text: &str) -> usize {
+    let (mut lines, mut count) = (text.lines().peekable(), 0);
+    while let Some(line) = lines.next() {
+        let opens_module = |next: &&str| next.contains("mod ") && next.ends_with('{');
+        if line == "#[cfg(test)]" && lines.peek().is_some_and(opens_module) {
+            lines.find(|line| *line == "}");
+        } else {
+            count += 1;
         }
     }
-    violations
+    count
 }
 
 /// Returns whether a line is exempt from the length limit because it cannot be wrapped: it is
@@ -249,45 +196,6 @@ fn banned_name(line: &str) -> Option<&str> {
         .iter()
         .any(|ending| name.ends_with(ending))
         .then_some(name)
-}
-
-/// Returns the name and line count of each function. Relies on rustfmt: a body ends at the first
-/// closing brace with the same indentation as the signature.
-fn function_lengths<'a>(code: &[&'a str]) -> Vec<(&'a str, usize)> {
-    let mut lengths = Vec::new();
-    for (at, line) in code.iter().enumerate() {
-        let indent = line.len() - line.trim_start().len();
-        let declared = line.trim_start();
-        let is_function = [
-            "fn ",
-            "pub fn ",
-            "pub(crate) fn ",
-            "pub(super) fn ",
-            "async fn ",
-            "pub async fn ",
-            "const fn ",
-            "pub const fn ",
-        ]
-        .iter()
-        .any(|start| declared.starts_with(start));
-        if !is_function {
-            continue;
-        }
-        let end = format!("{}}}", " ".repeat(indent));
-        let length = code
-            .get(at..)
-            .and_then(|rest| rest.iter().position(|line| *line == end));
-        let name = declared
-            .split_once("fn ")
-            .map_or(declared, |(_, rest)| rest);
-        let name = name.split(['(', '<']).next().unwrap_or(name);
-        // A single-line function or a declaration has no closing brace on a line of its own.
-        let one_line = line.ends_with('}') || line.ends_with(';');
-        if let (Some(length), false) = (length, one_line) {
-            lengths.push((name, length + 1));
-        }
-    }
-    lengths
 }
 
 /// Finds Markdown links to files that do not exist.
@@ -397,8 +305,6 @@ mod tests {
             violated_rules(&format!("//! A.\n{}", "x\n".repeat(600))),
             ["file size"]
         );
-        let long = format!("//! A.\nfn long() {{\n{}}}\n", "    x();\n".repeat(70));
-        assert_eq!(violated_rules(&long), ["function size"]);
         let test = format!(
             "//! A.\n#[cfg(test)]\nmod tests {{\n{}}}\n",
             "    x();\n".repeat(700)
@@ -470,32 +376,21 @@ mod tests {
     }
 
     #[test]
-    fn purity_rule_applies_only_to_non_test_code_of_pure_crates() {
-        let text =
-            "//! A.\n// No HashMap here.\nuse std::time::Instant;\n#[cfg(test)]\nuse std::fs;\n";
-        let rules = |path| {
-            check_file(path, text)
-                .iter()
-                .map(|p| p.rule)
-                .collect::<Vec<_>>()
-        };
-        assert_eq!(rules("crates/broker/group-core/src/a.rs"), ["purity"]);
-        assert_eq!(rules("crates/broker/group-core/tests/a.rs"), [""; 0]);
-        assert_eq!(rules("crates/runtime/environment-os/src/a.rs"), [""; 0]);
+    fn code_after_a_test_module_counts_towards_file_size() {
+        for module in ["mod tests;", "mod tests {\n}"] {
+            let text = format!("//! A.\n#[cfg(test)]\n{module}\n{}", "x\n".repeat(600));
+            assert_eq!(violated_rules(&text), ["file size"]);
+        }
     }
 
     #[test]
-    fn method_length_ends_at_matching_brace() {
-        let code = [
-            "impl A {",
-            "    fn b(&self) {",
-            "        if c {",
-            "        }",
-            "    }",
-            "",
-            "    fn d() {}",
-            "}",
-        ];
-        assert_eq!(function_lengths(&code), [("b", 4)]);
+    fn every_core_crate_must_enable_the_purity_lints() {
+        let core = "crates/broker/new-core/src/lib.rs";
+        assert_eq!(check_file(core, "//! A.\n")[0].rule, "purity");
+        assert_eq!(
+            check_file(core, &format!("//! A.\n{PURITY_ATTRIBUTE}\n")),
+            []
+        );
+        assert_eq!(check_file("crates/node/src/lib.rs", "//! A.\n"), []);
     }
 }

@@ -20,12 +20,10 @@ use crate::requests::{
 /// Applied to both brokers, so that deleted topics free their disk space quickly.
 const SHORT_DELETE_DELAY: [&str; 1] = ["log.segment.delete.delay.ms=1000"];
 
-/// Returns the release build of Highwater, or the binary named by `HIGHWATER_BINARY`.
+/// Returns the dist build of Highwater, or the binary named by `HIGHWATER_BINARY`.
 pub(crate) fn highwater() -> BrokerKind {
     let configured = std::env::var_os("HIGHWATER_BINARY");
-    BrokerKind::Highwater(
-        configured.map_or_else(|| target().join("release/highwater"), PathBuf::from),
-    )
+    BrokerKind::Highwater(configured.map_or_else(|| target().join("dist/highwater"), PathBuf::from))
 }
 
 /// Returns Kafka, or an error if Java is not available.

@@ -5,9 +5,25 @@ use std::process::Command;
 
 use crate::{Failure, root, target};
 
+/// Set for the child processes of a caller of [`everything`].
+const PREBUILT_VARIABLE: &str = "HIGHWATER_PREBUILT";
+
 /// Builds a binary with the same profile and features as the tests, and returns its path.
 pub fn debug(program: &str) -> Result<PathBuf, Failure> {
-    build(&debug_build_args(program), "debug", program)
+    if std::env::var_os(PREBUILT_VARIABLE).is_none() {
+        build(&debug_build_args(program), program)?;
+    }
+    Ok(target().join("debug").join(program))
+}
+
+/// Builds all binaries and tests. Returns an environment variable that makes [`debug`] use them
+/// without running Cargo, which would wait for any concurrent build.
+pub fn everything() -> Result<(&'static str, String), Failure> {
+    build(
+        &["--workspace", "--exclude", "xtask", "--bins", "--tests"],
+        "the workspace",
+    )?;
+    Ok((PREBUILT_VARIABLE, "1".to_owned()))
 }
 
 /// Returns Cargo's arguments for [`debug`]. They select the whole workspace and one test, so that
@@ -18,19 +34,26 @@ pub fn debug_build_args(program: &str) -> [&str; 5] {
     ["--workspace", "--bin", program, "--test", "hostile"]
 }
 
-/// Builds the package `program` with the release profile, and returns the path of its binary.
-pub fn release(program: &str) -> Result<PathBuf, Failure> {
-    build(&["--release", "--package", program], "release", program)
+/// Builds the package `program` with the `dist` profile, and returns the path of its binary.
+pub fn dist(program: &str) -> Result<PathBuf, Failure> {
+    build(&["--profile", "dist", "--package", program], program)?;
+    Ok(target().join("dist").join(program))
 }
 
 /// Returns a command that runs Cargo in the workspace.
+#[must_use]
+pub fn cargo() -> Command {
+    command(env!("CARGO"))
+}
+
+/// Returns a command that runs a program in the workspace.
 ///
 /// `cargo run` describes the running package in environment variables. They are removed, because
 /// build scripts that watch them (such as that of `ring`) would otherwise run again and cause a
 /// rebuild of most crates.
 #[must_use]
-pub fn cargo() -> Command {
-    let mut command = Command::new(env!("CARGO"));
+pub fn command(program: &str) -> Command {
+    let mut command = Command::new(program);
     command.current_dir(root());
     for (name, _) in std::env::vars_os() {
         let text = name.to_string_lossy();
@@ -41,14 +64,14 @@ pub fn cargo() -> Command {
     command
 }
 
-fn build(arguments: &[&str], profile_dir: &str, program: &str) -> Result<PathBuf, Failure> {
+fn build(arguments: &[&str], subject: &str) -> Result<(), Failure> {
     let status = cargo()
         .args(["build", "--quiet", "--locked"])
         .args(arguments)
         .status()
         .map_err(|error| format!("cargo: {error}"))?;
     match status.success() {
-        true => Ok(target().join(profile_dir).join(program)),
-        false => Err(format!("{program} does not build")),
+        true => Ok(()),
+        false => Err(format!("{subject} does not build")),
     }
 }

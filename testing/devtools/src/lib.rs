@@ -3,6 +3,7 @@
 //! The crate has no dependencies, so that xtask can use it without compiling a Kafka test client.
 
 pub mod build;
+pub mod ports;
 pub mod report;
 pub mod steps;
 
@@ -40,13 +41,17 @@ pub fn target() -> PathBuf {
     }
 }
 
+/// Writes a file, and creates its directory if necessary.
+pub fn write_file(path: &Path, text: &str) -> Result<(), Failure> {
+    std::fs::create_dir_all(path.parent().unwrap_or(path))
+        .and_then(|()| std::fs::write(path, text))
+        .map_err(|error| format!("{}: {error}", path.display()))
+}
+
 /// Writes a report to `target/reports` and prints its path.
 pub fn write_report(name: &str, text: &str) -> Result<(), Failure> {
-    let dir = target().join("reports");
-    let path = dir.join(name);
-    std::fs::create_dir_all(&dir)
-        .and_then(|()| std::fs::write(&path, text))
-        .map_err(|error| format!("{}: {error}", path.display()))?;
+    let path = target().join("reports").join(name);
+    write_file(&path, text)?;
     println!("report: {}", path.display());
     Ok(())
 }

@@ -8,8 +8,7 @@ use crate::report::{CheckStatus, Outcome, Tally};
 /// The outcomes of the steps run so far.
 #[derive(Default)]
 pub struct Steps {
-    outcomes: Vec<Outcome>,
-    child_totals: Tally,
+    tallies: Vec<Tally>,
 }
 
 impl Steps {
@@ -27,35 +26,28 @@ impl Steps {
         }
     }
 
-    /// Adds the totals that a child program reported.
-    pub fn add_tally(&mut self, tally: Tally) {
-        self.child_totals.passed += tally.passed;
-        self.child_totals.failed += tally.failed;
-        self.child_totals.skipped += tally.skipped;
+    /// Records and prints the result of a program that ran the checks in `tally`.
+    pub fn add_program(
+        &mut self,
+        name: &str,
+        started: Instant,
+        result: Result<(), String>,
+        mut tally: Tally,
+    ) {
+        // A program can fail before it reports a failed check.
+        tally.failed = tally.failed.max(result.is_err().into());
+        print_outcome(&Outcome::of(name, result), Some(started));
+        self.tallies.push(tally);
     }
 
     fn record(&mut self, outcome: Outcome, started: Option<Instant>) {
-        let time = started.map_or(String::new(), |at| {
-            format!(" ({:.1} s)", at.elapsed().as_secs_f64())
-        });
-        match &outcome.status {
-            CheckStatus::Passed => println!("PASS {}{time}", outcome.name),
-            CheckStatus::Failed(reason) => {
-                println!("FAIL {}{time}\n{}", outcome.name, indented(reason))
-            }
-            CheckStatus::Skipped(reason) => println!("SKIP {}: {reason}", outcome.name),
-        }
-        self.outcomes.push(outcome);
+        print_outcome(&outcome, started);
+        self.tallies.push(Tally::of(&[outcome]));
     }
 
-    /// Returns the totals over all steps and child programs.
+    /// Returns the totals over all steps and programs.
     pub fn tally(&self) -> Tally {
-        let direct = Tally::of(&self.outcomes);
-        Tally {
-            passed: direct.passed + self.child_totals.passed,
-            failed: direct.failed + self.child_totals.failed,
-            skipped: direct.skipped + self.child_totals.skipped,
-        }
+        self.tallies.iter().copied().sum()
     }
 
     /// Prints the totals. Fails if any step or test failed.
@@ -67,6 +59,19 @@ impl Steps {
         } else {
             Err(String::new())
         }
+    }
+}
+
+fn print_outcome(outcome: &Outcome, started: Option<Instant>) {
+    let time = started.map_or(String::new(), |at| {
+        format!(" ({:.1} s)", at.elapsed().as_secs_f64())
+    });
+    match &outcome.status {
+        CheckStatus::Passed => println!("PASS {}{time}", outcome.name),
+        CheckStatus::Failed(reason) => {
+            println!("FAIL {}{time}\n{}", outcome.name, indented(reason))
+        }
+        CheckStatus::Skipped(reason) => println!("SKIP {}: {reason}", outcome.name),
     }
 }
 
@@ -85,12 +90,18 @@ pub fn cargo(arguments: &[&str]) -> Result<String, String> {
 
 /// Like [`cargo`], with additional environment variables.
 pub fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Result<String, String> {
-    let output = crate::build::cargo()
-        .envs(variables.iter().copied())
-        .args(arguments)
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| format!("cargo: {error}"))?;
+    stdout_of(
+        crate::build::cargo()
+            .envs(variables.iter().copied())
+            .args(arguments),
+    )
+}
+
+/// Runs a command and returns its stdout, or the end of its output if it fails.
+pub fn stdout_of(command: &mut Command) -> Result<String, String> {
+    let output = command.stdin(Stdio::null()).output();
+    let program = command.get_program().display();
+    let output = output.map_err(|error| format!("cannot run {program}: {error}"))?;
     let text = String::from_utf8_lossy(&output.stdout).into_owned();
     if output.status.success() {
         return Ok(text);
@@ -102,26 +113,54 @@ pub fn cargo_with(arguments: &[&str], variables: &[(&str, &str)]) -> Result<Stri
 /// Returns the last lines of both streams, because tests report on stdout and the compiler on
 /// stderr.
 fn summarize_failure(stdout: &str, stderr: &str) -> String {
-    let tails = [stdout, stderr].map(|text| {
-        let lines: Vec<&str> = text.lines().collect();
-        lines[lines.len().saturating_sub(80)..].join("\n")
-    });
-    tails.join("\n").trim().to_owned()
+    [stdout, stderr]
+        .map(last_lines)
+        .join("\n")
+        .trim()
+        .to_owned()
+}
+
+/// Returns as much of the end of a program's output as fits into a failure report.
+pub fn last_lines(output: &str) -> String {
+    let lines: Vec<&str> = output.lines().collect();
+    lines[lines.len().saturating_sub(150)..].join("\n")
 }
 
 /// Runs `git` in the workspace and returns its stdout.
 pub fn git(arguments: &[&str]) -> Result<String, String> {
-    let output = Command::new("git")
-        .current_dir(crate::root())
-        .args(arguments)
-        .output();
-    let output = output.map_err(|error| format!("git: {error}"))?;
-    Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+    stdout_of(crate::build::command("git").args(arguments))
+}
+
+/// Returns the files that Git does not ignore, relative to the workspace.
+pub fn source_files() -> Result<Vec<String>, String> {
+    let listed = git(&[
+        "ls-files",
+        "-z",
+        "--cached",
+        "--others",
+        "--exclude-standard",
+    ])?;
+    let existing = listed
+        .split('\0')
+        .filter(|path| crate::root().join(path).is_file());
+    Ok(existing.map(str::to_owned).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn program_that_crashes_without_a_summary_is_a_failure() {
+        let mut steps = Steps::default();
+        steps.add_program("a", Instant::now(), Err("killed".into()), Tally::default());
+        assert!(steps.result().is_err());
+    }
+
+    #[test]
+    fn failed_git_command_is_an_error() {
+        assert!(git(&["rev-parse", "--verify", "no-such-revision"]).is_err());
+    }
 
     #[test]
     fn failure_summary_keeps_test_name_after_long_build() {

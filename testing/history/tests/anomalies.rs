@@ -1,6 +1,8 @@
 //! Tests the checker with constructed histories: each anomaly alone and combined with a valid
 //! history, and valid histories that resemble anomalies.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 mod script;
 
 use history::{AnomalyKind, ClientEvent, Guarantees};

@@ -1,5 +1,7 @@
 //! Tests of broker and topic configuration through the public API.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use std::time::Duration;
 
 use types::BrokerId;

@@ -24,6 +24,7 @@ mod node_features;
     clippy::all,
     reason = "all generated messages share one set of imports and arguments"
 )]
+#[allow(clippy::too_many_lines, reason = "generated code")]
 pub mod records;
 mod replay;
 mod snapshot;

@@ -112,6 +112,7 @@ mod tests {
     }
 
     #[test]
+    #[expect(clippy::disallowed_methods, reason = "the test reads the schemas")]
     fn throttle_time_position_matches_schemas() {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas/messages");
         let mut checked = 0;

@@ -1,5 +1,7 @@
 //! Tests that run the `highwater` binary as a user would.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 mod balancer;
 mod console;
 mod consumer_groups;

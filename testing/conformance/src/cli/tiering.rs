@@ -4,7 +4,7 @@ use clap::ValueEnum;
 
 use super::print_outcomes;
 use crate::Failure;
-use crate::harness::brokers::{highwater, highwater_release};
+use crate::harness::brokers::{highwater, highwater_dist};
 use crate::harness::cluster::Store;
 use crate::report::Outcome;
 use crate::suites::tiering::{aiven, benchmarks, diagnoses, load};
@@ -18,7 +18,7 @@ enum Part {
     Load,
     /// Kafka with Aiven's plugin and Highwater read each other's segments
     Aiven,
-    /// Cold reads, a new replica, and produce latency, with a release build
+    /// Cold reads, a new replica, and produce latency, with a dist build
     Benchmarks,
 }
 
@@ -57,7 +57,7 @@ pub(super) fn run(options: &Options) -> Result<(), Failure> {
             })?,
             Part::Aiven => aiven::run(&highwater()?)?,
             Part::Benchmarks => {
-                with_minio(&|minio| benchmarks::run(&highwater_release()?, minio, bytes(10_000)))?
+                with_minio(&|minio| benchmarks::run(&highwater_dist()?, minio, bytes(10_000)))?
             }
         });
     }

@@ -51,10 +51,10 @@ pub fn highwater() -> Result<BrokerKind, Failure> {
     build_or_override(build::debug)
 }
 
-/// Builds Highwater with the release profile, for measurements, unless `HIGHWATER_BINARY` specifies
+/// Builds Highwater with the `dist` profile, for measurements, unless `HIGHWATER_BINARY` specifies
 /// a binary.
-pub fn highwater_release() -> Result<BrokerKind, Failure> {
-    build_or_override(build::release)
+pub fn highwater_dist() -> Result<BrokerKind, Failure> {
+    build_or_override(build::dist)
 }
 
 fn build_or_override(build: fn(&str) -> Result<PathBuf, Failure>) -> Result<BrokerKind, Failure> {

@@ -3,5 +3,6 @@
 pub mod brokers;
 pub mod cluster;
 pub mod goal;
-pub mod ports;
 pub mod process;
+
+pub use devtools::ports;

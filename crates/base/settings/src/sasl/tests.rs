@@ -1,5 +1,7 @@
 //! Tests of SASL settings.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use authentication::Hash;
 
 use super::*;

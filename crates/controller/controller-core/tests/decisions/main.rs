@@ -1,5 +1,7 @@
 //! Tests of the controller's decisions. They form one binary so that the fixture is compiled once.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 mod balancer;
 mod balancer_snapshots;
 mod cluster;

@@ -1,6 +1,8 @@
 //! A deterministic single-threaded quorum simulation. Logs flush with a delay, the network delays,
 //! drops and partitions messages, and invariants are checked at every step.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 mod log;
 mod voters;
 

@@ -1,5 +1,7 @@
 //! Tests replay, snapshots and deltas with randomly generated logs.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use std::collections::BTreeSet;
 
 use metadata::records::{

@@ -1,4 +1,5 @@
-//! Generates `docs/commands.md` from the argument definitions, and checks that it is up to date.
+//! Generates `docs/commands.md` from the argument definitions, and checks that it and the other
+//! reference pages are up to date.
 //!
 //! Usage lines are in `text` blocks, because the tests of the manual execute `sh` blocks.
 
@@ -9,7 +10,7 @@ use clap::{Arg, ArgAction, Command, CommandFactory as _};
 
 use super::Arguments;
 
-const REFERENCE_PATH: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/commands.md");
+const DOCS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs");
 
 fn render_page() -> String {
     let mut root = Arguments::command().disable_help_subcommand(true);
@@ -101,14 +102,19 @@ fn render_value(value: &PossibleValue) -> String {
 }
 
 #[test]
-fn command_reference_is_up_to_date() {
-    let page = render_page();
-    if std::env::var_os("UPDATE_GOLDEN").is_some_and(|value| !value.is_empty()) {
-        fs::write(REFERENCE_PATH, &page).unwrap();
+fn reference_is_up_to_date() {
+    for (name, page) in [
+        ("commands.md", render_page()),
+        ("CONFIG.md", settings::markdown()),
+        ("METRICS.md", metrics::markdown()),
+    ] {
+        let path = format!("{DOCS}/{name}");
+        if std::env::var_os("UPDATE_GOLDEN").is_some_and(|value| !value.is_empty()) {
+            fs::write(&path, &page).unwrap();
+        }
+        assert!(
+            fs::read_to_string(&path).unwrap_or_default() == page,
+            "docs/{name} is out of date: run `cargo xtask fix`"
+        );
     }
-    assert!(
-        fs::read_to_string(REFERENCE_PATH).unwrap_or_default() == page,
-        "docs/commands.md is out of date. Regenerate it with `UPDATE_GOLDEN=1 cargo test -p \
-         highwater --bins command_reference`"
-    );
 }

@@ -1,5 +1,7 @@
 //! Compares a log with an in-memory model under random operations and crashes.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::support::*;

@@ -1,5 +1,7 @@
 //! Paging returns every record exactly once.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use std::collections::BTreeMap;
 
 use protocol::messages::fetch::AbortedTransaction;

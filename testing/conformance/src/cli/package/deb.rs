@@ -4,10 +4,12 @@ use std::fs;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
+use devtools::write_file;
+
 use crate::harness::process::{Output, Run};
 use crate::root;
 
-use super::release::{Release, VERSION, copy_file, write_file};
+use super::release::{Release, VERSION, copy_file};
 
 /// The directory to which `postinst` copies the settings on first installation.
 const CONFIG_DIR: &str = "etc/highwater";

@@ -6,17 +6,19 @@ mod licences;
 mod release;
 
 use std::fs;
+use std::path::Path;
+use std::process::Command;
 
-use crate::steps::{Steps, cargo_with};
+use crate::steps::{Steps, cargo_with, git, stdout_of};
 use crate::suites::packages::{CHECKS, Packages};
 use crate::{root, target};
 
-use release::Release;
+use release::{Release, VERSION};
 
-/// Maximum size of the binary that `cargo install` builds. With debug information it would be 100
-/// MB.
-const BINARY_BYTES_MAX: u64 = 16_000_000;
+/// Maximum size of the packaged binary, which has 37 MB. Debug information would multiply that.
+const BINARY_BYTES_MAX: u64 = 42_000_000;
 
+const BINARY_CHECK_NAME: &str = "size and version of the binary";
 const INSTALL_CHECK_NAME: &str = "cargo install --git";
 
 pub(super) fn build() -> Result<(), String> {
@@ -41,6 +43,11 @@ pub(super) fn run(only: &[String]) -> Result<(), String> {
     for (name, check) in CHECKS.iter().filter(|(name, _)| is_wanted(name)) {
         steps.step(name, || check(&packages));
     }
+    if is_wanted(BINARY_CHECK_NAME) {
+        steps.step(BINARY_CHECK_NAME, || {
+            check_binary(&release.dir.join("highwater"))
+        });
+    }
     if is_wanted(INSTALL_CHECK_NAME) {
         steps.step(INSTALL_CHECK_NAME, install_from_git);
     }
@@ -62,12 +69,30 @@ fn install_from_git() -> Result<(), String> {
         "highwater",
     ];
     cargo_with(&arguments, &[("CARGO_TARGET_DIR", &target)])?;
-    let binary = fs::metadata(dir.join("bin/highwater")).map_err(|error| error.to_string())?;
+    let result = check_version(&dir.join("bin/highwater"), VERSION);
     fs::remove_dir_all(&dir).map_err(|error| error.to_string())?;
-    match binary.len() {
-        0..=BINARY_BYTES_MAX => Ok(()),
-        bytes => Err(format!(
+    result
+}
+
+fn check_binary(binary: &Path) -> Result<(), String> {
+    let bytes = fs::metadata(binary)
+        .map_err(|error| error.to_string())?
+        .len();
+    if bytes > BINARY_BYTES_MAX {
+        return Err(format!(
             "the binary has {bytes} bytes, more than {BINARY_BYTES_MAX}"
+        ));
+    }
+    let commit = git(&["rev-parse", "--short=7", "HEAD"])?;
+    check_version(binary, &format!("{VERSION} ({})", commit.trim()))
+}
+
+fn check_version(binary: &Path, expected: &str) -> Result<(), String> {
+    let printed = stdout_of(Command::new(binary).arg("--version"))?;
+    match printed.trim().strip_prefix("highwater ") == Some(expected) {
+        true => Ok(()),
+        false => Err(format!(
+            "--version printed {printed:?} instead of {expected}"
         )),
     }
 }

@@ -3,7 +3,9 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use crate::harness::brokers::{BrokerKind, highwater_release};
+use devtools::write_file;
+
+use crate::harness::brokers::{BrokerKind, highwater_dist};
 use crate::harness::process::{Output, Run};
 use crate::{root, target};
 
@@ -21,7 +23,7 @@ pub(super) struct Release {
 impl Release {
     /// Builds the binary and collects the release files in an empty directory.
     pub(super) fn build() -> Result<Self, String> {
-        let BrokerKind::Highwater(binary) = highwater_release()? else {
+        let BrokerKind::Highwater(binary) = highwater_dist()? else {
             return Err("not a Highwater binary".to_owned());
         };
         let packages = target().join("package");
@@ -72,17 +74,7 @@ impl Release {
 }
 
 pub(super) fn copy_file(from: &Path, to: &Path) -> Result<(), String> {
-    create_parent_dir(to)?;
-    let copied = fs::copy(from, to).map(drop);
-    copied.map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
-}
-
-pub(super) fn write_file(path: &Path, text: &str) -> Result<(), String> {
-    create_parent_dir(path)?;
-    fs::write(path, text).map_err(|error| format!("{}: {error}", path.display()))
-}
-
-fn create_parent_dir(path: &Path) -> Result<(), String> {
-    let dir = path.parent().unwrap_or(path);
-    fs::create_dir_all(dir).map_err(|error| format!("{}: {error}", dir.display()))
+    fs::create_dir_all(to.parent().unwrap_or(to))
+        .and_then(|()| fs::copy(from, to).map(drop))
+        .map_err(|error| format!("{} to {}: {error}", from.display(), to.display()))
 }

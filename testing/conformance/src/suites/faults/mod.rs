@@ -26,7 +26,7 @@ use std::time::{Duration, Instant};
 
 use crate::Failure;
 use crate::clients::{Clients, SKIPPED_PREFIX, require};
-use crate::harness::brokers::{BrokerKind, highwater, highwater_release};
+use crate::harness::brokers::{BrokerKind, highwater, highwater_dist};
 use crate::harness::cluster::{Security, Store};
 use crate::harness::goal::Verdict;
 use crate::report::Outcome;
@@ -84,7 +84,7 @@ struct CaseGroup {
     name: &'static str,
     /// The workload and the assertions, for the report.
     description: &'static str,
-    /// Benchmarks use the release build, and fail if Kafka's figure cannot be measured.
+    /// Benchmarks use the dist build, and fail if Kafka's figure cannot be measured.
     is_benchmark: bool,
     supports_security: bool,
 }
@@ -280,7 +280,7 @@ fn run_case(
         case.run(context, is_primary && !options.no_sabotage)
     };
     let build = if case.group.is_benchmark {
-        highwater_release
+        highwater_dist
     } else {
         highwater
     };

@@ -63,7 +63,8 @@ pub(super) struct Report(BTreeMap<String, String>);
 
 impl Report {
     fn path() -> PathBuf {
-        target().join("faults.tsv")
+        std::env::var_os("HIGHWATER_FAULT_RESULTS")
+            .map_or_else(|| target().join("faults.tsv"), PathBuf::from)
     }
 
     /// Reads the results of earlier runs.

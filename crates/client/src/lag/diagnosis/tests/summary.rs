@@ -1,5 +1,7 @@
 //! The overall status, totals, warnings and wording.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use super::*;
 
 #[test]

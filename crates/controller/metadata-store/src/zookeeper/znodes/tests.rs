@@ -1,5 +1,7 @@
 //! Round-trip tests: records written to znodes must be read back unchanged.
 
+#![allow(clippy::too_many_lines, reason = "tests")]
+
 use std::collections::BTreeSet;
 
 use environment::Write;

@@ -78,7 +78,7 @@ fn normalize_line(line: &str) -> String {
         let core = word.trim_matches([',', ';', ':', '.', '(', ')']);
         let kind = match core {
             _ if is_id(core) => "ID",
-            _ if is_commit(word) => "COMMIT",
+            _ if is_commit(word) => continue,
             _ if is_timestamp(core) => "TIME",
             _ if is_duration(core) => "DURATION",
             _ if is_rate(core) => "RATE",
@@ -95,7 +95,8 @@ fn is_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// Returns whether `word` is the commit that follows a version, such as `(1a2b3c4)`.
+/// Returns whether `word` is the commit that follows a version, such as `(1a2b3c4)`. Only some
+/// builds print it.
 fn is_commit(word: &str) -> bool {
     let hash = word.strip_prefix('(').and_then(|it| it.strip_suffix(')'));
     hash.is_some_and(|it| it.len() >= 7 && it.bytes().all(|byte| byte.is_ascii_hexdigit()))

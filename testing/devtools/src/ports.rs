@@ -11,7 +11,7 @@ use crate::Failure;
 
 /// Default port range. `HIGHWATER_PORTS=FIRST-LAST` overrides it.
 const PORTS: Range<u32> = 10_000..32_768;
-const PORTS_VARIABLE: &str = "HIGHWATER_PORTS";
+pub const VARIABLE: &str = "HIGHWATER_PORTS";
 /// Multiplied by the PID to choose the first port, so that concurrent test processes start at
 /// different ports.
 const PID_STRIDE: u32 = 61;
@@ -19,10 +19,7 @@ const PID_STRIDE: u32 = 61;
 /// Returns a loopback address with a free port. Successive calls cycle through the range.
 pub fn free_address() -> Result<SocketAddr, Failure> {
     static PORTS_TRIED: AtomicU32 = AtomicU32::new(0);
-    let ports = match std::env::var(PORTS_VARIABLE) {
-        Ok(text) => parse_range(&text)?,
-        Err(_) => PORTS,
-    };
+    let ports = range()?;
     let count = ports.end - ports.start;
     let first = std::process::id().wrapping_mul(PID_STRIDE);
     for _ in 0..count {
@@ -35,8 +32,21 @@ pub fn free_address() -> Result<SocketAddr, Failure> {
         }
     }
     Err(format!(
-        "all ports of {ports:?} are in use: set {PORTS_VARIABLE}=FIRST-LAST to use others"
+        "all ports of {ports:?} are in use: set {VARIABLE}=FIRST-LAST to use others"
     ))
+}
+
+/// Returns the ports that this process may use.
+pub fn range() -> Result<Range<u32>, Failure> {
+    std::env::var(VARIABLE).map_or(Ok(PORTS), |text| parse_range(&text))
+}
+
+/// Divides the ports among concurrent processes. Returns a value of [`VARIABLE`] for each.
+pub fn split(ports: Range<u32>, parts: usize) -> Vec<String> {
+    let start = |part| ports.start as usize + ports.len() * part / parts;
+    (0..parts)
+        .map(|part| format!("{}-{}", start(part), start(part + 1) - 1))
+        .collect()
 }
 
 fn parse_range(text: &str) -> Result<Range<u32>, Failure> {
@@ -46,7 +56,7 @@ fn parse_range(text: &str) -> Result<Range<u32>, Failure> {
     match ends {
         Some((first, last)) if first <= last => Ok(first..last + 1),
         _ => Err(format!(
-            "{PORTS_VARIABLE} is {text:?}: it has to be FIRST-LAST, such as 20000-20999"
+            "{VARIABLE} is {text:?}: it has to be FIRST-LAST, such as 20000-20999"
         )),
     }
 }
@@ -61,6 +71,11 @@ mod tests {
         let (one, other) = (one.expect("a port"), other.expect("a port"));
         assert_ne!(one, other);
         assert!(one.port() < 32_768);
+    }
+
+    #[test]
+    fn split_ranges_do_not_overlap() {
+        assert_eq!(split(100..201, 2), ["100-149", "150-200"]);
     }
 
     #[test]
