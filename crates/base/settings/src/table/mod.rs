@@ -20,6 +20,9 @@ mod tiered;
 mod topic;
 mod zookeeper;
 
+use std::collections::BTreeMap;
+use std::sync::LazyLock;
+
 use authentication::Mechanism;
 
 use crate::setting::Setting;
@@ -76,7 +79,9 @@ pub fn group_setting(name: &str) -> Option<&'static Setting> {
 }
 
 pub fn broker_setting(name: &str) -> Option<&'static Setting> {
-    broker_settings().find(|setting| setting.name == name)
+    static BY_NAME: LazyLock<BTreeMap<&str, &Setting>> =
+        LazyLock::new(|| broker_settings().map(|it| (it.name, it)).collect());
+    BY_NAME.get(name).copied()
 }
 
 /// Returns the setting that `listener.name.NAME.KEY` or `listener.name.NAME.MECHANISM.KEY`
