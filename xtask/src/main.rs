@@ -86,7 +86,7 @@ fn main() -> ExitCode {
         Task::Package => conformance(&["package", "--build"], &[]),
         Task::Schedules => schedules::run(),
         Task::Sim(Forwarded { args }) => build::debug("sim").and_then(|sim| execute(&sim, &args)),
-        Task::Mutants { check: true, .. } => mutants::check(),
+        Task::Mutants { check: true, .. } => mutants::compile(),
         Task::Mutants { bugs, .. } => mutants::run(&bugs),
         Task::Fuzz(Forwarded { args }) => fuzz::run(&args),
         Task::Bench(Forwarded { args }) => bench(args),

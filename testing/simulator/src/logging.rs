@@ -3,7 +3,7 @@
 use std::sync::Once;
 
 use authorizer_core::AUDIT;
-use tracing_subscriber::filter::{EnvFilter, filter_fn};
+use tracing_subscriber::filter::{Targets, filter_fn};
 use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::util::SubscriberInitExt;
 
@@ -19,8 +19,15 @@ use crate::branches::{BranchCounter, is_branch};
 pub fn install(filter: Option<&str>) {
     static INSTALL: Once = Once::new();
     INSTALL.call_once(|| {
-        let filter = filter.map(EnvFilter::new);
-        let filter = filter.or_else(|| EnvFilter::try_from_default_env().ok());
+        let filter = filter
+            .map(str::to_owned)
+            .or_else(|| std::env::var("RUST_LOG").ok());
+        let filter = filter.and_then(|text| {
+            let parsed = text.parse::<Targets>();
+            parsed
+                .inspect_err(|error| eprintln!("ignoring the log filter {text:?}: {error}"))
+                .ok()
+        });
         let print = tracing_subscriber::fmt::layer()
             .without_time()
             .with_ansi(false);

@@ -1,8 +1,6 @@
 //! Tests of whole clusters in the simulator. They form one binary, so that shared code is compiled
 //! once.
 
-#![allow(clippy::too_many_lines, reason = "tests")]
-
 mod availability;
 mod blocked_threads;
 mod bootstrap;

@@ -1,8 +1,6 @@
 //! Checks that every supported setting takes effect, whether it is set statically, dynamically or
 //! on a topic. `crates/base/settings/tests/effects/table.rs` maps the settings to these tests.
 
-#![allow(clippy::too_many_lines, reason = "tests")]
-
 mod audit;
 mod balancer;
 mod compaction;
