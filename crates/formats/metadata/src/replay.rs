@@ -43,9 +43,9 @@ pub enum ReplayErrorKind {
     /// The numbers of directories and replicas differ.
     #[error("partition {1} of topic {0} has a different number of directories and replicas")]
     DirectoriesDoNotMatchReplicas(TopicId, PartitionIndex),
-    /// A field contains an undefined value.
     #[error("an epoch of partition {1} of topic {0} has reached its maximum")]
     EpochExhausted(TopicId, PartitionIndex),
+    /// A field contains an undefined value.
     #[error("{value} is not a valid value of {field}")]
     UnknownValue { field: &'static str, value: i64 },
     /// The broker is not registered.
