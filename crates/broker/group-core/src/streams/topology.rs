@@ -251,7 +251,28 @@ impl Topology {
             layout.missing_topics = missing.into_values().collect();
         }
         layout.partition_counts = counts;
+        self.check_task_counts(&layout, actual)?;
         Ok(layout)
+    }
+
+    /// Checks that every task has an input partition, so that a client cannot choose the number of
+    /// tasks by giving one topic conflicting partition counts.
+    fn check_task_counts(
+        &self,
+        layout: &Layout,
+        actual: impl Fn(&TopicName) -> i32,
+    ) -> Result<(), MemberError> {
+        for subtopology in &self.subtopologies {
+            let id = &subtopology.id;
+            let partitions = subtopology.inputs().map(&actual).max().unwrap_or(0);
+            if let Some(tasks) = layout.task_counts.get(id).filter(|it| **it > partitions) {
+                return Err(MemberError::InvalidTopology(format!(
+                    "Subtopology {id:?} needs {tasks} tasks, but its topics have at most \
+                     {partitions} partitions; do not use a repartition topic for another purpose"
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// Returns the subtopologies in the order of a Java `HashMap` keyed by their IDs. The derived

@@ -272,3 +272,33 @@ fn negative_topology_epoch_is_rejected_because_kafka_cannot_load_it() {
     };
     assert_eq!([-1, 0].map(validate), [false, true]);
 }
+
+#[test]
+fn topology_cannot_have_more_tasks_than_input_partitions() {
+    let mut simulation = simulation(3);
+    simulation.set_topic("u", 3);
+    let internal = |partitions| InternalTopic {
+        name: TopicName::trusted("t"),
+        partitions,
+        replication_factor: 0,
+        configs: vec![],
+    };
+    let mut subtopologies = [("0", "t"), ("1", "u"), ("2", "u")].map(|(id, source)| Subtopology {
+        id: id.into(),
+        source_topics: vec![TopicName::trusted(source)],
+        ..Subtopology::default()
+    });
+    subtopologies[1].changelog_topics.push(internal(0));
+    subtopologies[2]
+        .repartition_sources
+        .push(internal(i32::MAX));
+    let topology = Topology {
+        epoch: 0,
+        subtopologies: subtopologies.into(),
+    };
+    let error = topology.layout(&simulation.cluster).unwrap_err();
+    assert!(
+        error.to_string().contains("needs 2147483647 tasks"),
+        "{error}"
+    );
+}
