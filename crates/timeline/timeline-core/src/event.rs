@@ -103,7 +103,6 @@ named_enum! {
         CorruptLog = "corrupt_log",
         LogRepaired = "log_repaired",
         IncompleteLog = "incomplete_log",
-        EpochAhead = "epoch_ahead",
         NoFileDescriptors = "no_file_descriptors",
         ListenerClosed = "listener_closed",
         PreferredLeader = "preferred_leader",

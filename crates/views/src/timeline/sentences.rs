@@ -165,7 +165,6 @@ fn template(cause: Cause) -> &'static str {
         C::DiskRecovered => "{} no longer detected the problem",
         C::CorruptLog => "a log on {} was corrupt",
         C::LogRepaired => "{} fetched intact copies from another replica",
-        C::EpochAhead => "a log on {} had a higher leader epoch than the metadata",
         C::IncompleteLog => "a log on {} was incomplete",
         C::NoFileDescriptors => "{} ran out of file descriptors",
         C::ListenerClosed => "a listener of {} rejected all connections",

@@ -14,6 +14,7 @@ mod disk_handover;
 mod disk_space;
 mod duplicate_broker_id;
 mod dynamic_security;
+mod epoch_ahead;
 mod failover;
 mod follower_reads;
 mod group_failover;

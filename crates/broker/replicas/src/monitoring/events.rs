@@ -54,7 +54,6 @@ impl Explanations {
         let cause = match reason {
             LeadershipBlock::ClosedListener => Cause::ListenerClosed,
             LeadershipBlock::Corrupt => Cause::CorruptLog,
-            LeadershipBlock::EpochAhead => Cause::EpochAhead,
             LeadershipBlock::FullDisk => Cause::DiskFull,
             LeadershipBlock::Incomplete => Cause::IncompleteLog,
             LeadershipBlock::NoFileDescriptors => Cause::NoFileDescriptors,

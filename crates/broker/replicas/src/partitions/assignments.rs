@@ -100,12 +100,12 @@ impl Replicas {
             cx.effects.note_disk_failure(&hosted, &error);
             false
         });
-        let is_ahead = self.decline_if_epoch_is_ahead(&hosted, after);
+        let epoch_ahead = hosted.check_epoch_ahead(self.shared.id, after);
         self.check_directory(&hosted, after);
         if hosted.needs_repair() {
             cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
         }
-        let assignment = to_assignment(after, must_yield || is_ahead);
+        let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
         if let Err(error) = applied {
@@ -113,7 +113,10 @@ impl Replicas {
                 .failed_directories
                 .push((hosted.directory(), error.to_string()));
         }
-        self.log_reports.update(&hosted, after);
+        match epoch_ahead {
+            Some(latest) => self.log_reports.add_epoch_ahead(&hosted, after, latest),
+            None => self.log_reports.update(&hosted, after),
+        }
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);

@@ -1,58 +1,41 @@
-//! Keeps a replica from leading while its log has a higher leader epoch than the metadata, for
-//! example after the metadata was restored from a backup.
+//! Keeps an elected replica from serving while its log has a higher leader epoch than the metadata,
+//! for example after the metadata was restored from a backup.
 //!
-//! The replica withdraws when it is elected, and returns once it is no longer the leader. Each such
-//! election raises the partition's epoch, which therefore passes that of the log.
+//! The replica reports its epoch in heartbeats until the controller has raised the partition's. It
+//! does not withdraw, because elections would then select a replica that lacks the newer records.
 
 use metadata::PartitionRegistration;
+use types::{BrokerId, LeaderEpoch};
 
 use super::HostedPartition;
-use crate::Replicas;
-use crate::reports::directory_assignments::LeadershipBlock;
 
-/// A log that is further ahead is assumed to be corrupt, and its replica stays withdrawn.
-const EPOCHS_AHEAD_MAX: i32 = 1_000;
-
-impl Replicas {
-    /// Returns whether the replica has been elected, but must not lead.
-    pub(super) fn decline_if_epoch_is_ahead(
+impl HostedPartition {
+    /// Returns the log's latest epoch if broker `local` is the leader, but needs a higher epoch.
+    pub(super) fn check_epoch_ahead(
         &self,
-        hosted: &HostedPartition,
+        local: BrokerId,
         registration: &PartitionRegistration,
-    ) -> bool {
-        let (epoch, is_leader) = (
-            registration.leader_epoch,
-            registration.leader == self.shared.id,
-        );
-        let mut state = hosted.lock();
-        let was_ahead = state.epoch_ahead.is_some();
-        let is_elected = is_leader && epoch > state.replica.leader_epoch();
-        if !is_elected && !was_ahead {
-            return false;
+    ) -> Option<LeaderEpoch> {
+        let epoch = registration.leader_epoch;
+        let mut state = self.lock();
+        let was_ahead = state.epoch_ahead.take().is_some();
+        if registration.leader != local || !(was_ahead || epoch > state.replica.leader_epoch()) {
+            return None;
         }
-        // A read error is handled when the replica starts to lead or to fetch.
-        let latest = state
-            .log
-            .epochs()
-            .ok()
-            .and_then(|it| Some(it.latest()?.epoch));
+        // A read error is handled when the replica starts to lead.
+        let latest = state.log.epochs().ok()?.latest()?.epoch;
         // After catching up, an equal epoch would be used by two different leaders.
-        let ahead = latest.filter(|&it| it > epoch || (was_ahead && it == epoch));
-        state.epoch_ahead = ahead;
-        drop(state);
-        if let Some(latest) = ahead.filter(|_| !was_ahead) {
-            tracing::error!(
-                partition = %hosted.name,
-                "the log has leader epoch {latest}, which is ahead of the metadata at {epoch}: \
-                 this replica does not lead until the metadata has caught up. If the difference \
-                 exceeds {EPOCHS_AHEAD_MAX}, restore or reassign the replica"
+        if latest < epoch || (latest == epoch && !was_ahead) {
+            return None;
+        }
+        if !was_ahead {
+            tracing::warn!(
+                partition = %self.name,
+                "the log has leader epoch {latest}, which is ahead of the metadata at {epoch}: the \
+                 partition is unavailable until the controller has raised its epoch"
             );
         }
-        if ahead.is_some_and(|it| is_leader || it.0.saturating_sub(epoch.0) > EPOCHS_AHEAD_MAX) {
-            self.block_leadership(hosted, LeadershipBlock::EpochAhead);
-        } else if was_ahead {
-            self.unblock_leadership(hosted, LeadershipBlock::EpochAhead);
-        }
-        is_leader && ahead.is_some()
+        state.epoch_ahead = Some(latest);
+        Some(latest)
     }
 }

@@ -74,8 +74,7 @@ pub struct PartitionState {
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
     pub(crate) is_last_resort_leader: bool,
-    /// The log's latest leader epoch, from an election in a lower epoch until the metadata has
-    /// passed it.
+    /// The log's latest leader epoch, while this replica is the leader but needs a higher epoch.
     pub(crate) epoch_ahead: Option<LeaderEpoch>,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,

@@ -40,8 +40,6 @@ pub(crate) enum LeadershipBlock {
     ClosedListener,
     /// The log has corrupt records.
     Corrupt,
-    /// The log has a higher leader epoch than the metadata.
-    EpochAhead,
     FullDisk,
     /// The log is being copied from the leader again.
     Incomplete,

@@ -1,6 +1,6 @@
 //! Reports the log end offsets of partitions that have no leader, ISR or ELR, so that the
 //! controller can elect the most complete replica. Heartbeats carry the reports until the partition
-//! has a leader.
+//! has a leader. A leader whose log is ahead of the metadata reports its epoch in the same way.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -79,6 +79,30 @@ impl LogReports {
                 leader_epoch: partition.leader_epoch.0,
                 last_epoch: last_epoch.0,
                 end_offset: end_offset.0,
+            },
+        };
+        locked(&self.state).reports.insert(key, report);
+    }
+
+    /// Adds the report of a leader that needs an epoch above `latest`.
+    pub(crate) fn add_epoch_ahead(
+        &self,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+        latest: LeaderEpoch,
+    ) {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let directory = partition.directory(partition.leader);
+        let report = LogReport {
+            last_leader: partition.leader,
+            last_leader_directory: directory.unwrap_or(metadata::UNASSIGNED_DIRECTORY),
+            log_end: LogEnd {
+                topic_id: key.0,
+                partition_index: key.1.0,
+                leader_epoch: partition.leader_epoch.0,
+                // The controller acts only on an epoch that is above the partition's.
+                last_epoch: latest.0.max(partition.leader_epoch.0.saturating_add(1)),
+                end_offset: hosted.lock().log.log_end_offset().0,
             },
         };
         locked(&self.state).reports.insert(key, report);

@@ -4,6 +4,7 @@ pub(crate) mod change;
 pub(crate) mod connectivity;
 pub(crate) mod elect;
 pub(crate) mod election;
+mod epoch_ahead;
 pub(crate) mod invariants;
 pub(crate) mod isr;
 pub(crate) mod leadership;

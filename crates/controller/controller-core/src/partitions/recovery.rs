@@ -14,6 +14,7 @@ use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex,
 
 use super::change::{PartitionChange, new_leader};
 use super::election::Election;
+use super::epoch_ahead::LeadersAhead;
 use super::sweep::SweepOutcome;
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -23,9 +24,10 @@ pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Maximum number of epochs by which a log may be ahead of the metadata. Skipping an epoch costs
 /// one record.
-const EPOCHS_AHEAD_MAX: i32 = 1_000;
+pub(super) const EPOCHS_AHEAD_MAX: i32 = 1_000;
 
-/// A broker's report of its log end for a leaderless partition.
+/// A broker's report of its log end for a leaderless partition, or for one that it cannot lead in
+/// the current epoch.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LogReport {
     /// The broker's epoch when it sent the report.
@@ -42,6 +44,7 @@ pub struct LogReport {
 #[derive(Clone, Debug, Default)]
 pub struct Recoveries {
     partitions: BTreeMap<(TopicId, PartitionIndex), Recovery>,
+    leaders_ahead: LeadersAhead,
 }
 
 #[derive(Clone, Debug)]
@@ -72,6 +75,7 @@ impl Recoveries {
 
     /// Starts a recovery for each partition that needs one, and drops all others.
     pub fn update(&mut self, cluster: Cluster<'_>, now: Instant) {
+        self.leaders_ahead.remove_obsolete(cluster.image);
         let mut before = std::mem::take(&mut self.partitions);
         for topic in cluster.image.topics().iter() {
             for (&index, partition) in topic.partitions.iter() {
@@ -91,22 +95,25 @@ impl Recoveries {
         }
     }
 
-    /// Stores a report if it belongs to a recovery in progress. Returns whether it is new.
+    /// Stores a report if it belongs to a recovery in progress, or requests a higher epoch. Returns
+    /// whether it needs a decision.
     pub fn add_report(
         &mut self,
         partition: (TopicId, PartitionIndex),
         broker: BrokerId,
         report: LogReport,
     ) -> bool {
-        self.partitions
-            .get_mut(&partition)
-            .filter(|recovery| recovery.leader_epoch == report.leader_epoch)
-            .is_some_and(|recovery| recovery.reports.insert(broker, report) != Some(report))
+        match self.partitions.get_mut(&partition) {
+            Some(recovery) if recovery.leader_epoch == report.leader_epoch => {
+                recovery.reports.insert(broker, report) != Some(report)
+            }
+            _ => self.leaders_ahead.add_report(partition, broker, report),
+        }
     }
 
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.partitions.is_empty()
+        self.partitions.is_empty() && self.leaders_ahead.is_empty()
     }
 
     /// Returns the first timeout after `now`, or [`Instant::NEVER`] if there is none.
@@ -161,6 +168,13 @@ pub fn decide_recoveries(
         }
         records.push(election.into());
         elected += 1;
+    }
+    for elections in recoveries.leaders_ahead.decide(cluster.image) {
+        if records.len() >= records_max {
+            more = true;
+            break;
+        }
+        records.extend(elections);
     }
     Decision::splittable(
         records,

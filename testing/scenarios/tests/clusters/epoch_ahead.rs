@@ -1,0 +1,72 @@
+//! The elected replica's log has a higher leader epoch than the metadata.
+
+use std::path::Path;
+
+use environment::Disk;
+use scenarios::{Fixture, STORES, Store, TOPIC, broker_id, produce_request};
+
+const LEADER: usize = 1;
+const FOLLOWER: usize = 2;
+
+/// Elects a replica whose only record has the leader epoch `epoch`, and then starts an eligible
+/// replica that lacks this record. Returns the cluster and the leader's log.
+fn elect_log_with_epoch(store: Store, epoch: i32) -> (Fixture, Vec<u8>) {
+    let mut fixture = Fixture::new(store.layout(3, 1), "min.insync.replicas=2");
+    // With ZooKeeper, the first broker becomes the controller.
+    fixture.start_node(0);
+    fixture.run_for_secs(3);
+    fixture.start();
+    fixture.create_assigned_topic(TOPIC, &[&[LEADER, FOLLOWER].map(|it| broker_id(it).0)], &[]);
+    fixture.run_for_secs(1);
+    fixture.stop_node(FOLLOWER);
+    let mut request = produce_request(TOPIC, 0, fixture.batch(None, Some(b"value")));
+    request.acks = 1;
+    assert_eq!(fixture.produce_to(LEADER, &request).error_code, 0);
+    fixture.stop_node(LEADER);
+
+    let mut log = fixture.log(LEADER, TOPIC, 0).expect("a log").to_vec();
+    log[12..16].copy_from_slice(&epoch.to_be_bytes());
+    let write = |name: &str, content: &[u8]| {
+        let path = format!("/data/{TOPIC}-0/{name}");
+        fixture
+            .disk(LEADER)
+            .write_atomically(Path::new(&path), content)
+            .expect("written");
+    };
+    write("00000000000000000000.log", &log);
+    write(
+        "leader-epoch-checkpoint",
+        format!("0\n1\n{epoch} 0\n").as_bytes(),
+    );
+
+    let before = fixture.partition(TOPIC, 0).leader_epoch;
+    fixture.start_node(LEADER);
+    fixture.wait_until("an election", |it| {
+        it.partition(TOPIC, 0).leader_epoch > before
+    });
+    fixture.start_node(FOLLOWER);
+    fixture.run_for_secs(20);
+    (fixture, log)
+}
+
+#[test]
+fn elected_replica_keeps_its_records_and_leads_in_a_higher_epoch() {
+    for store in STORES {
+        let (mut fixture, log) = elect_log_with_epoch(store, 900);
+        for member in [LEADER, FOLLOWER] {
+            assert_eq!(fixture.log(member, TOPIC, 0).unwrap(), log);
+        }
+        assert_eq!(fixture.partition(TOPIC, 0).leader_epoch.0, 901);
+        let request = produce_request(TOPIC, 0, fixture.batch(None, Some(b"next")));
+        assert_eq!(fixture.produce_to(LEADER, &request).error_code, 0);
+    }
+}
+
+#[test]
+fn log_that_is_too_far_ahead_is_not_replaced_by_a_shorter_one() {
+    for store in STORES {
+        let (fixture, log) = elect_log_with_epoch(store, 5_000);
+        assert_eq!(fixture.log(LEADER, TOPIC, 0).unwrap(), log);
+        assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LEADER));
+    }
+}
