@@ -82,6 +82,6 @@ mod tests {
         let limiter = FailureLimiter::default();
         let logged = (0..10_000).filter_map(|host| limiter.admit(START, &host.to_string().into()));
         assert_eq!(logged.count(), 300);
-        assert_eq!(limiter.0.lock().unwrap().lines_by_host.len(), 300);
+        assert_eq!(limiter.0.lock().lines_by_host.len(), 300);
     }
 }
