@@ -37,13 +37,13 @@ pub(crate) fn run(
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
             // An invalid argument is not quoted, because it may be part of a password.
-            let change = |(pair, number): (&String, usize)| match pair.split_once('=') {
-                Some((key, value)) => Ok(ConfigChange::Set(key.to_owned(), value.to_owned())),
-                None => Err(Failure::new(
+            let change = |(pair, number): (&String, usize)| {
+                parse_assignment(pair).ok_or_else(|| Failure::new(
                     USAGE,
                     format!("setting {number} of {} is not KEY=VALUE", rest.len()),
-                    "Put no spaces around =, and quote a value that contains spaces.",
-                )),
+                    "Separate settings with spaces, not commas. Put no spaces around =, and quote \
+                         a value that contains spaces.",
+                ))
             };
             let changes = rest
                 .iter()
@@ -67,6 +67,15 @@ pub(crate) fn run(
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
     }
+}
+
+/// Parses one `KEY=VALUE`. Rejects `KEY:VALUE` and the comma-separated lists of Kafka's tool, which
+/// would store a password as part of a key or of a value that is not hidden.
+fn parse_assignment(argument: &str) -> Option<ConfigChange> {
+    let (key, value) = argument.split_once('=')?;
+    let mut further = value.split(',').skip(1).filter_map(|it| it.split_once('='));
+    let is_list = further.any(|(key, _)| configs::find_broker_setting(key.trim()).is_some());
+    (!is_list && !key.contains([':', ' '])).then(|| ConfigChange::Set(key.into(), value.into()))
 }
 
 /// Parses the leading words that name a resource, and returns the remaining arguments.

@@ -56,10 +56,11 @@ pub fn alter(
     mode: ChangeMode,
 ) -> Result<SettingChanges, Failure> {
     cluster.alter_configs(resource, changes, mode)?;
-    let show = |key: &str, value: &str| match is_sensitive(resource, key) {
-        true => HIDDEN.to_owned(),
-        false => value.to_owned(),
-    };
+    let show =
+        |key: &str, value: &str| match is_sensitive(resource, key) || is_secret_url(key, value) {
+            true => HIDDEN.to_owned(),
+            false => value.to_owned(),
+        };
     let describe = |change: &ConfigChange| match change {
         ConfigChange::Set(key, value) => format!("{key}={}", show(key, value)),
         ConfigChange::Delete(key) => format!("{key} deleted"),
@@ -109,6 +110,11 @@ pub fn describe(
 pub fn is_sensitive(resource: &Resource, key: &str) -> bool {
     let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
     find_broker_setting(key).map_or(is_broker, settings::Setting::is_sensitive)
+}
+
+/// Returns whether a value is a URL with user information or a query, which may be credentials.
+pub fn is_secret_url(key: &str, value: &str) -> bool {
+    key.ends_with(".url") && value.contains(['@', '?'])
 }
 
 /// Returns the definition of a broker setting, whose key may have a listener prefix.

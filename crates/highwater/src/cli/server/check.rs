@@ -80,13 +80,10 @@ impl Report {
             store: None,
             tiering_enabled: None,
         };
-        for difference in report
-            .changed
-            .iter_mut()
-            .filter(|it| it.key.ends_with(".url"))
-        {
-            // The user information and the query may contain credentials.
-            difference.value.take_if(|url| url.contains(['@', '?']));
+        for difference in &mut report.changed {
+            difference
+                .value
+                .take_if(|it| views::configs::is_secret_url(&difference.key, it));
         }
         if properties.iter().next().is_none() {
             let empty = "the file contains no settings. With the defaults, the node starts its own \

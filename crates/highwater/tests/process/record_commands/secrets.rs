@@ -22,6 +22,8 @@ fn usage_errors_hide_secrets() {
     let broker = TestBroker::start();
     for arguments in [
         "config set broker 1 ssl.key.password= hunter2",
+        "config set broker 1 log.retention.ms=5,ssl.key.password=hunter2",
+        "config set broker 1 ssl.key.password:hunter2==",
         "config set broker ssl.key.password=hunter2",
         "config delete broker 1 ssl.key.password=hunter2",
         "config describe broker 1 ssl.key.password=hunter2",
