@@ -6,6 +6,7 @@ mod console;
 mod fuzz;
 mod layers;
 mod mutants;
+mod overrides;
 mod parallel;
 mod schedules;
 mod snapshot;

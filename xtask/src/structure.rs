@@ -1,5 +1,6 @@
 //! Source rules that the compiler cannot enforce: no exemptions from the argument limit, no
-//! unescaped HTML, and no topic lookups in the broker that bypass authorization.
+//! unescaped HTML, no ignored lock poisoning, and no topic lookups in the broker that bypass
+//! authorization.
 
 use std::fs;
 use std::path::Path;
@@ -57,6 +58,11 @@ fn find_violations(sources: &[(String, String)]) -> Vec<String> {
         if text.contains("clippy::too_many_arguments") {
             problems.push(format!(
                 "{path}: allows too many arguments: group related arguments in a type"
+            ));
+        }
+        if text.contains("PoisonError") {
+            problems.push(format!(
+                "{path}: ignores a panic under a lock: use the locks of `fail_stop`"
             ));
         }
         if text.contains("PreEscaped") {
@@ -120,6 +126,12 @@ mod tests {
     fn check_fails_if_broker_sources_have_moved() {
         let moved = [("/w/crates/moved/src/a.rs".to_owned(), LOOKUP.to_owned())];
         assert_eq!(find_violations(&moved).len(), DIRECT_TOPIC_LOOKUPS.len());
+    }
+
+    #[test]
+    fn ignored_lock_poisoning_is_rejected() {
+        let ignored = "state.lock().unwrap_or_else(PoisonError::into_inner)";
+        assert_eq!(violations_with("crates/node/src/a.rs", ignored).len(), 1);
     }
 
     #[test]

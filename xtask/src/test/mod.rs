@@ -44,6 +44,7 @@ pub(crate) struct Options {
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let packages = workspace::packages()?;
     if options.affected {
+        crate::overrides::reject()?;
         let record = target().join("verify/tested-sources");
         let (sources, tested) = (Snapshot::take()?, Snapshot::load(&record));
         let affected = affected::select(&packages, sources.changes_since(&tested));

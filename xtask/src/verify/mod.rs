@@ -51,6 +51,7 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         }
         return Ok(());
     }
+    crate::overrides::reject()?;
     if !options.long {
         return runner::run(&steps, None);
     }

@@ -32,9 +32,6 @@ pub(super) fn run(steps: &[&Step], progress: Option<&Progress>) -> Result<(), Fa
         results: Mutex::default(),
     };
     if let Some(progress) = progress {
-        if env::var_os("HIGHWATER_BINARY").is_some() {
-            return Err("the release check tests these sources: unset HIGHWATER_BINARY".to_owned());
-        }
         let fault_results = progress.directory().join("faults.tsv");
         runner.variables.extend([
             // A check whose tools are missing must fail instead of being skipped.
@@ -76,6 +73,9 @@ impl Runner<'_> {
         variables.extend(port_range.map(|range| (ports::VARIABLE, range.clone())));
         let report = step.run(&self.xtask, &variables);
         let result = report.result.and_then(|()| match self.progress {
+            Some(_) if report.tally.skipped > 0 => {
+                Err("the release check allows no skipped checks".to_owned())
+            }
             Some(progress) => progress.record(&step.name, &Snapshot::take()?),
             None => Ok(()),
         });

@@ -16,7 +16,7 @@ pub(super) enum Schedule {
     First,
     /// Alongside another suite. Suites mostly wait for real processes.
     Suite,
-    /// At the lowest priority, in the CPU time that the suites leave. Must not have timeouts.
+    /// At a low priority, in the CPU time that the suites leave. Must not have short timeouts.
     Background,
     /// One at a time, after all other steps.
     Alone,
@@ -94,7 +94,7 @@ impl Step {
         let log = File::create(log)?;
         let is_background = self.schedule == Schedule::Background;
         let mut command = build::command("nice");
-        command.args(["-n", if is_background { "19" } else { "0" }]);
+        command.args(["-n", if is_background { "10" } else { "0" }]);
         match self.command.as_slice() {
             // Cargo would wait for the build directory, which another step may have locked.
             [_, task, arguments @ ..] if task == "xtask" => command.arg(xtask).args(arguments),
