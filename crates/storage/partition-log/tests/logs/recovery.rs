@@ -509,6 +509,7 @@ fn truncating_transaction_marker_reopens_transaction() {
     let log = fixture.log();
     assert_eq!(log.producers().unwrap().first_unstable_offset(), None);
     log.truncate_to(marker, now).unwrap();
+    // The earlier transactions that were replayed are unstable until their markers are committed.
     log.producers_mut().unwrap().on_high_watermark(marker);
     assert_eq!(
         log.producers().unwrap().first_unstable_offset(),
