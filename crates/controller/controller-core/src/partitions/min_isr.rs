@@ -10,9 +10,10 @@
 //!   stays below the minimum only from the metadata log, in which the new value comes first.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
 use metadata::records::PartitionChangeRecord;
-use metadata::{ConfigResource, ConfigResourceType, PartitionRegistration, Record};
+use metadata::{ConfigResource, ConfigResourceType, PartitionRegistration, Record, Topic};
 use types::{PartitionIndex, TopicId};
 
 use super::change::PartitionChange;
@@ -32,8 +33,9 @@ pub(crate) fn changes_for_min_isr(cluster: Cluster<'_>, records: &[Record]) -> V
             min_in_sync_replicas: cluster.min_in_sync_replicas(topic, &altered),
             ..old_policy
         };
-        let is_raised = policy.min_in_sync_replicas > old_policy.min_in_sync_replicas;
-        for (&index, partition) in topic.partitions.iter() {
+        for (&index, partition) in changeable_partitions(topic) {
+            let is_raised = policy.min_in_sync_replicas.min(partition.replicas.len())
+                > old_policy.min_in_sync_replicas;
             let required = partition.effective_min_in_sync(policy.min_in_sync_replicas);
             let has_elr = !partition.eligible_leaders.is_empty();
             if has_elr && partition.in_sync.len() >= required {
@@ -67,7 +69,7 @@ pub(super) fn must_await_metadata(
 pub(crate) fn changes_for_enabling_elr(cluster: Cluster<'_>) -> Vec<Record> {
     let mut changes = Vec::new();
     for topic in cluster.image.topics().iter() {
-        for (&index, partition) in topic.partitions.iter() {
+        for (&index, partition) in changeable_partitions(topic) {
             if !partition.in_sync.is_empty() {
                 let has_elr = !partition.eligible_leaders.is_empty();
                 changes.push(Record::from(PartitionChangeRecord {
@@ -78,6 +80,15 @@ pub(crate) fn changes_for_enabling_elr(cluster: Cluster<'_>) -> Vec<Record> {
         }
     }
     changes
+}
+
+fn changeable_partitions(
+    topic: &Topic,
+) -> impl Iterator<Item = (&PartitionIndex, &Arc<PartitionRegistration>)> {
+    topic
+        .partitions
+        .iter()
+        .filter(|(_, it)| !it.has_exhausted_epoch())
 }
 
 /// Returns the resource and its new value if `record` sets or deletes `min.insync.replicas`.

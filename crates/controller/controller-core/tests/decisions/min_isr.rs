@@ -129,3 +129,12 @@ fn existing_broker_value_can_be_deleted_while_elr_is_enabled() {
     alter_min_isr(&mut simulation, ConfigResource::broker(id(1)), None);
     assert!(!has_broker_value(&simulation));
 }
+
+#[test]
+fn partition_epoch_is_not_bumped_if_replica_count_caps_min_isr() {
+    let mut simulation = cluster_with_isr(&[1, 2, 3]);
+    alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("3"));
+    let before = simulation.partition("t").partition_epoch;
+    alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("4"));
+    assert_eq!(simulation.partition("t").partition_epoch, before);
+}
