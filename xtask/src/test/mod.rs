@@ -27,7 +27,8 @@ pub(crate) struct Options {
     /// Test only these packages, such as `replicas`
     #[arg(group = "selection")]
     packages: Vec<String>,
-    /// Test only the packages affected by changes since this option last passed
+    /// Test only the packages affected by changes since this option last passed, with one seed per
+    /// scenario
     #[arg(long, group = "selection", conflicts_with = "arguments")]
     affected: bool,
     /// Test only the packages that `cargo test` omits
@@ -48,14 +49,14 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
         let record = target().join("verify/tested-sources");
         let (sources, tested) = (Snapshot::take()?, Snapshot::load(&record));
         let affected = affected::select(&packages, sources.changes_since(&tested));
-        run_binaries(&binary::build(&affected)?, &[])?;
+        run_binaries(&binary::build(&affected)?, &[], &[("SEEDS", "1")])?;
         return sources.save(&record);
     }
     let binaries = binary::build(&select(&packages, options)?)?;
     if options.ignored {
         ignored::run(&binaries)
     } else {
-        run_binaries(&binaries, &options.arguments)
+        run_binaries(&binaries, &options.arguments, &[])
     }
 }
 
@@ -71,11 +72,20 @@ fn select<'a>(packages: &'a [Package], options: &Options) -> Result<Vec<&'a Pack
     options.packages.iter().map(find).collect()
 }
 
-fn run_binaries(binaries: &[TestBinary], arguments: &[String]) -> Result<(), Failure> {
+fn run_binaries(
+    binaries: &[TestBinary],
+    arguments: &[String],
+    variables: &[(&str, &str)],
+) -> Result<(), Failure> {
     let steps = Mutex::new(Steps::default());
     parallel::for_each(binaries, CONCURRENT_BINARIES, |binary, _| {
         let started = Instant::now();
-        let (result, tally) = binary::run(binary.command().args(arguments));
+        let (result, tally) = binary::run(
+            binary
+                .command()
+                .args(arguments)
+                .envs(variables.iter().copied()),
+        );
         let mut steps = steps.lock().expect("no thread panics");
         steps.add_program(&binary.name, started, result, tally);
     });
