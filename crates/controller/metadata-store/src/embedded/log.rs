@@ -326,7 +326,8 @@ impl MetadataLog {
             let epoch = batch.header().leader_epoch;
             if epoch > leader_epoch {
                 return Err(invalid(format!(
-                    "the batch at offset {next} has epoch {epoch}, but the leader has {leader_epoch}"
+                    "the batch at offset {next} has epoch {epoch}, but the leader has \
+                     {leader_epoch}"
                 )));
             }
             let decoded = decode_batch(&batch).map_err(|error| invalid(error.to_string()))?;
