@@ -5,7 +5,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
-use devtools::steps::git;
+use devtools::steps::source_files;
 use devtools::{root, target};
 
 use super::edits::edited_files;
@@ -69,8 +69,8 @@ fn reuse_build_artifacts(tree: &Path) -> Result<(), String> {
 /// already up to date.
 fn copy_sources(tree: &Path) -> Result<(), String> {
     let mut edited = edited_files()?;
-    let listed = git(&["ls-files", "--cached", "--others", "--exclude-standard"])?;
-    let listed: BTreeSet<&str> = listed.lines().collect();
+    let listed = source_files()?;
+    let listed: BTreeSet<&str> = listed.iter().map(String::as_str).collect();
     for sources in ["crates", "testing"] {
         remove_stale_files(tree, &tree.join(sources), &listed);
     }
