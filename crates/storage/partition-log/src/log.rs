@@ -147,8 +147,10 @@ pub struct PartitionLog {
     pub(crate) flush_state: FlushState,
     /// Counts truncations and rebuilt transaction indexes, which invalidate earlier reads.
     pub(crate) truncation_count: u64,
-    /// Counts segment replacements and repairs, which invalidate file positions.
+    /// Counts segment replacements, truncations and repairs, which invalidate file positions.
     pub(crate) replacement_count: u64,
+    /// The starts of the latest repairs, at which an interrupted scrub can resume.
+    pub(crate) repair_starts: Vec<crate::ScrubPosition>,
     /// Whether segments were replaced since the directory was last flushed. A crash may restore the
     /// old ones.
     pub(crate) unflushed_swap: bool,
@@ -449,6 +451,7 @@ impl PartitionLog {
             flush_state: FlushState::default(),
             truncation_count: 0,
             replacement_count: 0,
+            repair_starts: Vec::new(),
             unflushed_swap: false,
             cleaned_end: Offset::ZERO,
             cleaner_claim: ClaimSlot::default(),

@@ -376,6 +376,7 @@ impl PartitionLog {
         if !is_complete {
             self.corrupt_ranges.insert(index, rest.clone());
         }
+        self.record_repair(*segment, bytes.start, offsets.start);
         self.invalidate_after_repair(*segment, bytes.end);
         // If the repaired batches contain no transaction marker, the rebuild can wait until the
         // whole range is repaired.
@@ -397,7 +398,6 @@ impl PartitionLog {
     }
 
     fn invalidate_after_repair(&mut self, base: Offset, end: u64) {
-        self.replacement_count += 1;
         self.position_cache.clear();
         self.open_transaction_cache.clear();
         let last = self.segments.last().map(|segment| segment.base);

@@ -23,6 +23,9 @@ use crate::names::FileKind;
 use crate::scan::BatchScan;
 use markers::SliceTransactions;
 
+/// After more repairs than this between two slices, a scrub restarts its segment.
+const REPAIR_STARTS_MAX: usize = 64;
+
 /// The position at which a scrub pass continues.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct ScrubPosition {
@@ -31,8 +34,7 @@ pub struct ScrubPosition {
     next_offset: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
-    /// The log's count of segment replacements. If compaction or a repair has changed the count,
-    /// `position` is invalid.
+    /// The log's count of segment replacements. If the count has changed, `position` may be invalid.
     replacement_count: u64,
 }
 
@@ -202,10 +204,8 @@ impl PartitionLog {
             up_to,
             replacement_count: self.replacement_count,
         };
-        let is_still_valid = |cursor: &ScrubPosition| {
-            cursor.segment == base && cursor.replacement_count == self.replacement_count
-        };
-        let from = from.filter(is_still_valid).unwrap_or(start);
+        let from = from.filter(|cursor| cursor.segment == base);
+        let from = from.and_then(|it| self.revalidate(it)).unwrap_or(start);
         if from.position >= end || from.next_offset >= up_to {
             let after = ScrubPosition {
                 segment: base.next(),
@@ -235,6 +235,35 @@ impl PartitionLog {
             outcome: Mutex::default(),
             markers: Mutex::default(),
         }))
+    }
+
+    /// Invalidates the file positions after the start of a repaired range.
+    pub(crate) fn record_repair(&mut self, segment: Offset, position: u64, offset: Offset) {
+        if self.repair_starts.len() == REPAIR_STARTS_MAX {
+            self.repair_starts.remove(0);
+        }
+        self.repair_starts.push(ScrubPosition {
+            segment,
+            position,
+            next_offset: offset,
+            up_to: Offset::MAX,
+            replacement_count: self.replacement_count,
+        });
+        self.replacement_count += 1;
+    }
+
+    /// Moves a position back to the first byte that was repaired since it was taken. Returns `None`
+    /// if the log was rewritten in any other way.
+    fn revalidate(&self, mut cursor: ScrubPosition) -> Option<ScrubPosition> {
+        while cursor.replacement_count != self.replacement_count {
+            let mut repairs = self.repair_starts.iter();
+            let repair = repairs.find(|it| it.replacement_count == cursor.replacement_count)?;
+            if repair.segment == cursor.segment && repair.position < cursor.position {
+                (cursor.position, cursor.next_offset) = (repair.position, repair.next_offset);
+            }
+            cursor.replacement_count += 1;
+        }
+        Some(cursor)
     }
 
     /// Returns the index of the first non-empty segment whose base offset is at least `base`.

@@ -82,6 +82,7 @@ impl PartitionLog {
         self.ensure_writer()?;
         self.flush_swap()?;
         self.truncation_count += 1;
+        self.replacement_count += 1;
         let plan = self.retry_skipping_corruption(|log| log.plan_truncation(offset))?;
         let end = plan.end;
         assert!(end <= offset, "a truncation to {offset} ends at {end}");
@@ -279,6 +280,7 @@ impl PartitionLog {
         }
         self.flush_swap()?;
         self.truncation_count += 1;
+        self.replacement_count += 1;
         self.move_slot.note_rewrite(Offset::ZERO, 0);
         self.cleaner_claim.revoke();
         self.cleaned_end = Offset::ZERO;

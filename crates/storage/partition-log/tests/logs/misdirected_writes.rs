@@ -1,6 +1,6 @@
 //! Tests misdirected writes, which leave batches with valid CRCs at the wrong position.
 
-use partition_log::{LogError, ReadRequest};
+use partition_log::{LogError, ReadRequest, ScrubOutcome, ScrubPosition};
 use types::Offset;
 
 use crate::support::scrubbing::*;
@@ -308,19 +308,39 @@ fn misplaced_last_batches_of_closed_segment_are_repaired() {
     assert!(fixture.disk.content(&path) == intact.disk.content(&path));
 }
 
+fn scrub_slice(fixture: &mut Fixture, from: Option<ScrubPosition>) -> ScrubOutcome {
+    let slice = fixture.log().begin_scrub(from, 1 << 20).unwrap().unwrap();
+    environment::Job::run(&slice).unwrap();
+    fixture.log().finish_scrub(&slice).unwrap()
+}
+
 /// The end of a misplaced batch is in the middle of another batch after the repair.
 #[test]
 fn scrub_that_overlaps_repair_reports_no_intact_batch() {
     let (mut fixture, mut intact) = (log_with_misplaced_batches(3), flushed_log(40));
-    let scrub_slice = |fixture: &mut Fixture, from| {
-        let slice = fixture.log().begin_scrub(from, 1 << 20).unwrap().unwrap();
-        environment::Job::run(&slice).unwrap();
-        fixture.log().finish_scrub(&slice).unwrap()
-    };
     let first = scrub_slice(&mut fixture, None);
     let second = scrub_slice(&mut fixture, first.next);
     assert!(second.new_corrupt_offsets.is_some());
     repair_with_widening(&mut fixture, &mut intact, (0, 0, 0));
     let third = scrub_slice(&mut fixture, second.next);
     assert_eq!(third.new_corrupt_offsets, None);
+    assert!(
+        third.bytes < scrub_slice(&mut fixture, None).bytes,
+        "the scrub restarted its segment"
+    );
+}
+
+#[test]
+fn scrub_that_overlaps_truncation_reports_no_intact_batch() {
+    let mut fixture = flushed_log(6);
+    let slice = fixture.log().begin_scrub(None, 400).unwrap().unwrap();
+    environment::Job::run(&slice).unwrap();
+    let next = fixture.log().finish_scrub(&slice).unwrap().next;
+    let now = fixture.now;
+    fixture.log().truncate_to(Offset(2), now).unwrap();
+    for _ in 0..12 {
+        fixture.append(4, &["shorter"]);
+    }
+    fixture.flush();
+    assert_eq!(scrub_slice(&mut fixture, next).new_corrupt_offsets, None);
 }
