@@ -11,6 +11,8 @@ use crate::managed::MemberError;
 
 /// Deriving partition counts takes quadratic time in the worst case.
 const SUBTOPOLOGIES_MAX: usize = 2000;
+/// Maximum number of tasks in a topology. The assignor allocates memory for each.
+const TASKS_MAX: i64 = 100_000;
 /// Maximum number of topics that a status names.
 const NAMED_TOPICS_MAX: usize = 3;
 
@@ -251,28 +253,14 @@ impl Topology {
             layout.missing_topics = missing.into_values().collect();
         }
         layout.partition_counts = counts;
-        self.check_task_counts(&layout, actual)?;
-        Ok(layout)
-    }
-
-    /// Checks that every task has an input partition, so that a client cannot choose the number of
-    /// tasks by giving one topic conflicting partition counts.
-    fn check_task_counts(
-        &self,
-        layout: &Layout,
-        actual: impl Fn(&TopicName) -> i32,
-    ) -> Result<(), MemberError> {
-        for subtopology in &self.subtopologies {
-            let id = &subtopology.id;
-            let partitions = subtopology.inputs().map(&actual).max().unwrap_or(0);
-            if let Some(tasks) = layout.task_counts.get(id).filter(|it| **it > partitions) {
-                return Err(MemberError::InvalidTopology(format!(
-                    "Subtopology {id:?} needs {tasks} tasks, but its topics have at most \
-                     {partitions} partitions; do not use a repartition topic for another purpose"
-                )));
-            }
+        let tasks: i64 = layout.task_counts.values().copied().map(i64::from).sum();
+        if tasks > TASKS_MAX {
+            return Err(MemberError::InvalidTopology(format!(
+                "The topology needs {tasks} tasks, but the limit is {TASKS_MAX}; split the \
+                 application, or set group.protocol=classic"
+            )));
         }
-        Ok(())
+        Ok(layout)
     }
 
     /// Returns the subtopologies in the order of a Java `HashMap` keyed by their IDs. The derived

@@ -274,7 +274,7 @@ fn negative_topology_epoch_is_rejected_because_kafka_cannot_load_it() {
 }
 
 #[test]
-fn topology_cannot_have_more_tasks_than_input_partitions() {
+fn topology_with_too_many_tasks_is_rejected() {
     let mut simulation = simulation(3);
     simulation.set_topic("u", 3);
     let internal = |partitions| InternalTopic {
@@ -298,7 +298,7 @@ fn topology_cannot_have_more_tasks_than_input_partitions() {
     };
     let error = topology.layout(&simulation.cluster).unwrap_err();
     assert!(
-        error.to_string().contains("needs 2147483647 tasks"),
+        error.to_string().contains("tasks, but the limit is 100000"),
         "{error}"
     );
 }
