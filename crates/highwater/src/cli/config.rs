@@ -37,14 +37,15 @@ pub(crate) fn run(
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
             // An invalid argument is not quoted, because it may be part of a password.
-            let change = |(pair, number): (&String, usize)| {
-                parse_assignment(pair).ok_or_else(|| Failure::new(
+            let change =
+                |(pair, number): (&String, usize)| {
+                    parse_assignment(pair).ok_or_else(|| Failure::new(
                     USAGE,
                     format!("setting {number} of {} is not KEY=VALUE", rest.len()),
-                    "Separate settings with spaces, not commas. Put no spaces around =, and quote \
+                    "Pass each setting as a separate argument, with no spaces around =. Quote \
                          a value that contains spaces.",
                 ))
-            };
+                };
             let changes = rest
                 .iter()
                 .zip(1..)
@@ -69,12 +70,22 @@ pub(crate) fn run(
     }
 }
 
-/// Parses one `KEY=VALUE`. Rejects `KEY:VALUE` and the comma-separated lists of Kafka's tool, which
-/// would store a password as part of a key or of a value that is not hidden.
+/// Parses one `KEY=VALUE`. Rejects `KEY:VALUE` and lists of settings, which would store a password
+/// as part of a key or of a value that is not hidden.
 fn parse_assignment(argument: &str) -> Option<ConfigChange> {
     let (key, value) = argument.split_once('=')?;
-    let mut further = value.split(',').skip(1).filter_map(|it| it.split_once('='));
-    let is_list = further.any(|(key, _)| configs::find_broker_setting(key.trim()).is_some());
+    let is_key = |word: &str| {
+        word.contains('.')
+            && word.starts_with(|c: char| c.is_ascii_lowercase())
+            && word
+                .chars()
+                .all(|c| c.is_alphanumeric() || "._-".contains(c))
+    };
+    let words = value.split(|c: char| c.is_whitespace() || ",;".contains(c));
+    let mut further = words.skip(1).filter_map(|it| it.split_once('='));
+    // A hidden value, such as a JAAS entry, may contain anything.
+    let is_hidden = configs::is_sensitive(&Resource::AllBrokers, key);
+    let is_list = !is_hidden && further.any(|(word, _)| is_key(word));
     (!is_list && !key.contains([':', ' '])).then(|| ConfigChange::Set(key.into(), value.into()))
 }
 

@@ -24,6 +24,7 @@ fn usage_errors_hide_secrets() {
         "config set broker 1 ssl.key.password= hunter2",
         "config set broker 1 log.retention.ms=5,ssl.key.password=hunter2",
         "config set broker 1 ssl.key.password:hunter2==",
+        "config set broker 1 log.retention.ms=5;plugin.token=hunter2",
         "config set broker ssl.key.password=hunter2",
         "config delete broker 1 ssl.key.password=hunter2",
         "config describe broker 1 ssl.key.password=hunter2",
