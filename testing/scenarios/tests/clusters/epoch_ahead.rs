@@ -50,13 +50,19 @@ fn elect_log_with_epoch(store: Store, epoch: i32) -> (Fixture, Vec<u8>) {
 }
 
 #[test]
-fn elected_replica_keeps_its_records_and_leads_in_a_higher_epoch() {
+fn log_that_is_ahead_leads_only_after_operator_has_chosen_it() {
     for store in STORES {
         let (mut fixture, log) = elect_log_with_epoch(store, 900);
+        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 900);
+        let replicas = [LEADER, FOLLOWER].map(|it| broker_id(it).0);
+        for count in [1, 2] {
+            fixture.reassign(TOPIC, &replicas[..count]);
+            fixture.run_for_secs(10);
+        }
         for member in [LEADER, FOLLOWER] {
             assert_eq!(fixture.log(member, TOPIC, 0).unwrap(), log);
         }
-        assert_eq!(fixture.partition(TOPIC, 0).leader_epoch.0, 901);
+        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 > 900);
         let request = produce_request(TOPIC, 0, fixture.batch(None, Some(b"next")));
         assert_eq!(fixture.produce_to(LEADER, &request).error_code, 0);
     }

@@ -1,6 +1,6 @@
 //! Replication among three brokers with crashes and an unreliable network.
 //!
-//! `SEEDS=200 cargo test -p highwater-scenarios --test clusters replication` runs more histories,
+//! `SEEDS=200 cargo test --test clusters replication` runs more histories,
 //! and `SEED=17` runs a single one. `RUST_LOG=debug` shows the nodes' logs. `TRACE=file` saves the
 //! trace of a history that stops making progress.
 

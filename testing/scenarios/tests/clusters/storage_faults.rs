@@ -1,6 +1,6 @@
 //! Corrupt, full, slow and restored disks in a replicated cluster.
 //!
-//! `SEEDS=200 cargo test -p highwater-scenarios --test clusters storage_faults` runs more
+//! `SEEDS=200 cargo test --test clusters storage_faults` runs more
 //! histories, and `SEED=17` runs a single one. `RUST_LOG=warn` shows the nodes' logs.
 
 use std::ops::Range;

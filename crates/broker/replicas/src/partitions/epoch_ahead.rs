@@ -32,7 +32,8 @@ impl HostedPartition {
             tracing::warn!(
                 partition = %self.name,
                 "the log has leader epoch {latest}, which is ahead of the metadata at {epoch}: the \
-                 partition is unavailable until the controller has raised its epoch"
+                 partition is unavailable until the controller has raised its epoch, which it does \
+                 only for a sole replica"
             );
         }
         state.epoch_ahead = Some(latest);

@@ -1,7 +1,8 @@
 //! Raises a partition's leader epoch above the epochs in its leader's log, which can be higher if
 //! the metadata was restored from a backup.
 //!
-//! The leader keeps the partition, because another replica may lack its records.
+//! This is safe only for a sole replica. Another one may have newer records, even in the epoch that
+//! follows the leader's latest, so the operator must first choose the log to keep.
 
 use std::collections::BTreeMap;
 
@@ -65,10 +66,11 @@ impl LeadersAhead {
     }
 }
 
-/// Returns whether the report is from the current leader, and the epochs cannot overflow.
+/// Returns whether the report is from the leader and sole replica, and no epoch can overflow.
 fn applies_to(partition: &PartitionRegistration, broker: BrokerId, report: &LogReport) -> bool {
     let highest_epoch = partition.leader_epoch.0.max(partition.partition_epoch.0);
-    partition.leader == broker
+    partition.replicas == [broker]
+        && partition.leader == broker
         && partition.leader_epoch == report.leader_epoch
         && highest_epoch < i32::MAX - EPOCHS_AHEAD_MAX
 }
