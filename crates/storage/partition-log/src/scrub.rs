@@ -34,7 +34,7 @@ pub struct ScrubPosition {
     next_offset: Offset,
     /// The recovery point when the pass began. Later records are left for the next pass.
     up_to: Offset,
-    /// The log's count of segment replacements. If the count has changed, `position` may be invalid.
+    /// The log's count of segment replacements. If it has changed, `position` may be invalid.
     replacement_count: u64,
 }
 
