@@ -74,6 +74,17 @@ impl Layout {
         }
     }
 
+    fn check_task_count(&self) -> Result<(), MemberError> {
+        let tasks: i64 = self.task_counts.values().copied().map(i64::from).sum();
+        if tasks > TASKS_MAX {
+            return Err(MemberError::InvalidTopology(format!(
+                "The topology needs {tasks} tasks, but the limit is {TASKS_MAX}; split the \
+                 application, or set group.protocol=classic"
+            )));
+        }
+        Ok(())
+    }
+
     pub(super) fn has_task(&self, task: &TaskId) -> bool {
         let count = self.task_counts.get(&task.subtopology);
         count.is_some_and(|count| (0..*count).contains(&task.partition))
@@ -253,13 +264,7 @@ impl Topology {
             layout.missing_topics = missing.into_values().collect();
         }
         layout.partition_counts = counts;
-        let tasks: i64 = layout.task_counts.values().copied().map(i64::from).sum();
-        if tasks > TASKS_MAX {
-            return Err(MemberError::InvalidTopology(format!(
-                "The topology needs {tasks} tasks, but the limit is {TASKS_MAX}; split the \
-                 application, or set group.protocol=classic"
-            )));
-        }
+        layout.check_task_count()?;
         Ok(layout)
     }
 
