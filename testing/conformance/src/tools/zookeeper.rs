@@ -1,12 +1,13 @@
 //! Runs real ZooKeeper servers and the ZooKeeper shell.
 
 use std::io::{Read as _, Write as _};
-use std::net::{IpAddr, Ipv4Addr, TcpListener, TcpStream};
+use std::net::{IpAddr, Ipv4Addr, TcpStream};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::maven::download_jars;
 use super::{Missing, require_program};
+use crate::harness::brokers::free_address;
 use crate::harness::process::{BackgroundProcess, Run};
 
 /// The ZooKeeper version that the metadata store is tested against.
@@ -132,7 +133,7 @@ impl Zookeeper {
                  forceSync=no\n\
                  autopurge.purgeInterval=0\n\
                  clientPortAddress={address}\n\
-                 4lw.commands.whitelist=srvr\n\
+                 4lw.commands.whitelist=srvr,dump\n\
                  dataDir={}\n\
                  clientPort={port}\n\
                  {members}{tls}{}\n",
@@ -160,17 +161,7 @@ impl Zookeeper {
 
 /// Returns `count` distinct loopback ports that are currently unused.
 fn free_ports(count: usize) -> Result<Vec<u16>, String> {
-    // Bind all ports at once, so that they are distinct.
-    let bound = (0..count).map(|_| TcpListener::bind(("127.0.0.1", 0)));
-    let bound: Vec<_> = bound
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())?;
-    let port = |listener: &TcpListener| listener.local_addr().map(|address| address.port());
-    bound
-        .iter()
-        .map(port)
-        .collect::<Result<_, _>>()
-        .map_err(|error| error.to_string())
+    (0..count).map(|_| Ok(free_address()?.port())).collect()
 }
 
 /// Returns the `zoo.cfg` lines that add a TLS port.
@@ -253,6 +244,13 @@ impl ZookeeperServers {
                 .is_ok_and(|response| response.contains("Mode: "))
         };
         self.ports.iter().all(has_joined)
+    }
+
+    /// Returns whether the first server is running and has no ephemeral znodes.
+    #[must_use]
+    pub fn has_no_ephemeral_znodes(&self) -> bool {
+        self.four_letter_command(self.ports[0], "dump")
+            .is_ok_and(|response| response.contains("Sessions with Ephemerals (0)"))
     }
 
     /// Sends a four-letter command and returns the response.

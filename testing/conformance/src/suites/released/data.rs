@@ -3,6 +3,7 @@
 
 use std::fmt::Write as _;
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::Value;
 
@@ -10,7 +11,7 @@ use super::features::Features;
 use super::{V0_2, is_at_least, quorum, read, tiering, write};
 use crate::Failure;
 use crate::harness::brokers::BrokerKind;
-use crate::harness::cluster::{Cluster, Layout, Node};
+use crate::harness::cluster::{Cluster, Layout, Node, until};
 use crate::harness::process::{Output, Run};
 use crate::report::Outcome;
 use crate::tools::zookeeper;
@@ -58,6 +59,7 @@ const LONG_TOPIC: &str = "long";
 const LONG_RECORDS: usize = 12_000;
 /// Keeps the recorded offsets from expiring.
 const OFFSET_RETENTION_SETTING: &str = "offsets.retention.minutes=2147483647";
+const EXPIRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Commands whose JSON output must keep every field, and every value except those of
 /// [`VOLATILE_FIELDS`].
@@ -365,7 +367,12 @@ fn reopen_and_compare(
     let run = Run::new("tar").current_dir(cluster.dir()).args(["-xzf"]);
     run.args([archive]).output()?.require_success()?;
     if state.in_zookeeper {
-        cluster.zookeeper()?.start(0)?;
+        let zookeeper = cluster.zookeeper()?;
+        zookeeper.start(0)?;
+        // Until then the node would probe the recorded ports, which another broker may use now.
+        until(EXPIRY_TIMEOUT, "the recorded session has expired", || {
+            Ok(zookeeper.has_no_ephemeral_znodes().then_some(()))
+        })?;
     }
     // The recording of the first release has only plain topics, groups and settings.
     let features = match is_at_least(release, V0_2) {
