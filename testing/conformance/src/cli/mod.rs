@@ -105,6 +105,8 @@ enum Command {
     },
     /// Measure the rates that quotas allow, on Highwater and Kafka
     Quotas,
+    /// Send 220 MB with kcat while a broker is killed, and read it back with two other clients
+    RealData,
     /// Check compatibility with the data and interfaces of earlier releases
     Released {
         /// Record the current binary as the release with this commit instead
@@ -182,6 +184,7 @@ impl Cli {
             Command::Procedures => print_outcomes(procedures::check(&highwater()?)),
             Command::Programs { only, names } => programs::run(only, &names),
             Command::Quotas => compare_quotas(),
+            Command::RealData => faults::run(&faults::Options::for_group("bulk")),
             Command::Released {
                 record: Some(commit),
             } => released::record(&highwater()?, &commit),
@@ -298,6 +301,7 @@ mod tests {
             "differential --brokers one --seed 7 --steps 1,2",
             "faults partial --store quorum,zookeeper --with-kafka",
             "package --build",
+            "real-data",
             "released --record abc",
             "soak --minutes 30 --store zookeeper",
             "tiering load --megabytes 5000 --store quorum,zookeeper",

@@ -78,6 +78,15 @@ pub struct Options {
     kafka_times: Option<usize>,
 }
 
+impl Options {
+    pub(crate) fn for_group(name: &str) -> Self {
+        Self {
+            names: vec![name.to_owned()],
+            ..Self::default()
+        }
+    }
+}
+
 /// A family of cases that share a workload and its assertions.
 #[derive(Clone, Copy, Debug)]
 struct CaseGroup {
