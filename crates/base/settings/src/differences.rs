@@ -3,8 +3,8 @@
 
 use crate::broker::BrokerConfig;
 use crate::derived_defaults::default_value;
-use crate::object_store::url_may_hold_secret;
 use crate::properties::Properties;
+use crate::secrets::may_hold_secret;
 use crate::setting::{Setting, Treatment};
 use crate::table::{broker_setting, broker_settings, listener_setting};
 
@@ -27,7 +27,7 @@ pub fn non_default_settings(properties: &Properties) -> Vec<Difference> {
         let default = setting.default.map(|default| setting.normalize(default));
         let differs = default.as_ref() != Some(&value);
         let is_ignored = matches!(setting.treatment, Treatment::Ignored(_));
-        let is_hidden = setting.is_sensitive() || url_may_hold_secret(key, &value);
+        let is_hidden = may_hold_secret(key, &value);
         (differs && !is_ignored).then(|| Difference {
             key: key.to_owned(),
             value: (!is_hidden).then_some(value),

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use crate::secrets::hide_secret;
+
 /// An invalid or missing setting.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ConfigError {
@@ -17,7 +19,7 @@ impl ConfigError {
     pub(crate) fn new(key: &str, value: Option<&str>, reason: impl Into<String>) -> Self {
         Self {
             key: key.to_owned(),
-            value: value.map(str::to_owned),
+            value: value.map(|it| hide_secret(key, it)),
             reason: reason.into(),
             remedy: String::new(),
         }

@@ -43,6 +43,7 @@ mod raw_settings;
 mod read;
 mod remote_topic;
 mod sasl;
+mod secrets;
 mod sections;
 mod setting;
 mod share_groups;
@@ -93,12 +94,14 @@ pub use quorum::{Roles, Voter};
 pub use quotas::{QuotaConfig, QuotaWindows};
 pub use remote_topic::{RemoteTopicSettings, RestoreSource};
 pub use sasl::{SaslConfig, SaslUses};
+pub use secrets::{HIDDEN, embedded_keys, hide_secret, may_hold_secret};
 pub use setting::{Check, Importance, Kind, Scope, Setting, Treatment, UpdateMode};
 pub use share_groups::{DeliveryConfig, OffsetReset, ShareGroupConfig};
 pub use state_topics::StateTopicConfig;
 pub use streams_groups::{EffectiveStreamsConfig, StreamsGroupConfig};
 pub use table::{
-    broker_setting, broker_settings, group_setting, group_settings, topic_setting, topic_settings,
+    broker_setting, broker_settings, find_broker_setting, group_setting, group_settings,
+    topic_setting, topic_settings,
 };
 pub use tiering::TieringSettings;
 pub use tiering_rules::{local_retention_errors, validate_topic_tiering};

@@ -8,7 +8,6 @@ use std::path::PathBuf;
 use authentication::Secret;
 
 pub(crate) use aiven::is_plugin_key;
-pub(crate) use values::url_may_hold_secret;
 use values::{Value, parse_directory, parse_endpoint, parse_name, parse_prefix};
 
 use crate::error::{ConfigError, Warning};

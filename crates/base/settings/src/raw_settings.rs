@@ -4,16 +4,16 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
-use crate::table::{broker_setting, listener_setting};
+use crate::secrets::may_hold_secret;
+use crate::table::find_broker_setting;
 
 #[derive(Clone, PartialEq, Eq, Default)]
 pub(crate) struct RawSettings(pub(crate) BTreeMap<String, String>);
 
 /// Returns whether the value of `key` may be shown. Unknown keys are hidden, because they may hold
 /// a plug-in's password.
-fn is_safe_to_show(key: &str) -> bool {
-    let setting = broker_setting(key).or_else(|| listener_setting(key));
-    setting.is_some_and(|setting| !setting.is_sensitive())
+fn is_safe_to_show(key: &str, value: &str) -> bool {
+    find_broker_setting(key).is_some() && !may_hold_secret(key, value)
 }
 
 impl fmt::Debug for RawSettings {
@@ -21,7 +21,7 @@ impl fmt::Debug for RawSettings {
         let output = self
             .0
             .iter()
-            .map(|(key, value)| match is_safe_to_show(key) {
+            .map(|(key, value)| match is_safe_to_show(key, value) {
                 true => (key, value.as_str()),
                 false => (key, "[hidden]"),
             });

@@ -7,6 +7,7 @@ use types::TopicName;
 use crate::balancer::{BalancerRequest, parse_broker_id};
 use crate::error::ConfigError;
 use crate::remote_topic::RestoreSource;
+use crate::secrets::{embedded_keys, is_password};
 
 /// The type of a setting's value (Kafka's `ConfigDef.Type`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -299,6 +300,14 @@ impl Setting {
     pub fn validate(&self, value: &str) -> Result<(), ConfigError> {
         let value = value.trim();
         let reject = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
+        // The password would appear wherever this value does, for example as part of a path.
+        if !self.is_sensitive()
+            && let Some(key) = embedded_keys(value).find(|it| is_password(it))
+        {
+            return reject(format!(
+                "The value contains {key}, which must be set separately"
+            ));
+        }
         let integer = match self.kind {
             Kind::Boolean if !is_boolean(value) => {
                 return reject("Expected value to be either true or false".to_owned());

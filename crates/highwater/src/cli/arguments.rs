@@ -195,7 +195,7 @@ pub(crate) struct ServerCommand {
     #[arg(long, hide = true, value_name = "PROCESS")]
     pub(crate) stop_with_parent: Option<u32>,
     /// Override a setting of the file. May be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_setting)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
@@ -237,7 +237,7 @@ pub(crate) struct DevCommand {
     #[arg(long, conflicts_with = "console_port")]
     pub(crate) no_console: bool,
     /// Override a setting on all brokers. May be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_setting)]
     pub(crate) overrides: Vec<(String, String)>,
 }
 
@@ -360,7 +360,7 @@ pub(crate) struct CheckCommand {
     #[arg(long)]
     pub(crate) from_environment: bool,
     /// Override a setting of the file. May be repeated.
-    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    #[arg(long = "override", value_name = "KEY=VALUE", value_parser = parse_setting)]
     pub(crate) overrides: Vec<(String, String)>,
     /// Also check that the node could join the running cluster: its feature levels, tiered topics
     /// and dynamic broker settings.
@@ -393,6 +393,20 @@ fn parse_key_value(text: &str) -> Result<(String, String), String> {
             Ok((key.trim().to_owned(), value.to_owned()))
         }
         _ => Err("expected KEY=VALUE".to_owned()),
+    }
+}
+
+/// Parses one setting. Rejects `KEY:VALUE` and lists of settings, which would store a password as
+/// part of a key or of a value that is not hidden.
+pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
+    let (key, value) = parse_key_value(text)?;
+    let setting = settings::find_broker_setting(&key).or_else(|| settings::topic_setting(&key));
+    // The value of a password or of a plug-in's setting is hidden, and may contain anything.
+    let is_list = setting.is_some_and(|it| !it.is_sensitive())
+        && settings::embedded_keys(&value).next().is_some();
+    match is_list || key.contains([':', ' ']) {
+        true => Err("expected one KEY=VALUE; repeat the option for each setting".to_owned()),
+        false => Ok((key, value)),
     }
 }
 

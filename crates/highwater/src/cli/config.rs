@@ -4,7 +4,7 @@ use client::{ChangeMode, Cluster, ConfigChange, Resource};
 use views::configs::{self, DescribeOptions};
 
 use super::Failure;
-use super::arguments::ConfigCommand;
+use super::arguments::{ConfigCommand, parse_setting};
 use super::failure::USAGE;
 use super::output::{self, Output};
 use super::usage::hide_value;
@@ -36,21 +36,7 @@ pub(crate) fn run(
             dry_run,
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
-            // An invalid argument is not quoted, because it may be part of a password.
-            let change =
-                |(pair, number): (&String, usize)| {
-                    parse_assignment(pair).ok_or_else(|| Failure::new(
-                    USAGE,
-                    format!("setting {number} of {} is not KEY=VALUE", rest.len()),
-                    "Pass each setting as a separate argument, with no spaces around =. Quote \
-                         a value that contains spaces.",
-                ))
-                };
-            let changes = rest
-                .iter()
-                .zip(1..)
-                .map(change)
-                .collect::<Result<Vec<_>, _>>()?;
+            let changes = parse_assignments(rest)?;
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
         ConfigCommand::Delete {
@@ -70,23 +56,18 @@ pub(crate) fn run(
     }
 }
 
-/// Parses one `KEY=VALUE`. Rejects `KEY:VALUE` and lists of settings, which would store a password
-/// as part of a key or of a value that is not hidden.
-fn parse_assignment(argument: &str) -> Option<ConfigChange> {
-    let (key, value) = argument.split_once('=')?;
-    let is_key = |word: &str| {
-        word.contains('.')
-            && word.starts_with(|c: char| c.is_ascii_lowercase())
-            && word
-                .chars()
-                .all(|c| c.is_alphanumeric() || "._-".contains(c))
+fn parse_assignments(arguments: &[String]) -> Result<Vec<ConfigChange>, Failure> {
+    let parse = |(argument, number): (&String, usize)| match parse_setting(argument) {
+        Ok((key, value)) => Ok(ConfigChange::Set(key, value)),
+        // The argument is not quoted, because it may be part of a password.
+        Err(_) => Err(Failure::new(
+            USAGE,
+            format!("setting {number} of {} is not KEY=VALUE", arguments.len()),
+            "Pass each setting as a separate argument, with no spaces around =. Quote a value \
+             that contains spaces.",
+        )),
     };
-    let words = value.split(|c: char| c.is_whitespace() || ",;".contains(c));
-    let mut further = words.skip(1).filter_map(|it| it.split_once('='));
-    // A hidden value, such as a JAAS entry, may contain anything.
-    let is_hidden = configs::is_sensitive(&Resource::AllBrokers, key);
-    let is_list = !is_hidden && further.any(|(word, _)| is_key(word));
-    (!is_list && !key.contains([':', ' '])).then(|| ConfigChange::Set(key.into(), value.into()))
+    arguments.iter().zip(1..).map(parse).collect()
 }
 
 /// Parses the leading words that name a resource, and returns the remaining arguments.
@@ -156,7 +137,7 @@ pub(crate) fn alter_settings(
         .iter()
         .filter_map(|change| match (resource, change) {
             (Resource::Topic(_) | Resource::Group(_), _) => None,
-            (_, ConfigChange::Set(key, _)) => configs::find_broker_setting(key)
+            (_, ConfigChange::Set(key, _)) => settings::find_broker_setting(key)
                 .is_none()
                 .then_some(key.as_str()),
             _ => None,

@@ -29,7 +29,7 @@ pub(super) fn hide_secrets(mut error: Error) -> Error {
             let kind = ContextKind::InvalidValue;
             (kind, hide_value(&context(kind)))
         }
-        ErrorKind::ValueValidation if argument.starts_with("--override") => {
+        ErrorKind::ValueValidation if argument.ends_with("<KEY=VALUE>") => {
             (ContextKind::InvalidValue, HIDDEN.to_owned())
         }
         _ => return error,

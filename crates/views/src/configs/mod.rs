@@ -5,12 +5,11 @@ mod preview;
 use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
 use schemars::JsonSchema;
 use serde::Serialize;
+use settings::hide_secret;
 
 use crate::Failure;
 pub use preview::{SettingPreview, preview};
-
-/// The replacement for a sensitive value.
-pub const HIDDEN: &str = "(hidden)";
+pub use settings::{HIDDEN, may_hold_secret};
 
 /// The optional parts of a [`SettingList`].
 #[derive(Clone, Copy, Debug)]
@@ -56,11 +55,10 @@ pub fn alter(
     mode: ChangeMode,
 ) -> Result<SettingChanges, Failure> {
     cluster.alter_configs(resource, changes, mode)?;
-    let show =
-        |key: &str, value: &str| match is_sensitive(resource, key) || is_secret_url(key, value) {
-            true => HIDDEN.to_owned(),
-            false => value.to_owned(),
-        };
+    let show = |key: &str, value: &str| match is_sensitive(resource, key) {
+        true => HIDDEN.to_owned(),
+        false => hide_secret(key, value),
+    };
     let describe = |change: &ConfigChange| match change {
         ConfigChange::Set(key, value) => format!("{key}={}", show(key, value)),
         ConfigChange::Delete(key) => format!("{key} deleted"),
@@ -90,8 +88,11 @@ pub fn describe(
         ))
     };
     let convert = |entry: ConfigEntry| SettingValue {
+        value: match entry.sensitive {
+            true => Some(HIDDEN.to_owned()),
+            false => entry.value.map(|it| hide_secret(&entry.name, &it)),
+        },
         key: entry.name,
-        value: entry.sensitive.then(|| HIDDEN.to_owned()).or(entry.value),
         source: entry.source,
         change: if entry.read_only { "restart" } else { "live" },
         what_it_does: options
@@ -109,21 +110,7 @@ pub fn describe(
 /// which may belong to a plugin.
 pub fn is_sensitive(resource: &Resource, key: &str) -> bool {
     let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
-    find_broker_setting(key).map_or(is_broker, settings::Setting::is_sensitive)
-}
-
-/// Returns whether a value is a URL with user information or a query, which may be credentials.
-pub fn is_secret_url(key: &str, value: &str) -> bool {
-    key.ends_with(".url") && value.contains(['@', '?'])
-}
-
-/// Returns the definition of a broker setting, whose key may have a listener prefix.
-pub fn find_broker_setting(key: &str) -> Option<&'static settings::Setting> {
-    let listener_key = key
-        .strip_prefix("listener.name.")
-        .and_then(|rest| rest.split_once('.'));
-    settings::broker_setting(listener_key.map_or(key, |(_, key)| key))
-        .or_else(|| settings::security_setting(key))
+    settings::find_broker_setting(key).map_or(is_broker, settings::Setting::is_sensitive)
 }
 
 /// Returns why the broker ignores a setting, or `None` if it does not. Only Highwater brokers are

@@ -53,7 +53,7 @@ fn convert_unit(synonym: &ConfigSynonym, key: &str) -> Option<String> {
     let factor = factors.find(|(name, _)| *name == synonym.name && *name != key);
     Some(match (factor, value.trim().parse::<i64>()) {
         (Some((_, factor)), Ok(number @ 0..)) => number.saturating_mul(*factor).to_string(),
-        _ => value.clone(),
+        _ => settings::hide_secret(key, value),
     })
 }
 

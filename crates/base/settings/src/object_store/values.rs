@@ -2,9 +2,9 @@
 
 use std::path::PathBuf;
 
-use super::{ENDPOINT, URL};
 use crate::error::ConfigError;
 use crate::read::SettingsReader;
+use crate::secrets::has_user_or_query;
 
 /// A non-empty value in the properties file.
 pub(super) struct Value<'a> {
@@ -45,15 +45,6 @@ impl<'a> Value<'a> {
         let remedy = "Credentials have their own settings, such as highwater.remote.access.key.id";
         Err(ConfigError::new(self.key, None, reason).remedy(remedy))
     }
-}
-
-fn has_user_or_query(url: &str) -> bool {
-    !url.starts_with("file:///") && url.contains(['@', '?'])
-}
-
-/// Returns whether a setting is a URL of the object store that appears to contain credentials.
-pub(crate) fn url_may_hold_secret(key: &str, value: &str) -> bool {
-    [URL, ENDPOINT].contains(&key) && has_user_or_query(value)
 }
 
 /// Validates a name that becomes part of a host name or URL.

@@ -97,6 +97,13 @@ pub(crate) fn listener_setting(name: &str) -> Option<&'static Setting> {
     broker_setting(key).or_else(mechanism_setting)
 }
 
+/// Returns the definition of a broker setting, whose key may have a listener prefix.
+pub fn find_broker_setting(key: &str) -> Option<&'static Setting> {
+    broker_setting(key)
+        .or_else(|| listener_setting(key))
+        .or_else(|| crate::security_setting(key))
+}
+
 pub fn topic_setting(name: &str) -> Option<&'static Setting> {
     topic_settings().find(|setting| setting.name == name)
 }

@@ -178,7 +178,8 @@ fn table(
             @let key = &setting.key;
             @let is_override = setting.source == resource.override_source();
             @let tone = if is_override { Tone::Info } else { Tone::Neutral };
-            @let form = form.filter(|_| !configs::is_sensitive(resource, key));
+            @let is_hidden = setting.value.as_deref() == Some(configs::HIDDEN);
+            @let form = form.filter(|_| !is_hidden && !configs::is_sensitive(resource, key));
             tr {
                 th scope="row" title=[&setting.what_it_does] { (ui::text(key)) }
                 td {

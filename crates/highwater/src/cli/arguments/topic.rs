@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use clap::{Args, Subcommand};
 use types::TopicId;
 
-use super::{Confirmation, DeleteRecordsCommand, TopicSizesCommand, parse_key_value};
+use super::{Confirmation, DeleteRecordsCommand, TopicSizesCommand, parse_setting};
 
 #[derive(Subcommand, Debug)]
 #[command(after_help = "Examples:\n  highwater topic create orders -p 6 -c \
@@ -22,7 +22,7 @@ pub(crate) enum TopicCommand {
         #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
         replication_factor: Option<i16>,
         /// Topic setting. May be repeated.
-        #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+        #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_setting)]
         configs: Vec<(String, String)>,
         /// Do not fail if the topic already exists.
         #[arg(long)]
@@ -74,7 +74,7 @@ pub(crate) enum TopicCommand {
         /// Topic name.
         name: String,
         /// Change a setting. May be repeated.
-        #[arg(long, value_name = "KEY=VALUE", value_parser = parse_key_value)]
+        #[arg(long, value_name = "KEY=VALUE", value_parser = parse_setting)]
         set: Vec<(String, String)>,
         /// Remove an override, so that the inherited value applies. May be repeated.
         #[arg(long, value_name = "KEY")]
@@ -195,7 +195,7 @@ pub(crate) struct RestoreCommand {
     #[arg(short, long, value_parser = clap::value_parser!(i16).range(1..))]
     pub(crate) replication_factor: Option<i16>,
     /// Setting of the restored topic. May be repeated.
-    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_key_value)]
+    #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = parse_setting)]
     pub(crate) configs: Vec<(String, String)>,
     /// Show what can be restored, without restoring it.
     #[arg(long)]

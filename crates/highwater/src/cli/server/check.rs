@@ -80,11 +80,6 @@ impl Report {
             store: None,
             tiering_enabled: None,
         };
-        for difference in &mut report.changed {
-            difference
-                .value
-                .take_if(|it| views::configs::is_secret_url(&difference.key, it));
-        }
         if properties.iter().next().is_none() {
             let empty = "the file contains no settings. With the defaults, the node starts its own \
                          cluster, stores its data in /tmp, and accepts unauthenticated \

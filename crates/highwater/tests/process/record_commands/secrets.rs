@@ -18,6 +18,20 @@ fn config_set_hides_only_sensitive_values() {
 }
 
 #[test]
+fn config_describe_hides_url_credentials() {
+    let broker = TestBroker::start();
+    let key = "listener.name.a.sasl.oauthbearer.jwks.endpoint.url";
+    broker.run(&format!(
+        "config set broker 1 {key}=https://a:hunter2@b.invalid"
+    ));
+    let output = broker.run("config describe broker 1");
+    assert!(
+        output.contains(key) && !output.contains("hunter2"),
+        "{output}"
+    );
+}
+
+#[test]
 fn usage_errors_hide_secrets() {
     let broker = TestBroker::start();
     for arguments in [
@@ -31,6 +45,9 @@ fn usage_errors_hide_secrets() {
         "config ssl.key.password=hunter2",
         "config check file ssl.key.password=hunter2",
         "config check file --override ssl.key.password:hunter2",
+        "config check file --override log.dirs=/a,ssl.key.password=hunter2",
+        "topic create a --config ssl.key.password:hunter2",
+        "topic config a --set retention.ms=5,plugin.token=hunter2",
         "user add alice hunter2",
     ] {
         let output = broker.run_with_input(arguments, "");
@@ -40,10 +57,12 @@ fn usage_errors_hide_secrets() {
 }
 
 #[test]
-fn config_check_hides_url_credentials_and_stray_pem_lines() {
+fn config_check_hides_url_credentials_joined_lines_and_pem_text() {
     let file = tempfile::NamedTempFile::new().expect("a file");
     let settings = "listeners=PLAINTEXT://127.0.0.1:0\n\
                     sasl.oauthbearer.token.endpoint.url=https://a:hunter2@b.invalid\n\
+                    log.retention.ms=5,plugin.token=hunter2\n\
+                    log.dirs=/proc/a ssl.key.password=hunter2\n\
                     ssl.keystore.key=-----BEGIN KEY-----\nhunter2\n-----END KEY-----";
     std::fs::write(&file, settings).expect("written");
     let mut command = nodes::highwater();
