@@ -113,10 +113,7 @@ impl Replicas {
                 .failed_directories
                 .push((hosted.directory(), error.to_string()));
         }
-        match epoch_ahead {
-            Some(latest) => self.log_reports.add_epoch_ahead(&hosted, after, latest),
-            None => self.log_reports.update(&hosted, after),
-        }
+        self.log_reports.update(&hosted, after, epoch_ahead);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);

@@ -1,8 +1,8 @@
 //! Keeps an elected replica from serving while its log has a higher leader epoch than the metadata,
 //! for example after the metadata was restored from a backup.
 //!
-//! The replica reports its epoch in heartbeats until the controller has raised the partition's. It
-//! does not withdraw, because elections would then select a replica that lacks the newer records.
+//! A sole replica reports its epoch in heartbeats until the controller has raised the partition's.
+//! No replica withdraws, because elections would then select one that lacks the newer records.
 
 use metadata::PartitionRegistration;
 use types::{BrokerId, LeaderEpoch};

@@ -1,6 +1,6 @@
 //! Reports the log end offsets of partitions that have no leader, ISR or ELR, so that the
 //! controller can elect the most complete replica. Heartbeats carry the reports until the partition
-//! has a leader. A leader whose log is ahead of the metadata reports its epoch in the same way.
+//! has a leader. A sole replica whose log is ahead of the metadata also reports its epoch.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
@@ -52,13 +52,24 @@ impl LogReport {
 impl LogReports {
     /// Adds or removes the report of a replica that has just applied `partition`. A log does not
     /// grow while there is no leader, so its end offset needs to be read only at this point.
-    pub(crate) fn update(&self, hosted: &HostedPartition, partition: &PartitionRegistration) {
+    ///
+    /// `epoch_ahead` is the epoch that the partition's must exceed before this replica can lead.
+    pub(crate) fn update(
+        &self,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+        epoch_ahead: Option<LeaderEpoch>,
+    ) {
         let key = (hosted.topic_id, hosted.name.partition);
-        let needs_recovery = partition.has_no_complete_replica();
-        let last_leader = partition.last_known_eligible_leaders.first().copied();
+        let last_leader = match epoch_ahead {
+            Some(_) => Some(partition.leader).filter(|it| partition.replicas == [*it]),
+            None if partition.has_no_complete_replica() => {
+                partition.last_known_eligible_leaders.first().copied()
+            }
+            None => None,
+        };
         let last_leader = last_leader.and_then(|id| Some((id, partition.directory(id)?)));
-        let Some((last_leader, last_leader_directory)) = last_leader.filter(|_| needs_recovery)
-        else {
+        let Some((last_leader, last_leader_directory)) = last_leader else {
             return self.remove(key);
         };
         let end = read_log_end(&mut hosted.lock().log);
@@ -70,6 +81,9 @@ impl LogReports {
                 return self.remove(key);
             }
         };
+        // The controller acts only on an epoch that is above the partition's.
+        let next_epoch = partition.leader_epoch.0.saturating_add(1);
+        let last_epoch = epoch_ahead.map_or(last_epoch.0, |it| it.0.max(next_epoch));
         let report = LogReport {
             last_leader,
             last_leader_directory,
@@ -77,32 +91,8 @@ impl LogReports {
                 topic_id: key.0,
                 partition_index: key.1.0,
                 leader_epoch: partition.leader_epoch.0,
-                last_epoch: last_epoch.0,
+                last_epoch,
                 end_offset: end_offset.0,
-            },
-        };
-        locked(&self.state).reports.insert(key, report);
-    }
-
-    /// Adds the report of a leader that needs an epoch above `latest`.
-    pub(crate) fn add_epoch_ahead(
-        &self,
-        hosted: &HostedPartition,
-        partition: &PartitionRegistration,
-        latest: LeaderEpoch,
-    ) {
-        let key = (hosted.topic_id, hosted.name.partition);
-        let directory = partition.directory(partition.leader);
-        let report = LogReport {
-            last_leader: partition.leader,
-            last_leader_directory: directory.unwrap_or(metadata::UNASSIGNED_DIRECTORY),
-            log_end: LogEnd {
-                topic_id: key.0,
-                partition_index: key.1.0,
-                leader_epoch: partition.leader_epoch.0,
-                // The controller acts only on an epoch that is above the partition's.
-                last_epoch: latest.0.max(partition.leader_epoch.0.saturating_add(1)),
-                end_offset: hosted.lock().log.log_end_offset().0,
             },
         };
         locked(&self.state).reports.insert(key, report);

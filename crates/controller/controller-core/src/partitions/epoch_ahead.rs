@@ -51,19 +51,26 @@ impl LeadersAhead {
         self.reports
             .iter()
             .filter_map(|(&(topic_id, index), (broker, report))| {
-                let election = |_| {
-                    Record::from(PartitionChangeRecord {
-                        topic_id,
-                        partition_id: index.0,
-                        leader: broker.0,
-                        ..PartitionChangeRecord::default()
-                    })
-                };
+                let election = |_| next_epoch_record(topic_id, index, *broker);
                 let epochs = report.leader_epoch.0..=report.last_epoch.0;
                 applies_to(image.partition(topic_id, index)?, *broker, report)
                     .then(|| epochs.map(election).collect())
             })
     }
+}
+
+/// Returns a record that only increments the leader epoch of a partition with this leader.
+pub(super) fn next_epoch_record(
+    topic_id: TopicId,
+    index: PartitionIndex,
+    leader: BrokerId,
+) -> Record {
+    Record::from(PartitionChangeRecord {
+        topic_id,
+        partition_id: index.0,
+        leader: leader.0,
+        ..PartitionChangeRecord::default()
+    })
 }
 
 /// Returns whether the report is from the leader and sole replica, and no epoch can overflow.

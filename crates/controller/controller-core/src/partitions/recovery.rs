@@ -8,13 +8,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metadata::records::PartitionChangeRecord;
 use metadata::{Image, PartitionRegistration, Record};
 use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
 use super::election::Election;
-use super::epoch_ahead::LeadersAhead;
+use super::epoch_ahead::{LeadersAhead, next_epoch_record};
 use super::sweep::SweepOutcome;
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -157,15 +156,8 @@ pub fn decide_recoveries(
         // new one is higher than any in the log.
         let report = recovery.current_report(cluster, leader);
         let last_epoch = report.map_or(partition.leader_epoch, |report| report.last_epoch);
-        for _ in partition.leader_epoch.0..last_epoch.0 {
-            let skip_epoch = PartitionChangeRecord {
-                topic_id,
-                partition_id: index.0,
-                leader: BrokerId::NONE.0,
-                ..PartitionChangeRecord::default()
-            };
-            records.push(skip_epoch.into());
-        }
+        let skipped = partition.leader_epoch.0..last_epoch.0;
+        records.extend(skipped.map(|_| next_epoch_record(topic_id, index, BrokerId::NONE)));
         records.push(election.into());
         elected += 1;
     }
