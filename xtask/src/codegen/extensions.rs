@@ -2,9 +2,13 @@
 
 use super::Files;
 
-const HEARTBEAT: &str = "crates/formats/protocol/schemas/messages/broker_heartbeat.schema";
+/// The fields that are added to each request. Tags start at "HW" in ASCII, far above those that
+/// Kafka assigns.
+const REQUEST_FIELDS: [(&str, &str); 2] = [
+    ("alter_partition", "  WaitsForElr bool 0+ tag=18519@0+\n"),
+    ("broker_heartbeat", HEARTBEAT_FIELDS),
+];
 
-/// The tags start at "HW" in ASCII, far above those that Kafka assigns.
 const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     PartitionIndex int32 0+
@@ -19,9 +23,12 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
 
 /// Adds the fields to schemas that were read from Kafka's jars.
 pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
-    let missing = || format!("Kafka's jars have no request and response for {HEARTBEAT}");
-    let text = schemas.get_mut(HEARTBEAT).ok_or_else(missing)?;
-    let end_of_request = text.find("\nresponse ").ok_or_else(missing)?;
-    text.insert_str(end_of_request, HEARTBEAT_FIELDS);
+    for (api, fields) in REQUEST_FIELDS {
+        let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
+        let missing = || format!("Kafka's jars have no request and response for {path}");
+        let text = schemas.get_mut(&path).ok_or_else(missing)?;
+        let end_of_request = text.find("\nresponse ").ok_or_else(missing)?;
+        text.insert_str(end_of_request, fields);
+    }
     Ok(())
 }

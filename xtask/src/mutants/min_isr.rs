@@ -4,17 +4,9 @@ use super::edits::{Mutant, edit};
 
 pub(super) const MIN_ISR: &[Mutant] = &[Mutant {
     name: "KIP-966: a leader with an outdated minimum commits without the ELR",
-    // Either rule alone prevents the loss.
-    edits: &[
-        edit(
-            "broker/replica-core/src/leader/mod.rs",
-            "members.any(|id| assignment",
-            "!MUTATED && members.any(|id| assignment",
-        ),
-        edit(
-            "controller/controller-core/src/partitions/min_isr.rs",
-            "!before.eligible_leaders.is_empty()",
-            "!MUTATED && !before.eligible_leaders.is_empty()",
-        ),
-    ],
+    edits: &[edit(
+        "broker/replica-core/src/leader/mod.rs",
+        "members.any(|id| assignment",
+        "!MUTATED && members.any(|id| assignment",
+    )],
 }];

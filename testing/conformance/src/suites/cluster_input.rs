@@ -178,6 +178,7 @@ impl Fixture {
         AlterPartitionRequest {
             broker_id: 1,
             broker_epoch,
+            waits_for_elr: false,
             topics: vec![TopicData {
                 topic_id: self.topic_id,
                 partitions: vec![PartitionData {

@@ -107,6 +107,7 @@ impl Replicas {
             broker_id: self.shared.id.0,
             broker_epoch: epoch.0,
             topics,
+            waits_for_elr: true,
         };
         let to = self.shared.controllers.update_request_target();
         let controller = to.node;

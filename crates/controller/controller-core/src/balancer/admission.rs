@@ -22,7 +22,6 @@ pub enum BalancerRejection {
     DrainBlocked(BrokerId, Box<Obstacle>),
     #[error("The balancer cannot move anything: {0}")]
     RequestBlocked(Box<Obstacle>),
-
     #[error("Changing {0} requires the Alter permission on the cluster, as well as AlterConfigs.")]
     NotAuthorized(&'static str),
 }

@@ -7,7 +7,6 @@ use metadata::{LeaderRecoveryState, PartitionRegistration, Record};
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
-use super::min_isr::must_await_metadata;
 use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
 use crate::policy::Cluster;
@@ -26,6 +25,9 @@ pub struct IsrProposal {
     pub in_sync: Vec<(BrokerId, BrokerEpoch)>,
     /// Whether the leader has recovered from an unclean election.
     pub leader_recovery_state: LeaderRecoveryState,
+    /// Whether the leader commits nothing that a member of the ELR may lack, whichever
+    /// `min.insync.replicas` it knows. Leaders of Kafka and of releases before 0.4.0 do not.
+    pub waits_for_elr: bool,
 }
 
 /// The reason why a proposal failed. No record is written, except for
@@ -153,7 +155,9 @@ pub fn decide_alter_partitions(
 enum AppliedProposal {
     SameLeader(PartitionRegistration),
     NewLeader(PartitionRegistration),
-    /// See [`must_await_metadata`].
+    /// The response must not confirm the change, because the new ISR could satisfy an outdated
+    /// `min.insync.replicas` on the leader, which would then commit without the ELR. The leader
+    /// learns of the change from the metadata log, in which the current minimum comes first.
     Unconfirmed(PartitionRegistration),
 }
 
@@ -185,7 +189,7 @@ fn decide_proposal(
     records.push(record.into());
     Ok(if moved {
         AppliedProposal::NewLeader(after)
-    } else if must_await_metadata(policy, partition, &after) {
+    } else if !proposal.waits_for_elr && !after.eligible_leaders.is_empty() {
         AppliedProposal::Unconfirmed(after)
     } else {
         AppliedProposal::SameLeader(after)

@@ -50,33 +50,42 @@ fn has_broker_value(simulation: &Simulation) -> bool {
 }
 
 #[test]
-fn raised_min_isr_confirms_no_proposal_based_on_old_value() {
-    for resource in [ConfigResource::topic("t"), ConfigResource::all_brokers()] {
-        for (isr, state) in [
-            (&[1][..], "leader 1 in sync [1,2] eligible [3]"),
-            (&[1, 2, 3], "leader 1 in sync [1,2,3] eligible []"),
-        ] {
+fn change_with_elr_is_confirmed_only_to_leader_that_waits_for_elr() {
+    for waits_for_elr in [false, true] {
+        for isr in [&[1][..], &[1, 2, 3]] {
             let mut simulation = cluster_with_isr(isr);
-            let stale = simulation.proposal("t", &[1, 2]);
-            let current = stale.partition_epoch.next();
-            alter_min_isr(&mut simulation, resource.clone(), Some("3"));
+            let mut proposal = simulation.proposal("t", &[1, 2]);
+            proposal.waits_for_elr = waits_for_elr;
+            let current = proposal.partition_epoch.next();
+            alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("3"));
             let error = AlterPartitionError::StalePartitionEpoch { current };
-            assert_eq!(simulation.propose("t", stale).err(), Some(error));
-            assert_eq!(simulation.partition_state("t"), state);
-            simulation.alter_isr("t", &[1, 2, 3]);
+            let result = simulation.propose("t", proposal);
+            assert_eq!(result.err(), (!waits_for_elr).then_some(error));
+            let state = simulation.partition_state("t");
+            assert_eq!(state, "leader 1 in sync [1,2] eligible [3]");
         }
     }
 }
 
 #[test]
-fn partition_epoch_is_bumped_only_if_min_isr_of_topic_rises() {
+fn change_without_elr_is_confirmed_to_any_leader() {
+    for isr in [&[1][..], &[1, 2, 3]] {
+        let mut simulation = cluster_with_isr(isr);
+        let mut proposal = simulation.proposal("t", &[1, 2]);
+        proposal.waits_for_elr = false;
+        assert!(simulation.propose("t", proposal).is_ok());
+    }
+}
+
+/// Elections would wait for one record per partition, which takes seconds with ZooKeeper.
+#[test]
+fn raising_min_isr_and_enabling_elr_change_no_healthy_partition() {
     let mut simulation = cluster_with_isr(&[1, 2, 3]);
     let before = simulation.partition("t").partition_epoch;
-    alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("1"));
     alter_min_isr(&mut simulation, ConfigResource::all_brokers(), Some("3"));
+    set_elr_level(&mut simulation, 0);
+    set_elr_level(&mut simulation, 1);
     assert_eq!(simulation.partition("t").partition_epoch, before);
-    alter_min_isr(&mut simulation, ConfigResource::topic("t"), None);
-    assert_eq!(simulation.partition("t").partition_epoch, before.next());
 }
 
 #[test]
@@ -95,15 +104,6 @@ fn enabling_elr_deletes_broker_values_and_stale_elrs() {
     set_elr_level(&mut simulation, 1);
     assert_eq!(simulation.partition("t").eligible_leaders, []);
     assert!(!has_broker_value(&simulation));
-}
-
-#[test]
-fn enabling_elr_bumps_partition_epoch() {
-    let mut simulation = cluster_with_isr(&[1, 2, 3]);
-    set_elr_level(&mut simulation, 0);
-    let before = simulation.partition("t").partition_epoch;
-    set_elr_level(&mut simulation, 1);
-    assert_eq!(simulation.partition("t").partition_epoch, before.next());
 }
 
 #[test]
@@ -128,13 +128,4 @@ fn existing_broker_value_can_be_deleted_while_elr_is_enabled() {
     assert!(has_broker_value(&simulation));
     alter_min_isr(&mut simulation, ConfigResource::broker(id(1)), None);
     assert!(!has_broker_value(&simulation));
-}
-
-#[test]
-fn partition_epoch_is_not_bumped_if_replica_count_caps_min_isr() {
-    let mut simulation = cluster_with_isr(&[1, 2, 3]);
-    alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("3"));
-    let before = simulation.partition("t").partition_epoch;
-    alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("4"));
-    assert_eq!(simulation.partition("t").partition_epoch, before);
 }

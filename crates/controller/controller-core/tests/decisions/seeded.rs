@@ -180,6 +180,7 @@ impl History {
                 partition_epoch: partition.partition_epoch,
                 in_sync: set.iter().map(|&member| (member, epoch(member))).collect(),
                 leader_recovery_state: LeaderRecoveryState::Recovered,
+                waits_for_elr: true,
             };
             let leader = partition.leader;
             let decision = controller_core::decide_alter_partitions(

@@ -49,6 +49,7 @@ fn recovery_state(number: i8) -> LeaderRecoveryState {
 }
 
 fn to_isr_proposal(
+    request: &AlterPartitionRequest,
     topic: TopicId,
     partition: &request::PartitionData,
     version: i16,
@@ -71,6 +72,7 @@ fn to_isr_proposal(
         partition_epoch: PartitionEpoch(partition.partition_epoch),
         in_sync,
         leader_recovery_state: recovery_state(partition.leader_recovery_state),
+        waits_for_elr: request.waits_for_elr,
     }
 }
 
@@ -85,7 +87,7 @@ impl Decide for AlterPartitionRequest {
     ) -> Outcome<AlterPartitionResponse> {
         let mut proposals = Vec::new();
         for topic in &self.topics {
-            let to_proposal = |partition| to_isr_proposal(topic.topic_id, partition, version);
+            let to_proposal = |partition| to_isr_proposal(self, topic.topic_id, partition, version);
             proposals.extend(topic.partitions.iter().map(to_proposal));
         }
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));

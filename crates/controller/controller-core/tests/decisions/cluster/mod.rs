@@ -420,6 +420,7 @@ impl Simulation {
                 .map(|&member| (id(member), epoch(member)))
                 .collect(),
             leader_recovery_state: metadata::LeaderRecoveryState::Recovered,
+            waits_for_elr: true,
         }
     }
 

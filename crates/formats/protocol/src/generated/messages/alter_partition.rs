@@ -15,6 +15,8 @@ pub mod request {
         pub broker_epoch: i64,
         /// `Topics`, array of TopicData, versions 0+.
         pub topics: Vec<TopicData>,
+        /// `WaitsForElr`, bool, versions 0+, tag 18519.
+        pub waits_for_elr: bool,
     }
 
     impl Default for AlterPartitionRequest {
@@ -23,6 +25,7 @@ pub mod request {
                 broker_id: 0,
                 broker_epoch: -1,
                 topics: Default::default(),
+                waits_for_elr: false,
             }
         }
     }
@@ -33,7 +36,15 @@ pub mod request {
             value.broker_id = reader.i32("AlterPartitionRequest.BrokerId")?;
             value.broker_epoch = reader.i64("AlterPartitionRequest.BrokerEpoch")?;
             value.topics = reader.structs("AlterPartitionRequest.Topics", true, 18, version)?;
-            reader.skip_tags("AlterPartitionRequest")?;
+            let mut tags = reader.tags("AlterPartitionRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.waits_for_elr = reader.bool("AlterPartitionRequest.WaitsForElr")?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -41,7 +52,13 @@ pub mod request {
             writer.i32(self.broker_id);
             writer.i64(self.broker_epoch);
             writer.structs("AlterPartitionRequest.Topics", true, &self.topics, version)?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.waits_for_elr {
+                let start = writer.begin_tag(&count, 18519);
+                writer.bool(self.waits_for_elr);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
