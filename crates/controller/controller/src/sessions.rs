@@ -409,14 +409,19 @@ impl BrokerSessions {
         is_silent.then_some(HeartbeatGap { since, had_contact })
     }
 
-    /// Returns when half of the initial session of all brokers other than `local_id` has passed, or
-    /// `None` if one of them has sent a heartbeat.
-    pub(crate) fn first_contact_deadline(&self, local_id: BrokerId) -> Option<Instant> {
+    /// Returns when the brokers other than `local_id` have had half a session, and at least two
+    /// heartbeat intervals, to make contact. Returns `None` if one of them has done so.
+    pub(crate) fn first_contact_deadline(
+        &self,
+        local_id: BrokerId,
+        heartbeat_interval: Duration,
+    ) -> Option<Instant> {
         let others = || self.sessions.iter().filter(|(id, _)| **id != local_id);
         if others().any(|(_, session)| session.has_heartbeat) {
             return None;
         }
-        Some(others().map(|(_, session)| session.renewed_at).max()? + self.timeout / 2)
+        let wait = (self.timeout / 2).max(heartbeat_interval * 2);
+        Some(others().map(|(_, session)| session.renewed_at).max()? + wait)
     }
 
     /// Postpones fencing until `until`. Sessions still expire, so a restarted broker can register.
@@ -492,6 +497,17 @@ mod tests {
         let outages = [500, 500, 60_000].repeat(5);
         assert_eq!(session_timeout_after(&outages), Duration::from_secs(3));
         assert!(session_timeout_after(&[5000; 30]) > Duration::from_secs(5));
+    }
+
+    #[test]
+    fn first_contact_is_not_due_before_second_heartbeat() {
+        let mut sessions = BrokerSessions::new(Duration::from_secs(3));
+        sessions.on_registered(BROKER, EPOCH, Instant(0));
+        for (interval_ms, wait_ms) in [(500, 1500), (2500, 5000)] {
+            let [interval, wait] = [interval_ms, wait_ms].map(Duration::from_millis);
+            let deadline = sessions.first_contact_deadline(BrokerId(1), interval);
+            assert_eq!(deadline, Some(Instant(0) + wait));
+        }
     }
 
     #[test]

@@ -82,12 +82,15 @@ impl State {
     }
 
     pub(super) fn first_contact_deadline(&self) -> Instant {
-        let deadline = || self.sessions.first_contact_deadline(self.settings.node_id);
+        // No broker has announced its interval yet, so assume that of this node.
+        let node = self.settings.node.as_ref();
+        let interval = node.map_or(Duration::ZERO, |it| it.heartbeat_interval);
+        let deadline = || (self.sessions).first_contact_deadline(self.settings.node_id, interval);
         let deadline = self.isolation.awaits_first_contact.then(deadline);
         deadline.flatten().unwrap_or(Instant::NEVER)
     }
 
-    /// Resigns if no other broker has reached this controller half a session after its election.
+    /// Resigns if no other broker has reached this controller soon after its election.
     ///
     /// With ZooKeeper, a node that is cut off from its peers can win an election. Writes may have
     /// waited for the ZooKeeper session of its predecessor already.
