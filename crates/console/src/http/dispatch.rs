@@ -63,6 +63,10 @@ impl Limit {
         work: impl FnOnce() -> Result<T, Error> + Send + 'static,
     ) -> Result<T, Error> {
         let permit = self.acquire().await?;
+        let work = || {
+            fail_stop::injection_point("console-request");
+            work()
+        };
         let task = tokio::task::spawn_blocking(move || (fail_stop::catch(work), permit).0);
         task.await.ok().flatten().ok_or_else(Error::internal)?
     }

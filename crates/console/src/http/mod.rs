@@ -52,6 +52,7 @@ pub(crate) async fn serve(listener: TcpListener, server: Arc<Server>) {
     let expire = async {
         loop {
             tokio::time::sleep(EXPIRY_INTERVAL).await;
+            fail_stop::injection_point("console");
             server.logins.expire(Instant::now());
         }
     };

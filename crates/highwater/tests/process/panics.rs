@@ -219,6 +219,7 @@ fn panic_in_any_thread_stops_node_and_loses_no_record() {
         "controller-timer",
         "control-response",
         "data-response",
+        "data-monitor",
         "background",
         "flush",
         "disk",
@@ -233,28 +234,42 @@ fn panic_in_any_thread_stops_node_and_loses_no_record() {
 }
 
 #[test]
+fn panic_in_console_outside_request_stops_node() {
+    let mut cluster = TestCluster::start(1, "highwater.console.listener=127.0.0.1:0", None);
+    cluster.inject("console");
+    assert_eq!(cluster.wait_for_exit(0), (Some(101), false));
+}
+
+fn is_served(address: &str, path: &str) -> bool {
+    let mut stream = TcpStream::connect(address).expect("it listens");
+    let request = format!("GET {path} HTTP/1.1\r\nHost: {address}\r\nConnection: close\r\n\r\n");
+    stream.write_all(request.as_bytes()).expect("sent");
+    let mut response = String::new();
+    stream.read_to_string(&mut response).expect("closed");
+    response.starts_with("HTTP/1.1 200")
+}
+
+#[test]
 fn panic_in_request_fails_only_that_request() {
-    let http = format!("127.0.0.1:{}", free_port());
-    let mut cluster = TestCluster::start(1, &format!("highwater.metrics.listener={http}"), None);
-    let is_scraped = || {
-        let mut stream = TcpStream::connect(&http).expect("it listens");
-        stream
-            .write_all(b"GET /metrics HTTP/1.1\r\n\r\n")
-            .expect("sent");
-        let mut response = String::new();
-        stream.read_to_string(&mut response).expect("closed");
-        response.starts_with("HTTP/1.1 200")
-    };
-    for point in ["http-request", "metrics"] {
+    let [http, console] = [(); 2].map(|()| format!("127.0.0.1:{}", free_port()));
+    let settings =
+        format!("highwater.metrics.listener={http}\nhighwater.console.listener={console}");
+    let mut cluster = TestCluster::start(1, &settings, None);
+    for (point, address, path) in [
+        ("http-request", &http, "/metrics"),
+        ("metrics", &http, "/metrics"),
+        ("console-request", &console, "/topics"),
+    ] {
         cluster.inject(point);
-        assert_eq!([is_scraped(), is_scraped()], [false, true], "{point}");
+        let results = [(); 2].map(|()| is_served(address, path));
+        assert_eq!(results, [false, true], "{point}");
     }
     cluster.inject("produce");
     cluster.write();
     cluster.assert_no_loss();
     cluster.terminate(0);
     assert_eq!(cluster.wait_for_exit(0), (Some(0), true));
-    for point in ["http-request", "metrics", "produce"] {
+    for point in ["http-request", "metrics", "console-request", "produce"] {
         cluster.assert_logged(0, "ERROR a request failed", point);
     }
 }

@@ -186,6 +186,7 @@ impl DataThreads {
             (state, _) = self
                 .monitor_needed
                 .wait_timeout_while(state, SAMPLE_INTERVAL, |state| !state.is_stopped);
+            fail_stop::injection_point("data-monitor");
             state.is_monitor_asleep = state.load.is_idle();
             state.load.sample(Instant::now());
             self.call_worker(&mut state);
