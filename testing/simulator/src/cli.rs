@@ -58,12 +58,14 @@ fn print_failure(plan: &Plan, violation: &str) {
 }
 
 /// Runs a history, and exits the process if it is stuck. There is no other way to stop its thread.
+/// This is not reported as a violation, because the machine may only be busy.
 fn run_with_watchdog(plan: &Plan) -> Outcome {
     std::thread::scope(|scope| {
         let (_running, finished) = mpsc::channel::<()>();
         scope.spawn(move || {
             if finished.recv_timeout(HISTORY_TIMEOUT) == Err(RecvTimeoutError::Timeout) {
-                print_failure(plan, "the history does not terminate");
+                let (seed, command) = (plan.seed, reproduction_command(plan));
+                eprintln!("seed {seed} has not ended after {HISTORY_TIMEOUT:?}: run `{command}`");
                 std::process::exit(1);
             }
         });

@@ -25,3 +25,7 @@ pub use clients::{
 };
 pub use cluster::{Cluster, ClusterSettings};
 pub use observations::{ConnectionLimits, NodeObservations};
+
+/// Histories spend a tenth of their time in the system allocator.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;

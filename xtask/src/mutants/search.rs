@@ -75,6 +75,7 @@ impl<'a> Search<'a> {
             Finder::Test { target, name } => {
                 command = tree::cargo(self.tree, "test");
                 command.args(["--workspace", "--test", target, name]);
+                command.args(["--", "--include-ignored"]);
             }
         }
         command

@@ -1,4 +1,4 @@
-//! Runs the tests that are ignored by default because they need more than Rust.
+//! Runs the tests that are ignored by default because they are slow or need more than Rust.
 //!
 //! The reason in a test's `ignore` attribute names its requirement. An unknown reason is an error,
 //! so a test cannot be switched off unnoticed.
@@ -57,6 +57,7 @@ fn prepare(name: &str, reason: &str, tests: &mut Command) -> Result<(), Outcome>
         "needs Java" | "needs Java and Kafka's jars" => fetch("jars").map(|directory| {
             tests.env("HIGHWATER_KAFKA_JARS", directory.trim());
         }),
+        "slow" => Ok(()),
         "needs MinIO" => fetch("minio").map(drop),
         "needs script from util-linux" => probe("script --version"),
         "needs unprivileged mount namespaces" => {

@@ -34,7 +34,7 @@ pub(crate) struct Options {
     /// Test only the packages that `cargo test` omits
     #[arg(long, group = "selection")]
     tools: bool,
-    /// Run the tests that need more than Rust instead of the others
+    /// Run the tests that are slow or need more than Rust instead of the others
     #[arg(long, conflicts_with_all = ["affected", "arguments"])]
     ignored: bool,
     /// Arguments for the test binaries, such as part of a test's name

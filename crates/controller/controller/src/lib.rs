@@ -30,8 +30,6 @@ mod sessions;
 mod settings;
 mod state;
 
-#[cfg(test)]
-mod tests;
 mod triggers;
 
 pub use node::Controller;

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use cap::Cap;
-use codec::{DECODED_BYTES_BASE, DECODED_BYTES_PER_FRAME_BYTE, Message, Reader};
+use codec::{DECODED_BYTES_BASE, DECODED_BYTES_PER_FRAME_BYTE, EncodeError, Message, Reader};
 use protocol::{ApiKey, HeaderError, decode_request_header};
 use seeds::{Random, golden, mutate};
 
@@ -34,62 +34,68 @@ fn mutations_per_version() -> usize {
         .unwrap_or(300)
 }
 
+/// The bytes that decoding a message has allocated, and the message encoded again if it is valid.
+type Recoded = (usize, Option<Result<Bytes, EncodeError>>);
+
+/// One version of a message. Only [`recode`] is generic, because it is compiled for every message.
+struct Subject {
+    name: &'static str,
+    version: i16,
+    recode: fn(&mut Reader, i16) -> Recoded,
+}
+
+fn recode<M: Message>(reader: &mut Reader, version: i16) -> Recoded {
+    let before = ALLOCATOR.total_allocated();
+    let result = M::decode(reader, version);
+    let allocated = ALLOCATOR.total_allocated() - before;
+    (allocated, result.ok().map(|it| it.to_bytes(version)))
+}
+
 /// Decodes one corrupt message and checks the memory used. If it decodes, checks that it
 /// round-trips.
-fn check_decode<M: Message>(version: i16, bytes: Vec<u8>, tally: &mut Tally) {
+fn check_decode(subject: &Subject, bytes: Vec<u8>, tally: &mut Tally) {
+    let &Subject {
+        name,
+        version,
+        recode,
+    } = subject;
     let frame = Bytes::from(bytes);
     let mut reader = Reader::new(frame.clone());
-    let before = ALLOCATOR.total_allocated();
-    let result = M::decode(&mut reader, version);
-    let allocated = ALLOCATOR.total_allocated() - before;
+    let (allocated, written) = recode(&mut reader, version);
     let allowed =
         frame.len() * DECODED_BYTES_PER_FRAME_BYTE + DECODED_BYTES_BASE + HANDLE_OVERHEAD_BYTES;
     assert!(
         allocated <= allowed,
-        "{} v{version} took {allocated} bytes for {frame:02x?}",
-        M::NAME
+        "{name} v{version} took {allocated} bytes for {frame:02x?}"
     );
     assert!(
         reader.charged() <= allocated,
-        "{} v{version}: charged more than was taken",
-        M::NAME
+        "{name} v{version}: charged more than was taken"
     );
     tally.tried += 1;
-    let Ok(message) = result else { return };
+    let Some(written) = written else { return };
     tally.decoded += 1;
-    let written = message.to_bytes(version);
-    let written = written.unwrap_or_else(|e| panic!("{} v{version} {frame:02x?}: {e}", M::NAME));
-    let mut reader = Reader::trusting(written.clone());
-    let again = M::decode(&mut reader, version);
-    let again = again.unwrap_or_else(|e| panic!("{} v{version} {written:02x?}: {e}", M::NAME));
-    assert_eq!(
-        again.to_bytes(version).as_ref(),
-        Ok(&written),
-        "{} v{version}",
-        M::NAME
-    );
+    let written = written.unwrap_or_else(|e| panic!("{name} v{version} {frame:02x?}: {e}"));
+    let (_, again) = recode(&mut Reader::trusting(written.clone()), version);
+    assert_eq!(again, Some(Ok(written)), "{name} v{version}");
 }
 
-fn check_mutations<M: Message>(
-    version: i16,
-    originals: &[Vec<u8>],
-    count: usize,
-    tally: &mut Tally,
-) {
-    let name = M::NAME
+fn check_mutations(subject: &Subject, originals: &[Vec<u8>], count: usize, tally: &mut Tally) {
+    let name = subject
+        .name
         .bytes()
         .fold(0_u64, |sum, byte| sum.wrapping_mul(31) + u64::from(byte));
-    let mut random = Random::new(name.wrapping_add(version.cast_unsigned().into()));
+    let mut random = Random::new(name.wrapping_add(subject.version.cast_unsigned().into()));
     for index in 0..count {
         let mut bytes = originals[index % originals.len()].clone();
         mutate(&mut random, &mut bytes);
-        check_decode::<M>(version, bytes, tally);
+        check_decode(subject, bytes, tally);
     }
 }
 
 /// Tries huge arrays of minimal elements: a large count at each position, followed by a long run of
 /// one byte.
-fn check_huge_arrays<M: Message>(version: i16, original: &[u8], tally: &mut Tally) {
+fn check_huge_arrays(subject: &Subject, original: &[u8], tally: &mut Tally) {
     const LEN: usize = 100_000;
     const COUNTS: [&[u8]; 3] = [
         &30_000_i32.to_be_bytes(),
@@ -101,7 +107,7 @@ fn check_huge_arrays<M: Message>(version: i16, original: &[u8], tally: &mut Tall
             let mut bytes = original[..index].to_vec();
             bytes.extend(*count);
             bytes.resize(LEN, filler);
-            check_decode::<M>(version, bytes, tally);
+            check_decode(subject, bytes, tally);
         }
     }
 }
@@ -120,25 +126,33 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     let mut tally = Tally::default();
     let mut bombs = Tally::default();
     let requests = mutations_per_version();
-    macro_rules! try_message {
+    let mut subjects = Vec::new();
+    macro_rules! add_subjects {
         ($message:ty) => {
             for version in <$message>::LOWEST_VERSION..=<$message>::HIGHEST_VERSION {
-                let name = <$message>::NAME;
-                let count = if name.ends_with("Request") {
-                    requests
-                } else {
-                    requests.min(300)
-                };
-                let originals = &originals[&(name, version)];
-                check_mutations::<$message>(version, originals, count, &mut tally);
-                if name.ends_with("Request") {
-                    let longest = originals.iter().max_by_key(|original| original.len());
-                    check_huge_arrays::<$message>(version, longest.expect("a message"), &mut bombs);
-                }
+                subjects.push(Subject {
+                    name: <$message>::NAME,
+                    version,
+                    recode: recode::<$message>,
+                });
             }
         };
     }
-    protocol::for_each_message!(try_message);
+    protocol::for_each_message!(add_subjects);
+    for subject in &subjects {
+        let is_request = subject.name.ends_with("Request");
+        let count = if is_request {
+            requests
+        } else {
+            requests.min(300)
+        };
+        let originals = &originals[&(subject.name, subject.version)];
+        check_mutations(subject, originals, count, &mut tally);
+        if is_request {
+            let longest = originals.iter().max_by_key(|original| original.len());
+            check_huge_arrays(subject, longest.expect("a message"), &mut bombs);
+        }
+    }
     println!("{tally:?}, with large counts {bombs:?}");
     // Some mutated messages must decode successfully; otherwise only the first field would be
     // tested.

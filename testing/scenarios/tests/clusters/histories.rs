@@ -104,6 +104,7 @@ fn with_unclean_elections(plan: Plan) -> Plan {
 }
 
 #[test]
+#[ignore = "slow"]
 fn same_seed_produces_same_trace() {
     for plan in [1, 2].map(Plan::from_seed) {
         let (traced, untraced) = (run(&plan, true), run(&plan, false));
@@ -116,6 +117,7 @@ fn same_seed_produces_same_trace() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn simulation_generates_enough_events_and_records() {
     let outcome = run(&Plan::from_seed(3), false);
     assert_eq!(outcome.violations, [""; 0]);

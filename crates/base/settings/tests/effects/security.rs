@@ -124,7 +124,7 @@ pub(super) const COVERAGE: &[Coverage] = &[
     ),
     static_settings(
         &[
-            "crates/controller/controller/src/tests/delegation_tokens.rs::token_is_renewable_up_to_max_lifetime_and_then_removed",
+            "crates/controller/controller/tests/controllers/single_voter/delegation_tokens.rs::token_is_renewable_up_to_max_lifetime_and_then_removed",
         ],
         &[
             "delegation.token.expiry.check.interval.ms",

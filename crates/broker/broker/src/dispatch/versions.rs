@@ -4,6 +4,17 @@ use protocol::{ApiKey, Listener};
 
 use super::apis::{APIS, Api};
 
+/// The keys of [`APIS`]. A unit test that used the table itself would compile every handler again.
+const KEYS: [ApiKey; APIS.len()] = {
+    let mut keys = [ApiKey::Produce; APIS.len()];
+    let mut index = 0;
+    while index < keys.len() {
+        keys[index] = APIS[index].key;
+        index += 1;
+    }
+    keys
+};
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) struct ApiVersionRange {
     pub(crate) api: ApiKey,
@@ -12,7 +23,7 @@ pub(crate) struct ApiVersionRange {
 }
 
 pub(crate) fn supported_versions() -> impl Iterator<Item = ApiVersionRange> {
-    APIS.iter().map(|api| stable_range(api.key))
+    KEYS.into_iter().map(stable_range)
 }
 
 /// Returns the range of stable versions of an API.
@@ -27,14 +38,18 @@ fn stable_range(api: ApiKey) -> ApiVersionRange {
 
 /// Returns the table entry for an API if `version` is supported.
 pub(crate) fn find(key: ApiKey, version: i16) -> Option<&'static Api> {
-    let api = APIS.iter().find(|api| api.key == key);
-    api.filter(|api| api.key.versions().is_stable(version))
+    position(key, version).map(|index| &APIS[index])
+}
+
+fn position(key: ApiKey, version: i16) -> Option<usize> {
+    let index = KEYS.iter().position(|it| *it == key);
+    index.filter(|_| key.versions().is_stable(version))
 }
 
 /// Explains why [`find`] has no entry for a request.
 pub(crate) fn unsupported_message(api: ApiKey, version: i16) -> String {
     let versions = api.versions();
-    if APIS.iter().any(|entry| entry.key == api) {
+    if KEYS.contains(&api) {
         let (lowest, highest) = (versions.lowest, versions.highest);
         format!("{api} has no version {version}; versions {lowest} to {highest} are supported")
     } else if api.listeners().contains(&Listener::Broker) {
@@ -95,7 +110,7 @@ mod tests {
             (ApiKey::Fetch, 99, "versions 4 to 18 are supported"),
             (ApiKey::BrokerHeartbeat, 1, "controllers"),
         ] {
-            assert!(find(api, version).is_none());
+            assert_eq!(position(api, version), None);
             let message = unsupported_message(api, version);
             assert!(message.contains(expected), "{message}");
         }

@@ -156,6 +156,7 @@ fn check_topic(fixture: &Fixture, topic: &TopicHistory) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn cluster_migrates_amid_random_faults() {
     let count = std::env::var("MIGRATION_HISTORIES").map_or(8, |it| it.parse().expect("a number"));
     let rollbacks: usize = (0..count)

@@ -309,6 +309,7 @@ fn repair(fixture: &mut Fixture) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn voters_change_amid_crashes_and_partitions() {
     let changes: usize = (0..8)
         .inspect(|seed| println!("seed {seed}"))

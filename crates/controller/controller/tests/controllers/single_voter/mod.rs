@@ -34,7 +34,7 @@ use types::{
     BrokerId, Instant, Now, PartitionIndex, Principal, Timestamp, TopicName, TopicPartition, Uuid,
 };
 
-use crate::{Controller, ControllerSettings};
+use controller::{Controller, ControllerSettings};
 
 const CLUSTER_ID: &str = "abcdefghijklmnopqrstuv";
 

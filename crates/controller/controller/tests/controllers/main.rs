@@ -1,0 +1,4 @@
+//! Tests of whole controllers.
+
+mod quorum;
+mod single_voter;
