@@ -38,4 +38,4 @@ pub use layout::{Layout, STORES, Store, broker_id, member_index};
 pub use produce_fetch::{START_TIME_MS, single_record_batch};
 pub use requests::*;
 pub use waiting::TIMEOUT;
-pub use workload::{WORKLOAD_TOPIC, light_workload_settings, workload_settings};
+pub use workload::{WORKLOAD_TOPIC, workload_settings};

@@ -1,7 +1,6 @@
 //! Producers and consumers that run in the background, and the checks of their results.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use metadata::PartitionRegistration;
 use simulator::checkers::{self, Logs};
@@ -24,19 +23,6 @@ pub fn workload_settings(
         replication_factor: i16::try_from(replicas).expect("a small number"),
         configs: configs.iter().map(to_owned).collect(),
         ..WorkloadSettings::default()
-    }
-}
-
-/// Like [`workload_settings`], with about a tenth of the requests. This saves CPU time in long
-/// tests that need clients, but no race between a fault and their requests.
-pub fn light_workload_settings(
-    partitions: i32,
-    replicas: usize,
-    configs: &[(&str, &str)],
-) -> WorkloadSettings {
-    WorkloadSettings {
-        pause_max: Duration::from_millis(80),
-        ..workload_settings(partitions, replicas, configs)
     }
 }
 

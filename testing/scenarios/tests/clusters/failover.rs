@@ -24,8 +24,6 @@ const POLL_STEP: Duration = Duration::from_millis(1);
 fn start_cluster(seed: u64) -> Fixture {
     let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), "");
     fixture.start_nodes();
-    // Let the cluster settle while it is idle, which costs little CPU time.
-    fixture.run_for_secs(2);
     fixture.start_workload(workload_settings(3, NODES, &[]));
     let is_fully_replicated = |image: &Image| {
         let topic = image.topic(WORKLOAD_TOPIC);
@@ -40,7 +38,7 @@ fn start_cluster(seed: u64) -> Fixture {
         Duration::from_secs(20),
         is_fully_replicated,
     );
-    fixture.wait_for_acks(500);
+    fixture.run_for_secs(2);
     fixture
 }
 

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
-use scenarios::{Fixture, Layout, WORKLOAD_TOPIC, light_workload_settings};
+use scenarios::{Fixture, Layout, WORKLOAD_TOPIC, workload_settings};
 
 const DATA_DIR: &str = "/data";
 const METADATA_DIR: &str = "/data/__cluster_metadata-0";
@@ -16,7 +16,7 @@ fn start_cluster(seed: u64, nodes: usize, properties: &str) -> Fixture {
     fixture.start_nodes();
     let min_isr = if nodes == 1 { "1" } else { "2" };
     let configs = [("flush.messages", "1"), ("min.insync.replicas", min_isr)];
-    fixture.start_workload(light_workload_settings(2, nodes, &configs));
+    fixture.start_workload(workload_settings(2, nodes, &configs));
     fixture.wait_for_acks(100);
     fixture
 }

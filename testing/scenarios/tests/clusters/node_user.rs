@@ -8,7 +8,7 @@ use protocol::ErrorCode;
 use protocol::messages::alter_user_scram_credentials::{
     AlterUserScramCredentialsRequest, ScramCredentialDeletion, ScramCredentialUpsertion,
 };
-use scenarios::{Fixture, Layout, light_workload_settings};
+use scenarios::{Fixture, Layout, workload_settings};
 
 const NODES: usize = 3;
 
@@ -32,7 +32,7 @@ fn start_fixture() -> Fixture {
     );
     let mut fixture = Fixture::new(Layout::Combined(NODES), &properties);
     fixture.start_nodes();
-    fixture.start_workload(light_workload_settings(3, NODES, &[]));
+    fixture.start_workload(workload_settings(3, NODES, &[]));
     fixture.wait_for_acks(100);
     fixture
 }
@@ -171,7 +171,7 @@ fn start_with_snapshot_of(users: &[(&str, &str)]) -> Fixture {
     let properties = format!("{SASL_PROPERTIES}{node}{INTERVAL}=1000\n");
     let mut fixture = Fixture::new(Layout::Combined(NODES), &properties);
     fixture.start_nodes();
-    fixture.start_workload(light_workload_settings(3, NODES, &[]));
+    fixture.start_workload(workload_settings(3, NODES, &[]));
     fixture.wait_for_acks(100);
     let padding = [("padding", "secret"); 20];
     for (user, password) in users.iter().chain(&padding) {

@@ -99,11 +99,6 @@ fn assert_fully_recovered(fixture: &mut Fixture) {
     // The CRC does not cover the base offset, so consumers may see wrong offsets until the
     // scrubber has checked the batch.
     fixture.run_for_secs(6);
-    assert_logs_intact(fixture);
-}
-
-/// Like [`assert_fully_recovered`], for a test that has already waited for the recovery.
-fn assert_logs_intact(fixture: &mut Fixture) {
     let observed = fixture.assert_no_records_lost();
     let mut violations = Vec::new();
     for _ in 0..120 {
@@ -176,7 +171,7 @@ fn corrupt_leader_transfers_leadership_before_repair() {
                 "seed {seed}"
             );
         }
-        assert_logs_intact(&mut fixture);
+        assert_fully_recovered(&mut fixture);
     }
 }
 
@@ -261,7 +256,7 @@ fn metadata_changes_succeed_on_full_disk_by_using_reserved_space() {
         fixture.delete_topic("other");
         disk.set_free_space(1 << 30);
         fixture.wait_for_acks(100);
-        assert_logs_intact(&mut fixture);
+        assert_fully_recovered(&mut fixture);
     }
 }
 

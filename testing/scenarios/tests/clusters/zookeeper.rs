@@ -5,21 +5,14 @@ use std::time::Duration;
 use bytes::Bytes;
 use environment::Write;
 use environment_sim::Crash;
-use scenarios::{
-    Fixture, Layout, broker_id, light_workload_settings, member_index, seeds, workload_settings,
-};
-use simulator::WorkloadSettings;
+use scenarios::{Fixture, Layout, broker_id, member_index, seeds, workload_settings};
 
 const NODES: usize = 3;
 
 fn start_cluster(seed: u64) -> Fixture {
-    start_with_workload(seed, workload_settings(3, NODES, &[]))
-}
-
-fn start_with_workload(seed: u64, workload: WorkloadSettings) -> Fixture {
     let mut fixture = Fixture::with_seed(seed, Layout::Zookeeper(NODES), "");
     fixture.start_nodes();
-    fixture.start_workload(workload);
+    fixture.start_workload(workload_settings(3, NODES, &[]));
     fixture.wait_for_acks(50);
     fixture.wait_for_partition("a full ISR", 0, |it| it.in_sync.len() == NODES);
     fixture
@@ -120,7 +113,7 @@ fn paused_controller_is_replaced_after_session_expires() {
 #[test]
 fn writes_continue_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
-        let mut fixture = start_with_workload(seed, light_workload_settings(3, NODES, &[]));
+        let mut fixture = start_cluster(seed);
         fixture
             .cluster
             .simulation
