@@ -29,8 +29,9 @@ fn all_brokers_unfenced(fixture: &Fixture) -> bool {
 }
 
 fn run_until_unfenced(fixture: &mut Fixture) {
-    fixture.timeout = Duration::from_secs(10);
-    fixture.run_for_ms(10);
+    let first_step = Duration::from_millis(10);
+    fixture.timeout = Duration::from_secs(10) - first_step;
+    fixture.run_for(first_step);
     fixture.wait_until("unfenced brokers", |it| all_brokers_unfenced(it));
 }
 

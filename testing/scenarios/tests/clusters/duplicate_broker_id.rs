@@ -43,7 +43,8 @@ fn id_owner(fixture: &Fixture) -> Option<usize> {
 /// Runs until `member` owns the ID. Returns `false` on timeout.
 fn wait_for_owner(fixture: &mut Fixture, member: usize, limit: Duration) -> bool {
     let is_owner = |it: &mut Fixture| id_owner(it) == Some(member);
-    fixture.poll(POLL_INTERVAL, limit, is_owner).is_some()
+    let elapsed = fixture.poll(POLL_INTERVAL, limit, is_owner);
+    elapsed.is_some_and(|it| it < limit)
 }
 
 #[test]

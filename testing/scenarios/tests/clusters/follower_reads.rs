@@ -1,7 +1,7 @@
 //! Consumers that read from the replica in their rack (KIP-392).
 
 use environment_sim::{Crash, NetworkSettings};
-use scenarios::{Fixture, Layout, workload_settings};
+use scenarios::{Fixture, Layout, seeds, workload_settings};
 
 const RACK_AWARE_SELECTOR: &str =
     "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
@@ -24,8 +24,8 @@ fn start_cluster(
 #[test]
 fn follower_serves_only_committed_records() {
     let (mut redirects, mut follower_records) = (0, 0);
-    // The final assertion sums over these seeds, so `SEEDS` must not reduce them.
-    for seed in 0..5 {
+    // The final assertion sums over these seeds, so `SEED` and `SEEDS` can only add to them.
+    for seed in (0..5).chain(seeds(5).filter(|seed| *seed >= 5)) {
         let network = NetworkSettings {
             slow_per_million: 5_000,
             ..NetworkSettings::default()

@@ -110,6 +110,13 @@ fn same_seed_produces_same_trace() {
         let (traced, untraced) = (run(&plan, true), run(&plan, false));
         assert_eq!(traced.violations, [""; 0], "{plan}");
         assert!(!traced.trace.is_empty());
+        let repeated = run(&plan, true);
+        for (number, (line, other)) in traced.trace.iter().zip(&repeated.trace).enumerate() {
+            assert_eq!(line, other, "seed {}, line {number}", plan.seed);
+        }
+        assert_eq!(traced.trace.len(), repeated.trace.len(), "{plan}");
+        assert_eq!(traced.digest, repeated.digest, "{plan}");
+        assert_eq!(traced.history, repeated.history, "{plan}");
         // The digest covers every line, whether or not the lines are kept.
         assert_eq!(traced.digest, untraced.digest, "{plan}");
         assert_eq!(traced.history, untraced.history, "{plan}");

@@ -1,7 +1,6 @@
 //! Process and machine crashes of a single combined broker and controller.
 //!
-//! `SEEDS=200 cargo xtask test scenarios` runs more histories, and `SEED=17` runs a single
-//! one.
+//! `SEEDS=200 cargo xtask test scenarios` runs more histories, and `SEED=17` runs a single one.
 
 use std::path::Path;
 use std::time::Duration;

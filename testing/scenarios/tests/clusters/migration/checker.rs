@@ -14,8 +14,8 @@ use super::steps::{BROKERS, CONTROLLERS};
 
 #[derive(Default)]
 pub(super) struct MigrationChecker {
-    /// The `meta.properties` file of the first controller.
-    quorum_identity: Option<Vec<u8>>,
+    /// The directory ID of the first controller.
+    quorum_identity: Option<String>,
     /// The latest committed state of the quorum's log.
     committed: Option<(Position, MigrationState)>,
     leaders: BTreeMap<ControllerEpoch, BrokerId>,
@@ -34,8 +34,15 @@ impl MigrationChecker {
     /// Forgets the quorum's state if its disks have been formatted again.
     fn detect_new_quorum(&mut self, cluster: &Cluster) {
         let disk = cluster.simulation.disk(cluster.process(CONTROLLERS.start));
-        let identity = disk.inspect("/data/meta.properties".as_ref(), <[u8]>::to_vec);
-        if identity != self.quorum_identity {
+        let directory_id = |bytes: &[u8]| -> Option<String> {
+            let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+            let id = lines.find_map(|it| it.strip_prefix("directory.id="))?;
+            Some(id.to_owned())
+        };
+        let identity = disk
+            .inspect("/data/meta.properties".as_ref(), directory_id)
+            .flatten();
+        if identity.is_some() && identity != self.quorum_identity {
             self.quorum_identity = identity;
             self.committed = None;
             self.leaders.clear();
