@@ -1,10 +1,7 @@
 //! Consumers that read from the replica in their rack (KIP-392).
 
 use environment_sim::{Crash, NetworkSettings};
-use scenarios::{Fixture, Layout, seeds, workload_settings};
-
-const RACK_AWARE_SELECTOR: &str =
-    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
+use scenarios::{Fixture, Layout, RACK_AWARE_SELECTOR, seeds, workload_settings};
 
 /// Starts three nodes and a workload whose consumers are in the rack of broker 2.
 fn start_cluster(

@@ -1,10 +1,7 @@
 //! When followers learn of a new high watermark.
 
 use environment_sim::Crash;
-use scenarios::{ConfigSource, Fixture, Layout};
-
-const RACK_AWARE_SELECTOR: &str =
-    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
+use scenarios::{ConfigSource, Fixture, Layout, RACK_AWARE_SELECTOR};
 
 fn start(properties: &str) -> Fixture {
     let mut fixture =

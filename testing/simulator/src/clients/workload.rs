@@ -13,10 +13,12 @@ use super::{
     AdminOperation, Clients, Context, FinalReader, ProducerSettings, Reader, Task, TaskAction,
 };
 
+/// Maximum time between a response and the next request of a producer or consumer.
+const PAUSE_MAX: Duration = Duration::from_millis(5);
 /// The highest `ListOffsets` version that nodes of the previous release support.
 const LIST_OFFSETS_VERSION: i16 = 10;
 
-/// The topic of a [`Workload`] and the size and rate of its records.
+/// The topic of a [`Workload`] and the size of its records.
 #[derive(Clone, Debug)]
 pub struct WorkloadSettings {
     /// The topic name. The topic is created if it does not exist.
@@ -28,8 +30,6 @@ pub struct WorkloadSettings {
     pub rack: String,
     /// Maximum padding of a record's value.
     pub padding_bytes_max: u64,
-    /// Maximum time between a response and the next request of a producer or consumer.
-    pub pause_max: Duration,
 }
 
 impl Default for WorkloadSettings {
@@ -41,7 +41,6 @@ impl Default for WorkloadSettings {
             configs: Vec::new(),
             rack: String::new(),
             padding_bytes_max: 2000,
-            pause_max: Duration::from_millis(5),
         }
     }
 }
@@ -173,15 +172,14 @@ impl Workload {
                 padding_max: settings.padding_bytes_max,
                 keys: None,
                 tombstones: false,
-                pause_max: settings.pause_max,
+                pause_max: PAUSE_MAX,
                 until: Instant::NEVER,
             });
             let name = format!("consumer-{partition}");
             clients.state().shared.unfinished_count += 1;
             clients.add_task(Box::new(Consumer {
                 topic: topic.clone(),
-                tail: Reader::new(&name, key.clone(), rack.clone())
-                    .with_pause_max(settings.pause_max),
+                tail: Reader::new(&name, key.clone(), rack.clone()).with_pause_max(PAUSE_MAX),
                 final_pass: FinalReader::new(&name, key),
                 is_in_final_pass: false,
             }));
