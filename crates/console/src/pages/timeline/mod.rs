@@ -62,15 +62,34 @@ fn follow(context: &Context, query: TimelineQuery) -> Result<EventSource, Error>
     }))
 }
 
+/// A cached value that is updated outside its lock. A panic, such as a failure to start a thread,
+/// therefore discards the value instead of stopping the broker.
+#[derive(Default)]
+struct Discardable<T> {
+    /// Lets one update run at a time. It protects no state.
+    updating: std::sync::Mutex<()>,
+    value: Mutex<T>,
+}
+
+impl<T: Default> Discardable<T> {
+    fn update<R>(&self, work: impl FnOnce(&mut T) -> R) -> R {
+        let _guard = self.updating.lock();
+        let mut value = std::mem::take(&mut *self.value.lock());
+        let result = work(&mut value);
+        *self.value.lock() = value;
+        result
+    }
+}
+
 /// Queries the account's copy of the timeline, which needs only the new events from a broker.
 fn read(context: &Context, query: &TimelineQuery) -> Result<Arc<Timeline>, Error> {
     let filter = query.validate()?;
-    let new_reader = || Ok(Mutex::new(TimelineReader::default()));
+    let new_reader = || Ok(Discardable::<TimelineReader>::default());
     let cache = &context.account().cache;
     let reader = cache.get("timeline", COPY_AGE_MAX, context.started, new_reader);
     let reader = reader.ok_or_else(Error::pending)?.1?;
     context.cached(&format!("{query:?}"), RESULT_AGE_MAX, move |cluster| {
-        reader.lock().read(cluster, &filter)
+        reader.update(|it| it.read(cluster, &filter))
     })
 }
 
@@ -158,4 +177,19 @@ pub(super) fn recent_events(context: &Context) -> Markup {
         read(context, &query).map(|it| html! { (warning(&it)) (entries::brief(&it.entries)) });
     let link = html! { a href="timeline" { "All events" } };
     ui::card_with("Recent events", link, ui::or_problem(content))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Discardable;
+
+    #[test]
+    fn panic_during_an_update_discards_the_value() {
+        let cached = Discardable::<u32>::default();
+        cached.update(|it| *it = 7);
+        let result = fail_stop::catch(|| cached.update::<()>(|_| panic!("cannot start a thread")));
+        assert!(result.is_none());
+        cached.update(|it| *it += 1);
+        assert_eq!(cached.update(|it| *it), 1);
+    }
 }
