@@ -52,7 +52,8 @@ struct Leaders<'l, 'a> {
     /// The preferred leader of each partition.
     leaders: Vec<usize>,
     counts: Counts,
-    /// For each leader and follower, their partitions. Entries are removed lazily.
+    /// For each leader and follower, their partitions. Entries are removed lazily. The row of a
+    /// broker that may not lead is empty, because the drain list can name any number of those.
     edges: Vec<Vec<VecDeque<usize>>>,
     /// Whether a change along a path must keep its group at least as even.
     protects_groups: bool,
@@ -72,12 +73,15 @@ impl<'l, 'a> Leaders<'l, 'a> {
                 .collect(),
             leaders: partitions.clone().map(|p| layout.planned(p)[0]).collect(),
             counts: Counts::new(layout.groups.len(), count),
-            edges: vec![vec![VecDeque::new(); count]; count],
+            edges: vec![Vec::new(); count],
             protects_groups: false,
             first_batch: BTreeMap::new(),
             is_batch_complete: false,
             work: 0,
         };
+        for &broker in &network.brokers {
+            network.edges[broker] = vec![VecDeque::new(); count];
+        }
         for partition in partitions {
             let group = layout.partitions[partition].group;
             network.counts.add(group, network.leaders[partition]);
@@ -95,8 +99,12 @@ impl<'l, 'a> Leaders<'l, 'a> {
     }
 
     fn add_edges(&mut self, partition: usize) {
+        let leader = self.leaders[partition];
+        if !self.layout.brokers[leader].may_lead() {
+            return;
+        }
         for follower in self.alternatives(partition) {
-            self.edges[self.leaders[partition]][follower].push_back(partition);
+            self.edges[leader][follower].push_back(partition);
         }
     }
 
@@ -225,5 +233,29 @@ impl Network for Leaders<'_, '_> {
         self.change_along(path);
         self.end_unit();
         true
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use types::BrokerId;
+
+    use super::*;
+    use crate::{Broker, Cluster};
+
+    #[test]
+    fn memory_is_linear_in_the_number_of_draining_brokers() {
+        let brokers = (0..1000).map(|id| Broker {
+            id: BrokerId(id),
+            draining: id >= 3,
+            ..Broker::default()
+        });
+        let cluster = Cluster {
+            brokers: brokers.collect(),
+            topics: Vec::new(),
+        };
+        let layout = Layout::new(&cluster);
+        let edges = Leaders::new(&layout).edges;
+        assert_eq!(edges.iter().map(Vec::len).sum::<usize>(), 3 * 1000);
     }
 }

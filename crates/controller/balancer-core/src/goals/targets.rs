@@ -27,14 +27,16 @@ pub(crate) fn even_out(layout: &mut Layout<'_>) {
     let mut network = Targets {
         layout,
         arrivals,
-        blocked: Vec::new(),
+        blocked: vec![Vec::new(); count],
         group_gap_min: 0,
         work: 0,
     };
     // First keep each group as even as it is, and then use some of its tolerance.
     for group_gap_min in [1, 0] {
         network.group_gap_min = group_gap_min;
-        network.blocked = vec![vec![false; count]; count];
+        for &broker in &brokers {
+            network.blocked[broker] = vec![false; count];
+        }
         paths::even_out(&mut network, brokers.clone());
     }
 }
@@ -43,7 +45,7 @@ struct Targets<'l, 'a> {
     layout: &'l mut Layout<'a>,
     /// For each broker, the relocations that end there.
     arrivals: Vec<VecDeque<usize>>,
-    /// For each broker, the brokers that are known to accept none of its arrivals.
+    /// For each possible target, the brokers that are known to accept none of its arrivals.
     blocked: Vec<Vec<bool>>,
     group_gap_min: i64,
     work: usize,
