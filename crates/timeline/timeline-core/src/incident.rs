@@ -14,6 +14,9 @@ const PAUSE_MS_MAX: u64 = 5_000;
 const DURATION_MS_MAX: u64 = 60_000;
 /// Maximum time between a change and its explanation, including clock skew.
 const EXPLANATION_DISTANCE_MS_MAX: u64 = 600_000;
+/// Maximum number of replicas that leave an ISR at once and get separate incidents. Each incident
+/// has a copy of the ISR, so the memory is quadratic in this number.
+const SPLIT_REPLICAS_MAX: usize = 16;
 
 /// One cause and its effects, such as a broker failure and the resulting elections.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -290,6 +293,9 @@ impl Evidence {
                 true => vec![(Cause::FollowerCaughtUp, change.joined_isr())],
                 false => vec![(event.cause, event.nodes.clone())],
             };
+        }
+        if left.len() > SPLIT_REPLICAS_MAX {
+            return vec![(event.cause, left)];
         }
         let topic = self.explanations.get(&change.topic);
         let candidates = topic

@@ -270,3 +270,22 @@ fn lost_leadership_does_not_replace_cause_of_election() {
         [Cause::ControllerUnreachable, Cause::LeadershipLost]
     );
 }
+
+#[test]
+fn shrink_of_a_very_large_isr_is_one_incident() {
+    let change = Change {
+        partitions: vec![0],
+        before: PartitionState {
+            isr: (0..1000).collect(),
+            ..PartitionState::default()
+        },
+        ..Change::default()
+    };
+    let event = Event {
+        changes: vec![change],
+        ..Event::new(0, Kind::Partitions, Cause::LeaderRequest, Vec::new())
+    };
+    let incidents = group_events(vec![event]);
+    assert_eq!(incidents.len(), 1);
+    assert_eq!(incidents[0].nodes.len(), 1000);
+}
