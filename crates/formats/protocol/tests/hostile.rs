@@ -36,12 +36,32 @@ fn mutations_per_version() -> usize {
 
 /// The bytes that decoding a message has allocated, and the message encoded again if it is valid.
 type Recoded = (usize, Option<Result<Bytes, EncodeError>>);
+type Recode = fn(&mut Reader, i16) -> Recoded;
 
 /// One version of a message. Only [`recode`] is generic, because it is compiled for every message.
 struct Subject {
     name: &'static str,
     version: i16,
-    recode: fn(&mut Reader, i16) -> Recoded,
+    recode: Recode,
+}
+
+fn all_subjects() -> Vec<Subject> {
+    let mut messages = Vec::new();
+    macro_rules! add_message {
+        ($message:ty) => {
+            let versions = <$message>::LOWEST_VERSION..=<$message>::HIGHEST_VERSION;
+            messages.push((<$message>::NAME, versions, recode::<$message> as Recode));
+        };
+    }
+    protocol::for_each_message!(add_message);
+    let subjects = messages.into_iter().flat_map(|(name, versions, recode)| {
+        versions.map(move |version| Subject {
+            name,
+            version,
+            recode,
+        })
+    });
+    subjects.collect()
 }
 
 fn recode<M: Message>(reader: &mut Reader, version: i16) -> Recoded {
@@ -126,20 +146,7 @@ fn corrupt_messages_neither_panic_nor_exceed_memory_budget() {
     let mut tally = Tally::default();
     let mut bombs = Tally::default();
     let requests = mutations_per_version();
-    let mut subjects = Vec::new();
-    macro_rules! add_subjects {
-        ($message:ty) => {
-            for version in <$message>::LOWEST_VERSION..=<$message>::HIGHEST_VERSION {
-                subjects.push(Subject {
-                    name: <$message>::NAME,
-                    version,
-                    recode: recode::<$message>,
-                });
-            }
-        };
-    }
-    protocol::for_each_message!(add_subjects);
-    for subject in &subjects {
+    for subject in &all_subjects() {
         let is_request = subject.name.ends_with("Request");
         let count = if is_request {
             requests
