@@ -15,9 +15,6 @@ use crate::{Layout, TIMEOUT};
 pub const TOPIC: &str = "orders";
 /// The default group of scripted requests.
 pub const GROUP: &str = "billing";
-/// The setting that lets consumers fetch from a follower in their rack.
-pub const RACK_AWARE_SELECTOR: &str =
-    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 /// A simulated cluster and its test clients.
 pub struct Fixture {

@@ -33,7 +33,7 @@ mod workload;
 
 pub use client::{BROKER_PORT, CONTROLLER_PORT, Destination, PendingRequest};
 pub use config_source::ConfigSource;
-pub use fixture::{Fixture, GROUP, RACK_AWARE_SELECTOR, TOPIC, seeds};
+pub use fixture::{Fixture, GROUP, TOPIC, seeds};
 pub use layout::{Layout, STORES, Store, broker_id, member_index};
 pub use produce_fetch::{START_TIME_MS, single_record_batch};
 pub use requests::*;

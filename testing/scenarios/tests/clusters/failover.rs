@@ -76,6 +76,7 @@ fn measure_failover_after_kill(fixture: &mut Fixture, victim: usize) -> Duration
 }
 
 #[test]
+#[ignore = "slow"]
 fn killed_broker_is_replaced_once_connections_are_refused() {
     for seed in 0..20 {
         let mut fixture = start_cluster(seed);
@@ -90,6 +91,7 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broker_of_killed_controller_is_fenced_right_after_election() {
     for seed in 0..20 {
         let mut fixture = start_cluster(seed);

@@ -1,7 +1,10 @@
 //! Consumers that read from the replica in their rack (KIP-392).
 
 use environment_sim::{Crash, NetworkSettings};
-use scenarios::{Fixture, Layout, RACK_AWARE_SELECTOR, seeds, workload_settings};
+use scenarios::{Fixture, Layout, seeds, workload_settings};
+
+const RACK_AWARE_SELECTOR: &str =
+    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 /// Starts three nodes and a workload whose consumers are in the rack of broker 2.
 fn start_cluster(

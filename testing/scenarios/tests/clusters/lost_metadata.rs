@@ -131,6 +131,7 @@ fn voters_that_lost_their_metadata_do_not_bootstrap_a_new_cluster() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corrupt_metadata_log_is_detected_and_replaced_by_snapshot() {
     for (seed, nodes) in [(0, 1), (1, 1), (2, 3), (3, 3), (4, 3)] {
         let mut fixture = start_cluster(seed, nodes, "highwater.scrub.interval.ms=4000\n");

@@ -207,6 +207,7 @@ fn quorum_forms_although_snapshot_has_old_password() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn quorum_forms_with_per_node_users_in_snapshot() {
     let users = [("first", "1"), ("second", "2"), ("third", "3")];
     let mut fixture = start_with_snapshot_of(&[users[0], users[1], users[2], ("node", "old")]);

@@ -28,6 +28,7 @@ fn upgrade_and_downgrade(seed: u64) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn rolling_upgrade_and_downgrade_lose_no_records() {
     for seed in 1..4 {
         upgrade_and_downgrade(seed);

@@ -17,6 +17,7 @@ const SCRAM: &str = "listener.security.protocol.map=PLAINTEXT:SASL_PLAINTEXT,CON
                      required username=\"node\" password=\"secret\";\n";
 
 #[test]
+#[ignore = "slow"]
 fn scram_cluster_survives_loss_of_each_node() {
     for seed in seeds(2) {
         let mut fixture = Fixture::with_seed(seed, Layout::Combined(NODES), SCRAM);

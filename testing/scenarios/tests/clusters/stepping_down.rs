@@ -11,12 +11,14 @@ use protocol::messages::fetch::FetchRequest;
 use protocol::messages::metadata::MetadataResponse;
 use protocol::messages::produce::ProduceRequest;
 use scenarios::{
-    Fixture, Layout, RACK_AWARE_SELECTOR, Store, TOPIC, assigned_topic_request, broker_id,
-    create_topic_request, fetch_request, member_index, metadata_request, produce_request,
+    Fixture, Layout, Store, TOPIC, assigned_topic_request, broker_id, create_topic_request,
+    fetch_request, member_index, metadata_request, produce_request,
 };
 use types::BrokerId;
 
 const ACKS_ALL: i16 = -1;
+const RACK_AWARE_SELECTOR: &str =
+    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 fn node_index(node: i32) -> usize {
     member_index(BrokerId(node))

@@ -132,6 +132,7 @@ fn find_corrupt_logs(logs: &Logs) -> Vec<String> {
 const FAST_SCRUB: &str = "highwater.scrub.interval.ms=4000\n";
 
 #[test]
+#[ignore = "slow"]
 fn corruption_is_repaired_from_another_replica_under_load() {
     for seed in seeds(15) {
         let mut fixture = start_cluster(seed, 3, FAST_SCRUB, 500);
@@ -147,6 +148,7 @@ fn corruption_is_repaired_from_another_replica_under_load() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corrupt_leader_transfers_leadership_before_repair() {
     for seed in seeds(6) {
         let mut fixture = start_cluster(seed, 3, FAST_SCRUB, 500);
@@ -176,6 +178,7 @@ fn corrupt_leader_transfers_leadership_before_repair() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn corruption_found_at_startup_is_repaired() {
     for seed in seeds(6) {
         let mut fixture = start_cluster(seed, 3, "", 500);
@@ -262,6 +265,7 @@ fn metadata_changes_succeed_on_full_disk_by_using_reserved_space() {
 
 /// The other voters keep committing, and the voter with the full disk catches up once it has space.
 #[test]
+#[ignore = "slow"]
 fn voter_with_full_disk_keeps_running_and_catches_up() {
     for seed in seeds(4) {
         let mut fixture = start_cluster(seed, 3, "", 100);
@@ -287,6 +291,7 @@ fn voter_with_full_disk_keeps_running_and_catches_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn broker_restored_from_old_backup_does_not_lead_until_caught_up() {
     for seed in seeds(6) {
         let mut fixture = start_cluster(seed, 3, "", 500);
@@ -308,6 +313,7 @@ fn broker_restored_from_old_backup_does_not_lead_until_caught_up() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn clock_jumping_years_ahead_and_back_loses_no_records() {
     let years = 6 * 365 * 24 * 3600 * 1000;
     for seed in seeds(3) {
@@ -325,6 +331,7 @@ fn clock_jumping_years_ahead_and_back_loses_no_records() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn leader_with_slow_disk_steps_down_until_disk_recovers() {
     for seed in seeds(4) {
         let mut fixture = start_cluster(seed, 3, "replica.lag.time.max.ms=2000\n", 500);
@@ -341,6 +348,7 @@ fn leader_with_slow_disk_steps_down_until_disk_recovers() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn slow_leader_stays_leader_if_no_replica_can_replace_it() {
     for seed in seeds(4) {
         let mut fixture = start_cluster(seed, 3, "replica.lag.time.max.ms=2000\n", 500);

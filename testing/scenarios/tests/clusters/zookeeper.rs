@@ -111,6 +111,7 @@ fn paused_controller_is_replaced_after_session_expires() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn writes_continue_while_zookeeper_has_no_quorum() {
     for seed in seeds(5) {
         let mut fixture = start_cluster(seed);

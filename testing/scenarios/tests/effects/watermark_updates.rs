@@ -1,7 +1,10 @@
 //! When followers learn of a new high watermark.
 
 use environment_sim::Crash;
-use scenarios::{ConfigSource, Fixture, Layout, RACK_AWARE_SELECTOR};
+use scenarios::{ConfigSource, Fixture, Layout};
+
+const RACK_AWARE_SELECTOR: &str =
+    "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n";
 
 fn start(properties: &str) -> Fixture {
     let mut fixture =

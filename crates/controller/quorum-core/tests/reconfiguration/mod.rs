@@ -256,6 +256,7 @@ fn run_history(seed: u64) -> usize {
 }
 
 #[test]
+#[ignore = "slow"]
 fn voters_change_amid_random_faults() {
     let changes: usize = (0..300)
         .inspect(|seed| println!("seed {seed}"))

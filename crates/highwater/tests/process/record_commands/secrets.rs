@@ -19,11 +19,8 @@ fn config_set_hides_only_sensitive_values() {
 
 #[test]
 fn config_describe_hides_url_credentials() {
-    let broker = TestBroker::start();
-    let key = "listener.name.a.sasl.oauthbearer.jwks.endpoint.url";
-    broker.run(&format!(
-        "config set broker 1 {key}=https://a:hunter2@b.invalid"
-    ));
+    let key = "sasl.oauthbearer.token.endpoint.url";
+    let broker = TestBroker::start_with(&format!("{key}=https://a:hunter2@b.invalid"));
     let output = broker.run("config describe broker 1");
     assert!(
         output.contains(key) && !output.contains("hunter2"),

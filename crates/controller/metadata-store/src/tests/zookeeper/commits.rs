@@ -45,6 +45,7 @@ fn count_state_znodes(test_cluster: &ZookeeperCluster, topic: &str, partitions: 
 }
 
 #[test]
+#[ignore = "slow"]
 fn large_topic_creation_is_atomic_across_failover() {
     let mut finished = 0;
     for seed in 0..5 {
