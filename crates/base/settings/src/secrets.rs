@@ -1,7 +1,7 @@
 //! Decides which values must not appear in messages, logs and listings.
 
 use crate::setting::Setting;
-use crate::table::find_broker_setting;
+use crate::table::{broker_settings, find_broker_setting};
 
 /// The replacement for a secret value.
 pub const HIDDEN: &str = "(hidden)";
@@ -10,8 +10,9 @@ pub const HIDDEN: &str = "(hidden)";
 /// one of which may be a password.
 pub fn may_hold_secret(key: &str, value: &str) -> bool {
     let is_url = key.ends_with(".url") || key.ends_with(".endpoint");
-    is_password(key)
+    find_broker_setting(key).is_some_and(Setting::is_sensitive)
         || (is_url && has_user_or_query(value))
+        || embedded_password(value).is_some()
         || embedded_keys(value).next().is_some()
 }
 
@@ -23,8 +24,13 @@ pub fn hide_secret(key: &str, value: &str) -> String {
     }
 }
 
-pub(crate) fn is_password(key: &str) -> bool {
-    find_broker_setting(key).is_some_and(Setting::is_sensitive)
+/// Returns the name of a password setting that a value assigns. It needs no separator, because a
+/// missing line break joins two lines directly.
+pub(crate) fn embedded_password(value: &str) -> Option<&'static str> {
+    before_equals_signs(value).find_map(|text| {
+        let mut passwords = broker_settings().filter(|it| it.is_sensitive());
+        Some(passwords.find(|it| text.ends_with(it.name))?.name)
+    })
 }
 
 pub(crate) fn has_user_or_query(url: &str) -> bool {
@@ -33,21 +39,23 @@ pub(crate) fn has_user_or_query(url: &str) -> bool {
 
 /// Returns the keys of settings that were joined to a value by mistake, as in `1,a.b=2`.
 pub fn embedded_keys(value: &str) -> impl Iterator<Item = &str> {
-    let is_key = |word: &&str| {
-        word.contains('.')
-            && word.starts_with(|c: char| c.is_ascii_lowercase())
-            && word
-                .chars()
-                .all(|c| c.is_alphanumeric() || "._-".contains(c))
-    };
-    let before_equals_signs = value.split_inclusive('=');
-    before_equals_signs
-        .filter_map(|text| text.strip_suffix('='))
-        .filter_map(|text| {
-            let is_separator = |c: char| c.is_whitespace() || ",;".contains(c);
-            text.trim_end().rsplit(is_separator).next()
-        })
-        .filter(is_key)
+    let is_separator = |c: char| c.is_whitespace() || ",;".contains(c);
+    before_equals_signs(value)
+        .filter_map(move |text| text.rsplit(is_separator).next())
+        .filter(|word| looks_like_key(word))
+}
+
+fn before_equals_signs(value: &str) -> impl Iterator<Item = &str> {
+    let parts = value.split_inclusive('=');
+    parts.filter_map(|text| Some(text.strip_suffix('=')?.trim_end()))
+}
+
+pub(crate) fn looks_like_key(word: &str) -> bool {
+    word.contains('.')
+        && word.starts_with(|c: char| c.is_ascii_lowercase())
+        && word
+            .chars()
+            .all(|c| c.is_alphanumeric() || "._-".contains(c))
 }
 
 #[cfg(test)]
@@ -62,7 +70,7 @@ mod tests {
             ("highwater.remote.endpoint", "https://a?signature=b"),
             ("log.retention.ms", "5,plugin.token=a"),
             ("log.dirs", "/data ssl.key.password = a"),
-            ("ssl.keystore.location", "ssl.key.password=a"),
+            ("ssl.keystore.location", "/a.jksssl.key.password=a"),
         ] {
             assert!(may_hold_secret(key, value), "{key}={value}");
         }

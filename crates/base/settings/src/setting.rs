@@ -7,7 +7,7 @@ use types::TopicName;
 use crate::balancer::{BalancerRequest, parse_broker_id};
 use crate::error::ConfigError;
 use crate::remote_topic::RestoreSource;
-use crate::secrets::{embedded_keys, is_password};
+use crate::secrets::embedded_password;
 
 /// The type of a setting's value (Kafka's `ConfigDef.Type`).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -302,7 +302,7 @@ impl Setting {
         let reject = |reason: String| Err(ConfigError::new(self.name, Some(value), reason));
         // The password would appear wherever this value does, for example as part of a path.
         if !self.is_sensitive()
-            && let Some(key) = embedded_keys(value).find(|it| is_password(it))
+            && let Some(key) = embedded_password(value)
         {
             return reject(format!(
                 "The value contains {key}, which must be set separately"

@@ -2,6 +2,7 @@
 
 use crate::error::{ConfigError, Warning};
 use crate::properties::Properties;
+use crate::secrets::{HIDDEN, looks_like_key};
 use crate::setting::Treatment;
 use crate::table::{REMOTE_METADATA_CLIENT, broker_settings, listener_setting, removal_reason};
 
@@ -54,8 +55,23 @@ pub(crate) fn report_unknown_key(
             let explanation = format!("no setting has this name. Did you mean {suggestion}?");
             warnings.push(Warning::no_effect(key, &explanation));
         }
+        None if is_stray_line(key, properties) => {
+            let explanation = "the line is not KEY=VALUE. To continue a value, end the previous \
+                               line with a backslash";
+            let warning = Warning::no_effect(HIDDEN, explanation);
+            if !warnings.contains(&warning) {
+                warnings.push(warning);
+            }
+        }
         None => warnings.push(Warning::no_effect(key, "no setting has this name")),
     }
+}
+
+/// Returns whether a key is probably a line of the previous value, such as a password or part of a
+/// private key. Base64 padding is parsed as its value.
+fn is_stray_line(key: &str, properties: &Properties) -> bool {
+    let value = properties.get(key).unwrap_or_default();
+    !looks_like_key(key) && value.trim_matches(['=', ' ']).is_empty()
 }
 
 /// Returns whether the keys differ by at most one insertion, deletion, substitution or adjacent

@@ -400,10 +400,14 @@ fn parse_key_value(text: &str) -> Result<(String, String), String> {
 /// part of a key or of a value that is not hidden.
 pub(super) fn parse_setting(text: &str) -> Result<(String, String), String> {
     let (key, value) = parse_key_value(text)?;
-    let setting = settings::find_broker_setting(&key).or_else(|| settings::topic_setting(&key));
+    let find = |key| settings::find_broker_setting(key).or_else(|| settings::topic_setting(key));
     // The value of a password or of a plug-in's setting is hidden, and may contain anything.
-    let is_list = setting.is_some_and(|it| !it.is_sensitive())
-        && settings::embedded_keys(&value).next().is_some();
+    let is_list = find(&key)
+        .filter(|it| !it.is_sensitive())
+        .is_some_and(|setting| {
+            let mut further = settings::embedded_keys(&value);
+            further.any(|it| find(it).is_some() || setting.validate(&value).is_err())
+        });
     match is_list || key.contains([':', ' ']) {
         true => Err("expected one KEY=VALUE; repeat the option for each setting".to_owned()),
         false => Ok((key, value)),

@@ -44,11 +44,8 @@ pub(crate) fn run(
             dry_run,
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
-            if let Some(pair) = rest.iter().find(|key| key.contains('=')) {
-                let pair = hide_value(pair);
-                return Err(Failure::usage(format!(
-                    "expected a key without a value: {pair}"
-                )));
+            if let Some((key, _)) = rest.iter().find_map(|it| it.split_once(['=', ':'])) {
+                return Err(Failure::usage(format!("expected {key} without a value")));
             }
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
@@ -78,7 +75,9 @@ fn parse_resource(words: &[String]) -> Result<(Resource, &[String]), Failure> {
     };
     match words {
         ("brokers", rest) => Ok((Resource::AllBrokers, rest)),
-        ("topic", [name, rest @ ..]) => Ok((Resource::Topic(name.clone()), rest)),
+        ("topic", [name, rest @ ..]) if !name.contains('=') => {
+            Ok((Resource::Topic(name.clone()), rest))
+        }
         ("group", [id, rest @ ..]) => Ok((Resource::Group(id.clone()), rest)),
         ("broker", [id, rest @ ..]) => {
             let id = id

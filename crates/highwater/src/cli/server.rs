@@ -9,7 +9,6 @@ use std::path::{Path, PathBuf};
 use environment_os::read_text;
 use settings::{
     AppliedJvmOptions, BrokerConfig, ConfigError, ConfigReport, HostEnvironment, Properties,
-    Warning,
 };
 
 use super::arguments::ServerCommand;
@@ -182,26 +181,12 @@ fn check_settings(properties: &Properties) -> ConfigReport {
     let checked = BrokerConfig::check(&properties, &host_name);
     let config = checked.config.as_ref();
     let without_id = config.filter(|config| !config.node_id_is_set);
-    let mut report = match without_id.and_then(wiring::stored_node_id) {
+    match without_id.and_then(wiring::stored_node_id) {
         Some(id) => {
             properties.set("node.id", id);
             BrokerConfig::check(&properties, &host_name)
         }
         None => checked,
-    };
-    hide_pem_lines(&mut report.warnings);
-    report
-}
-
-/// Replaces the warnings about a PEM text without line continuations. Its lines are parsed as
-/// unknown keys, so the warnings would contain a private key.
-fn hide_pem_lines(warnings: &mut Vec<Warning>) {
-    if warnings.iter().any(|it| it.key.contains("-----END")) {
-        warnings.retain(|it| it.key.contains('.') || it.ignored_reason().is_none());
-        warnings.push(Warning {
-            key: "PEM text".to_owned(),
-            effect: "is incomplete: end each line except the last with a backslash".to_owned(),
-        });
     }
 }
 

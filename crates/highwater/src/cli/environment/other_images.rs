@@ -19,8 +19,10 @@ const SETTING_PREFIX: &str = "KAFKA_CFG_";
 const UNSUPPORTED: [(&[&str], &str); 12] = [
     (
         &[
-            "KAFKA_CLIENT_USER*",
-            "KAFKA_CLIENT_PASSWORD*",
+            "KAFKA_CLIENT_USER",
+            "KAFKA_CLIENT_USERS",
+            "KAFKA_CLIENT_PASSWORD",
+            "KAFKA_CLIENT_PASSWORDS",
             "KAFKA_BROKER_USER",
             "KAFKA_BROKER_PASSWORD",
             "KAFKA_INTER_BROKER_USER",
@@ -168,6 +170,7 @@ mod tests {
             ("KAFKA_CLIENT_USERS", ""),
             ("KAFKA_CFG_NODE_ID", "1"),
             ("KAFKA_CERTIFICATE_PASSWORD", "a"),
+            ("KAFKA_CLIENT_USERS_SERVICE_PORT", "80"),
             ("KAFKA_TLS_SERVICE_PORT", "9093"),
         ];
         let variables = variables.map(|(name, value)| (name.to_owned(), value.to_owned()));

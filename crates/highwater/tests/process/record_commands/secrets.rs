@@ -38,6 +38,8 @@ fn usage_errors_hide_secrets() {
         "config set broker 1 log.retention.ms=5;plugin.token=hunter2",
         "config set broker ssl.key.password=hunter2",
         "config delete broker 1 ssl.key.password=hunter2",
+        "config delete broker 1 ssl.key.password:hunter2",
+        "config set topic ssl.key.password=hunter2 a=b",
         "config describe broker 1 ssl.key.password=hunter2",
         "config ssl.key.password=hunter2",
         "config check file ssl.key.password=hunter2",
@@ -53,18 +55,49 @@ fn usage_errors_hide_secrets() {
     }
 }
 
-#[test]
-fn config_check_hides_url_credentials_joined_lines_and_pem_text() {
-    let file = tempfile::NamedTempFile::new().expect("a file");
-    let settings = "listeners=PLAINTEXT://127.0.0.1:0\n\
-                    sasl.oauthbearer.token.endpoint.url=https://a:hunter2@b.invalid\n\
-                    log.retention.ms=5,plugin.token=hunter2\n\
-                    log.dirs=/proc/a ssl.key.password=hunter2\n\
-                    ssl.keystore.key=-----BEGIN KEY-----\nhunter2\n-----END KEY-----";
-    std::fs::write(&file, settings).expect("written");
+fn check_file(lines: &str, options: &[&str]) -> std::process::Output {
+    let dir = tempfile::tempdir().expect("a directory");
+    let (file, data) = (dir.path().join("file"), dir.path().join("data"));
+    let data = data.display();
+    let text = format!("listeners=PLAINTEXT://127.0.0.1:0\nlog.dirs={data}\n{lines}");
+    std::fs::write(&file, text).expect("written");
     let mut command = nodes::highwater();
-    command.args(["config", "check"]).arg(file.path());
-    let output = format!("{:?}", command.output().expect("a process"));
-    assert!(!output.contains("hunter2"), "{output}");
-    assert!(output.contains("backslash"), "{output}");
+    command.args(["config", "check"]).arg(file).args(options);
+    command.output().expect("a process")
+}
+
+#[test]
+fn config_check_hides_misplaced_secrets() {
+    for (lines, hint) in [
+        (
+            "sasl.oauthbearer.token.endpoint.url=https://a:hunter2@b.invalid",
+            "endpoint.url",
+        ),
+        (
+            "log.retention.ms=5,plugin.token=hunter2",
+            "log.retention.ms",
+        ),
+        (
+            "ssl.keystore.location=/a ssl.key.password=hunter2",
+            "separately",
+        ),
+        ("num.io.threads=8ssl.key.password=hunter2", "separately"),
+        ("ssl.key.password=\nhunter2", "backslash"),
+        (
+            "ssl.keystore.key=-----BEGIN KEY-----\nhunter2==\n-----END KEY-----",
+            "backslash",
+        ),
+    ] {
+        let output = format!("{:?}", check_file(lines, &[]));
+        assert!(
+            output.contains(hint) && !output.contains("hunter2"),
+            "{output}"
+        );
+    }
+}
+
+#[test]
+fn valid_value_may_resemble_setting() {
+    let output = check_file("", &["--override", "broker.rack=topology.zone=a"]);
+    assert!(output.status.success(), "{output:?}");
 }
