@@ -6,7 +6,7 @@ use std::process::Command;
 use crate::{Failure, root, target};
 
 /// Set for the child processes of a caller of [`everything`].
-const PREBUILT_VARIABLE: &str = "HIGHWATER_PREBUILT";
+pub const PREBUILT_VARIABLE: &str = "HIGHWATER_PREBUILT";
 
 /// Builds a binary with the same profile and features as the tests, and returns its path.
 pub fn debug(program: &str) -> Result<PathBuf, Failure> {

@@ -14,13 +14,14 @@ use devtools::{Failure, build};
 use super::binary::{self, TestBinary};
 use crate::CONFORMANCE;
 
-pub(super) fn run(binaries: &[TestBinary]) -> Result<(), Failure> {
+pub(super) fn run(binaries: &[TestBinary], variables: &[(&str, &str)]) -> Result<(), Failure> {
     let mut steps = Steps::default();
     for binary in binaries {
         for (reason, tests) in ignored_tests(binary)? {
             let (name, started) = (format!("{} ({reason})", binary.name), Instant::now());
             let mut command = binary.command();
             command.args(["--ignored", "--exact"]).args(tests);
+            command.envs(variables.iter().copied());
             match prepare(&name, &reason, &mut command) {
                 Ok(()) => {
                     let (result, tally) = binary::run(&mut command);

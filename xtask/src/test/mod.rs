@@ -27,8 +27,7 @@ pub(crate) struct Options {
     /// Test only these packages, such as `replicas`
     #[arg(group = "selection")]
     packages: Vec<String>,
-    /// Test only the packages affected by changes since this option last passed, with one seed per
-    /// scenario
+    /// Test only the packages affected by changes since this option last passed
     #[arg(long, group = "selection", conflicts_with = "arguments")]
     affected: bool,
     /// Test only the packages that `cargo test` omits
@@ -37,6 +36,9 @@ pub(crate) struct Options {
     /// Run the tests that are slow or need more than Rust instead of the others
     #[arg(long, conflicts_with_all = ["affected", "arguments"])]
     ignored: bool,
+    /// Run each scenario with only its first seed
+    #[arg(long)]
+    one_seed: bool,
     /// Arguments for the test binaries, such as part of a test's name
     #[arg(last = true)]
     arguments: Vec<String>,
@@ -44,19 +46,20 @@ pub(crate) struct Options {
 
 pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let packages = workspace::packages()?;
+    let variables = Vec::from_iter(options.one_seed.then_some(("SEEDS", "1")));
     if options.affected {
         crate::overrides::reject()?;
         let record = target().join("verify/tested-sources");
         let (sources, tested) = (Snapshot::take()?, Snapshot::load(&record));
         let affected = affected::select(&packages, sources.changes_since(&tested));
-        run_binaries(&binary::build(&affected)?, &[], &[("SEEDS", "1")])?;
+        run_binaries(&binary::build(&affected)?, &[], &variables)?;
         return sources.save(&record);
     }
     let binaries = binary::build(&select(&packages, options)?)?;
     if options.ignored {
-        ignored::run(&binaries)
+        ignored::run(&binaries, &variables)
     } else {
-        run_binaries(&binaries, &options.arguments, &[])
+        run_binaries(&binaries, &options.arguments, &variables)
     }
 }
 

@@ -101,6 +101,7 @@ impl Step {
             words => command.args(words),
         };
         command
+            .env_remove(build::PREBUILT_VARIABLE)
             .envs(variables.iter().cloned())
             .stdin(Stdio::null())
             .stdout(log.try_clone()?)

@@ -18,7 +18,11 @@ fn source_checks() -> Vec<Step> {
 pub(super) fn quick() -> Vec<Step> {
     let mut steps = source_checks();
     steps.extend([
-        Step::new("affected-tests", Suite, "cargo xtask test --affected"),
+        Step::new(
+            "affected-tests",
+            Suite,
+            "cargo xtask test --affected --one-seed",
+        ),
         Step::new(
             "simulation",
             Background,
@@ -43,7 +47,11 @@ pub(super) fn standard() -> Vec<Step> {
         Step::new("schedules", Background, "cargo xtask schedules"),
         Step::new("decoders", Background, decoders),
         Step::new("mutants-compile", Background, "cargo xtask mutants --check"),
-        Step::new("ignored-tests", Suite, "cargo xtask test --ignored"),
+        Step::new(
+            "ignored-tests",
+            Suite,
+            "cargo xtask test --ignored --one-seed",
+        ),
         Step::new("console", Suite, "cargo xtask console"),
     ]);
     steps.extend(
@@ -83,6 +91,12 @@ pub(super) fn long(seed: u64, third_party: Option<&Path>) -> Vec<Step> {
 
     let mut steps = standard();
     steps.extend([
+        task("slow-scenarios", "test scenarios --ignored"),
+        Step::new(
+            "more-schedules",
+            Alone,
+            "env HIGHWATER_ORDERS=10 cargo xtask schedules",
+        ),
         task("fresh-seeds", &histories),
         task("fuzz", &format!("fuzz --from {seed}")),
         task("mutants", "mutants"),

@@ -13,7 +13,8 @@ use metadata::Image;
 use protocol::messages::metadata::MetadataRequest;
 use protocol::{decode_response, encode_request};
 use scenarios::{
-    Destination, Fixture, Layout, WORKLOAD_TOPIC, broker_id, metadata_request, workload_settings,
+    Destination, Fixture, Layout, WORKLOAD_TOPIC, broker_id, metadata_request, seeds,
+    workload_settings,
 };
 use types::{BrokerId, Instant, Now};
 
@@ -78,7 +79,7 @@ fn measure_failover_after_kill(fixture: &mut Fixture, victim: usize) -> Duration
 #[test]
 #[ignore = "slow"]
 fn killed_broker_is_replaced_once_connections_are_refused() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let mut fixture = start_cluster(seed);
         let victim = (fixture.active_controller() + 1) % NODES;
         let elapsed = measure_failover_after_kill(&mut fixture, victim);
@@ -93,7 +94,7 @@ fn killed_broker_is_replaced_once_connections_are_refused() {
 #[test]
 #[ignore = "slow"]
 fn broker_of_killed_controller_is_fenced_right_after_election() {
-    for seed in 0..20 {
+    for seed in seeds(20) {
         let mut fixture = start_cluster(seed);
         let victim = fixture.active_controller();
         let elapsed = measure_failover_after_kill(&mut fixture, victim);

@@ -23,7 +23,7 @@ use fixture::{FOLLOWER, Fixture, LEADER, LEADER_EPOCH};
 use requests::TestRequest;
 
 /// Number of interleavings per scenario for each scheduler (random and PCT).
-const INTERLEAVING_COUNT: usize = 400;
+const INTERLEAVING_COUNT: usize = 100;
 /// Bug depth of the PCT scheduler, which bounds the number of forced preemptions.
 const PCT_DEPTH: usize = 3;
 /// Stack size of a test thread, which must be large enough to handle requests.
