@@ -2,18 +2,18 @@
 //! lines followed by its samples.
 
 use std::borrow::Cow;
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
 use crate::table::{Kind, Metric};
 
-/// Builds the response to a scrape.
+/// Builds the response to a scrape. Samples can be added in any order.
 #[derive(Debug, Default)]
 pub struct Exposition {
-    text: String,
-    /// The family whose samples are being written.
-    current: Option<&'static str>,
-    written_families: BTreeSet<&'static str>,
+    /// The text of each family, in the order of their first samples.
+    families: Vec<String>,
+    /// The index in `families` of each metric.
+    indexes: BTreeMap<&'static str, usize>,
 }
 
 /// The value of a sample.
@@ -33,8 +33,7 @@ impl Exposition {
     /// Adds a sample. Label values must be in the order given in the metric table.
     ///
     /// # Panics
-    /// If the number of labels is wrong, or the samples of a metric are not contiguous. Either
-    /// would produce invalid output.
+    /// If the number of labels is wrong.
     pub fn labelled(&mut self, metric: &'static Metric, labels: &[&str], value: impl Into<Number>) {
         let has_valid_labels = labels.is_empty() || labels.len() == metric.labels.len();
         assert!(
@@ -42,53 +41,39 @@ impl Exposition {
             "wrong number of labels for {}",
             metric.name
         );
-        if self.current != Some(metric.name) {
-            let new = self.written_families.insert(metric.name);
-            assert!(
-                new,
-                "the samples of {} must be written together",
-                metric.name
-            );
-            self.current = Some(metric.name);
-            self.write_family_header(metric);
-        }
-        self.text.push_str(metric.name);
+        let family = *self.indexes.entry(metric.name).or_insert_with(|| {
+            self.families.push(family_header(metric));
+            self.families.len() - 1
+        });
+        let text = &mut self.families[family];
+        text.push_str(metric.name);
         let pairs = metric.labels.iter().zip(labels);
         for (index, (label, value)) in pairs.enumerate() {
             let before = if index == 0 { '{' } else { ',' };
             // Writing to a `String` cannot fail.
-            let _ = write!(
-                self.text,
-                "{before}{label}=\"{}\"",
-                escape_label_value(value)
-            );
+            let _ = write!(text, "{before}{label}=\"{}\"", escape_label_value(value));
         }
         let end = if labels.is_empty() { "" } else { "}" };
         let _ = match value.into() {
-            Number::Integer(value) => writeln!(self.text, "{end} {value}"),
-            Number::Float(f64::INFINITY) => writeln!(self.text, "{end} +Inf"),
-            Number::Float(value) => writeln!(self.text, "{end} {value}"),
+            Number::Integer(value) => writeln!(text, "{end} {value}"),
+            Number::Float(f64::INFINITY) => writeln!(text, "{end} +Inf"),
+            Number::Float(value) => writeln!(text, "{end} {value}"),
         };
     }
 
     #[must_use]
     pub fn finish(self) -> String {
-        self.text
+        self.families.into_iter().collect()
     }
+}
 
-    fn write_family_header(&mut self, metric: &Metric) {
-        let help = metric.help.replace('\\', "\\\\").replace('\n', "\\n");
-        let kind = match metric.kind {
-            Kind::Counter => "counter",
-            Kind::Gauge => "gauge",
-        };
-        // Writing to a `String` cannot fail.
-        let _ = write!(
-            self.text,
-            "# HELP {0} {help}\n# TYPE {0} {kind}\n",
-            metric.name
-        );
-    }
+fn family_header(metric: &Metric) -> String {
+    let help = metric.help.replace('\\', "\\\\").replace('\n', "\\n");
+    let kind = match metric.kind {
+        Kind::Counter => "counter",
+        Kind::Gauge => "gauge",
+    };
+    format!("# HELP {0} {help}\n# TYPE {0} {kind}\n", metric.name)
 }
 
 fn escape_label_value(value: &str) -> Cow<'_, str> {
@@ -170,11 +155,18 @@ mod tests {
     }
 
     #[test]
-    #[should_panic(expected = "written together")]
-    fn interleaving_samples_of_different_metrics_panics() {
-        let mut text = Exposition::default();
-        text.value(&metric::OFFLINE_REPLICAS, 1_u64);
-        text.value(&metric::LEADERS, 1_u64);
-        text.value(&metric::OFFLINE_REPLICAS, 1_u64);
+    fn interleaved_samples_are_grouped_by_family() {
+        let (first, second) = (&metric::PRODUCE_RATE, &metric::FETCH_RATE);
+        let render = |samples: [(&'static Metric, &str); 3]| {
+            let mut text = Exposition::default();
+            for (metric, client) in samples {
+                text.labelled(metric, &["", client], 1);
+            }
+            text.finish()
+        };
+        assert_eq!(
+            render([(first, "a"), (second, "a"), (first, "b")]),
+            render([(first, "a"), (first, "b"), (second, "a")])
+        );
     }
 }

@@ -102,10 +102,10 @@ impl TestCluster {
         }
     }
 
-    fn connect(&self) -> Cluster {
+    fn connect(&self, client_id: &str) -> Cluster {
         let options = Options {
             bootstrap: self.bootstrap.clone(),
-            client_id: "test".to_owned(),
+            client_id: client_id.to_owned(),
             timeout: TIMEOUT,
             tls_config: None,
             sasl_credentials: None,
@@ -115,7 +115,7 @@ impl TestCluster {
 
     /// Writes one record to each partition.
     fn write(&mut self) {
-        self.write_with(&mut producer(&mut self.connect()));
+        self.write_with(&mut producer(&mut self.connect("test")));
     }
 
     fn write_with(&mut self, producer: &mut Producer<'_>) {
@@ -141,7 +141,7 @@ impl TestCluster {
     /// Injects a panic, and writes until all partitions have accepted a record after a node's exit.
     /// Returns that node.
     fn write_through_panic(&mut self, point: &str) -> usize {
-        let mut client = self.connect();
+        let mut client = self.connect("test");
         let mut producer = producer(&mut client);
         self.write_with(&mut producer);
         self.inject(point);
@@ -272,6 +272,19 @@ fn panic_in_request_fails_only_that_request() {
     for point in ["http-request", "metrics", "console-request", "produce"] {
         cluster.assert_logged(0, "ERROR a request failed", point);
     }
+}
+
+#[test]
+fn metrics_of_several_clients_with_quotas_cause_no_panic() {
+    let http = format!("127.0.0.1:{}", free_port());
+    let mut cluster = TestCluster::start(1, &format!("highwater.metrics.listener={http}"), None);
+    for client in ["a", "b"] {
+        cluster.run_until_success(&format!(
+            "quota set client-id:{client} producer_byte_rate=9999"
+        ));
+        cluster.write_with(&mut producer(&mut cluster.connect(client)));
+    }
+    assert!(is_served(&http, "/metrics"));
 }
 
 #[test]
