@@ -1,5 +1,6 @@
 //! Broker connections, cached metadata and request retries.
 
+mod dialer;
 mod revalidation;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -14,6 +15,7 @@ use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic, Metada
 use protocol::{ErrorCode, Request};
 use tls::rustls::ClientConfig;
 
+use self::dialer::broker_list_request;
 use crate::ClientError;
 use crate::connection::Connection;
 use crate::failover::{HEAD_START, first_success};
@@ -154,8 +156,8 @@ impl Cluster {
         let candidates = addresses.split(',').map(str::trim);
         let candidates = candidates.filter(|address| !address.is_empty());
         let attempts = candidates.map(|address| {
-            let (address, options) = (address.to_owned(), self.options.clone());
-            move || request_broker_list(&address, &options)
+            let (address, dialer) = (address.to_owned(), self.dialer(self.timeout()));
+            move || dialer.request_broker_list(&address)
         });
         let (_, response) = self.require_response(first_success(attempts, HEAD_START))?;
         self.update_metadata(&broker_list_request(), &response);
@@ -169,7 +171,10 @@ impl Cluster {
     ) -> Result<T, ClientError> {
         let reason = match result {
             Some(Ok(response)) => return Ok(response),
-            Some(Err(error @ ClientError::AuthenticationFailed { .. })) => return Err(error),
+            Some(Err(
+                error @ (ClientError::AuthenticationFailed { .. }
+                | ClientError::OtherCluster { .. }),
+            )) => return Err(error),
             Some(Err(ClientError::Disconnected { reason, .. })) => reason,
             Some(Err(error)) => error.to_string(),
             None => "no bootstrap address specified".to_owned(),
@@ -238,8 +243,7 @@ impl Cluster {
                     Some("the cluster has no running broker with this id"),
                 ));
             };
-            let options = &self.options;
-            let opened = Connection::open(&broker.host, broker.port, options, options.timeout)?;
+            let opened = self.dialer(self.timeout()).connect(broker)?;
             self.connections.insert(node, opened);
         }
         match self.connections.get_mut(&node) {
@@ -321,9 +325,9 @@ impl Cluster {
         }
         let mut candidates = self.brokers_by_preference();
         candidates.retain(|broker| !excluded.contains(&broker.id));
-        let attempts = candidates.into_iter().map(|Broker { id, host, port, .. }| {
-            let options = self.options.clone();
-            move || Connection::open(&host, port, &options, options.timeout).map(|it| (id, it))
+        let attempts = candidates.into_iter().map(|broker| {
+            let dialer = self.dialer(self.timeout());
+            move || dialer.connect(&broker).map(|it| (broker.id, it))
         });
         let (id, connection) = first_success(attempts, HEAD_START).unwrap_or_else(|| {
             Err(ClientError::Unreachable {
@@ -530,35 +534,6 @@ impl Cluster {
             Ok(coordinator.node_id)
         })
     }
-}
-
-fn broker_list_request() -> MetadataRequest {
-    MetadataRequest {
-        topics: Some(Vec::new()),
-        ..Default::default()
-    }
-}
-
-fn request_broker_list(
-    address: &str,
-    options: &Options,
-) -> Result<(Connection, MetadataResponse), ClientError> {
-    let (host, port) = split_address(address).ok_or_else(|| ClientError::Disconnected {
-        address: address.to_owned(),
-        reason: format!("{address} is not HOST:PORT"),
-    })?;
-    let mut connection = Connection::open(host, port, options, options.timeout)?;
-    let response = connection.call(&broker_list_request(), i16::MAX)?;
-    Ok((connection, response))
-}
-
-fn split_address(address: &str) -> Option<(&str, u16)> {
-    let (host, port) = address.rsplit_once(':')?;
-    let bare = host
-        .strip_prefix('[')
-        .and_then(|host| host.strip_suffix(']'))
-        .unwrap_or(host);
-    Some((bare, port.parse().ok()?))
 }
 
 #[cfg(test)]

@@ -39,6 +39,12 @@ pub enum ClientError {
         user: String,
         reason: String,
     },
+    #[error("{address} belongs to cluster {actual}, not to cluster {expected}")]
+    OtherCluster {
+        address: String,
+        actual: String,
+        expected: String,
+    },
 }
 
 impl ClientError {
@@ -87,6 +93,7 @@ impl ClientError {
             | Self::TimedOut { .. }
             | Self::Unsupported { .. }
             | Self::Protocol { .. }
+            | Self::OtherCluster { .. }
             | Self::AuthenticationFailed { .. } => false,
         }
     }
@@ -133,6 +140,12 @@ impl ClientError {
             Self::AuthenticationFailed { .. } => {
                 return Some(
                     "Check sasl.mechanism and sasl.jaas.config in the --command-config file.",
+                );
+            }
+            Self::OtherCluster { .. } => {
+                return Some(
+                    "Set advertised.listeners of each broker to an address at which this machine \
+                     reaches it.",
                 );
             }
             Self::Rejected { code, .. } => *code,

@@ -94,6 +94,6 @@ impl Cluster {
                 result => return result.map(|()| connection),
             }
         }
-        Connection::open(&broker.host, broker.port, self.options(), timeout)
+        self.dialer(timeout).connect(broker)
     }
 }

@@ -70,7 +70,7 @@ impl Cluster {
         epoch_max: i32,
         timeout: Duration,
     ) -> Result<Option<ReplicaLog>, ClientError> {
-        let connection = Connection::open(&broker.host, broker.port, self.options(), timeout)?;
+        let connection = self.dialer(timeout).connect(broker)?;
         let mut probe = Probe {
             connection,
             broker: broker.id,

@@ -178,7 +178,7 @@ impl Cluster {
         disks: DiskQuery,
     ) -> Result<BrokerView, ClientError> {
         let timeout = self.timeout().min(TIMEOUT);
-        let mut connection = Connection::open(&broker.host, broker.port, self.options(), timeout)?;
+        let mut connection = self.dialer(timeout).connect(broker)?;
         let mut stored_topics = BTreeSet::new();
         if disks == DiskQuery::AllBrokers || stopping.contains(&BrokerId(broker.id)) {
             // This response is not filtered by topic ACLs. Before version 3, a denial has no error

@@ -91,14 +91,7 @@ impl LeaderConnection {
             ));
         };
         let started = Instant::now();
-        let open = || {
-            Connection::open(
-                &broker.host,
-                broker.port,
-                cluster.options(),
-                CONNECT_TIMEOUT,
-            )
-        };
+        let open = || cluster.dialer(CONNECT_TIMEOUT).connect(broker);
         let existing = self.connection.take().filter(|it| !it.is_stale());
         let result = existing.map_or_else(open, Ok).and_then(|mut connection| {
             let response = query(&mut connection)?;

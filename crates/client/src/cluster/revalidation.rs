@@ -5,7 +5,7 @@ mod tests;
 
 use std::time::Duration;
 
-use super::{Broker, Cluster, broker_list_request, request_broker_list};
+use super::{Broker, Cluster, broker_list_request};
 use crate::ClientError;
 use crate::failover::first_success;
 
@@ -95,9 +95,9 @@ impl Cluster {
             }
         }
         let attempts = addresses.into_iter().map(|address| {
-            let options = self.options.clone();
+            let dialer = self.dialer(self.timeout());
             move || {
-                let (connection, response) = request_broker_list(&address, &options)?;
+                let (connection, response) = dialer.request_broker_list(&address)?;
                 if response.brokers.is_empty() {
                     let reason = format!("{address} reports no running broker");
                     return Err(ClientError::Disconnected { address, reason });

@@ -44,12 +44,19 @@ impl Connector {
         if let Login::Sasl(_) = self.config.login {
             options.sasl_credentials = credentials.cloned();
         }
+        let configured = options.clone();
         for address in &*self.brokers.lock() {
             if !options.bootstrap.split(',').any(|it| it.trim() == address) {
                 options.bootstrap = format!("{},{address}", options.bootstrap);
             }
         }
         let mut cluster = Cluster::connect(options)?;
+        // A remembered address may belong to another cluster, so only the configured ones can
+        // change the ID.
+        let known_id = self.cluster_id.lock().clone();
+        if known_id.is_some_and(|it| it != cluster.cluster_id()) {
+            cluster = Cluster::connect(configured)?;
+        }
         cluster.disable_internal_topic_creation();
         self.remember_cluster(&cluster);
         Ok(cluster)

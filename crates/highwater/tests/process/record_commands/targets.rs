@@ -72,3 +72,24 @@ fn errors_warnings_and_results_suggest_commands_for_same_cluster() {
         "{report}"
     );
 }
+
+#[test]
+fn command_does_not_follow_advertised_address_into_other_cluster() {
+    let other = TestBroker::start();
+    other.run("topic create orders");
+    let address = format!("127.0.0.1:{}", nodes::free_port());
+    let mut broker = TestBroker::start_with(&format!(
+        "listeners=CLIENTS://{address}\nadvertised.listeners=CLIENTS://{}",
+        other.0.address
+    ));
+    broker.0.address = address;
+    for arguments in ["topic delete orders", "cluster health", "produce orders"] {
+        let output = broker.run_with_input(arguments, "a\n");
+        assert!(!output.status.success(), "{output:?}");
+        assert!(
+            format!("{output:?}").contains("belongs to cluster"),
+            "{output:?}"
+        );
+    }
+    assert!(other.run("topic list").contains("orders"));
+}

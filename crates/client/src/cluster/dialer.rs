@@ -1,0 +1,75 @@
+//! Opens connections, and checks that they lead to the expected cluster.
+//!
+//! Behind a tunnel or a mapped port, an advertised address can belong to another cluster.
+
+use std::time::Duration;
+
+use protocol::messages::metadata::{MetadataRequest, MetadataResponse};
+
+use super::{Broker, Cluster, Options};
+use crate::ClientError;
+use crate::connection::Connection;
+
+pub(crate) struct Dialer {
+    options: Options,
+    /// Empty until the first bootstrap address has responded.
+    cluster_id: String,
+    timeout: Duration,
+}
+
+impl Cluster {
+    pub(crate) fn dialer(&self, timeout: Duration) -> Dialer {
+        Dialer {
+            options: self.options.clone(),
+            cluster_id: self.cluster_id.clone(),
+            timeout,
+        }
+    }
+}
+
+impl Dialer {
+    pub(crate) fn connect(&self, broker: &Broker) -> Result<Connection, ClientError> {
+        Ok(self.open(&broker.host, broker.port)?.0)
+    }
+
+    pub(super) fn request_broker_list(
+        &self,
+        address: &str,
+    ) -> Result<(Connection, MetadataResponse), ClientError> {
+        let (host, port) = split_address(address).ok_or_else(|| ClientError::Disconnected {
+            address: address.to_owned(),
+            reason: format!("{address} is not HOST:PORT"),
+        })?;
+        self.open(host, port)
+    }
+
+    fn open(&self, host: &str, port: u16) -> Result<(Connection, MetadataResponse), ClientError> {
+        let mut connection = Connection::open(host, port, &self.options, self.timeout)?;
+        let response = connection.call(&broker_list_request(), i16::MAX)?;
+        let actual = response.cluster_id.as_deref().unwrap_or_default();
+        if !actual.is_empty() && !self.cluster_id.is_empty() && actual != self.cluster_id {
+            return Err(ClientError::OtherCluster {
+                address: connection.address().to_owned(),
+                actual: actual.to_owned(),
+                expected: self.cluster_id.clone(),
+            });
+        }
+        Ok((connection, response))
+    }
+}
+
+pub(super) fn broker_list_request() -> MetadataRequest {
+    MetadataRequest {
+        topics: Some(Vec::new()),
+        ..Default::default()
+    }
+}
+
+fn split_address(address: &str) -> Option<(&str, u16)> {
+    let (host, port) = address.rsplit_once(':')?;
+    let bare = host
+        .strip_prefix('[')
+        .and_then(|host| host.strip_suffix(']'))
+        .unwrap_or(host);
+    Some((bare, port.parse().ok()?))
+}
