@@ -71,7 +71,11 @@ pub(crate) fn report_unknown_key(
 /// private key. Base64 padding is parsed as its value.
 fn is_stray_line(key: &str, properties: &Properties) -> bool {
     let value = properties.get(key).unwrap_or_default();
-    !looks_like_key(key) && value.trim_matches(['=', ' ']).is_empty()
+    let has_pem_text = || {
+        let mut texts = properties.iter().flat_map(|(key, value)| [key, value]);
+        texts.any(|it| it.contains("-----BEGIN"))
+    };
+    !looks_like_key(key) && (value.trim_matches(['=', ' ']).is_empty() || has_pem_text())
 }
 
 /// Returns whether the keys differ by at most one insertion, deletion, substitution or adjacent

@@ -44,9 +44,7 @@ pub(crate) fn run(
             dry_run,
         } => {
             let (resource, rest) = parse_resource(whose_and_what)?;
-            if let Some((key, _)) = rest.iter().find_map(|it| it.split_once(['=', ':'])) {
-                return Err(Failure::usage(format!("expected {key} without a value")));
-            }
+            reject_values(rest, &resource, cluster)?;
             let changes: Vec<_> = rest.iter().cloned().map(ConfigChange::Delete).collect();
             self::alter_settings(&resource, &changes, change_mode(*dry_run), cluster, output)
         }
@@ -65,6 +63,23 @@ fn parse_assignments(arguments: &[String]) -> Result<Vec<ConfigChange>, Failure>
         )),
     };
     arguments.iter().zip(1..).map(parse).collect()
+}
+
+/// Fails if a key is followed by a value, which may be a password, unless it is stored like that.
+fn reject_values(
+    keys: &[String],
+    resource: &Resource,
+    cluster: &mut Cluster,
+) -> Result<(), Failure> {
+    for argument in keys {
+        if let Some((key, _)) = argument.split_once(['=', ':']) {
+            let stored = cluster.describe_configs(resource)?;
+            if !stored.iter().any(|it| it.name == *argument) {
+                return Err(Failure::usage(format!("expected {key} without a value")));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Parses the leading words that name a resource, and returns the remaining arguments.

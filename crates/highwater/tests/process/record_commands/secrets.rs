@@ -84,6 +84,10 @@ fn config_check_hides_misplaced_secrets() {
         ("num.io.threads=8ssl.key.password=hunter2", "separately"),
         ("ssl.key.password=\nhunter2", "backslash"),
         (
+            "ssl.keystore.key=-----BEGIN KEY-----\nhunter2\\\n-----END KEY-----",
+            "backslash",
+        ),
+        (
             "ssl.keystore.key=-----BEGIN KEY-----\nhunter2==\n-----END KEY-----",
             "backslash",
         ),
@@ -100,4 +104,14 @@ fn config_check_hides_misplaced_secrets() {
 fn valid_value_may_resemble_setting() {
     let output = check_file("", &["--override", "broker.rack=topology.zone=a"]);
     assert!(output.status.success(), "{output:?}");
+}
+
+#[test]
+fn stored_key_with_separator_can_be_deleted() {
+    let broker = TestBroker::start_with("plugin.a\\:b=c");
+    assert!(
+        broker
+            .run("config delete broker 1 plugin.a:b")
+            .contains("deleted")
+    );
 }
