@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use crate::balancer::BalancerConfig;
 use crate::error::ConfigError;
-use crate::listeners::{self, Listener};
+use crate::listeners::{self, Listener, SecurityProtocol};
 use crate::quorum::Roles;
 use crate::read::SettingsReader;
 use crate::sasl::{self, SaslConfig, SaslUses};
@@ -274,6 +274,17 @@ fn inter_broker_name(
     let name = configured_name.unwrap_or_else(|| read.required("security.inter.broker.protocol"));
     if roles.broker && !advertised.iter().any(|listener| listener.name == name) {
         if let ([only], false) = (advertised, explicit) {
+            let is_weaker = SecurityProtocol::parse(&name).is_some_and(|it| {
+                (it.has_tls() && !only.protocol.has_tls())
+                    || (it.has_sasl() && !only.protocol.has_sasl())
+            });
+            if is_weaker {
+                let reason = format!("The only listener, {}, is less secure", only.name);
+                let error = ConfigError::new("security.inter.broker.protocol", protocol, reason);
+                return Err(
+                    error.remedy("Add a listener with this protocol, or remove the setting")
+                );
+            }
             return Ok(only.name.clone());
         }
         let names: Vec<_> = advertised

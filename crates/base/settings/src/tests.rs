@@ -555,3 +555,11 @@ fn ignored_setting_causes_warning_only_for_non_default_value() {
     }
     assert!(tried > 100, "{tried}");
 }
+
+#[test]
+fn inter_broker_protocol_does_not_fall_back_to_plaintext() {
+    for protocol in ["SSL", "SASL_PLAINTEXT", "SASL_SSL"] {
+        let errors = expect_errors(&format!("security.inter.broker.protocol={protocol}"));
+        assert!(errors.contains("less secure"), "{errors}");
+    }
+}

@@ -5,6 +5,8 @@
 //! `KAFKA_CFG_*` would not be safe either, because Bitnami's image also has its own defaults, data
 //! volume and certificate directory.
 
+use std::path::Path;
+
 use settings::Properties;
 
 use super::setting_name;
@@ -13,6 +15,8 @@ use crate::cli::failure::USAGE;
 
 /// The prefix of broker settings in Bitnami's image.
 const SETTING_PREFIX: &str = "KAFKA_CFG_";
+/// The path at which users of Bitnami's image mount their settings.
+pub(super) const BITNAMI_FILE: &str = "/bitnami/kafka/config/server.properties";
 
 /// Variable names, in which `*` matches any text, and their remedy. The last three entries are for
 /// wurstmeister's image, and the others for Bitnami's.
@@ -118,6 +122,18 @@ pub(super) fn reject_unsupported(
     ))
 }
 
+/// Fails if the settings are mounted at `unread` instead of `expected`.
+pub(super) fn reject_unread_file(unread: &Path, expected: &Path) -> Result<(), Failure> {
+    if !unread.exists() {
+        return Ok(());
+    }
+    Err(Failure::new(
+        USAGE,
+        format!("only another Kafka image reads {}", unread.display()),
+        format!("Mount the file at {} instead.", expected.display()),
+    ))
+}
+
 fn is_neutral(name: &str, value: &str) -> bool {
     value.is_empty() || NEUTRAL_VALUES.contains(&(name, &value.to_lowercase()))
 }
@@ -160,6 +176,14 @@ mod tests {
             let name = format!("KAFKA_{}", setting.name.to_uppercase().replace('.', "_"));
             assert_eq!(find_remedy(&name), None, "{name}");
         }
+    }
+
+    #[test]
+    fn file_mounted_for_other_image_is_rejected() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        let missing = file.path().with_extension("missing");
+        assert!(reject_unread_file(file.path(), &missing).is_err());
+        assert!(reject_unread_file(&missing, &missing).is_ok());
     }
 
     #[test]
