@@ -122,7 +122,10 @@ impl Verifications {
             return Err(SequenceError::OutOfOrderSequence {
                 producer_id: append.producer_id,
                 base_sequence: append.base_sequence,
-                last_sequence: pending.lowest_sequence.min(append.base_sequence) - 1,
+                last_sequence: pending
+                    .lowest_sequence
+                    .min(append.base_sequence)
+                    .saturating_sub(1),
             });
         }
         Ok(())

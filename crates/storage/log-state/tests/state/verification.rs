@@ -195,3 +195,11 @@ fn retried_marker_does_not_end_next_transaction() {
     assert!(producers.has_open_transaction(PRODUCER, ProducerEpoch(1)));
     assert!(!producers.has_open_transaction(PRODUCER, ProducerEpoch(0)));
 }
+
+#[test]
+fn batch_after_lowest_possible_sequence_is_rejected() {
+    let mut verifications = Verifications::default();
+    verifications.begin(&first_batch(0, i32::MIN), Reuse, Timestamp(0));
+    let result = verifications.check_sequence(&producer_append(0, 0), &state_with_one_producer());
+    assert!(result.is_err());
+}

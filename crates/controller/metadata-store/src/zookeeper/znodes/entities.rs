@@ -270,7 +270,8 @@ fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramC
     };
     let bytes = |name: &str| {
         let decoded = Base64::decode_vec(field(name)?).ok();
-        let decoded = decoded.filter(|bytes| !bytes.is_empty());
+        // The controller accepts an empty salt.
+        let decoded = decoded.filter(|bytes| name == "salt" || !bytes.is_empty());
         decoded.map(Bytes::from).ok_or_else(|| {
             format!("\"{name}\" in the credentials for {mechanism} is not in base 64")
         })
@@ -287,4 +288,16 @@ fn read_credential(user: &str, hash: Hash, text: &str) -> ParseResult<UserScramC
         server_key: bytes("server_key")?,
         iterations,
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn credential_with_empty_salt_is_read_back() {
+        let text = "salt=,stored_key=AA==,server_key=AA==,iterations=4096";
+        let credential = read_credential("alice", Hash::Sha256, text).unwrap();
+        assert_eq!(format_credential(&credential), text);
+    }
 }
