@@ -12,8 +12,24 @@ use super::committed_never_changes::CommittedNeverChanges;
 struct ReplicaOffsets {
     incarnation: Option<IncarnationId>,
     high_watermark: i64,
+    /// The highest value that the high watermark has had.
+    high_watermark_max: i64,
     last_stable: i64,
     log_end: i64,
+}
+
+impl ReplicaOffsets {
+    /// Returns whether the last stable offset has decreased, except for these reasons:
+    ///
+    /// - The high watermark is below an earlier value, because the replica was rebuilt or follows a
+    ///   restarted leader. The markers above it count as uncommitted once the state is reloaded.
+    /// - The log was truncated. Truncating a marker reopens its transaction, which may have looked
+    ///   complete because producer snapshots do not record which markers are committed.
+    fn has_regressed_from(&self, before: &Self) -> bool {
+        self.last_stable < before.last_stable
+            && self.high_watermark >= before.high_watermark_max
+            && self.log_end >= before.log_end
+    }
 }
 
 #[derive(Debug, Default)]
@@ -31,26 +47,21 @@ impl LastStableOffsetIsMonotonic {
         for node in &view.nodes {
             for replica in &node.replicas {
                 let partition = replica.name.partition;
-                let current = ReplicaOffsets {
-                    incarnation: node.incarnation,
-                    high_watermark: replica.high_watermark.0,
-                    last_stable: replica.last_stable_offset.0,
-                    log_end: replica.log_end.0,
-                };
                 let key = (node.id, replica.topic_id, partition);
                 let before = self
                     .replicas
                     .get(&key)
-                    .filter(|it| it.incarnation == current.incarnation);
-                // A decrease is allowed if the high watermark also decreased (the replica was
-                // rebuilt) or if the log was truncated. Truncating a marker reopens its
-                // transaction, which may have looked complete after a clean restart because
-                // producer snapshots do not record which markers are committed.
-                let regressed_from = before.filter(|before| {
-                    current.last_stable < before.last_stable
-                        && current.high_watermark >= before.high_watermark
-                        && current.log_end >= before.log_end
-                });
+                    .filter(|it| it.incarnation == node.incarnation);
+                let high_watermark = replica.high_watermark.0;
+                let earlier_max = before.map_or(0, |it| it.high_watermark_max);
+                let current = ReplicaOffsets {
+                    incarnation: node.incarnation,
+                    high_watermark,
+                    high_watermark_max: high_watermark.max(earlier_max),
+                    last_stable: replica.last_stable_offset.0,
+                    log_end: replica.log_end.0,
+                };
+                let regressed_from = before.filter(|it| current.has_regressed_from(it));
                 if let Some(before) = regressed_from
                     && !committed.has_accepted_loss(replica.topic_id, partition)
                 {
@@ -81,4 +92,22 @@ pub fn open_transactions(view: &ClusterView<'_>) -> Vec<String> {
         )
     };
     blocked.map(line).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn decrease_is_allowed_only_until_high_watermark_has_recovered() {
+        let offsets = |high_watermark, last_stable| ReplicaOffsets {
+            incarnation: None,
+            high_watermark,
+            high_watermark_max: 57,
+            last_stable,
+            log_end: 57,
+        };
+        assert!(!offsets(52, 51).has_regressed_from(&offsets(52, 52)));
+        assert!(offsets(57, 51).has_regressed_from(&offsets(52, 52)));
+    }
 }
