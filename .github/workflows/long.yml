@@ -15,7 +15,16 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        step: [fresh-seeds, fuzz, mutants, soak-quorum, soak-zookeeper, upgrade, clients]
+        step:
+          - slow-scenarios
+          - more-schedules
+          - fresh-seeds
+          - fuzz
+          - mutants
+          - soak-quorum
+          - soak-zookeeper
+          - upgrade
+          - clients
     steps:
       - uses: actions/checkout@v4
         with:

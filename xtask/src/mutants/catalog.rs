@@ -83,6 +83,11 @@ const FEATURES_BY_NAME: &[(&str, &[&str])] = &[
     ("size-based retention", &["retention"]),
     ("compaction deletes", &["compaction"]),
     ("compacted segments", &["compaction"]),
+    // Only the index of a closed segment is trusted after a crash.
+    (
+        "the transaction index is not flushed",
+        &["transactions", "offsets-compaction"],
+    ),
     ("a transaction is closed", &["transaction-retention"]),
     ("a transaction that ACLs", &["table", "restricted-brokers"]),
     ("a repaired transaction marker", &["corrupt-markers"]),
