@@ -5,11 +5,11 @@ mod preview;
 use client::{ChangeMode, Cluster, ConfigChange, ConfigEntry, Resource};
 use schemars::JsonSchema;
 use serde::Serialize;
-use settings::hide_secret;
+use settings::{hide_secret, may_hold_secret};
 
 use crate::Failure;
 pub use preview::{SettingPreview, preview};
-pub use settings::{HIDDEN, may_hold_secret};
+pub use settings::HIDDEN;
 
 /// The optional parts of a [`SettingList`].
 #[derive(Clone, Copy, Debug)]
@@ -55,9 +55,9 @@ pub fn alter(
     mode: ChangeMode,
 ) -> Result<SettingChanges, Failure> {
     cluster.alter_configs(resource, changes, mode)?;
-    let show = |key: &str, value: &str| match is_sensitive(resource, key) {
+    let show = |key: &str, value: &str| match is_secret(resource, key, value) {
         true => HIDDEN.to_owned(),
-        false => hide_secret(key, value),
+        false => value.to_owned(),
     };
     let describe = |change: &ConfigChange| match change {
         ConfigChange::Set(key, value) => format!("{key}={}", show(key, value)),
@@ -106,8 +106,13 @@ pub fn describe(
     })
 }
 
-/// Returns whether a value must be hidden. As in Kafka, this includes unknown broker settings,
-/// which may belong to a plugin.
+/// Returns whether a value must be hidden, because of its key or its content.
+pub fn is_secret(resource: &Resource, key: &str, value: &str) -> bool {
+    is_sensitive(resource, key) || may_hold_secret(key, value)
+}
+
+/// Returns whether every value of a setting must be hidden. As in Kafka, this includes unknown
+/// broker settings, which may belong to a plugin.
 pub fn is_sensitive(resource: &Resource, key: &str) -> bool {
     let is_broker = matches!(resource, Resource::Broker(_) | Resource::AllBrokers);
     settings::find_broker_setting(key).map_or(is_broker, settings::Setting::is_sensitive)

@@ -118,7 +118,7 @@ fn inputs(context: &Context, fields: &Fields, resource: &Resource) -> Result<Mar
         .and_then(|it| it.value.as_deref())
         .filter(|it| *it != configs::HIDDEN)
         .unwrap_or_default();
-    let fields = match is_secret(resource, key, fields.get("value")) {
+    let fields = match configs::is_secret(resource, key, fields.get("value")) {
         true => fields.clone().without("value"),
         false => fields.clone().or(Fields::default().with("value", value)),
     };
@@ -142,15 +142,11 @@ fn inputs(context: &Context, fields: &Fields, resource: &Resource) -> Result<Mar
     })
 }
 
-fn is_secret(resource: &Resource, key: &str, value: &str) -> bool {
-    configs::is_sensitive(resource, key) || configs::may_hold_secret(key, value)
-}
-
 /// Rejects a sensitive value, because a preview sends the submitted fields back to the browser.
 fn parse_edit(fields: &Fields, resource: &Resource) -> Result<Edits, Error> {
     let (key, value) = (fields.get("key").trim(), fields.get("value").trim());
     let is_reset = fields.get("reset") == "true";
-    if is_secret(resource, key, value) && !(is_reset && value.is_empty()) {
+    if configs::is_secret(resource, key, value) && !(is_reset && value.is_empty()) {
         return Err(Error::invalid(
             format!("this form cannot set \"{key:.100}\", which is a secret or an unknown setting"),
             "Check the name, or use `highwater config set` or the API.",
