@@ -120,9 +120,11 @@ fn summarize_failure(stdout: &str, stderr: &str) -> String {
         .to_owned()
 }
 
-/// Returns as much of the end of a program's output as fits into a failure report.
+/// Returns as much of the end of a program's output as fits into a failure report. Passed checks
+/// are omitted, so that they do not displace the reason.
 pub fn last_lines(output: &str) -> String {
-    let lines: Vec<&str> = output.lines().collect();
+    let is_pass = |line: &str| line.starts_with("PASS ") || line.ends_with("... ok");
+    let lines: Vec<&str> = output.lines().filter(|it| !is_pass(it)).collect();
     lines[lines.len().saturating_sub(150)..].join("\n")
 }
 
@@ -155,6 +157,12 @@ mod tests {
         let mut steps = Steps::default();
         steps.add_program("a", Instant::now(), Err("killed".into()), Tally::default());
         assert!(steps.result().is_err());
+    }
+
+    #[test]
+    fn reason_of_early_failure_is_reported() {
+        let output = format!("FAIL a\n    reason\n{}", "PASS b\n".repeat(500));
+        assert_eq!(last_lines(&output), "FAIL a\n    reason");
     }
 
     #[test]

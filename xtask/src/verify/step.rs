@@ -58,7 +58,7 @@ impl Step {
             Ok(status) if status.success() => Ok(()),
             Ok(status) => Err(format!(
                 "{}\n`{command}` failed ({status}); its output is in {}",
-                summarize_failure(&output),
+                last_lines(&output),
                 log.display()
             )),
             Err(error) => Err(format!("cannot run `{command}`: {error}")),
@@ -107,22 +107,5 @@ impl Step {
             .stdout(log.try_clone()?)
             .stderr(log)
             .status()
-    }
-}
-
-/// Returns the end of the output, without the passed checks that could displace the reason.
-fn summarize_failure(output: &str) -> String {
-    let is_pass = |line: &str| line.starts_with("PASS ") || line.ends_with("... ok");
-    last_lines(&Vec::from_iter(output.lines().filter(|it| !is_pass(it))).join("\n"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn reason_of_early_failure_is_reported() {
-        let output = format!("FAIL a\n    reason\n{}", "PASS b\n".repeat(500));
-        assert_eq!(summarize_failure(&output), "FAIL a\n    reason");
     }
 }
