@@ -51,18 +51,20 @@ fn has_broker_value(simulation: &Simulation) -> bool {
 
 #[test]
 fn change_with_elr_is_confirmed_only_to_leader_that_waits_for_elr() {
-    for waits_for_elr in [false, true] {
+    let resources = [ConfigResource::topic("t"), ConfigResource::all_brokers()];
+    for (resource, waits_for_elr) in resources.iter().flat_map(|it| [(it, false), (it, true)]) {
         for isr in [&[1][..], &[1, 2, 3]] {
             let mut simulation = cluster_with_isr(isr);
             let mut proposal = simulation.proposal("t", &[1, 2]);
             proposal.waits_for_elr = waits_for_elr;
             let current = proposal.partition_epoch.next();
-            alter_min_isr(&mut simulation, ConfigResource::topic("t"), Some("3"));
+            alter_min_isr(&mut simulation, resource.clone(), Some("3"));
             let error = AlterPartitionError::StalePartitionEpoch { current };
             let result = simulation.propose("t", proposal);
             assert_eq!(result.err(), (!waits_for_elr).then_some(error));
             let state = simulation.partition_state("t");
             assert_eq!(state, "leader 1 in sync [1,2] eligible [3]");
+            simulation.alter_isr("t", &[1, 2, 3]);
         }
     }
 }
