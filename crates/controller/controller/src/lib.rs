@@ -29,7 +29,6 @@ mod routing;
 mod sessions;
 mod settings;
 mod state;
-
 mod triggers;
 
 pub use node::Controller;

@@ -59,7 +59,7 @@ impl LeadersAhead {
     }
 }
 
-/// Returns a record that only increments the leader epoch of a partition with this leader.
+/// Returns a record that increments the leader epoch by setting `leader` again.
 pub(super) fn next_epoch_record(
     topic_id: TopicId,
     index: PartitionIndex,

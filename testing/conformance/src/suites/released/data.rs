@@ -369,7 +369,8 @@ fn reopen_and_compare(
     if state.in_zookeeper {
         let zookeeper = cluster.zookeeper()?;
         zookeeper.start(0)?;
-        // Until then the node would probe the recorded ports, which another broker may use now.
+        // While the recorded registration exists, a starting node probes its ports. It exits if
+        // the broker of another test responds there.
         until(EXPIRY_TIMEOUT, "the recorded session has expired", || {
             Ok(zookeeper.has_no_ephemeral_znodes().then_some(()))
         })?;
