@@ -80,7 +80,13 @@ enum CoordinatorType {
 impl Cluster {
     /// Loads the cluster metadata from the first bootstrap address that responds.
     pub fn connect(options: Options) -> Result<Self, ClientError> {
+        Self::connect_to(options, None)
+    }
+
+    /// Like [`Cluster::connect`], but skips the addresses of other clusters if an ID is given.
+    pub fn connect_to(options: Options, cluster_id: Option<&str>) -> Result<Self, ClientError> {
         let mut cluster = Self::new(options);
+        cluster.cluster_id = cluster_id.unwrap_or_default().to_owned();
         let deadline = Instant::now() + cluster.options.timeout;
         cluster.bootstrap()?;
         while cluster.brokers.is_empty() {

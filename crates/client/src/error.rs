@@ -144,7 +144,8 @@ impl ClientError {
             }
             Self::OtherCluster { .. } => {
                 return Some(
-                    "Set advertised.listeners of each broker to an address at which this machine \
+                    "If the cluster was replaced, restart this command. Otherwise set \
+                     advertised.listeners of each broker to an address at which this machine \
                      reaches it.",
                 );
             }

@@ -9,8 +9,8 @@ use crate::ClientError;
 /// Default time that an attempt runs alone before the next one starts.
 pub(crate) const HEAD_START: Duration = Duration::from_secs(1);
 
-/// Runs `attempts` in order, and returns the first success or else the last error. Returns `None`
-/// if there are no attempts.
+/// Runs `attempts` in order, and returns the first success. Otherwise returns the last error,
+/// preferring [`ClientError::OtherCluster`], or `None` if there are no attempts.
 ///
 /// The next attempt starts when one fails or after `head_start`. Slower attempts continue in the
 /// background until they time out, so they must not change anything in the cluster.
@@ -30,7 +30,7 @@ where
         )
     };
     let (sender, receiver) = mpsc::channel();
-    let mut last_failure = None;
+    let mut failures = Vec::new();
     for attempt in attempts {
         let sender = sender.clone();
         // Sending fails if another attempt has already succeeded.
@@ -39,7 +39,7 @@ where
         }));
         match receiver.recv_timeout(head_start) {
             Ok(result) if is_final(&result) => return Some(result),
-            Ok(failure) => last_failure = Some(failure),
+            Ok(failure) => failures.push(failure),
             Err(_) => {}
         }
     }
@@ -48,7 +48,9 @@ where
         if is_final(&result) {
             return Some(result);
         }
-        last_failure = Some(result);
+        failures.push(result);
     }
-    last_failure
+    failures
+        .into_iter()
+        .max_by_key(|it| matches!(it, Err(ClientError::OtherCluster { .. })))
 }

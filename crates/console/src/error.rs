@@ -93,6 +93,10 @@ impl From<Failure> for Error {
         };
         // The remedies of connection errors and invalid arguments refer to command-line options.
         let remedy = match (status, failure.remedy()) {
+            _ if matches!(cause, Some(ClientError::OtherCluster { .. })) => {
+                "If the cluster was replaced, restart the console. Otherwise check \
+                 advertised.listeners."
+            }
             (StatusCode::SERVICE_UNAVAILABLE, _) if cause.is_some_and(|it| it.code().is_none()) => {
                 "Check that the brokers are running and that the console can reach them."
             }

@@ -85,9 +85,11 @@ impl Failure {
         }
     }
 
-    /// Returns whether retrying cannot help, because the arguments are invalid or were rejected.
+    /// Returns whether retrying cannot help: the arguments are invalid or were rejected, or another
+    /// cluster has responded.
     pub fn is_permanent(&self) -> bool {
         matches!(self.code, USAGE | REJECTED)
+            || matches!(self.cause(), Some(ClientError::OtherCluster { .. }))
     }
 
     /// Returns the suggested remedy, which may be empty.

@@ -12,7 +12,7 @@ use crate::connection::Connection;
 
 pub(crate) struct Dialer {
     options: Options,
-    /// Empty until the first bootstrap address has responded.
+    /// Empty if any cluster is accepted.
     cluster_id: String,
     timeout: Duration,
 }

@@ -1,6 +1,6 @@
 //! Opens and pools Kafka clients.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
 use authentication::Credentials;
@@ -21,7 +21,9 @@ pub(crate) struct Connector {
     /// The last known broker addresses, which keep the console working if its bootstrap broker
     /// is down.
     brokers: Mutex<Vec<String>>,
-    cluster_id: Mutex<Option<String>>,
+    /// The first cluster that responded. An address may later lead to another one, which must not
+    /// receive changes that were made on the pages of this one.
+    cluster_id: OnceLock<String>,
 }
 
 impl Connector {
@@ -29,7 +31,7 @@ impl Connector {
         Self {
             config,
             brokers: Mutex::default(),
-            cluster_id: Mutex::default(),
+            cluster_id: OnceLock::new(),
         }
     }
 
@@ -44,30 +46,33 @@ impl Connector {
         if let Login::Sasl(_) = self.config.login {
             options.sasl_credentials = credentials.cloned();
         }
-        let configured = options.clone();
         for address in &*self.brokers.lock() {
             if !options.bootstrap.split(',').any(|it| it.trim() == address) {
                 options.bootstrap = format!("{},{address}", options.bootstrap);
             }
         }
-        let mut cluster = Cluster::connect(options)?;
-        // A remembered address may belong to another cluster, so only the configured ones can
-        // change the ID.
-        let known_id = self.cluster_id.lock().clone();
-        if known_id.is_some_and(|it| it != cluster.cluster_id()) {
-            cluster = Cluster::connect(configured)?;
+        let mut cluster = Cluster::connect_to(options, self.cluster_id.get().map(String::as_str))?;
+        let expected = self
+            .cluster_id
+            .get_or_init(|| cluster.cluster_id().to_owned());
+        // Concurrent first connections can reach different clusters.
+        if expected != cluster.cluster_id() {
+            return Err(ClientError::OtherCluster {
+                address: cluster.bootstrap_addresses().to_owned(),
+                actual: cluster.cluster_id().to_owned(),
+                expected: expected.clone(),
+            });
         }
         cluster.disable_internal_topic_creation();
-        self.remember_cluster(&cluster);
+        self.remember_brokers(&cluster);
         Ok(cluster)
     }
 
-    fn remember_cluster(&self, cluster: &Cluster) {
+    fn remember_brokers(&self, cluster: &Cluster) {
         let addresses = cluster
             .brokers()
             .map(|it| format!("{}:{}", it.host, it.port));
         *self.brokers.lock() = addresses.collect();
-        *self.cluster_id.lock() = Some(cluster.cluster_id().to_owned());
     }
 }
 
@@ -88,8 +93,8 @@ impl Clients {
     }
 
     /// Returns `None` until the console has reached the cluster.
-    pub(crate) fn cluster_id(&self) -> Option<String> {
-        self.connector.cluster_id.lock().clone()
+    pub(crate) fn cluster_id(&self) -> Option<&str> {
+        self.connector.cluster_id.get().map(String::as_str)
     }
 
     /// Opens a client that is not pooled.
@@ -118,7 +123,7 @@ impl Clients {
     }
 
     fn put_back(&self, cluster: Cluster) {
-        self.connector.remember_cluster(&cluster);
+        self.connector.remember_brokers(&cluster);
         let mut idle = self.idle.lock();
         if idle.len() < IDLE_CLIENTS_MAX {
             idle.push((Instant::now(), cluster));

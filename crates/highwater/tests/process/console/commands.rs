@@ -2,10 +2,10 @@
 
 use std::net::TcpListener;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::console::harness::{Browser, OPENAPI, Process, TestCluster};
-use crate::nodes::highwater;
+use crate::nodes::{Node, free_port, highwater};
 
 const DEV: [&str; 5] = ["dev", "--brokers", "1", "--port", "0"];
 
@@ -132,4 +132,35 @@ fn pages_name_their_cluster_and_commands_connect_to_it() {
         page.assert_text(&label)
             .assert_text(&format!("{prefix} {command}"));
     }
+}
+
+#[test]
+fn console_does_not_change_other_cluster_at_its_address() {
+    let address = format!("127.0.0.1:{}", free_port());
+    let start_cluster = || {
+        let settings = format!(
+            "listeners=CLIENTS://{address}\nlistener.security.protocol.map=CLIENTS:PLAINTEXT"
+        );
+        let node = Node::start("", &settings);
+        node.run("", &["topic", "create", "orders"]).unwrap();
+        node
+    };
+    let first = start_cluster();
+    let arguments = ["console", "-b", &address, "--port=0", "-o", "json"];
+    let mut process = Process::spawn(highwater().args(arguments));
+    let details = process.read_json();
+    let browser = Browser::new(text(&details, "console"));
+    browser.get(text(&details, "link")).assert_status(303);
+    browser.page("topics");
+
+    drop(first);
+    let second = start_cluster();
+    let response = browser.post_api("topics/delete", &json!({"topic": "orders"}));
+    assert!(
+        response
+            .assert_status(503)
+            .body
+            .contains("restart the console")
+    );
+    second.run("", &["topic", "describe", "orders"]).unwrap();
 }

@@ -93,3 +93,15 @@ fn command_does_not_follow_advertised_address_into_other_cluster() {
     }
     assert!(other.run("topic list").contains("orders"));
 }
+
+#[test]
+fn following_events_fails_if_cluster_is_replaced() {
+    let settings = format!("listeners=CLIENTS://127.0.0.1:{}", nodes::free_port());
+    let broker = TestBroker::start_with(&settings);
+    let (follower, _stdout) = broker.spawn_until_output("cluster events --follow");
+    drop(broker);
+    let _other = TestBroker::start_with(&settings);
+    let output = follower.wait_with_output().expect("it exits");
+    assert_eq!(output.status.code(), Some(FAILED), "{output:?}");
+    assert!(format!("{output:?}").contains("was replaced"), "{output:?}");
+}
