@@ -85,6 +85,12 @@ fn idle_connection_is_closed_after_max_idle_time() {
     assert_eq!(stream.read(&mut [0; 1]).expect("closed cleanly"), 0);
 }
 
+#[test]
+fn broker_responds_without_idle_timeout() {
+    let settings = "listener.security.protocol.map=CLIENTS:PLAINTEXT\nconnections.max.idle.ms=-1";
+    assert_eq!(crate::nodes::Node::start("", settings).list(""), Ok(()));
+}
+
 /// The version that the fake ZooKeeper reports for `/brokers/seqid`.
 const SEQUENCE_VERSION: i32 = 5;
 

@@ -85,7 +85,7 @@ pub(super) fn start(
             stream,
             mailbox,
             sleep,
-            sleeps_until: Instant::NEVER,
+            sleeps_until: None,
             cache_warmer: CacheWarmer::default(),
             is_flushed: true,
             out: Vec::new(),
@@ -198,8 +198,8 @@ struct ConnectionTask {
     stream: Stream,
     mailbox: Arc<Mailbox>,
     sleep: Pin<Box<Sleep>>,
-    /// When `sleep` fires, on the node's clock.
-    sleeps_until: Instant,
+    /// When `sleep` fires, on the node's clock, or `None` if it has to be reset.
+    sleeps_until: Option<Instant>,
     cache_warmer: CacheWarmer,
     /// Whether all written data has been passed to the kernel.
     is_flushed: bool,
@@ -280,14 +280,15 @@ impl ConnectionTask {
     /// again. Returns whether throttling has just ended.
     fn poll_deadline(&mut self, cx: &mut Context<'_>) -> bool {
         while self.connection.closing().is_none() {
+            let deadline = self.connection.deadline();
             // A new throttle period must be started immediately.
-            let is_due = self.connection.deadline() == Instant::default();
-            if !is_due && self.connection.deadline() < self.sleeps_until {
+            let is_due = deadline == Instant::default();
+            if !is_due && self.sleeps_until.is_none_or(|it| deadline < it) {
                 let now = self.shared.instant();
-                let wait = self.connection.deadline().since(now).min(SLEEP_MAX);
+                let wait = deadline.since(now).min(SLEEP_MAX);
                 // Cap this at the deadline. Otherwise, once the deadline has passed, the check
                 // above would reset the timer on every wakeup.
-                self.sleeps_until = self.connection.deadline().min(now + wait);
+                self.sleeps_until = Some(deadline.min(now + wait));
                 self.sleep
                     .as_mut()
                     .reset(tokio::time::Instant::now() + wait);
@@ -297,7 +298,7 @@ impl ConnectionTask {
             }
             let was_throttled = self.connection.is_throttled();
             self.connection.on_deadline(self.shared.instant());
-            self.sleeps_until = Instant::NEVER;
+            self.sleeps_until = None;
             if was_throttled && !self.connection.is_throttled() {
                 return true;
             }
