@@ -10,7 +10,7 @@ use crate::table::broker_setting;
 pub struct StateTopicConfig {
     pub partitions: i32,
     pub replication_factor: i16,
-    pub min_insync_replicas: i16,
+    pub min_insync_replicas: i32,
     pub segment_bytes: u32,
 }
 
@@ -51,6 +51,7 @@ mod tests {
     #[test]
     fn state_topic_settings_come_from_file_or_defaults() {
         let text = "transaction.state.log.num.partitions=7\n\
+                    transaction.state.log.min.isr=40000\n\
                     share.coordinator.state.topic.min.isr=1\n\
                     share.coordinator.state.topic.segment.bytes=100";
         let properties = Properties::parse(text).expect("well formed");
@@ -62,7 +63,7 @@ mod tests {
             min_insync_replicas,
             segment_bytes,
         };
-        assert_eq!(config.transaction_topic(), topic(7, 2, 104_857_600));
+        assert_eq!(config.transaction_topic(), topic(7, 40_000, 104_857_600));
         assert_eq!(config.share_topic(), topic(50, 1, 1_048_576));
     }
 }

@@ -138,7 +138,7 @@ fn state_topic_spec(
     configs: &[(&'static str, &str)],
 ) -> InternalTopicSpec {
     let configs = configs.iter().map(|&(key, value)| (key, value.to_owned()));
-    let min_in_sync = topic.min_insync_replicas.min(replicas_max);
+    let min_in_sync = topic.min_insync_replicas.min(replicas_max.into());
     let configured = [
         ("segment.bytes", topic.segment_bytes.to_string()),
         ("min.insync.replicas", min_in_sync.to_string()),
