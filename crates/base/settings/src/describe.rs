@@ -6,8 +6,8 @@ use crate::broker::BrokerConfig;
 use crate::derived_defaults::default_value;
 use crate::setting::{Kind, Setting, UpdateMode};
 use crate::table::{
-    broker_setting, broker_settings, group_setting, group_settings, listener_setting,
-    topic_setting, topic_settings,
+    broker_setting, broker_settings, find_broker_setting, group_setting, group_settings,
+    listener_setting, topic_setting, topic_settings,
 };
 use crate::topic::TopicSources;
 
@@ -237,8 +237,7 @@ pub fn describe_broker_default<'n, 'a>(
 }
 
 fn is_sensitive(name: &str) -> bool {
-    let setting = broker_setting(name).or_else(|| listener_setting(name));
-    setting.is_none_or(Setting::is_sensitive)
+    find_broker_setting(name).is_none_or(Setting::is_sensitive)
 }
 
 fn build_description(

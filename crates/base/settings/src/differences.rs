@@ -6,7 +6,7 @@ use crate::derived_defaults::default_value;
 use crate::properties::Properties;
 use crate::secrets::may_hold_secret;
 use crate::setting::{Setting, Treatment};
-use crate::table::{broker_setting, broker_settings, listener_setting};
+use crate::table::{broker_settings, find_broker_setting};
 
 /// A setting whose value differs from a default.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -22,7 +22,7 @@ pub struct Difference {
 /// keys.
 pub fn non_default_settings(properties: &Properties) -> Vec<Difference> {
     let difference = |(key, value): (&str, &str)| {
-        let setting = broker_setting(key).or_else(|| listener_setting(key))?;
+        let setting = find_broker_setting(key)?;
         let value = setting.normalize(value);
         let default = setting.default.map(|default| setting.normalize(default));
         let differs = default.as_ref() != Some(&value);

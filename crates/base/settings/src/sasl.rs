@@ -12,7 +12,7 @@ use crate::jaas::LoginModule;
 use crate::listener_reader::ListenerReader;
 use crate::read::SettingsReader;
 use crate::setting::list;
-use crate::table::{broker_setting, listener_setting};
+use crate::table::find_broker_setting;
 use crate::tokens::{self, TokenConfig};
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
@@ -139,7 +139,7 @@ pub(crate) fn names_built_in_class(key: &str, class: &str) -> bool {
         (LOGIN_HANDLER, LOGIN_HANDLERS),
         (tokens::VALIDATOR, tokens::VALIDATORS),
     ];
-    let setting = broker_setting(key).or_else(|| listener_setting(key));
+    let setting = find_broker_setting(key);
     built_in.iter().any(|(name, classes)| {
         setting.is_some_and(|setting| setting.name == *name) && classes.contains(&class)
     })

@@ -37,11 +37,12 @@ pub(crate) fn has_user_or_query(url: &str) -> bool {
     !url.starts_with("file:///") && url.contains(['@', '?'])
 }
 
-/// Returns the keys of settings that were joined to a value by mistake, as in `1,a.b=2`.
+/// Returns the keys of settings that were joined to a value by mistake, as in `1,a.b=2` or
+/// `1a.b=2`.
 pub fn embedded_keys(value: &str) -> impl Iterator<Item = &str> {
-    let is_separator = |c: char| c.is_whitespace() || ",;".contains(c);
     before_equals_signs(value)
-        .filter_map(move |text| text.rsplit(is_separator).next())
+        .filter_map(|text| text.rsplit(|c| !is_key_character(c)).next())
+        .map(|word| word.trim_start_matches(|c: char| !c.is_ascii_lowercase()))
         .filter(|word| looks_like_key(word))
 }
 
@@ -53,9 +54,11 @@ fn before_equals_signs(value: &str) -> impl Iterator<Item = &str> {
 pub(crate) fn looks_like_key(word: &str) -> bool {
     word.contains('.')
         && word.starts_with(|c: char| c.is_ascii_lowercase())
-        && word
-            .chars()
-            .all(|c| c.is_alphanumeric() || "._-".contains(c))
+        && word.chars().all(is_key_character)
+}
+
+fn is_key_character(c: char) -> bool {
+    c.is_alphanumeric() || "._-".contains(c)
 }
 
 #[cfg(test)]

@@ -2,7 +2,7 @@
 
 use crate::error::{ConfigError, Warning};
 use crate::properties::Properties;
-use crate::secrets::{HIDDEN, looks_like_key};
+use crate::secrets::{HIDDEN, looks_like_key, may_hold_secret};
 use crate::setting::Treatment;
 use crate::table::{REMOTE_METADATA_CLIENT, broker_settings, listener_setting, removal_reason};
 
@@ -71,11 +71,16 @@ pub(crate) fn report_unknown_key(
 /// private key. Base64 padding is parsed as its value.
 fn is_stray_line(key: &str, properties: &Properties) -> bool {
     let value = properties.get(key).unwrap_or_default();
-    let has_pem_text = || {
-        let mut texts = properties.iter().flat_map(|(key, value)| [key, value]);
-        texts.any(|it| it.contains("-----BEGIN"))
+    let has_value = !value.trim_matches(['=', ' ']).is_empty();
+    let may_continue = |(key, value): (&str, &str)| {
+        [key, value].iter().any(|it| it.contains("-----BEGIN"))
+            || (value.is_empty() && may_hold_secret(key, value))
     };
-    !looks_like_key(key) && (value.trim_matches(['=', ' ']).is_empty() || has_pem_text())
+    match (looks_like_key(key), has_value) {
+        (true, true) => false,
+        (false, false) => true,
+        _ => properties.iter().any(may_continue),
+    }
 }
 
 /// Returns whether the keys differ by at most one insertion, deletion, substitution or adjacent

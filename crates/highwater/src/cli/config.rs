@@ -52,17 +52,31 @@ pub(crate) fn run(
 }
 
 fn parse_assignments(arguments: &[String]) -> Result<Vec<ConfigChange>, Failure> {
-    let parse = |(argument, number): (&String, usize)| match parse_setting(argument) {
-        Ok((key, value)) => Ok(ConfigChange::Set(key, value)),
-        // The argument is not quoted, because it may be part of a password.
-        Err(_) => Err(Failure::new(
-            USAGE,
-            format!("setting {number} of {} is not KEY=VALUE", arguments.len()),
-            "Pass each setting as a separate argument, with no spaces around =. Quote a value \
-             that contains spaces.",
-        )),
-    };
-    arguments.iter().zip(1..).map(parse).collect()
+    let mut changes = Vec::new();
+    let mut may_continue_secret = false;
+    for (argument, number) in arguments.iter().zip(1..) {
+        // The rest of a password that was split at a space can contain an equals sign.
+        let setting = parse_setting(argument).ok();
+        let setting = setting.filter(|(key, _)| !may_continue_secret || is_setting_name(key));
+        let Some((key, value)) = setting else {
+            // The argument is not quoted, because it may be part of a password.
+            return Err(Failure::new(
+                USAGE,
+                format!("setting {number} of {} is not KEY=VALUE", arguments.len()),
+                "Pass each setting as a separate argument, with no spaces around =. Quote a value \
+                 that contains spaces.",
+            ));
+        };
+        may_continue_secret = value.is_empty() || settings::may_hold_secret(&key, &value);
+        changes.push(ConfigChange::Set(key, value));
+    }
+    Ok(changes)
+}
+
+fn is_setting_name(key: &str) -> bool {
+    key.contains('.')
+        || settings::broker_setting(key).is_some()
+        || settings::topic_setting(key).is_some()
 }
 
 /// Fails if a key is followed by a value, which may be a password, unless it is stored like that.

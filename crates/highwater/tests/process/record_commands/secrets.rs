@@ -33,6 +33,8 @@ fn usage_errors_hide_secrets() {
     let broker = TestBroker::start();
     for arguments in [
         "config set broker 1 ssl.key.password= hunter2",
+        "config set broker 1 ssl.key.password= hunter2==",
+        "config set broker 1 plugin.token= hunter2=",
         "config set broker 1 log.retention.ms=5,ssl.key.password=hunter2",
         "config set broker 1 ssl.key.password:hunter2==",
         "config set broker 1 log.retention.ms=5;plugin.token=hunter2",
@@ -83,6 +85,9 @@ fn config_check_hides_misplaced_secrets() {
         ),
         ("num.io.threads=8ssl.key.password=hunter2", "separately"),
         ("ssl.key.password=\nhunter2", "backslash"),
+        ("ssl.key.password=\nhunter2.a", "backslash"),
+        ("ssl.key.password=\nhunter2:a", "backslash"),
+        ("num.io.threads=8plugin.token=hunter2", "num.io.threads"),
         (
             "ssl.keystore.key=-----BEGIN KEY-----\nhunter2\\\n-----END KEY-----",
             "backslash",
