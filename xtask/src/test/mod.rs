@@ -10,6 +10,7 @@ mod ignored;
 
 use std::sync::Mutex;
 use std::time::Instant;
+use std::{env, thread};
 
 use devtools::steps::Steps;
 use devtools::{Failure, target};
@@ -21,6 +22,9 @@ use binary::TestBinary;
 
 /// Number of test binaries that run at once. Many tests only wait for a process or a timeout.
 const CONCURRENT_BINARIES: usize = 3;
+/// Number of tests that each binary runs at once per CPU, unless [`THREADS_VARIABLE`] is set.
+const TESTS_PER_CPU: usize = 2;
+const THREADS_VARIABLE: &str = "RUST_TEST_THREADS";
 
 #[derive(clap::Args)]
 pub(crate) struct Options {
@@ -49,7 +53,10 @@ pub(crate) fn run(options: &Options) -> Result<(), Failure> {
     let variables = Vec::from_iter(options.one_seed.then_some(("SEEDS", "1")));
     if options.affected {
         crate::overrides::reject()?;
-        let record = target().join("verify/tested-sources");
+        let record = target().join(match options.one_seed {
+            true => "verify/sources-tested-with-one-seed",
+            false => "verify/sources-tested",
+        });
         let (sources, tested) = (Snapshot::take()?, Snapshot::load(&record));
         let affected = affected::select(&packages, sources.changes_since(&tested));
         run_binaries(&binary::build(&affected)?, &[], &variables)?;
@@ -80,6 +87,8 @@ fn run_binaries(
     arguments: &[String],
     variables: &[(&str, &str)],
 ) -> Result<(), Failure> {
+    let cpus = thread::available_parallelism().map_or(1, usize::from);
+    let threads = env::var(THREADS_VARIABLE).unwrap_or_else(|_| (TESTS_PER_CPU * cpus).to_string());
     let steps = Mutex::new(Steps::default());
     parallel::for_each(binaries, CONCURRENT_BINARIES, |binary, _| {
         let started = Instant::now();
@@ -87,6 +96,7 @@ fn run_binaries(
             binary
                 .command()
                 .args(arguments)
+                .env(THREADS_VARIABLE, &threads)
                 .envs(variables.iter().copied()),
         );
         let mut steps = steps.lock().expect("no thread panics");
