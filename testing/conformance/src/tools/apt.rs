@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require_program, tool_dir};
+use super::{Missing, announce_download, lock_dir, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Libraries that kcat needs and that a minimal machine may lack, with the packages that provide
@@ -41,6 +41,7 @@ impl Kcat {
 /// Locates or downloads kcat. Requires `apt-get` and `dpkg`.
 pub fn kcat() -> Result<Kcat, Missing> {
     let dir = tool_dir("kcat")?;
+    let _lock = lock_dir(&dir)?;
     let triple = format!("{}-linux-gnu", std::env::consts::ARCH);
     let (program, libraries) = (dir.join("usr/bin/kcat"), dir.join("usr/lib").join(triple));
     let mut kcat = Kcat {
@@ -121,6 +122,8 @@ pub(super) fn unpack_with_dependencies(dir: &Path, package: &str) -> Result<(), 
 /// Runs an `apt-get` command and returns its output. If it fails, updates the package lists and
 /// retries once.
 fn run_apt_get(run: impl Fn() -> Run) -> Result<String, Missing> {
+    // `apt-get update` fails if another one is running.
+    let _lock = lock_dir(&tool_dir("apt")?)?;
     let attempt = || {
         run()
             .timeout_seconds(300)

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use super::{Missing, announce_download, is_on_path, tool_dir};
+use super::{Missing, announce_download, is_on_path, lock_dir, tool_dir};
 use crate::harness::process::{Output, Run};
 
 /// Locates or downloads Helm.
@@ -24,6 +24,8 @@ pub(super) fn find_or_install(program: &str, package: &str) -> Result<PathBuf, M
     if is_on_path(program) {
         return Ok(program.into());
     }
+    // All environments share one package cache.
+    let _lock = lock_dir(&tool_dir("micromamba")?)?;
     let prefix = tool_dir(package)?.join("env");
     let path = prefix.join("bin").join(program);
     if path.is_file() {

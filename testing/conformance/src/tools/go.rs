@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, require_program, tool_dir};
+use super::{Missing, announce_download, lock_dir, require_program, tool_dir};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -46,9 +46,13 @@ fn version_of(module: &str) -> String {
 /// Builds `testing/conformance/go`. Go downloads the modules itself.
 pub fn go_client() -> Result<GoClient, Missing> {
     require_program("go")?;
-    let program = tool_dir("go")?.join("client");
+    let dir = tool_dir("go")?;
+    let _lock = lock_dir(&dir)?;
+    let program = dir.join("client");
     let source = root().join("testing/conformance/go");
-    announce_download("and building the Go client");
+    if !program.is_file() {
+        announce_download("and building the Go client");
+    }
     Run::new("go")
         .args([
             "build".as_ref(),

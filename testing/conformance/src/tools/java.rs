@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::maven::download_jars;
-use super::{Missing, require_program};
+use super::{Missing, lock_dir, require_program};
 use crate::harness::process::{Output, Run};
 use crate::root;
 
@@ -172,6 +172,7 @@ impl Java {
 
     /// Compiles the test programs if any source is newer than its class file.
     fn compile(&self) -> Result<(), Missing> {
+        let _lock = lock_dir(&self.dir)?;
         let modified_at = |path: &Path| {
             path.metadata()
                 .and_then(|metadata| metadata.modified())
@@ -195,6 +196,7 @@ impl Java {
                 &classes.display().to_string(),
             ])
             .args(sources)
+            .timeout_seconds(600)
             .output()
             .and_then(Output::require_success)
             .map_err(|reason| Missing(format!("javac: {reason}")))?;

@@ -2,7 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{Missing, announce_download, install_once, require_program, tool_dir};
+use super::{Missing, announce_download, install_once, lock_dir, require_program, tool_dir};
 use crate::harness::process::Run;
 
 /// Maven coordinates: group, name and version.
@@ -35,6 +35,8 @@ pub(super) fn download_jars(
 /// Runs Maven in `dir`. A failure is described by its first error, because the last lines of
 /// Maven's output are only general advice.
 pub(super) fn run_maven(dir: &Path, arguments: &[&str]) -> Result<(), Missing> {
+    // All downloads share one local repository.
+    let _lock = lock_dir(&tool_dir("maven")?)?;
     let run = Run::new("mvn").args(["-q", "-B"]).args(arguments);
     let output = run.current_dir(dir).timeout_seconds(900).output();
     let output = output.map_err(Missing)?;

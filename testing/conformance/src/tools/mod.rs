@@ -61,12 +61,18 @@ fn tool_dir(name: &str) -> Result<PathBuf, Missing> {
     Ok(dir)
 }
 
-/// Calls `install` unless it has succeeded for `dir` before. Concurrent callers wait for it, also
-/// those in other processes: two installers that write the same files make each other fail.
+/// Locks a directory until the result is dropped. Concurrent callers wait, also those in other
+/// processes: two installers that write the same files make each other fail.
+fn lock_dir(dir: &Path) -> Result<File, Missing> {
+    File::open(dir)
+        .and_then(|file| file.lock().map(|()| file))
+        .map_err(|error| Missing(format!("{}: {error}", dir.display())))
+}
+
+/// Calls `install` with `dir` locked, unless it has succeeded for `dir` before.
 fn install_once(dir: &Path, install: impl FnOnce() -> Result<(), Missing>) -> Result<(), Missing> {
     let failed = |error| Missing(format!("{}: {error}", dir.display()));
-    let lock = File::open(dir).map_err(failed)?;
-    lock.lock().map_err(failed)?;
+    let _lock = lock_dir(dir)?;
     let ready = dir.join("ready");
     if ready.is_file() {
         return Ok(());
