@@ -10,8 +10,8 @@ use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use super::Context;
 use super::plan::{Fault, Plan, Role, Setup};
+use super::{Context, startup_failure};
 use crate::Failure;
 use crate::clients::{SKIPPED_PREFIX, require};
 use crate::harness::cluster::{Cluster, Layout, NewTopic, Store, until};
@@ -46,14 +46,14 @@ impl Context<'_> {
             if error.starts_with("no network namespace") {
                 format!("{SKIPPED_PREFIX}{error}")
             } else {
-                error
+                startup_failure(error)
             }
         })
     }
 
     pub(super) fn start_cluster(&self, layout: Layout) -> Result<Cluster, Failure> {
         let mut cluster = self.prepare_cluster(layout)?;
-        cluster.launch()?;
+        cluster.launch().map_err(startup_failure)?;
         Ok(cluster)
     }
 

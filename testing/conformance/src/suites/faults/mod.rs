@@ -34,6 +34,13 @@ use crate::tools::{self, Missing};
 
 use report::{Report, Row};
 
+/// Marks a failure that precedes the check, and therefore does not detect a sabotage.
+const STARTUP_PREFIX: &str = "the cluster did not start: ";
+
+fn startup_failure(error: Failure) -> Failure {
+    format!("{STARTUP_PREFIX}{error}")
+}
+
 /// Selects the cases and the brokers that they run against.
 #[derive(Debug, Default, clap::Args)]
 pub struct Options {
@@ -146,6 +153,11 @@ impl FaultCase {
             Ok(_) => Err(format!(
                 "the check does not detect its sabotage ({sabotage})"
             )),
+            Err(error)
+                if error.starts_with(STARTUP_PREFIX) || error.starts_with(SKIPPED_PREFIX) =>
+            {
+                Err(error)
+            }
             Err(error) => {
                 summary.text += &format!(". When sabotaged ({sabotage}): {error}");
                 Ok(summary)
@@ -368,6 +380,11 @@ mod tests {
             result.ok_or_else(|| "detected".to_owned())
         });
         assert!(case.run(context, true).is_ok());
+        case.check = Box::new(|context| {
+            let result = (!context.sabotaged).then(|| String::new().into());
+            result.ok_or_else(|| startup_failure("no free port".to_owned()))
+        });
+        assert!(case.run(context, true).is_err());
     }
 
     #[test]

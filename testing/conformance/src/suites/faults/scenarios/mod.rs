@@ -10,7 +10,7 @@ mod zookeeper;
 use std::time::Duration;
 
 use super::fixture::{durable_topic, wait_for_identical_replicas, with_short_timeouts};
-use super::{CaseGroup, Context, FaultCase};
+use super::{CaseGroup, Context, FaultCase, startup_failure};
 use crate::Failure;
 use crate::clients::producer::PacedProducer;
 use crate::clients::require;
@@ -170,7 +170,7 @@ impl Context<'_> {
                 .node(id)?
                 .append_setting(&format!("broker.rack=rack-{}", rack_of(id)))?;
         }
-        cluster.launch()?;
+        cluster.launch().map_err(startup_failure)?;
         Ok(cluster)
     }
 
@@ -180,14 +180,15 @@ impl Context<'_> {
             return self.start(layout);
         }
         let mut cluster = self.prepare_cluster(with_short_timeouts(layout))?;
-        cluster.node(id)?.start()?;
+        cluster.node(id)?.start().map_err(startup_failure)?;
         until(TIMEOUT, "the first broker is the active controller", || {
             Ok((cluster.active_controller()? == id).then_some(()))
-        })?;
+        })
+        .map_err(startup_failure)?;
         let mut others = cluster.brokers();
         others.retain(|other| *other != id);
-        start_nodes(&mut cluster, &others)?;
-        cluster.wait_until_formed()?;
+        start_nodes(&mut cluster, &others).map_err(startup_failure)?;
+        cluster.wait_until_formed().map_err(startup_failure)?;
         Ok(cluster)
     }
 
