@@ -301,7 +301,8 @@ impl Broker {
                 }
             }
             Ok(Some(()))
-        })
+        })?;
+        admin.wait_until_served(topic, partitions.len())
     }
 
     /// Returns the process ID, or `None` if the broker is not running.

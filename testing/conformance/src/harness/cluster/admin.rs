@@ -22,7 +22,7 @@ use protocol::messages::incremental_alter_configs::{
 };
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use protocol::messages::list_offsets::{
-    ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
+    ListOffsetsPartition, ListOffsetsPartitionResponse, ListOffsetsRequest, ListOffsetsTopic,
 };
 use protocol::messages::list_partition_reassignments::ListPartitionReassignmentsRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
@@ -41,6 +41,8 @@ const RESPONSE_TIMEOUT: Duration = Duration::from_secs(5);
 const CONTROLLER_TIMEOUT_MS: i32 = 15_000;
 /// Timeout for a change to propagate to the brokers.
 const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(30);
+/// Additional timeout for each log that a broker has to create.
+const LOG_CREATION_TIMEOUT: Duration = Duration::from_millis(100);
 /// Config resource types.
 const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
@@ -296,8 +298,7 @@ impl Admin {
         result.map_err(|reason| format!("{reason}; last seen {last}"))
     }
 
-    /// Creates a topic and waits until every broker of this client reports a leader for each
-    /// partition.
+    /// Creates a topic and [waits until it is served](Self::wait_until_served).
     pub fn create_topic(&self, topic: &NewTopic) -> Result<(), Failure> {
         let request = CreateTopicsRequest {
             topics: vec![topic.to_creatable_topic()],
@@ -324,18 +325,37 @@ impl Admin {
         for result in &response.topics {
             check_error(result.error_code, result.error_message.as_ref())?;
         }
+        self.wait_until_served(topic.name(), topic.partition_count())
+    }
+
+    /// Waits until every broker of this client reports a leader for each of a topic's `count`
+    /// partitions, and serves those that it leads. Metadata is published before logs are created.
+    pub fn wait_until_served(&self, topic: &str, count: usize) -> Result<(), Failure> {
+        let timeout = PROPAGATION_TIMEOUT + LOG_CREATION_TIMEOUT.mul_f64(count as f64);
         for address in &self.addresses {
             let one = self.for_broker(address);
-            until(PROPAGATION_TIMEOUT, "the new topic has leaders", || {
-                let partitions = one.topic(topic.name())?.partitions;
-                let with_leader = partitions
-                    .iter()
-                    .filter(|partition| partition.leader >= 0)
-                    .count();
-                Ok((with_leader == topic.partition_count()).then_some(()))
+            until(timeout, &format!("{address} serves {topic}"), || {
+                let partitions = one.topic(topic)?.partitions;
+                if partitions.iter().filter(|it| it.leader >= 0).count() != count {
+                    return Ok(None);
+                }
+                let id = one.broker_id(address)?;
+                let led = partitions.iter().filter(|it| Some(it.leader) == id);
+                for entry in one.latest_offsets(topic, led.map(|it| it.partition))? {
+                    check_error_code(entry.error_code)?;
+                }
+                Ok(Some(()))
             })?;
         }
         Ok(())
+    }
+
+    /// Returns the ID of the unfenced broker that advertises `address`.
+    fn broker_id(&self, address: &str) -> Result<Option<i32>, Failure> {
+        let response = self.call(1, &DescribeClusterRequest::default())?;
+        let mut brokers = response.brokers.iter();
+        let broker = brokers.find(|it| format!("{}:{}", it.host.as_str(), it.port) == address);
+        Ok(broker.map(|it| it.broker_id))
     }
 
     pub fn set_topic_config(&self, topic: &str, name: &str, value: &str) -> Result<(), Failure> {
@@ -508,26 +528,32 @@ impl Admin {
 
     /// Returns a partition's high watermark. Fails unless the responding broker is the leader.
     pub fn high_watermark(&self, topic: &str, partition: i32) -> Result<i64, Failure> {
+        let entry = self.latest_offsets(topic, [partition])?.pop();
+        let entry = entry.ok_or("no offset is listed")?;
+        check_error_code(entry.error_code)?;
+        Ok(entry.offset)
+    }
+
+    fn latest_offsets(
+        &self,
+        topic: &str,
+        partitions: impl IntoIterator<Item = i32>,
+    ) -> Result<Vec<ListOffsetsPartitionResponse>, Failure> {
+        let latest = |partition_index| ListOffsetsPartition {
+            partition_index,
+            current_leader_epoch: -1,
+            timestamp: -1,
+        };
         let request = ListOffsetsRequest {
             replica_id: -1,
             topics: vec![ListOffsetsTopic {
                 name: text(topic),
-                partitions: vec![ListOffsetsPartition {
-                    partition_index: partition,
-                    current_leader_epoch: -1,
-                    timestamp: -1,
-                }],
+                partitions: partitions.into_iter().map(latest).collect(),
             }],
             ..ListOffsetsRequest::default()
         };
-        let response = self.call(7, &request)?;
-        let entry = response
-            .topics
-            .first()
-            .and_then(|topic| topic.partitions.first());
-        let entry = entry.ok_or("no offset is listed")?;
-        check_error_code(entry.error_code)?;
-        Ok(entry.offset)
+        let topics = self.call(7, &request)?.topics;
+        Ok(topics.into_iter().flat_map(|it| it.partitions).collect())
     }
 }
 

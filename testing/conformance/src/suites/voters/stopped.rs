@@ -174,6 +174,8 @@ pub(super) fn recover(kind: &BrokerKind, go: &GoClient) -> Result<(), Failure> {
             cluster.node(id)?.spawn()?;
         }
         cluster.wait_until_formed()?;
+        // The cluster forms without this node, which is no longer a voter.
+        cluster.node(stale)?.wait_until_up()?;
         highwater_command(cluster, &["cluster", "controller", "add", "100"])?;
         check_quorum(cluster, &[stale, current])?;
         cluster.admin().topic("latest")?;

@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use super::Responses;
 
-/// Time after which the broker is assumed not to respond.
-const RESPONSE_TIMEOUT: Duration = Duration::from_millis(1500);
+/// Time after which the broker is assumed not to respond. No case expects it to elapse.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Sends each case on a new connection.
 pub(super) fn run_cases(bootstrap: &str) -> Responses {

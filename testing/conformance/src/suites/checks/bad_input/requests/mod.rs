@@ -27,7 +27,7 @@ use super::{Responses, batches};
 use crate::Failure;
 use crate::clients::wire::Connection;
 use crate::harness::brokers::Broker;
-use crate::harness::cluster::until;
+use crate::harness::cluster::{Admin, until};
 
 /// A topic with two partitions, the first of which holds three records.
 const TOPIC: &str = "bad-requests";
@@ -107,6 +107,8 @@ impl Recorder {
             validate_only: false,
         };
         self.connection.call(5, &create)?;
+        let admin = Admin::from_addresses(broker.addresses()).for_kind(broker.kind());
+        admin.wait_until_served(TOPIC, 2)?;
         self.produce_records()?;
         self.warm_up()?;
         broker.take_leadership("__consumer_offsets")?;
@@ -209,20 +211,11 @@ impl Recorder {
             topic_data: vec![topic],
             ..ProduceRequest::default()
         };
-        let deadline = std::time::Instant::now() + std::time::Duration::from_secs(20);
-        loop {
-            let response = self.connection.call(9, &produce)?;
-            let partition = response
-                .responses
-                .first()
-                .and_then(|t| t.partition_responses.first());
-            match partition.map(|partition| partition.error_code) {
-                Some(0) => return Ok(()),
-                code if std::time::Instant::now() > deadline => {
-                    return Err(format!("cannot produce to {TOPIC}: {code:?}"));
-                }
-                _ => std::thread::sleep(std::time::Duration::from_millis(50)),
-            }
+        let topics = self.connection.call(9, &produce)?.responses;
+        let partition = topics.first().and_then(|it| it.partition_responses.first());
+        match partition.map(|partition| partition.error_code) {
+            Some(0) => Ok(()),
+            code => Err(format!("cannot produce to {TOPIC}: {code:?}")),
         }
     }
 
