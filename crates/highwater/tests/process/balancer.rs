@@ -3,11 +3,9 @@
 use std::fs;
 
 use crate::nodes::{self, Node, free_port};
+use crate::polling::retry;
 use rustix::process::Signal;
 use serde_json::Value;
-
-/// Maximum number of times that a command is repeated while the cluster changes.
-const ATTEMPTS: usize = 3000;
 
 /// Starts a broker. Broker 1 is also the only controller.
 fn start_broker(id: i32, controller_port: u16) -> Node {
@@ -34,41 +32,38 @@ fn start_broker(id: i32, controller_port: u16) -> Node {
     node
 }
 
-/// Runs a command until it exits with `code` and prints `expected`, and returns its output. One
-/// attempt is enough unless the command reads metadata that a broker may not have yet.
-fn run_attempts(node: &Node, arguments: &str, code: i32, expected: &str, tries: usize) -> String {
-    let mut text = String::new();
-    for _ in 0..tries {
-        let mut command = nodes::highwater();
-        command.args(["-b", &node.address]);
-        let output = command.args(arguments.split(' ')).output();
-        let output = output.expect("it runs");
-        text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
-        if output.status.code() == Some(code) && text.contains(expected) {
-            return text;
-        }
+/// Runs a command, and returns its output if it exits with `code` and prints `expected`.
+fn try_run(node: &Node, arguments: &str, code: i32, expected: &str) -> Result<String, String> {
+    let mut command = nodes::highwater();
+    command.args(["-b", &node.address]);
+    let output = command.args(arguments.split(' ')).output();
+    let output = output.expect("it runs");
+    let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+    if output.status.code() == Some(code) && text.contains(expected) {
+        return Ok(text);
     }
-    panic!("{arguments}: expected exit code {code} and \"{expected}\", but got: {text}");
+    Err(format!(
+        "expected exit code {code} and \"{expected}\", but got: {text}"
+    ))
 }
 
 fn run(node: &Node, arguments: &str, code: i32, expected: &str) -> String {
-    run_attempts(node, arguments, code, expected, 1)
+    try_run(node, arguments, code, expected).expect(arguments)
 }
 
 /// Waits until the brokers have these numbers of replicas and leaders, ordered by ID.
 fn await_loads(node: &Node, expected: &[(u64, u64)]) {
-    let mut loads = Vec::new();
-    for _ in 0..ATTEMPTS {
+    retry(|| {
         let text = run(node, "cluster describe -o json", 0, "");
         let cluster: Value = serde_json::from_str(&text).expect("JSON");
         let brokers = cluster["brokers"].as_array().expect("brokers").iter();
         let load = |it: &Value| Some((it["replicas"].as_u64()?, it["leads"].as_u64()?));
-        loads = brokers.filter_map(load).collect();
+        let loads: Vec<(u64, u64)> = brokers.filter_map(load).collect();
         if loads == expected {
-            return;
+            return Ok(());
         }
-    }
-    assert_eq!(loads, expected);
+        Err(format!("expected {expected:?}, but got {loads:?}"))
+    });
 }
 
 #[test]
@@ -98,7 +93,7 @@ fn added_broker_is_filled_drained_and_unregistered() {
     run(&first, "cluster balance --status", 0, "broker 3 is empty");
     run(&first, "cluster describe", 0, "broker 3 is draining");
     third.stop(Signal::TERM);
-    run_attempts(&first, "cluster unregister 3", 0, "unregistered", ATTEMPTS);
+    retry(|| try_run(&first, "cluster unregister 3", 0, "unregistered"));
 
     run(&first, "topic delete orders", 0, "orders");
     await_loads(&first, &[(0, 0), (0, 0)]);
@@ -121,7 +116,7 @@ fn repair_request_replaces_replicas_of_stopped_broker() {
     await_loads(&first, &[(2, 1), (2, 1), (0, 0)]);
     second.stop(Signal::TERM);
     let dry_run = "cluster balance --dry-run";
-    run_attempts(&first, dry_run, 0, "or replace its replicas with", ATTEMPTS);
+    retry(|| try_run(&first, dry_run, 0, "or replace its replicas with"));
     run(
         &first,
         "cluster balance --repair-now --wait",

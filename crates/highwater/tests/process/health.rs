@@ -6,10 +6,8 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 
 use crate::nodes::{self, Node, free_port};
+use crate::polling::retry;
 use rustix::process::Signal;
-
-/// Maximum number of times that a command is repeated while the cluster changes.
-const ATTEMPTS: usize = 3000;
 
 fn spawn_node(settings: &str, data: &Path) -> Node {
     let dir = tempfile::tempdir().expect("a directory");
@@ -47,14 +45,10 @@ fn run(node: &Node, arguments: &str, input: &str) -> (i32, String) {
 
 /// Repeats a command until its output contains `expected`.
 fn run_until_output_contains(node: &Node, arguments: &str, expected: &str) -> (i32, String) {
-    let mut result = run(node, arguments, "");
-    for _ in 0..ATTEMPTS {
-        if result.1.contains(expected) {
-            return result;
-        }
-        result = run(node, arguments, "");
-    }
-    panic!("no \"{expected}\" in {result:?}");
+    retry(|| match run(node, arguments, "") {
+        result if result.1.contains(expected) => Ok(result),
+        result => Err(format!("no \"{expected}\" in {result:?}")),
+    })
 }
 
 /// Writes one record to each of three segments of `orders-0`, and shuts the node down cleanly.

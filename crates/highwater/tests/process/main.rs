@@ -17,6 +17,7 @@ mod open_files;
 #[cfg(debug_assertions)]
 mod panics;
 mod permissions;
+mod polling;
 mod record_commands;
 mod refused_starts;
 mod routine_tasks;

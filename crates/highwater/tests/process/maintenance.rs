@@ -5,6 +5,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use crate::nodes::{self, Node, free_port};
+use crate::polling::{retry, wait_until};
 use rustix::process::Signal;
 
 const AUTHORIZER: &str = "\
@@ -39,8 +40,9 @@ impl ProbedNode {
         (response[9..12].parse().expect("a status"), body.to_owned())
     }
 
-    fn wait_until_ready(&self) {
-        assert!((0..100_000).any(|_| self.get("/readyz").0 == 200));
+    #[track_caller]
+    fn wait_until_ok(&self, path: &str) {
+        wait_until(path, || self.get(path).0 == 200);
     }
 }
 
@@ -68,10 +70,10 @@ fn assert_run(port: u16, arguments: &str, code: i32, expected: &str) {
 /// Repeats a command whose result depends on metadata that the broker may not have yet.
 #[track_caller]
 fn assert_run_eventually(port: u16, arguments: &str, code: i32, expected: &str) {
-    let mut results = (0..50).map(|_| run(port, arguments));
-    if !results.any(|result| result.0 == code && result.1.contains(expected)) {
-        assert_run(port, arguments, code, expected);
-    }
+    retry(|| match run(port, arguments) {
+        (actual, text) if actual == code && text.contains(expected) => Ok(()),
+        result => Err(format!("{arguments}: {result:?}")),
+    });
 }
 
 #[test]
@@ -101,10 +103,10 @@ fn probes_and_command_follow_quorum_of_dedicated_controllers() {
     let (code, text) = health.join().expect("no panic");
     assert_eq!(code, 0, "{text}");
     for node in [&first, &second, &third, &broker] {
-        node.wait_until_ready();
+        node.wait_until_ok("/readyz");
     }
     assert_run(port, "cluster can-stop 1 --wait 60", 0, "node 1 can stop");
-    assert!((0..20).any(|_| first.get("/can-stop").0 == 200));
+    first.wait_until_ok("/can-stop");
     assert_run(port, "cluster can-stop 1,2", 1, "no controller would be");
     assert_run(port, "cluster can-stop 9 --wait 60", 2, "with ID 9");
 
@@ -114,7 +116,7 @@ fn probes_and_command_follow_quorum_of_dedicated_controllers() {
     assert_run(port, accept, 0, "\"solo\"");
     let (status, reason) = broker.get("/can-stop");
     assert!(status == 503 && !reason.contains("solo"), "{reason}");
-    assert!((0..20).any(|_| broker.get("/can-stop?accept-downtime=true").0 == 200));
+    broker.wait_until_ok("/can-stop?accept-downtime=true");
 
     // The quorum's leader still reports the killed voter as caught up.
     third.0.kill();
@@ -140,7 +142,7 @@ fn topic_hidden_by_acls_prevents_yes_and_causes_warnings() {
     let node = ProbedNode::spawn(&format!(
         "node.id=1\nlisteners=PLAINTEXT://127.0.0.1:{port}\n{AUTHORIZER}"
     ));
-    node.wait_until_ready();
+    node.wait_until_ok("/readyz");
     assert_run(port, "topic create secret", 0, "");
     let can_stop = "cluster can-stop 1 --accept-downtime --wait 60";
     assert_run(port, can_stop, 0, "secret-0");
@@ -183,7 +185,7 @@ fn start_two_brokers(settings: &str) -> [(ProbedNode, u16); 2] {
         (node, port)
     });
     for (node, _) in &nodes {
-        node.wait_until_ready();
+        node.wait_until_ok("/readyz");
     }
     for (_, port) in &nodes {
         assert_run_eventually(*port, "cluster can-stop 1,2", 1, "cannot stop");
@@ -272,7 +274,7 @@ fn partition_is_healthy_while_new_replica_is_copied() {
     assert_run(port, "explain orders-0", 0, "orders-0: good");
     assert_run(port, "cluster can-stop 1", 1, "needs 1 in-sync replica,");
     let can_stop = "/can-stop?accept-downtime=true";
-    assert!((0..20).any(|_| second.get(can_stop).0 == 200));
+    second.wait_until_ok(can_stop);
 
     // Without the list of reassignments, the new replica counts as missing.
     assert_run(port, "acl add alice describe cluster", 0, "");

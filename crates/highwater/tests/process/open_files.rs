@@ -5,6 +5,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use crate::nodes::{Node, free_port};
+use crate::polling::wait_until;
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
 use protocol::{Request, decode_response, encode_request};
@@ -66,11 +67,11 @@ fn node_with_partitions() -> Node {
     ];
     node.run("", &create).expect("a topic");
     let all = fetch_request(&(0..PARTITIONS).collect());
-    let leads_all = |_| {
+    let leads_all = || {
         let partitions = call(&node, &all).responses.remove(0).partitions;
         partitions.iter().all(|it| it.error_code == 0)
     };
-    assert!((0..10_000).any(leads_all));
+    wait_until("the node leads all partitions", leads_all);
     node
 }
 

@@ -7,6 +7,8 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
+use crate::polling::wait_until;
+
 const CLEAN_SHUTDOWN_FILE: &str = "broker-1/data/.kafka_cleanshutdown";
 
 /// Returns a command for the binary with the default SIGHUP action, even if the tests run under
@@ -134,8 +136,9 @@ fn sighup_shuts_node_down_cleanly_even_with_closed_output() {
     command.env("HIGHWATER_LOG", "debug").stdin(Stdio::null());
     let mut node = ChildGuard::start(command.stdout(Stdio::null()).stderr(Stdio::piped()));
     drop(node.0.stderr.take());
-    let mut starts = (0..1000).map(|_| cluster.exit_code("topic describe orders"));
-    assert!(starts.any(|code| code == Some(0)), "it serves");
+    wait_until("the node has restarted", || {
+        cluster.exit_code("topic describe orders") == Some(0)
+    });
     assert!(!cluster.has_clean_shutdown_file());
     assert_eq!(cluster.exit_code("topic create more"), Some(0));
     assert_eq!(node.stop_with_sighup().code(), Some(0));

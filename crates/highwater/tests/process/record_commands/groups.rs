@@ -21,7 +21,9 @@ fn start_cluster_with_stopped_broker() -> TestBroker {
     broker.run("topic create split --partitions 2 --replication-factor 1");
     broker.run("group reset-offsets billing --topic split --to 0");
     second.0.stop(Signal::TERM);
-    while !broker.run("topic list").contains("without a leader") {}
+    wait_until("a partition is offline", || {
+        broker.run("topic list").contains("without a leader")
+    });
     broker
 }
 
@@ -153,7 +155,9 @@ fn group_list_warns_if_offsets_cannot_be_fetched() {
     broker.create_hourly_topic("orders", 2);
     broker.run("group reset-offsets billing --topic orders --to 0");
     broker.run("acl add owner read group:billing");
-    while !broker.run("acl list").contains("billing") {}
+    wait_until("the ACL is listed", || {
+        broker.run("acl list").contains("billing")
+    });
     let (groups, warnings) = broker.run_successfully("group list", "");
     assert!(groups.contains("billing"), "{groups}");
     assert!(

@@ -33,7 +33,9 @@ fn topic_creation_without_describe_configs_reports_only_known_numbers() {
     );
     broker.run("acl add ANONYMOUS create topic:pay- --prefixed");
     // The broker may apply the ACL after the controller has responded.
-    while !broker.run("acl list").contains("pay-") {}
+    wait_until("the ACL is listed", || {
+        broker.run("acl list").contains("pay-")
+    });
     assert_eq!(
         broker.run("topic create pay-in -p 2"),
         "topic pay-in created: 2 partitions\n"

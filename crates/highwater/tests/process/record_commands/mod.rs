@@ -33,6 +33,7 @@ use serde_json::{Value, json};
 use types::{Offset, ProducerEpoch, ProducerId, Timestamp};
 
 use crate::nodes::{self, Node};
+use crate::polling::wait_until;
 
 const FAILED: i32 = 1;
 const USAGE: i32 = 2;
