@@ -125,7 +125,8 @@ fn probes_and_command_follow_quorum_of_dedicated_controllers() {
         assert_run(port, "cluster can-stop 1", 1, "");
     });
     assert_run(port, "cluster can-stop 3 --wait 60", 0, "node 3 can stop");
-    assert_eq!(first.get("/readyz").0, 200);
+    // If the killed voter was the leader, this one may still be catching up with the new leader.
+    first.wait_until_ok("/readyz");
 
     // On the wrong port, the voter still fetches, but the others cannot request its vote.
     let file = third.0.path("server.properties");

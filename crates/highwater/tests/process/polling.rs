@@ -1,5 +1,6 @@
 //! Waits for conditions in other processes.
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
 /// Time after which a test is considered hung.
@@ -29,4 +30,15 @@ pub(crate) fn wait_for<T>(description: &str, mut poll: impl FnMut() -> Option<T>
 #[track_caller]
 pub(crate) fn wait_until(description: &str, mut condition: impl FnMut() -> bool) {
     wait_for(description, || condition().then_some(()));
+}
+
+/// Waits until every partition of `topic` can be read. A broker lists a partition before it has
+/// created the log. `client` is the binary with its connection settings.
+#[track_caller]
+pub(crate) fn wait_for_logs(mut client: Command, topic: &str) {
+    client.args(["consume", topic, "--until", "latest"]);
+    retry(|| match client.output().expect("a process") {
+        output if output.status.success() => Ok(()),
+        output => Err(format!("{output:?}")),
+    });
 }

@@ -4,6 +4,7 @@ use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
 
 use crate::nodes::{Node, assert_rejected, ca, free_port, named, signed, trusting};
+use crate::polling::retry;
 use protocol::messages::create_delegation_token::CreateDelegationTokenRequest;
 use protocol::messages::describe_delegation_token::DescribeDelegationTokenRequest;
 use protocol::messages::sasl_authenticate::SaslAuthenticateRequest;
@@ -100,7 +101,7 @@ fn nodes_authenticate_to_each_other_with_scram() {
     let client = sasl_client_settings(&client, "SCRAM-SHA-256", "hunter2");
     let create = ["topic", "create", "orders", "--replication-factor", "2"];
     assert_eq!(first.run(&client, &create), Ok(()));
-    assert_eq!(first.run(&client, &["cluster", "health"]), Ok(()));
+    retry(|| first.run(&client, &["cluster", "health"]));
 
     let mut unauthenticated = Node::spawn(&key_store, &node(3, "broker", "", "hunter3"));
     let message = unauthenticated.wait_for("cannot log in at node");

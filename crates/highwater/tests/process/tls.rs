@@ -5,6 +5,7 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::nodes::{Ca, Node, assert_rejected, ca, free_port, signed, trusting};
+use crate::polling::retry;
 use rcgen::{
     CertificateParams, CertificateRevocationListParams, DnType, ExtendedKeyUsagePurpose,
     KeyIdMethod, KeyPair, RevokedCertParams, date_time_ymd,
@@ -147,7 +148,7 @@ fn nodes_connect_to_each_other_over_tls() {
     let client = format!("{client}ssl.keystore.location={}\n", key.display());
     let create = ["topic", "create", "orders", "--replication-factor", "2"];
     assert_eq!(first.run(&client, &create), Ok(()));
-    assert_eq!(first.run(&client, &["cluster", "health"]), Ok(()));
+    retry(|| first.run(&client, &["cluster", "health"]));
 
     // The certificate of the controller does not name localhost.
     let by_name = |id| node(id, "broker", "").replace("1@127.0.0.1", "1@localhost");

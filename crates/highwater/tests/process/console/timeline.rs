@@ -22,10 +22,8 @@ fn killed_controller_appears_with_its_cause_and_survives_restart() {
     let mut stream = browser.get("api/v1/cluster/events/stream");
     let mut follow = Process::spawn(&mut cluster.command(&words("cluster events --follow")));
     follow.read_line("joined the cluster");
-    let controller = wait_for("the first election", || {
-        entries(&cluster)
-            .iter()
-            .find_map(|it| it["new_controller"].as_u64())
+    let controller = wait_for("an active controller", || {
+        cluster.json(&words("cluster describe"))["controller"].as_u64()
     });
 
     cluster.signal_broker(controller.try_into().expect("an ID"), Signal::KILL);

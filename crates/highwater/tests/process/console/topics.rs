@@ -4,6 +4,7 @@ use rustix::process::Signal;
 use serde_json::{Value, json};
 
 use crate::console::harness::{Browser, TestCluster, wait_for_page, wait_until, words};
+use crate::polling::wait_for_logs;
 
 const TOPIC_PAGE: &str = "topic?topic=orders";
 const DATA_LOSS: &str = "can delete data";
@@ -17,12 +18,8 @@ fn first_partition(cluster: &TestCluster) -> Value {
     cluster.json(&words("topic describe orders"))[0]["partitions"][0].take()
 }
 
-/// Creates the topic `orders`, and waits until it is listed.
 fn create_orders(cluster: &TestCluster, options: &str) {
     cluster.run(&words(&format!("topic create orders {options}")));
-    wait_until("the topic is listed", || {
-        cluster.run(&words("topic list")).contains("orders")
-    });
 }
 
 #[test]
@@ -65,6 +62,7 @@ fn topic_is_created_extended_and_deleted_only_after_confirmation() {
     assert_eq!(list()[0]["partitions"], 1);
     browser.apply(&preview.assert_text("1 → 52"), "");
     let page = wait_for_page(&browser, "topic?topic=orders&page=2", &["51–52 of 52"]);
+    wait_for_logs(cluster.command(&[]), "orders");
     assert!(
         page.body
             .contains("partition?topic=orders&amp;partition=51")

@@ -170,6 +170,8 @@ fn group_list_warns_if_offsets_cannot_be_fetched() {
 fn failed_last_commit_is_reported() {
     let mut broker = TestBroker::start();
     broker.create_filled_topic("orders", 500);
+    // Loads the coordinator, which can take longer than the consumer's request timeout.
+    broker.run("group reset-offsets billing --topic orders --to 0");
     let consume = "consume orders -g billing --until latest --request-timeout 3";
     let (child, stdout) = broker.spawn_until_output(consume);
     broker.0.kill();

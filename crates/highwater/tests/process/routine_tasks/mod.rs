@@ -9,6 +9,7 @@ use std::io::Write as _;
 use std::process::{Command, Stdio};
 
 use crate::nodes::Node;
+use crate::polling::wait_for_logs;
 use serde_json::Value;
 
 const BINARY: &str = env!("CARGO_BIN_EXE_highwater");
@@ -76,6 +77,7 @@ fn json(node: &Node, arguments: &str) -> Value {
 fn node_with_orders() -> Node {
     let node = start_node();
     check(&node, "topic create orders -p 2", 0, "created");
+    wait_for_logs(command(&node, BINARY), "orders");
     let mut produce = command(&node, BINARY);
     produce.args(["produce", "orders", "-p", "0"]);
     assert_outcome(execute(&mut produce, &"record\n".repeat(10)), 0, "");

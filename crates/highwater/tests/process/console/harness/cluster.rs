@@ -10,6 +10,7 @@ use serde_json::Value;
 
 use super::{Browser, wait_until};
 use crate::nodes::highwater;
+use crate::polling::wait_for_logs;
 
 pub(crate) const AUTHORIZER: &str =
     "authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer";
@@ -156,7 +157,8 @@ impl TestCluster {
         command
     }
 
-    /// Runs a command that must succeed, and returns its standard output.
+    /// Runs a command that must succeed, and returns its standard output. After `topic create`,
+    /// waits until the leaders have created their logs.
     #[track_caller]
     pub(crate) fn run(&self, arguments: &[&str]) -> String {
         self.run_with_input(arguments, b"")
@@ -170,6 +172,9 @@ impl TestCluster {
         command.stdin(file.reopen().expect("a file"));
         let output = command.output().expect("a process");
         assert!(output.status.success(), "{arguments:?}: {output:?}");
+        if let ["topic", "create", topic, ..] = arguments {
+            wait_for_logs(self.command(&[]), topic);
+        }
         String::from_utf8_lossy(&output.stdout).into_owned()
     }
 

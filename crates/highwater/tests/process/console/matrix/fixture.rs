@@ -94,6 +94,11 @@ impl Fixture {
                 .collect();
             cluster.run(&words.iter().map(String::as_str).collect::<Vec<_>>());
         }
+        // The tests compare this topic's description before and after their requests.
+        wait_until("both live brokers are in the ISR", || {
+            let topics = cluster.json(&["topic", "describe", "public-moving"]);
+            topics[0]["partitions"][0]["in_sync"][1].is_number()
+        });
         for topic in ["listed", "hidden-topic"] {
             cluster.run_with_input(&["produce", topic], format!("{HIDDEN}record").as_bytes());
         }
