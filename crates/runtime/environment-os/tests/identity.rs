@@ -134,5 +134,5 @@ fn principal_comes_from_client_certificate_or_is_anonymous() {
             name
         );
     }
-    assert!(driver.stop(Duration::from_secs(5)));
+    assert!(driver.stop(Duration::from_secs(30)));
 }

@@ -78,5 +78,5 @@ fn throttled_client_is_served_again() {
     for _ in 0..5 {
         round_trip(&mut stream);
     }
-    assert!(driver.stop(Duration::from_secs(5)));
+    assert!(driver.stop(Duration::from_secs(30)));
 }

@@ -75,6 +75,8 @@ export class Cluster {
     return new kafkajs.Kafka({
       clientId,
       brokers: this.description.bootstrap_servers.split(","),
+      // The default of one second includes the TLS handshake.
+      connectionTimeout: 30_000,
       logLevel: kafkajs.logLevel.NOTHING,
       ...(this.description.command_config && {
         ssl: { ca: this.readFile("ca.pem") },

@@ -477,11 +477,12 @@ fn driver_reports_outcome_of_tcp_and_in_memory_calls() {
         );
         expected.push(request);
     }
-    let free = std::net::TcpListener::bind("127.0.0.1:0")
-        .expect("bound")
-        .local_addr()
-        .expect("known")
-        .port();
+    // The accepted connection keeps other tests from binding the port of the closed listener.
+    let listener = std::net::TcpListener::bind("127.0.0.1:0").expect("bound");
+    let free = listener.local_addr().expect("known").port();
+    let _client = TcpStream::connect(("127.0.0.1", free)).expect("connected");
+    let _accepted = listener.accept().expect("accepted");
+    drop(listener);
     fixture.call(9, Lane::Fetch, "127.0.0.1", free, request(b'e', 0, 9));
     assert_eq!(
         fixture.next_event(),
