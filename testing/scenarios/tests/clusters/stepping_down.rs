@@ -34,23 +34,7 @@ fn start_replicas(properties: &str) -> Fixture {
 
 /// Starts dedicated controllers, followed by three brokers that host the replicas.
 fn start_with_dedicated_controllers(layout: Layout) -> Fixture {
-    let mut fixture = Fixture::new(layout, "");
-    let controllers = fixture.first_broker;
-    let voters = Vec::from_iter((1..=controllers).map(|id| format!("{id}@n{id}:9093"))).join(",");
-    // By default, the controllers would also have broker settings.
-    for id in 1..=controllers {
-        let properties = format!(
-            "node.id={id}\n\
-             process.roles=controller\n\
-             listeners=CONTROLLER://n{id}:9093\n\
-             log.dirs=/data\n\
-             controller.listener.names=CONTROLLER\n\
-             controller.quorum.voters={voters}\n"
-        );
-        fixture.cluster.replace_properties(id - 1, &properties);
-    }
-    fixture.start_nodes();
-    fixture.run_for_secs(5);
+    let mut fixture = start_cluster(layout, "");
     let first = broker_id(fixture.first_broker).0;
     create_topic(&mut fixture, &[first, first + 1, first + 2]);
     fixture
