@@ -24,7 +24,8 @@ impl MetadataListener for Broker {
     }
 
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {
-        apply_metadata(self, cx, image, delta);
+        self.forwarding
+            .hold_responses_during(cx, |cx| apply_metadata(self, cx, image, delta));
     }
 
     fn on_fetch_completed(&self, cx: &mut Context<'_>) {
@@ -42,8 +43,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     assert!(cx.owns_background, "metadata updates are background work");
     let fenced = &broker.discovery.leader_queries.fenced;
     fenced.record(cx.now.instant, delta);
-    // Update the listeners first: publishing the image triggers the response to the config change,
-    // and the change must be in effect by then.
+    // Update the listeners first, so that a setting is in effect once clients can describe it.
     if broker.metadata_log.is_caught_up() {
         broker.listener_settings.update(&image, delta);
         broker.timeline_sync.on_metadata(cx, &image, delta);
@@ -101,7 +101,6 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     if affects_elections && broker.replicas.log_reports.is_any_needed(&image) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
-    broker.forwarding.send_ready_responses(cx);
 }
 
 /// A broker in controlled shutdown waits until all other brokers know the new leaders, so they

@@ -89,6 +89,8 @@ struct Handling {
 struct State {
     last_request_number: u64,
     pending: BTreeMap<u64, ForwardedRequest>,
+    /// Whether the published image may have changes that are not in effect yet.
+    is_applying: bool,
 }
 
 struct ForwardedRequest {
@@ -298,16 +300,29 @@ impl Forwarding {
         self.send_ready_responses(cx);
     }
 
+    /// Runs `apply`, which publishes an image and then acts on it. Responses that wait for the
+    /// image are sent only afterwards, so that the log of a new topic is open by then.
+    pub(crate) fn hold_responses_during(
+        &self,
+        cx: &mut Context<'_>,
+        apply: impl FnOnce(&mut Context<'_>),
+    ) {
+        locked(&self.state).is_applying = true;
+        apply(cx);
+        locked(&self.state).is_applying = false;
+        self.send_ready_responses(cx);
+    }
+
     /// Sends the held responses whose changes have been applied or whose deadline has passed.
-    pub(crate) fn send_ready_responses(&self, cx: &mut Context<'_>) {
-        let applied = self.shared.image.load().position().offset.next();
+    fn send_ready_responses(&self, cx: &mut Context<'_>) {
+        let published = self.shared.image.load().position().offset.next();
         let mut state = locked(&self.state);
         let ready: Vec<u64> = state
             .pending
             .iter()
             .filter(|(_, forwarded)| match &forwarded.held_response {
                 Some((_, required_offset)) => {
-                    required_offset.is_some_and(|required_offset| required_offset <= applied)
+                    required_offset.is_some_and(|it| it <= published && !state.is_applying)
                         || cx.now.instant >= forwarded.deadline
                 }
                 None => false,

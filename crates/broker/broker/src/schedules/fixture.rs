@@ -317,7 +317,7 @@ impl Fixture {
         for output in out {
             match output {
                 Output::Reply(id, reply) => self.record_response(id, reply),
-                Output::Call(call) if call.lane == Lane::Forward => {
+                Output::Call(call) if call.request.api_key() == ApiKey::CreateTopics.code() => {
                     self.respond_topic_exists(&call)
                 }
                 Output::Call(call) => self.pending().calls.push(call),
@@ -354,6 +354,10 @@ impl Fixture {
             records: Some(Records::from(batches)),
             ..Default::default()
         };
+        self.respond_to_fetch(call, partition);
+    }
+
+    pub(super) fn respond_to_fetch(&self, call: &Call, partition: PartitionData) {
         let topic = FetchableTopicResponse {
             partitions: vec![partition],
             ..Default::default()
@@ -445,6 +449,10 @@ impl Fixture {
             .background
             .run(&self.broker, &mut cx, move |_, _| body(&fixture));
         self.handle_outputs(out);
+    }
+
+    pub(super) fn has_responses(&self) -> bool {
+        !self.responses.lock().is_empty()
     }
 
     /// Returns the response to a request. Panics unless there is exactly one.

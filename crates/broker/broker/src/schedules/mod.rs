@@ -7,6 +7,7 @@
 
 mod failed_directory;
 mod fixture;
+mod forwarding;
 mod maintenance;
 mod ownership;
 mod partition;

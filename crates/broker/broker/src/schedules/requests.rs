@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use codec::{Frame, Records, Text};
+use protocol::messages::create_topics::{CreatableTopic, CreateTopicsRequest};
 use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, ReplicaState};
 use protocol::messages::metadata::{MetadataRequest, MetadataRequestTopic};
 use protocol::messages::offset_commit::{
@@ -18,6 +19,7 @@ use super::fixture::{FOLLOWER, FOLLOWER_EPOCH, TOPIC_ID};
 const PRODUCE_VERSION: i16 = 13;
 const FETCH_VERSION: i16 = 17;
 const METADATA_VERSION: i16 = 12;
+pub(super) const CREATE_TOPICS_VERSION: i16 = 7;
 const OFFSET_API_VERSION: i16 = 7;
 const GROUP: &str = "group";
 /// Request timeout. It expires only when a test advances the clock.
@@ -30,6 +32,7 @@ pub(super) enum TestRequest {
     Produce(ProduceRequest),
     Fetch(FetchRequest),
     Metadata(MetadataRequest),
+    CreateTopics(CreateTopicsRequest),
     OffsetCommit(OffsetCommitRequest),
     OffsetFetch(OffsetFetchRequest),
 }
@@ -112,6 +115,16 @@ impl TestRequest {
         })
     }
 
+    pub(super) fn create_topic(name: &str) -> Self {
+        Self::CreateTopics(CreateTopicsRequest {
+            topics: vec![CreatableTopic {
+                name: name.into(),
+                ..Default::default()
+            }],
+            ..Default::default()
+        })
+    }
+
     /// Commits `offset` for the test partition, outside of any group generation.
     pub(super) fn commit_offset(offset: i64) -> Self {
         let partition = OffsetCommitRequestPartition {
@@ -143,6 +156,7 @@ impl TestRequest {
             Self::Produce(request) => encode(PRODUCE_VERSION, request),
             Self::Fetch(request) => encode(FETCH_VERSION, request),
             Self::Metadata(request) => encode(METADATA_VERSION, request),
+            Self::CreateTopics(request) => encode(CREATE_TOPICS_VERSION, request),
             Self::OffsetCommit(request) => encode(OFFSET_API_VERSION, request),
             Self::OffsetFetch(request) => encode(OFFSET_API_VERSION, request),
         };
@@ -178,6 +192,11 @@ impl TestRequest {
                     session_id: response.session_id,
                 }
             }
+            Self::CreateTopics(_) => ResponseSummary {
+                error: decode::<CreateTopicsRequest>(CREATE_TOPICS_VERSION, frame).topics[0]
+                    .error_code,
+                ..ResponseSummary::default()
+            },
             Self::OffsetCommit(_) => {
                 let response = decode::<OffsetCommitRequest>(OFFSET_API_VERSION, frame);
                 let mut partitions = response.topics.iter().flat_map(|it| &it.partitions);
