@@ -28,7 +28,9 @@ use views::command::CommandTarget;
 use zookeeper::Zookeeper;
 
 /// Timeout for all brokers to become ready.
-const STARTUP_TIMEOUT: Duration = Duration::from_secs(15);
+const STARTUP_TIMEOUT: Duration = Duration::from_secs(60);
+/// Timeout for one readiness check, including the TLS and SASL handshakes.
+const READINESS_TIMEOUT: Duration = Duration::from_secs(1);
 /// Interval between checks for signals, input and exited brokers.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const STARTUP_POLL_INTERVAL: Duration = Duration::from_millis(5);
@@ -113,7 +115,7 @@ fn wait_until_ready(
     stop: &StopSignal,
 ) -> Result<bool, Failure> {
     let deadline = Instant::now() + STARTUP_TIMEOUT;
-    let options = layout.client_options(POLL_INTERVAL)?;
+    let options = layout.client_options(READINESS_TIMEOUT)?;
     loop {
         if stop.is_requested() {
             return Ok(false);
