@@ -8,6 +8,9 @@ use std::process::{Child, Command, Stdio};
 
 use serde_json::Value;
 
+use crate::nodes::Node;
+use crate::polling::TIMEOUT;
+
 /// A child process that is killed on drop.
 struct ChildGuard(Child);
 
@@ -82,13 +85,14 @@ fn idle_connection_is_closed_after_max_idle_time() {
     let (_running, address) = start_dev_broker(directory.path(), &["connections.max.idle.ms=300"]);
     let mut stream = TcpStream::connect(&address).expect("it listens");
     // The default idle timeout is ten minutes.
+    stream.set_read_timeout(Some(TIMEOUT)).expect("a socket");
     assert_eq!(stream.read(&mut [0; 1]).expect("closed cleanly"), 0);
 }
 
 #[test]
 fn broker_responds_without_idle_timeout() {
     let settings = "listener.security.protocol.map=CLIENTS:PLAINTEXT\nconnections.max.idle.ms=-1";
-    assert_eq!(crate::nodes::Node::start("", settings).list(""), Ok(()));
+    assert_eq!(Node::start("", settings).list(""), Ok(()));
 }
 
 /// The version that the fake ZooKeeper reports for `/brokers/seqid`.
