@@ -37,5 +37,6 @@ pub use fixture::{Fixture, GROUP, TOPIC, seeds};
 pub use layout::{Layout, STORES, Store, broker_id, member_index};
 pub use produce_fetch::{START_TIME_MS, single_record_batch};
 pub use requests::*;
+pub use state::stored_directory_id;
 pub use waiting::TIMEOUT;
 pub use workload::{WORKLOAD_TOPIC, workload_settings};

@@ -8,9 +8,18 @@ use controller::Controller;
 use environment_sim::SimDisk;
 use metadata::{Image, PartitionRegistration};
 use metrics::Exposition;
-use types::PartitionIndex;
+use types::{PartitionIndex, Uuid};
 
 use crate::Fixture;
+
+/// Returns the ID of the first log directory, or `None` if it is not formatted.
+pub fn stored_directory_id(disk: &SimDisk) -> Option<Uuid> {
+    disk.inspect("/data/meta.properties".as_ref(), |bytes| {
+        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
+        let id = lines.find_map(|it| it.strip_prefix("directory.id="))?;
+        id.parse().ok()
+    })?
+}
 
 impl Fixture {
     #[track_caller]

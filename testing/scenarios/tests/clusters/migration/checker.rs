@@ -6,16 +6,16 @@ use std::sync::{Arc, Weak};
 use broker::Broker;
 use metadata::{MigrationState, Position};
 use metadata_store::Migration;
-use scenarios::WORKLOAD_TOPIC;
+use scenarios::{WORKLOAD_TOPIC, stored_directory_id};
 use simulator::Cluster;
-use types::{BrokerId, ControllerEpoch};
+use types::{BrokerId, ControllerEpoch, Uuid};
 
 use super::steps::{BROKERS, CONTROLLERS};
 
 #[derive(Default)]
 pub(super) struct MigrationChecker {
     /// The directory ID of the first controller.
-    quorum_identity: Option<String>,
+    quorum_identity: Option<Uuid>,
     /// The latest committed state of the quorum's log.
     committed: Option<(Position, MigrationState)>,
     leaders: BTreeMap<ControllerEpoch, BrokerId>,
@@ -34,14 +34,7 @@ impl MigrationChecker {
     /// Forgets the quorum's state if its disks have been formatted again.
     fn detect_new_quorum(&mut self, cluster: &Cluster) {
         let disk = cluster.simulation.disk(cluster.process(CONTROLLERS.start));
-        let directory_id = |bytes: &[u8]| -> Option<String> {
-            let mut lines = std::str::from_utf8(bytes).ok()?.lines();
-            let id = lines.find_map(|it| it.strip_prefix("directory.id="))?;
-            Some(id.to_owned())
-        };
-        let identity = disk
-            .inspect("/data/meta.properties".as_ref(), directory_id)
-            .flatten();
+        let identity = stored_directory_id(disk);
         if identity.is_some() && identity != self.quorum_identity {
             self.quorum_identity = identity;
             self.committed = None;

@@ -8,7 +8,8 @@ use protocol::ErrorCode;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use scenarios::{
-    Fixture, Layout, SAFE_DOWNGRADE, UPGRADE, broker_id, update_feature_request, workload_settings,
+    Fixture, Layout, SAFE_DOWNGRADE, UPGRADE, broker_id, stored_directory_id,
+    update_feature_request, workload_settings,
 };
 use simulator::Cluster;
 use types::Uuid;
@@ -101,17 +102,7 @@ pub(super) fn voter_ids(fixture: &Fixture) -> Vec<i32> {
 }
 
 pub(super) fn directory_id(fixture: &Fixture, member: usize) -> Uuid {
-    let read = |bytes: &[u8]| {
-        let mut lines = std::str::from_utf8(bytes).ok()?.lines();
-        lines
-            .find_map(|it| it.strip_prefix("directory.id="))?
-            .parse()
-            .ok()
-    };
-    let id = fixture
-        .disk(member)
-        .inspect("/data/meta.properties".as_ref(), read);
-    id.flatten().expect("a directory ID")
+    stored_directory_id(&fixture.disk(member)).expect("a directory ID")
 }
 
 pub(super) fn replace_disk(fixture: &mut Fixture, member: usize) {
