@@ -120,7 +120,7 @@ pub(super) fn read(
     let file = match file {
         Some(file) if file.try_exists().unwrap_or(true) => server::read(file)?,
         Some(file) => {
-            other_images::reject_unread_file(Path::new(other_images::BITNAMI_FILE), file)?;
+            other_images::reject_unread_file(file)?;
             tracing::info!("{} does not exist", file.display());
             Properties::default()
         }

@@ -1,6 +1,7 @@
 //! Tests of `server --from-environment` with the variables of Kafka's container images.
 
 use std::net::TcpListener;
+use std::process::Command;
 
 use crate::nodes::highwater;
 
@@ -57,4 +58,25 @@ fn log4j_variables_are_applied_or_reported() {
         log.contains("starts with variables") && log.contains(root),
         "{log}"
     );
+}
+
+#[test]
+#[ignore = "needs unprivileged mount namespaces"]
+fn file_mounted_for_other_image_is_rejected() {
+    let script = r#"mount -t tmpfs tmpfs /opt && install -D /dev/null "$1" &&
+        exec "$0" config check --from-environment /opt/missing.properties"#;
+    for (path, is_rejected) in [
+        ("/opt/bitnami/kafka/config/server.properties", true),
+        ("/opt/bitnami/kafka/conf/server.properties", true),
+        ("/opt/kafka/config/kraft/server.properties", true),
+        ("/opt/kafka/config/log4j.properties", false),
+    ] {
+        let output = Command::new("unshare")
+            .args(["--user", "--map-root-user", "--mount", "sh", "-c", script])
+            .args([env!("CARGO_BIN_EXE_highwater"), path])
+            .output()
+            .expect("util-linux is installed");
+        assert_eq!(output.status.success(), !is_rejected, "{output:?}");
+        assert_eq!(format!("{output:?}").contains(path), is_rejected);
+    }
 }

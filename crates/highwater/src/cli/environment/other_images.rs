@@ -15,8 +15,14 @@ use crate::cli::failure::USAGE;
 
 /// The prefix of broker settings in Bitnami's image.
 const SETTING_PREFIX: &str = "KAFKA_CFG_";
-/// The path at which users of Bitnami's image mount their settings.
-pub(super) const BITNAMI_FILE: &str = "/bitnami/kafka/config/server.properties";
+/// The directories in which users of other images mount their settings.
+const CONFIG_DIRECTORIES: [&str; 4] = [
+    "/bitnami/kafka/config",
+    "/opt/bitnami/kafka/config",
+    "/opt/bitnami/kafka/conf",
+    "/opt/kafka/config",
+];
+const CONFIG_FILES: [&str; 2] = ["server.properties", "kraft/server.properties"];
 
 /// Variable names, in which `*` matches any text, and their remedy. The last three entries are for
 /// wurstmeister's image, and the others for Bitnami's.
@@ -122,11 +128,15 @@ pub(super) fn reject_unsupported(
     ))
 }
 
-/// Fails if the settings are mounted at `unread` instead of `expected`.
-pub(super) fn reject_unread_file(unread: &Path, expected: &Path) -> Result<(), Failure> {
-    if !unread.exists() {
+/// Fails if the settings are mounted for another image instead of at `expected`.
+pub(super) fn reject_unread_file(expected: &Path) -> Result<(), Failure> {
+    let mut paths = CONFIG_DIRECTORIES
+        .iter()
+        .flat_map(|directory| CONFIG_FILES.map(|file| Path::new(directory).join(file)));
+    // A directory that only the other image's user can read may contain the file too.
+    let Some(unread) = paths.find(|it| it.try_exists().unwrap_or(true)) else {
         return Ok(());
-    }
+    };
     Err(Failure::new(
         USAGE,
         format!("only another Kafka image reads {}", unread.display()),
@@ -176,14 +186,6 @@ mod tests {
             let name = format!("KAFKA_{}", setting.name.to_uppercase().replace('.', "_"));
             assert_eq!(find_remedy(&name), None, "{name}");
         }
-    }
-
-    #[test]
-    fn file_mounted_for_other_image_is_rejected() {
-        let file = tempfile::NamedTempFile::new().unwrap();
-        let missing = file.path().with_extension("missing");
-        assert!(reject_unread_file(file.path(), &missing).is_err());
-        assert!(reject_unread_file(&missing, &missing).is_ok());
     }
 
     #[test]
