@@ -30,6 +30,18 @@ impl ReplicaOffsets {
             && self.high_watermark >= before.high_watermark_max
             && self.log_end >= before.log_end
     }
+
+    /// Returns the offsets for the next comparison. The last stable offset has to recover together
+    /// with a lowered high watermark.
+    fn into_baseline(mut self, before: Option<&Self>) -> Self {
+        if let Some(before) = before
+            && self.high_watermark < before.high_watermark_max
+            && self.log_end >= before.log_end
+        {
+            self.last_stable = self.last_stable.max(before.last_stable);
+        }
+        self
+    }
 }
 
 #[derive(Debug, Default)]
@@ -71,7 +83,7 @@ impl LastStableOffsetIsMonotonic {
                         replica.name, node.id.0, before.last_stable, current.last_stable
                     ));
                 }
-                self.replicas.insert(key, current);
+                self.replicas.insert(key, current.into_baseline(before));
             }
         }
     }
@@ -108,6 +120,8 @@ mod tests {
             log_end: 57,
         };
         assert!(!offsets(52, 51).has_regressed_from(&offsets(52, 52)));
-        assert!(offsets(57, 51).has_regressed_from(&offsets(52, 52)));
+        let lowered = offsets(52, 51).into_baseline(Some(&offsets(57, 57)));
+        assert!(offsets(57, 51).has_regressed_from(&lowered));
+        assert!(!offsets(57, 57).has_regressed_from(&lowered));
     }
 }
