@@ -4,7 +4,7 @@ mod dialer;
 mod revalidation;
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -24,6 +24,9 @@ use crate::failover::{HEAD_START, first_success};
 pub struct Options {
     /// Bootstrap addresses, as `host:port,host:port`.
     pub bootstrap: String,
+    /// The only cluster to connect to. If it is not set, the first response sets it. Clones share
+    /// it, so they stay with one cluster even if an address later leads to another.
+    pub cluster_id: Arc<OnceLock<String>>,
     pub client_id: String,
     /// Timeout for one request, including retries.
     pub timeout: Duration,
@@ -50,7 +53,6 @@ pub struct Cluster {
     brokers: BTreeMap<i32, Broker>,
     /// The brokers of the latest response that lists only unfenced ones.
     live_brokers: BTreeSet<i32>,
-    cluster_id: String,
     controller_id: i32,
     connections: BTreeMap<i32, Connection>,
     /// The broker for requests that any broker can handle, as long as it is connected.
@@ -80,13 +82,7 @@ enum CoordinatorType {
 impl Cluster {
     /// Loads the cluster metadata from the first bootstrap address that responds.
     pub fn connect(options: Options) -> Result<Self, ClientError> {
-        Self::connect_to(options, None)
-    }
-
-    /// Like [`Cluster::connect`], but skips the addresses of other clusters if an ID is given.
-    pub fn connect_to(options: Options, cluster_id: Option<&str>) -> Result<Self, ClientError> {
         let mut cluster = Self::new(options);
-        cluster.cluster_id = cluster_id.unwrap_or_default().to_owned();
         let deadline = Instant::now() + cluster.options.timeout;
         cluster.bootstrap()?;
         while cluster.brokers.is_empty() {
@@ -108,7 +104,6 @@ impl Cluster {
             options,
             brokers: BTreeMap::new(),
             live_brokers: BTreeSet::new(),
-            cluster_id: String::new(),
             controller_id: -1,
             connections: BTreeMap::new(),
             preferred_broker: None,
@@ -125,7 +120,7 @@ impl Cluster {
     }
 
     pub fn cluster_id(&self) -> &str {
-        &self.cluster_id
+        self.options.cluster_id.get().map_or("", String::as_str)
     }
 
     pub fn bootstrap_addresses(&self) -> &str {
@@ -217,9 +212,6 @@ impl Cluster {
                 connection.address() == format!("{}:{}", broker.host, broker.port)
             })
         });
-        if let Some(id) = &response.cluster_id {
-            self.cluster_id = id.to_string();
-        }
         self.controller_id = response.controller_id;
         for topic in &response.topics {
             let Some(name) = &topic.name else { continue };
@@ -552,6 +544,7 @@ mod tests {
     fn response_with_topics_adds_addresses_but_no_live_brokers() {
         let mut cluster = Cluster::new(Options {
             bootstrap: String::new(),
+            cluster_id: Default::default(),
             client_id: "test".to_owned(),
             timeout: Duration::ZERO,
             tls_config: None,

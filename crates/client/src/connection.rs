@@ -429,6 +429,7 @@ mod tests {
         let port = silent.local_addr().expect("an address").port();
         let options = Options {
             bootstrap: String::new(),
+            cluster_id: Default::default(),
             client_id: "test".to_owned(),
             timeout: Duration::from_millis(200),
             tls_config: None,

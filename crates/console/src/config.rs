@@ -12,7 +12,7 @@ use views::command::CommandTarget;
 
 pub struct Config {
     /// Returns the options for a new Kafka client. The console sets the client ID and the timeout,
-    /// and with [`Login::Sasl`] the credentials.
+    /// and with [`Login::Sasl`] the credentials. All results must share one cluster ID.
     pub client: Box<dyn Fn() -> client::Options + Send + Sync>,
     /// The cluster that pages name and that their commands connect to.
     pub target: CommandTarget,

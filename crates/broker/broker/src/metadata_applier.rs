@@ -11,6 +11,12 @@ use crate::discovery::{leader_queries, topic_creation};
 use crate::transactions::verification;
 
 impl Broker {
+    /// Returns `None` until a new broker has joined its cluster.
+    #[must_use]
+    pub fn cluster_id(&self) -> Option<&str> {
+        self.shared.cluster_id()
+    }
+
     /// Returns the metadata image that this broker has applied.
     #[must_use]
     pub fn image(&self) -> Image {

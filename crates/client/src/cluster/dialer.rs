@@ -12,8 +12,6 @@ use crate::connection::Connection;
 
 pub(crate) struct Dialer {
     options: Options,
-    /// Empty if any cluster is accepted.
-    cluster_id: String,
     timeout: Duration,
 }
 
@@ -21,7 +19,6 @@ impl Cluster {
     pub(crate) fn dialer(&self, timeout: Duration) -> Dialer {
         Dialer {
             options: self.options.clone(),
-            cluster_id: self.cluster_id.clone(),
             timeout,
         }
     }
@@ -46,13 +43,15 @@ impl Dialer {
     fn open(&self, host: &str, port: u16) -> Result<(Connection, MetadataResponse), ClientError> {
         let mut connection = Connection::open(host, port, &self.options, self.timeout)?;
         let response = connection.call(&broker_list_request(), i16::MAX)?;
-        let actual = response.cluster_id.as_deref().unwrap_or_default();
-        if !actual.is_empty() && !self.cluster_id.is_empty() && actual != self.cluster_id {
-            return Err(ClientError::OtherCluster {
-                address: connection.address().to_owned(),
-                actual: actual.to_owned(),
-                expected: self.cluster_id.clone(),
-            });
+        if let Some(actual) = response.cluster_id.as_deref().filter(|it| !it.is_empty()) {
+            let expected = self.options.cluster_id.get_or_init(|| actual.to_owned());
+            if actual != expected {
+                return Err(ClientError::OtherCluster {
+                    address: connection.address().to_owned(),
+                    actual: actual.to_owned(),
+                    expected: expected.clone(),
+                });
+            }
         }
         Ok((connection, response))
     }

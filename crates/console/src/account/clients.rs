@@ -1,6 +1,6 @@
 //! Opens and pools Kafka clients.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use authentication::Credentials;
@@ -21,9 +21,6 @@ pub(crate) struct Connector {
     /// The last known broker addresses, which keep the console working if its bootstrap broker
     /// is down.
     brokers: Mutex<Vec<String>>,
-    /// The first cluster that responded. An address may later lead to another one, which must not
-    /// receive changes that were made on the pages of this one.
-    cluster_id: OnceLock<String>,
 }
 
 impl Connector {
@@ -31,7 +28,6 @@ impl Connector {
         Self {
             config,
             brokers: Mutex::default(),
-            cluster_id: OnceLock::new(),
         }
     }
 
@@ -51,18 +47,7 @@ impl Connector {
                 options.bootstrap = format!("{},{address}", options.bootstrap);
             }
         }
-        let mut cluster = Cluster::connect_to(options, self.cluster_id.get().map(String::as_str))?;
-        let expected = self
-            .cluster_id
-            .get_or_init(|| cluster.cluster_id().to_owned());
-        // Concurrent first connections can reach different clusters.
-        if expected != cluster.cluster_id() {
-            return Err(ClientError::OtherCluster {
-                address: cluster.bootstrap_addresses().to_owned(),
-                actual: cluster.cluster_id().to_owned(),
-                expected: expected.clone(),
-            });
-        }
+        let mut cluster = Cluster::connect(options)?;
         cluster.disable_internal_topic_creation();
         self.remember_brokers(&cluster);
         Ok(cluster)
@@ -93,8 +78,8 @@ impl Clients {
     }
 
     /// Returns `None` until the console has reached the cluster.
-    pub(crate) fn cluster_id(&self) -> Option<&str> {
-        self.connector.cluster_id.get().map(String::as_str)
+    pub(crate) fn cluster_id(&self) -> Option<String> {
+        (self.connector.config.client)().cluster_id.get().cloned()
     }
 
     /// Opens a client that is not pooled.

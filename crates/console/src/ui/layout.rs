@@ -32,7 +32,7 @@ pub(crate) fn respond(context: &Context, page: &Page) -> Response {
             .notice.bad #offline role="alert" hidden data-keep {
                 "The console is unreachable, so this page is out of date. Reconnecting…"
             }
-            (target::label(context.account().clients.cluster_id()))
+            (target::label(context.account().clients.cluster_id().as_deref()))
             (heading(page, freshness))
             .notices role="status" {
                 @if let Some((_, message)) = completed { (notice(Tone::Good, sentence(&message))) }

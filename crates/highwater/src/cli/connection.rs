@@ -2,6 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
+use std::sync::{Arc, LazyLock, OnceLock};
 use std::time::Duration;
 
 use client::{ClientError, Cluster, Options};
@@ -14,6 +15,13 @@ use super::{Arguments, Failure, output};
 const BOOTSTRAP_SERVER_VARIABLE: &str = "HIGHWATER_BOOTSTRAP_SERVER";
 pub(super) const COMMAND_CONFIG_VARIABLE: &str = "HIGHWATER_COMMAND_CONFIG";
 const DEFAULT_BOOTSTRAP_SERVER: &str = "localhost:9092";
+
+/// Returns the [`Options::cluster_id`] of this process, so that all clients of a command connect to
+/// the same cluster.
+pub(super) fn cluster_id() -> Arc<OnceLock<String>> {
+    static ID: LazyLock<Arc<OnceLock<String>>> = LazyLock::new(Arc::default);
+    Arc::clone(&ID)
+}
 
 pub(crate) fn connect(arguments: &Arguments) -> Result<Cluster, Failure> {
     connect_with_timeout(
@@ -75,6 +83,7 @@ pub(super) fn resolve_target(arguments: &Arguments, timeout: Duration) -> Result
     }
     let options = Options {
         bootstrap: bootstrap.to_owned(),
+        cluster_id: cluster_id(),
         client_id: "highwater".to_owned(),
         timeout,
         tls_config: settings.encryption,

@@ -105,6 +105,7 @@ impl TestCluster {
     fn connect(&self, client_id: &str) -> Cluster {
         let options = Options {
             bootstrap: self.bootstrap.clone(),
+            cluster_id: Default::default(),
             client_id: client_id.to_owned(),
             timeout: TIMEOUT,
             tls_config: None,

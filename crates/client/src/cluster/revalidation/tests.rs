@@ -35,6 +35,7 @@ impl MockBrokers {
         let bootstrap = format!("127.0.0.1:{}", brokers.add(2));
         let options = Options {
             bootstrap,
+            cluster_id: Default::default(),
             client_id: "test".to_owned(),
             timeout,
             tls_config: None,

@@ -8,10 +8,10 @@ use std::time::Duration;
 use client::Options;
 use settings::Properties;
 
-use crate::cli::Failure;
 use crate::cli::arguments::DevCommand;
 use crate::cli::command_config::{self, ClientSettings};
 use crate::cli::failure::FAILED;
+use crate::cli::{Failure, connection};
 
 use super::secure::SecurityFiles;
 use super::temporary::TemporaryDirectory;
@@ -157,6 +157,7 @@ impl Layout {
         } = security.transpose()?.unwrap_or_default();
         Ok(Options {
             bootstrap: self.bootstrap(),
+            cluster_id: connection::cluster_id(),
             client_id: "highwater".to_owned(),
             timeout,
             tls_config: encryption,

@@ -8,7 +8,7 @@ mod source_addresses;
 mod validation;
 
 use std::net::TcpListener;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use broker::Broker;
 use client::Options;
@@ -71,6 +71,9 @@ impl BoundConsole {
             tls,
         } = self;
         let node = broker.listener_security().config();
+        // The advertised address may lead to another cluster.
+        let cluster_id = broker.cluster_id().map(|id| OnceLock::from(id.to_owned()));
+        let cluster_id = Arc::new(cluster_id.unwrap_or_default());
         let policy = BrokerPolicy::new(broker, &config);
         let kafka = config.client_listener;
         let login = match node.sasl.get(&kafka.name) {
@@ -83,6 +86,7 @@ impl BoundConsole {
             target: CommandTarget::new(&bootstrap, None),
             client: Box::new(move || Options {
                 bootstrap: bootstrap.clone(),
+                cluster_id: Arc::clone(&cluster_id),
                 client_id: String::new(),
                 timeout: node.request_timeout,
                 tls_config: client_tls.as_ref().map(|tls| tls.current()),

@@ -318,3 +318,22 @@ fn read_only_console_rejects_changes() {
         );
     }
 }
+
+#[test]
+fn console_rejects_other_cluster_at_advertised_address() {
+    let other = Node::start("", "listener.security.protocol.map=CLIENTS:PLAINTEXT");
+    let settings = format!(
+        "advertised.listeners=INTERNAL://127.0.0.1:0,CLIENTS://{}",
+        other.address
+    );
+    let broker = Broker::start("PLAINTEXT", &settings);
+    let response = broker
+        .browser(1)
+        .post_api("topics/create", &json!({"topic": "orders"}));
+    assert!(
+        response
+            .assert_status(503)
+            .body
+            .contains("belongs to cluster")
+    );
+}

@@ -151,7 +151,6 @@ fn console_does_not_change_other_cluster_at_its_address() {
     let details = process.read_json();
     let browser = Browser::new(text(&details, "console"));
     browser.get(text(&details, "link")).assert_status(303);
-    browser.page("topics");
 
     drop(first);
     let second = start_cluster();

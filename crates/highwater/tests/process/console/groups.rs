@@ -51,6 +51,7 @@ fn start_with_group() -> TestCluster {
 fn connect(cluster: &TestCluster) -> Cluster {
     let options = Options {
         bootstrap: cluster.bootstrap().to_owned(),
+        cluster_id: Default::default(),
         client_id: "<marquee>\u{1b}app".to_owned(),
         timeout: Duration::from_secs(60),
         tls_config: None,

@@ -4,7 +4,7 @@ use super::*;
 
 /// Returns the remaining broker of two, just after the other has stopped. The group `billing` has
 /// offsets in the topic `online`, and in `split`, which has an offline partition.
-fn start_cluster_with_stopped_broker() -> TestBroker {
+pub(super) fn start_cluster_with_stopped_broker() -> TestBroker {
     let port = nodes::free_port();
     let quorum = format!(
         "listener.security.protocol.map=CLIENTS:PLAINTEXT,CONTROLLER:PLAINTEXT\n\

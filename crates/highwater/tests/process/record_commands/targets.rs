@@ -1,5 +1,8 @@
 //! Tests of the cluster that a command connects to, and of the commands that it suggests.
 
+use std::net::TcpListener;
+use std::{io, thread};
+
 use super::*;
 
 /// Lists the topics with a client properties file, an address variable and further options.
@@ -104,4 +107,32 @@ fn following_events_fails_if_cluster_is_replaced() {
     let output = follower.wait_with_output().expect("it exits");
     assert_eq!(output.status.code(), Some(FAILED), "{output:?}");
     assert!(format!("{output:?}").contains("was replaced"), "{output:?}");
+}
+
+#[test]
+fn waiting_check_rejects_result_of_other_cluster() {
+    let brokers = [
+        groups::start_cluster_with_stopped_broker(),
+        TestBroker::start(),
+    ];
+    let tunnel = TcpListener::bind("127.0.0.1:0").expect("a port");
+    let address = tunnel.local_addr().expect("an address").to_string();
+    let targets = brokers.each_ref().map(|it| it.0.address.clone());
+    // Each attempt opens one connection to the bootstrap address.
+    thread::spawn(move || {
+        for (target, client) in targets.iter().zip(tunnel.incoming()) {
+            let (client, server) = (client.unwrap(), TcpStream::connect(target).unwrap());
+            let responses = (server.try_clone().unwrap(), client.try_clone().unwrap());
+            for (mut from, mut to) in [(client, server), responses] {
+                thread::spawn(move || io::copy(&mut from, &mut to));
+            }
+        }
+    });
+    let arguments = ["-b", &address, "cluster", "health", "--wait", "60"];
+    let output = nodes::highwater().args(arguments).output().unwrap();
+    assert!(!output.status.success(), "{output:?}");
+    assert!(
+        format!("{output:?}").contains("belongs to cluster"),
+        "{output:?}"
+    );
 }

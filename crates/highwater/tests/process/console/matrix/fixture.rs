@@ -156,6 +156,7 @@ fn join_group(cluster: &TestCluster) -> Sender<()> {
     let ca = std::fs::read_to_string(cluster.path("ca.pem")).expect("a file");
     let options = Options {
         bootstrap: cluster.bootstrap().to_owned(),
+        cluster_id: Default::default(),
         client_id: format!("client{MARKUP}"),
         timeout: Duration::from_secs(30),
         tls_config: Some(client_tls(&ca)),
