@@ -16,12 +16,8 @@ const BOOTSTRAP_SERVER_VARIABLE: &str = "HIGHWATER_BOOTSTRAP_SERVER";
 pub(super) const COMMAND_CONFIG_VARIABLE: &str = "HIGHWATER_COMMAND_CONFIG";
 const DEFAULT_BOOTSTRAP_SERVER: &str = "localhost:9092";
 
-/// Returns the [`Options::cluster_id`] of this process, so that all clients of a command connect to
-/// the same cluster.
-pub(super) fn cluster_id() -> Arc<OnceLock<String>> {
-    static ID: LazyLock<Arc<OnceLock<String>>> = LazyLock::new(Arc::default);
-    Arc::clone(&ID)
-}
+/// Keeps all clients of a command on the same cluster.
+static CLUSTER_ID: LazyLock<Arc<OnceLock<String>>> = LazyLock::new(Arc::default);
 
 pub(crate) fn connect(arguments: &Arguments) -> Result<Cluster, Failure> {
     connect_with_timeout(
@@ -83,7 +79,7 @@ pub(super) fn resolve_target(arguments: &Arguments, timeout: Duration) -> Result
     }
     let options = Options {
         bootstrap: bootstrap.to_owned(),
-        cluster_id: cluster_id(),
+        cluster_id: Arc::clone(&CLUSTER_ID),
         client_id: "highwater".to_owned(),
         timeout,
         tls_config: settings.encryption,

@@ -7,6 +7,7 @@ use std::process::{Child, Command, ExitStatus, Output, Stdio};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
+use crate::nodes::Node;
 use crate::polling::wait_until;
 
 const CLEAN_SHUTDOWN_FILE: &str = "broker-1/data/.kafka_cleanshutdown";
@@ -328,4 +329,16 @@ fn failed_dev_cluster_keeps_logs_until_next_start() {
             1
         );
     }
+}
+
+#[test]
+fn dev_does_not_adopt_cluster_on_its_port() {
+    let other = Node::start("", "listener.security.protocol.map=CLIENTS:PLAINTEXT");
+    let (_, port) = other.address.split_once(':').expect("a port");
+    let mut command = highwater();
+    command.args(["dev", "--brokers", "1", "--no-console", "--port", port]);
+    let mut dev = ChildGuard::start(command.stdout(Stdio::piped()).stderr(Stdio::null()));
+    let mut output = BufReader::new(dev.0.stdout.take().expect("piped")).lines();
+    assert!(output.next().is_none());
+    assert_eq!(dev.0.wait().expect("it exits").code(), Some(1));
 }

@@ -1,23 +1,24 @@
 //! Chooses the ports and directories for `highwater dev`, and writes each broker's properties file.
 
 use std::fs;
-use std::net::TcpListener;
 use std::path::{Path, PathBuf};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use client::Options;
+use environment_os::OsDisk;
+use partition_log::LogDirectory;
 use settings::Properties;
 
 use crate::cli::arguments::DevCommand;
 use crate::cli::command_config::{self, ClientSettings};
 use crate::cli::failure::FAILED;
-use crate::cli::{Failure, connection};
+use crate::cli::{Failure, server};
 
+use super::ports::PortAllocator;
 use super::secure::SecurityFiles;
 use super::temporary::TemporaryDirectory;
 
-/// The default port of Kafka clients.
-const DEFAULT_PORT: u16 = 9092;
 /// Number of brokers if neither `--brokers` nor an existing data directory determines it.
 const DEFAULT_BROKERS: u16 = 3;
 /// Number of voters. A cluster with fewer brokers uses a single voter, because two voters cannot
@@ -57,6 +58,7 @@ pub(super) struct Layout {
     /// Set if the cluster uses TLS and SASL.
     pub(super) secure: Option<SecurityFiles>,
     pub(super) brokers: Vec<BrokerLayout>,
+    cluster_id: Arc<OnceLock<String>>,
 }
 
 impl Layout {
@@ -119,6 +121,7 @@ impl Layout {
             zookeeper_port: zookeeper,
             secure,
             brokers: layouts,
+            cluster_id: Arc::default(),
         })
     }
 
@@ -148,6 +151,17 @@ impl Layout {
         addresses.join(",")
     }
 
+    /// Returns `None` until the first broker has stored the ID. Clients must not learn it from a
+    /// port, which another cluster may have bound first.
+    pub(super) fn load_cluster_id(&self) -> Option<&String> {
+        self.cluster_id.get().or_else(|| {
+            let config = server::read_config(&self.brokers[0].properties_file()).ok()?;
+            let mut directories = config.log_dirs.iter();
+            let id = directories.find_map(|it| LogDirectory::cluster_id_at(&OsDisk, it))?;
+            Some(self.cluster_id.get_or_init(|| id))
+        })
+    }
+
     /// Returns the options of a client that has the generated credentials, if there are any.
     pub(super) fn client_options(&self, timeout: Duration) -> Result<Options, Failure> {
         let security = self.secure.as_ref();
@@ -157,7 +171,7 @@ impl Layout {
         } = security.transpose()?.unwrap_or_default();
         Ok(Options {
             bootstrap: self.bootstrap(),
-            cluster_id: connection::cluster_id(),
+            cluster_id: Arc::clone(&self.cluster_id),
             client_id: "highwater".to_owned(),
             timeout,
             tls_config: encryption,
@@ -187,30 +201,13 @@ fn lay_out_brokers(
     directory: &Path,
     ports: &mut PortAllocator,
 ) -> Result<Vec<BrokerLayout>, Failure> {
-    let first = match command.port {
-        Some(0) => None,
-        Some(first) => Some(first),
-        None => ports
-            .try_reserve(DEFAULT_PORT, brokers)
-            .then_some(DEFAULT_PORT),
-    };
-    let mut layouts = Vec::new();
-    for id in 1..=brokers {
-        let port = match first {
-            Some(first) => first.checked_add(id - 1).ok_or_else(|| {
-                Failure::usage(format!(
-                    "{brokers} ports starting at {first} would exceed 65535"
-                ))
-            })?,
-            None => ports.allocate()?,
-        };
-        layouts.push(BrokerLayout {
-            id,
-            port,
-            directory: directory.join(format!("broker-{id}")),
-        });
-    }
-    Ok(layouts)
+    let ports = ports.broker_ports(command.port, brokers)?;
+    let layouts = (1..=brokers).zip(ports).map(|(id, port)| BrokerLayout {
+        id,
+        port,
+        directory: directory.join(format!("broker-{id}")),
+    });
+    Ok(layouts.collect())
 }
 
 /// Returns the directory's existing security files, or creates them if `--secure` is set.
@@ -295,29 +292,6 @@ fn create_directory(data: Option<&Path>) -> Result<(PathBuf, Option<TemporaryDir
                 .map_err(|error| creation_error(&parent, &error))?;
             Ok((created.path().to_owned(), Some(created)))
         }
-    }
-}
-
-/// Allocates free ports. Each stays bound until this value is dropped, so no port is returned
-/// twice.
-#[derive(Default)]
-struct PortAllocator(Vec<TcpListener>);
-
-impl PortAllocator {
-    fn try_reserve(&mut self, first: u16, count: u16) -> bool {
-        let port = |number: u16| first.checked_add(number);
-        let bind = |number| TcpListener::bind(("127.0.0.1", port(number)?)).ok();
-        let listeners: Option<Vec<_>> = (0..count).map(bind).collect();
-        let all_free = listeners.is_some();
-        self.0.extend(listeners.unwrap_or_default());
-        all_free
-    }
-
-    fn allocate(&mut self) -> Result<u16, Failure> {
-        let listener = TcpListener::bind(("127.0.0.1", 0))?;
-        let port = listener.local_addr()?.port();
-        self.0.push(listener);
-        Ok(port)
     }
 }
 
@@ -474,7 +448,7 @@ mod tests {
         let layout = Layout::create(&arguments).expect("a layout");
         let ports: std::collections::BTreeSet<_> = layout.ports().collect();
         assert!(ports.len() == 3 && !ports.contains(&0), "{ports:?}");
-        assert!(!ports.contains(&DEFAULT_PORT), "{ports:?}");
+        assert!(!ports.contains(&9092), "{ports:?}");
     }
 
     #[test]

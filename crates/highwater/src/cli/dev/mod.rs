@@ -3,6 +3,7 @@
 
 mod layout;
 mod nodes;
+mod ports;
 mod secure;
 mod temporary;
 mod zookeeper;
@@ -123,8 +124,9 @@ fn wait_until_ready(
         if let Some(exited) = nodes.take_exited().first() {
             return Err(nodes.startup_failure(exited));
         }
-        match Cluster::connect(options.clone()) {
-            Ok(cluster) if cluster.brokers().count() >= nodes.count() => return Ok(true),
+        let cluster_id = layout.load_cluster_id();
+        match cluster_id.map(|_| Cluster::connect(options.clone())) {
+            Some(Ok(cluster)) if cluster.brokers().count() >= nodes.count() => return Ok(true),
             _ if Instant::now() >= deadline => {
                 let message = format!(
                     "not all brokers were ready within {} s",
