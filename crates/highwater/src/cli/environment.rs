@@ -2,6 +2,7 @@
 
 mod other_images;
 
+use std::io::ErrorKind;
 use std::path::Path;
 
 use environment::Disk as _;
@@ -118,7 +119,7 @@ pub(super) fn read(
     overrides: &[(String, String)],
 ) -> Result<Properties, Failure> {
     let file = match file {
-        Some(file) if file.try_exists().unwrap_or(true) => server::read(file)?,
+        Some(file) if may_exist(file) => server::read(file)?,
         Some(file) => {
             other_images::reject_unread_file(file)?;
             tracing::info!("{} does not exist", file.display());
@@ -134,6 +135,13 @@ pub(super) fn read(
     }
     other_images::reject_unsupported(variables(), &properties)?;
     Ok(properties)
+}
+
+/// Returns `true` also for a dangling link, and for a path in a directory that cannot be read.
+fn may_exist(path: &Path) -> bool {
+    !path
+        .symlink_metadata()
+        .is_err_and(|it| it.kind() == ErrorKind::NotFound)
 }
 
 /// Returns all environment variables that are valid UTF-8.
@@ -154,7 +162,9 @@ fn merge_variables(
         }
     }
     if properties.iter().next().is_none() {
-        tracing::info!("no configuration given; starting a single-node cluster");
+        tracing::warn!(
+            "no configuration given; starting a single-node cluster without authentication"
+        );
         for (key, value) in SINGLE_NODE_DEFAULTS {
             properties.set(key, value);
         }

@@ -32,7 +32,11 @@ fn variables_of_other_images_prevent_startup() {
         ("KAFKA_CFG_AUTHORIZER_CLASS_NAME", "KAFKA_AUTHORIZER_CLASS"),
         ("KAFKA_CLIENT_PASSWORDS", "SASL_JAAS_CONFIG"),
         ("KAFKA_INTER_BROKER_PASSWORD_FILE", "SASL_JAAS_CONFIG"),
-        ("KAFKA_TLS_EXTERNAL_CLIENT_AUTH", "KAFKA_SSL_CLIENT_AUTH"),
+        (
+            "KAFKA_TLS_EXTERNAL_CLIENT_AUTH",
+            "<LISTENER>_SSL_CLIENT_AUTH",
+        ),
+        ("KAFKA_TLS_TYPE", "KAFKA_SSL_CLIENT_AUTH=required"),
         ("KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_SSL_TRUSTSTORE"),
         ("KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_SSL"),
         ("KAFKA_CREATE_TOPICS", "topic create"),
@@ -63,20 +67,37 @@ fn log4j_variables_are_applied_or_reported() {
 #[test]
 #[ignore = "needs unprivileged mount namespaces"]
 fn file_mounted_for_other_image_is_rejected() {
-    let script = r#"mount -t tmpfs tmpfs /opt && install -D /dev/null "$1" &&
+    let script = r#"mount -t tmpfs tmpfs /opt && mount -t tmpfs tmpfs /etc &&
+        install -D /dev/null "$1" &&
         exec "$0" config check --from-environment /opt/missing.properties"#;
     for (path, is_rejected) in [
         ("/opt/bitnami/kafka/config/server.properties", true),
         ("/opt/bitnami/kafka/conf/server.properties", true),
         ("/opt/kafka/config/kraft/server.properties", true),
+        ("/etc/kafka/server.properties", true),
+        ("/opt/kafka.properties", true),
         ("/opt/kafka/config/log4j.properties", false),
     ] {
         let output = Command::new("unshare")
             .args(["--user", "--map-root-user", "--mount", "sh", "-c", script])
             .args([env!("CARGO_BIN_EXE_highwater"), path])
+            .env("KAFKA_LISTENERS", "PLAINTEXT://127.0.0.1:0")
+            .env("KAFKA_LOG_DIRS", "/opt/data")
             .output()
             .expect("util-linux is installed");
         assert_eq!(output.status.success(), !is_rejected, "{output:?}");
         assert_eq!(format!("{output:?}").contains(path), is_rejected);
     }
+}
+
+#[test]
+fn dangling_link_to_settings_is_rejected() {
+    let directory = tempfile::tempdir().expect("a directory");
+    let link = directory.path().join("node.properties");
+    std::os::unix::fs::symlink("missing", &link).expect("a link");
+    let mut command = highwater();
+    command
+        .args(["config", "check", "--from-environment"])
+        .arg(link);
+    assert_eq!(command.output().expect("a process").status.code(), Some(2));
 }

@@ -9,20 +9,26 @@ use std::path::Path;
 
 use settings::Properties;
 
-use super::setting_name;
+use super::{may_exist, setting_name};
 use crate::cli::Failure;
 use crate::cli::failure::USAGE;
 
 /// The prefix of broker settings in Bitnami's image.
 const SETTING_PREFIX: &str = "KAFKA_CFG_";
-/// The directories in which users of other images mount their settings.
-const CONFIG_DIRECTORIES: [&str; 4] = [
+/// The directories in which other images and packages keep their settings.
+const CONFIG_DIRECTORIES: [&str; 6] = [
     "/bitnami/kafka/config",
+    "/etc/highwater",
+    "/etc/kafka",
     "/opt/bitnami/kafka/config",
     "/opt/bitnami/kafka/conf",
     "/opt/kafka/config",
 ];
-const CONFIG_FILES: [&str; 2] = ["server.properties", "kraft/server.properties"];
+const CONFIG_FILES: [&str; 3] = [
+    "server.properties",
+    "kafka.properties",
+    "kraft/server.properties",
+];
 
 /// Variable names, in which `*` matches any text, and their remedy. The last three entries are for
 /// wurstmeister's image, and the others for Bitnami's.
@@ -54,7 +60,11 @@ const UNSUPPORTED: [(&[&str], &str); 12] = [
         ],
         "use KAFKA_SSL_KEYSTORE_* and KAFKA_SSL_TRUSTSTORE_*",
     ),
-    (&["KAFKA_TLS_*AUTH"], "use KAFKA_SSL_CLIENT_AUTH"),
+    (
+        &["KAFKA_TLS_*AUTH"],
+        "use KAFKA_LISTENER_NAME_<LISTENER>_SSL_CLIENT_AUTH, because KAFKA_SSL_CLIENT_AUTH does \
+         not apply to SASL_SSL listeners",
+    ),
     (
         &[
             "KAFKA_ZOOKEEPER_PROTOCOL",
@@ -124,22 +134,25 @@ pub(super) fn reject_unsupported(
             "these variables of other Kafka images are not supported:{}",
             lines.concat()
         ),
-        "Replace or remove them. To keep existing data, set KAFKA_LOG_DIRS to its directory.",
+        "Replace or remove them. To keep existing data, set KAFKA_LOG_DIRS to its directory. \
+         Bitnami's image requires client certificates on SSL listeners by default: to keep that, \
+         set KAFKA_SSL_CLIENT_AUTH=required.",
     ))
 }
 
-/// Fails if the settings are mounted for another image instead of at `expected`.
+/// Fails if the settings are mounted at a common path other than `expected`.
 pub(super) fn reject_unread_file(expected: &Path) -> Result<(), Failure> {
-    let mut paths = CONFIG_DIRECTORIES
+    let directories = CONFIG_DIRECTORIES
         .iter()
-        .flat_map(|directory| CONFIG_FILES.map(|file| Path::new(directory).join(file)));
-    // A directory that only the other image's user can read may contain the file too.
-    let Some(unread) = paths.find(|it| it.try_exists().unwrap_or(true)) else {
+        .map(Path::new)
+        .chain(expected.parent());
+    let mut paths = directories.flat_map(|it| CONFIG_FILES.map(|file| it.join(file)));
+    let Some(unread) = paths.find(|it| may_exist(it)) else {
         return Ok(());
     };
     Err(Failure::new(
         USAGE,
-        format!("only another Kafka image reads {}", unread.display()),
+        format!("the settings in {} would be ignored", unread.display()),
         format!("Mount the file at {} instead.", expected.display()),
     ))
 }
