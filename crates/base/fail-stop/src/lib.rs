@@ -7,11 +7,13 @@
 //! A fatal panic does not unwind. Its thread keeps its locks until the process exits, so no other
 //! thread can read or persist a half-updated state.
 
+mod blocking;
 mod hook;
 mod injection;
 mod locks;
 mod scope;
 
+pub use blocking::run_blocking;
 pub use hook::{Severity, block_if_exiting, install_hook};
 pub use injection::injection_point;
 pub use locks::{Condvar, Guard, Mutex, MutexGuard, RwLock};

@@ -11,6 +11,7 @@ use axum::http::{Method, StatusCode, Uri};
 use axum::response::Response;
 use bytes::Bytes;
 use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::task::spawn_blocking;
 use tokio::time::timeout;
 
 use super::listener::Peer;
@@ -67,8 +68,9 @@ impl Limit {
             fail_stop::injection_point("console-request");
             work()
         };
-        let task = tokio::task::spawn_blocking(move || (fail_stop::catch(work), permit).0);
-        task.await.ok().flatten().ok_or_else(Error::internal)?
+        let task =
+            fail_stop::run_blocking(spawn_blocking, move || (fail_stop::catch(work), permit).0);
+        task.await.flatten().ok_or_else(Error::internal)?
     }
 }
 

@@ -26,7 +26,8 @@ type DecodeResult = Option<Result<DecodedBatch, BatchError>>;
 static DECODER: LazyLock<mpsc::Sender<(Batch, mpsc::SyncSender<DecodeResult>)>> =
     LazyLock::new(|| {
         let (sender, requests) = mpsc::channel::<(Batch, mpsc::SyncSender<_>)>();
-        thread::spawn(move || {
+        // If the thread cannot start, the queue is closed and the callers decode.
+        let _ = thread::Builder::new().spawn(move || {
             for (batch, reply) in requests {
                 // The caller waits for the result, so sending cannot fail.
                 let _ = reply.send(fail_stop::catch(move || DecodedBatch::decode(&batch)));
@@ -52,9 +53,9 @@ impl DecodedBatch {
             return Self::decode(batch);
         }
         let (reply, result) = mpsc::sync_channel(1);
-        DECODER
-            .send((batch.clone(), reply))
-            .expect("the decoder never exits");
+        if DECODER.send((batch.clone(), reply)).is_err() {
+            return Self::decode(batch);
+        }
         let result = result.recv().expect("the decoder always responds");
         result.expect("decoding does not panic")
     }

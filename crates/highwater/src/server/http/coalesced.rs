@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use tokio::sync::Mutex;
+use tokio::task::spawn_blocking;
 
 /// A run is followed by a pause of this many times its duration, up to [`PAUSE_MAX`].
 const PAUSE_FACTOR: u32 = 4;
@@ -32,7 +33,7 @@ impl<T: Clone + Send + 'static> Coalesced<T> {
         }
     }
 
-    /// Returns a fresh result, or `None` if the computation panicked.
+    /// Returns a fresh result, or `None` if the computation panicked or could not start.
     pub(super) async fn get(&self) -> Option<T> {
         let requested_at = Instant::now();
         let mut last_run = Arc::clone(&self.last_run).lock_owned().await;
@@ -44,7 +45,7 @@ impl<T: Clone + Send + 'static> Coalesced<T> {
         }
         let compute = Arc::clone(&self.compute);
         // The task holds the lock, so a client that disconnects cannot cause a concurrent run.
-        let task = tokio::task::spawn_blocking(move || {
+        let task = fail_stop::run_blocking(spawn_blocking, move || {
             *last_run = None;
             let started_at = Instant::now();
             let result = fail_stop::catch(&*compute)?;
@@ -55,6 +56,6 @@ impl<T: Clone + Send + 'static> Coalesced<T> {
             });
             Some(result)
         });
-        task.await.ok()?
+        task.await?
     }
 }

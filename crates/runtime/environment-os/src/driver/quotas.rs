@@ -5,6 +5,7 @@
 //! `max.connections`; the least recently used client connections are closed to make room.
 
 use std::collections::{BTreeMap, HashMap};
+use std::io;
 use std::net::IpAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -161,7 +162,11 @@ impl ConnectionQuotas {
         for host in hosts.filter(|host| host.parse::<IpAddr>().is_err()) {
             let (quotas, quota, host) = (self.clone(), quota.clone(), host.clone());
             runtime.spawn(async move {
-                match tokio::net::lookup_host((host.as_str(), 0)).await {
+                let lookup = fail_stop::catch_async(tokio::net::lookup_host((host.as_str(), 0)));
+                match lookup
+                    .await
+                    .unwrap_or_else(|| Err(io::Error::other("no thread is available")))
+                {
                     Ok(addresses) => {
                         let addresses: Vec<IpAddr> = addresses.map(|it| it.ip()).collect();
                         quotas.add_resolved_override(&quota, &host, &addresses);

@@ -18,6 +18,7 @@ use environment::{StoreError, StoreRequest, StoreResponse};
 use fail_stop::Mutex;
 use settings::{ObjectStoreConfig, StoreBackend};
 use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::task::spawn_blocking;
 
 use body::Body;
 use cloud::Cloud;
@@ -221,8 +222,8 @@ async fn within<T>(timeout: Duration, future: impl Future<Output = Result<T>>) -
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T> + Send + 'static,
 ) -> Result<T> {
-    let result = tokio::task::spawn_blocking(work).await;
-    result.unwrap_or_else(errors::task_failed)
+    let result = fail_stop::run_blocking(spawn_blocking, work).await;
+    result.unwrap_or_else(|| Err(StoreError::Failed("no thread is available".into())))
 }
 
 #[cfg(test)]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use fail_stop::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Semaphore, watch};
+use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 use tracing::warn;
 
@@ -150,10 +151,10 @@ impl Resolver {
     async fn run_lookup(&self, host: String) -> LookupResult {
         let _permit = self.permits.acquire().await;
         let lookup_fn = Arc::clone(&self.lookup_fn);
-        match self.runtime.spawn_blocking(move || lookup_fn(&host)).await {
-            Ok(Ok(addresses)) if addresses.is_empty() => Err("it has no address".to_owned()),
-            Ok(result) => result.map_err(|error| error.to_string()),
-            Err(error) => Err(error.to_string()),
+        match fail_stop::run_blocking(spawn_blocking, move || lookup_fn(&host)).await {
+            Some(Ok(addresses)) if addresses.is_empty() => Err("it has no address".to_owned()),
+            Some(result) => result.map_err(|error| error.to_string()),
+            None => Err("no thread is available".to_owned()),
         }
     }
 
