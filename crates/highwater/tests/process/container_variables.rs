@@ -36,6 +36,10 @@ fn variables_of_other_images_prevent_startup() {
             "KAFKA_TLS_EXTERNAL_CLIENT_AUTH",
             "<LISTENER>_SSL_CLIENT_AUTH",
         ),
+        (
+            "KAFKA_CFG_LISTENER_NAME_SASL_SSL_SSL_CLIENT_AUTH",
+            "use KAFKA_LISTENER_NAME_SASL__SSL_SSL_CLIENT_AUTH",
+        ),
         ("KAFKA_TLS_TYPE", "KAFKA_SSL_CLIENT_AUTH=required"),
         ("KAFKA_TLS_TRUSTSTORE_FILE", "KAFKA_SSL_TRUSTSTORE"),
         ("KAFKA_ZOOKEEPER_PROTOCOL", "KAFKA_ZOOKEEPER_SSL"),

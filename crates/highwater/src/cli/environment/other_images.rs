@@ -135,6 +135,7 @@ pub(super) fn reject_unsupported(
             lines.concat()
         ),
         "Replace or remove them. To keep existing data, set KAFKA_LOG_DIRS to its directory. \
+         Double each underscore in <LISTENER>, as in SASL__SSL. \
          Bitnami's image requires client certificates on SSL listeners by default: to keep that, \
          set KAFKA_SSL_CLIENT_AUTH=required.",
     ))
@@ -150,10 +151,14 @@ pub(super) fn reject_unread_file(expected: &Path) -> Result<(), Failure> {
     let Some(unread) = paths.find(|it| may_exist(it)) else {
         return Ok(());
     };
+    let message = match unread.symlink_metadata() {
+        Ok(_) => format!("the settings in {} would be ignored", unread.display()),
+        Err(error) => format!("cannot check for settings in {}: {error}", unread.display()),
+    };
     Err(Failure::new(
         USAGE,
-        format!("the settings in {} would be ignored", unread.display()),
-        format!("Mount the file at {} instead.", expected.display()),
+        message,
+        format!("Mount the properties file at {}.", expected.display()),
     ))
 }
 
@@ -170,7 +175,12 @@ fn is_applied(name: &str, value: &str, properties: &Properties) -> bool {
 }
 
 fn standard_name(name: &str) -> Option<String> {
-    Some(format!("KAFKA_{}", name.strip_prefix(SETTING_PREFIX)?))
+    // Bitnami's image keeps the underscore in these two listener names.
+    let setting = name
+        .strip_prefix(SETTING_PREFIX)?
+        .replace("SASL_SSL_", "SASL__SSL_")
+        .replace("SASL_PLAINTEXT_", "SASL__PLAINTEXT_");
+    Some(format!("KAFKA_{setting}"))
 }
 
 fn find_remedy(name: &str) -> Option<String> {
