@@ -111,7 +111,8 @@ pub(super) async fn readyz(State(endpoints): State<Arc<Endpoints>>) -> Response 
     match check_readiness(&endpoints).await {
         Some(Ok(())) => pass("ready"),
         Some(Err(reason)) => fail(reason),
-        None => fail(STARTING),
+        None if endpoints.components.get().is_none() => fail(STARTING),
+        None => fail("the readiness check could not run: see the log"),
     }
 }
 
