@@ -2,12 +2,23 @@
 
 use super::Files;
 
-/// The fields that are added to each request. Tags start at "HW" in ASCII, far above those that
-/// Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str); 2] = [
-    ("alter_partition", "  WaitsForElr bool 0+ tag=18519@0+\n"),
-    ("broker_heartbeat", HEARTBEAT_FIELDS),
+/// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
+/// ASCII, far above those that Kafka assigns.
+const REQUEST_FIELDS: [(&str, &str, &str); 3] = [
+    (
+        "alter_partition",
+        "  WaitsForElr bool 0+ tag=18519@0+\n",
+        END_OF_REQUEST,
+    ),
+    ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
+    (
+        "create_topics",
+        "    HasBrokerMinIsr bool 5+ tag=18519@5+\n",
+        "  timeoutMs ",
+    ),
 ];
+
+const END_OF_REQUEST: &str = "\nresponse ";
 
 const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
@@ -23,12 +34,12 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
 
 /// Adds the fields to schemas that were read from Kafka's jars.
 pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
-    for (api, fields) in REQUEST_FIELDS {
+    for (api, fields, next) in REQUEST_FIELDS {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
         let missing = || format!("Kafka's jars have no request and response for {path}");
         let text = schemas.get_mut(&path).ok_or_else(missing)?;
-        let end_of_request = text.find("\nresponse ").ok_or_else(missing)?;
-        text.insert_str(end_of_request, fields);
+        let position = text.find(next).ok_or_else(missing)?;
+        text.insert_str(position, fields);
     }
     Ok(())
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use metadata::{Delta, Image};
 use replicas::runtime::context::Context;
 
+use crate::admin::topics;
 use crate::broker::Broker;
 use crate::cluster::metadata_log::{CatchUpStatus, MetadataFetcher, MetadataListener};
 use crate::discovery::{leader_queries, topic_creation};
@@ -78,6 +79,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         CatchUpStatus::Completed => delta,
         CatchUpStatus::JustCompleted(removed) => {
             broker.listener_settings.initialize(cx, &image);
+            topics::warn_if_min_isr_is_overridden(shared, &image);
             removed.iter().for_each(|topic| {
                 broker.replicas.note_removed_topic(cx, &image, topic);
                 broker

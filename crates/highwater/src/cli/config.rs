@@ -161,6 +161,9 @@ pub(crate) fn alter_settings(
     output: &Output,
 ) -> Result<(), Failure> {
     let result = configs::alter(cluster, resource, changes, mode)?;
+    if let Some(warning) = &result.warning {
+        output::print_warning(warning);
+    }
     let unknown = changes
         .iter()
         .filter_map(|change| match (resource, change) {

@@ -45,6 +45,8 @@ pub struct SettingChanges {
     /// The changes, such as `retention.ms=1000` or `retention.ms deleted`.
     pub changed: Vec<String>,
     pub dry_run: bool,
+    #[serde(skip)]
+    pub warning: Option<String>,
 }
 
 /// Changes settings. Sensitive values are hidden in the result.
@@ -68,7 +70,40 @@ pub fn alter(
     Ok(SettingChanges {
         changed: changes.iter().map(describe).collect(),
         dry_run: mode == ChangeMode::ValidateOnly,
+        warning: match (resource, mode) {
+            (Resource::AllBrokers, ChangeMode::Apply) => lower_min_isr_warning(cluster, changes),
+            _ => None,
+        },
     })
+}
+
+/// Reports the topics whose own `min.insync.replicas` is below a new cluster-wide value. Their
+/// creator may not know of that setting, because it can be added automatically.
+fn lower_min_isr_warning(cluster: &mut Cluster, changes: &[ConfigChange]) -> Option<String> {
+    let minimum: usize = changes.iter().find_map(|change| match change {
+        ConfigChange::Set(key, value) if key == "min.insync.replicas" => value.trim().parse().ok(),
+        _ => None,
+    })?;
+    let values = cluster.topics(None).and_then(|topics| {
+        cluster.min_in_sync(&Vec::from_iter(topics.iter().map(|it| it.name.as_str())))
+    });
+    let mut lower = match values {
+        Ok(values) => values.into_iter().filter(|(_, it)| *it < minimum),
+        Err(error) => {
+            return Some(format!(
+                "cannot check for topics with a lower value: {error}"
+            ));
+        }
+    };
+    let (topic, value) = lower.next()?;
+    let others = match lower.count() {
+        0 => String::new(),
+        count => format!(", and a lower value also remains on {count} more"),
+    };
+    Some(format!(
+        "topic {topic} still has min.insync.replicas={value}{others}. Remove each override with \
+         `highwater config delete topic TOPIC min.insync.replicas`"
+    ))
 }
 
 pub fn describe(

@@ -162,3 +162,31 @@ fn internal_topics_are_created_in_single_broker_cluster() {
     let minimum = topic_config_value(&mut fixture, "__transaction_state", "min.insync.replicas");
     assert_eq!(minimum.as_deref(), Some("1"));
 }
+
+#[test]
+fn min_isr_from_broker_file_is_stored_only_if_it_differs_from_cluster_default() {
+    let key = "min.insync.replicas";
+    for (in_file, after_change) in [("1", "3"), ("2", "2")] {
+        let mut fixture = Fixture::new(Layout::Separate(3), "default.replication.factor=3\n");
+        for member in 1..=3 {
+            fixture
+                .cluster
+                .configure(member, &format!("{key}={in_file}\n"));
+        }
+        fixture.start();
+        fixture.create_topic("explicit", 3, &[(key, "1")]);
+        for (name, version) in [("v4", 4), ("v7", 7)] {
+            let response = fixture.send(version, &create_topic_request(name, 1, 3));
+            assert_eq!(response.topics[0].error_code, 0);
+        }
+        assert_eq!(partition_and_replica_counts(&mut fixture, "auto"), (1, 3));
+        let assert_minimum = |fixture: &mut Fixture, expected| {
+            let actual = ["explicit", "v4", "v7", "auto"]
+                .map(|name| topic_config_value(fixture, name, key).unwrap().to_string());
+            assert_eq!(actual, ["1", expected, expected, expected]);
+        };
+        assert_minimum(&mut fixture, in_file);
+        fixture.set_cluster_default(key, "3");
+        assert_minimum(&mut fixture, after_change);
+    }
+}

@@ -2,38 +2,58 @@
 //! before they are forwarded. A dedicated controller may not have these settings.
 
 use bytes::Bytes;
-use codec::Text;
+use codec::Frame;
 use environment::Reply;
-use metadata::ConfigResource;
+use metadata::{ConfigResource, Image};
 use protocol::messages::create_topics::CreateTopicsRequest;
 use protocol::messages::create_topics::request::{CreatableTopic, CreatableTopicConfig};
 use protocol::messages::delete_topics::response::DeletableTopicResult;
 use protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
-use protocol::{ErrorCode, decode_request, decode_request_header, encode_request};
+use protocol::{ErrorCode, decode_request, decode_request_header, decode_response, encode_request};
+use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use types::Uuid;
 
+use super::forwarding::{Forwarding, RequestKind};
 use crate::api::request::Request;
 
 const MIN_IN_SYNC_REPLICAS: &str = "min.insync.replicas";
+/// The first version of CreateTopics that has tagged fields.
+const FLEXIBLE_VERSION: i16 = 5;
 
-/// Rewrites a CreateTopics request with [`add_local_min_isr`].
-pub(crate) fn add_local_min_isr_to_request(
+/// Forwards a CreateTopics request, after applying [`add_local_min_isr`].
+pub(crate) fn create_topics(
     shared: &Shared,
-    _: &Request<'_>,
-    frame: Bytes,
-) -> Result<Bytes, Reply> {
-    let rewrite = || {
-        local_min_isr(shared)?;
-        let (header, reader) = decode_request_header(frame.clone()).ok()?;
-        let mut body = decode_request::<CreateTopicsRequest>(&header, reader).ok()?;
-        add_local_min_isr(shared, &mut body.topics);
-        let client = header.client_id.as_ref().map(Text::as_str);
-        let (version, correlation) = (header.api_version, header.correlation_id);
-        let encoded = encode_request(version, correlation, client, &body).ok()?;
-        encoded.into_bytes().ok()
+    forwarding: &Forwarding,
+    cx: &mut Context<'_>,
+    request: &Request<'_>,
+    mut body: CreateTopicsRequest,
+) -> Reply {
+    add_local_min_isr(shared, &mut body.topics);
+    let to = request.to;
+    let version = match body.topics.iter().any(|it| it.has_broker_min_isr) {
+        true => to.version.max(FLEXIBLE_VERSION),
+        false => to.version,
     };
-    Ok(rewrite().unwrap_or(frame))
+    let encoded = encode_request(
+        version,
+        to.correlation_id,
+        request.client_id.as_deref(),
+        &body,
+    );
+    let Ok(Ok(frame)) = encoded.map(Frame::into_bytes) else {
+        return Reply::Close("CreateTopics cannot be re-encoded for forwarding".to_owned());
+    };
+    let respond =
+        Box::new(
+            move |frame| match decode_response::<CreateTopicsRequest>(version, frame) {
+                Ok((_, response)) => to.reply(&response),
+                Err(error) => Reply::Close(format!(
+                    "the controller's response cannot be decoded: {error}"
+                )),
+            },
+        );
+    forwarding.forward_with(cx, request.from, to, frame, RequestKind::Mutating, respond)
 }
 
 /// Adds `min.insync.replicas` from this broker's properties file to the topics that do not set it.
@@ -44,6 +64,7 @@ pub(crate) fn add_local_min_isr(shared: &Shared, topics: &mut [CreatableTopic]) 
     for topic in topics {
         let mut configs = topic.configs.iter();
         if !configs.any(|config| config.name.as_str() == MIN_IN_SYNC_REPLICAS) {
+            topic.has_broker_min_isr = true;
             topic.configs.push(CreatableTopicConfig {
                 name: MIN_IN_SYNC_REPLICAS.into(),
                 value: Some(minimum.into()),
@@ -56,23 +77,40 @@ pub(crate) fn add_local_min_isr(shared: &Shared, topics: &mut [CreatableTopic]) 
 /// controller or a cluster-wide default overrides it.
 ///
 /// The leader and the controller must use the same value, and a dedicated controller's file may not
-/// have it. The value is therefore stored as a topic config.
+/// have it. The value is therefore stored as a topic config, unless the controller has the same.
 fn local_min_isr(shared: &Shared) -> Option<&str> {
     let minimum = shared.config.static_value(MIN_IN_SYNC_REPLICAS)?;
     if shared.config.roles.controller || shared.config.zookeeper.is_some() {
         return None;
     }
     let image = shared.image.load();
-    let all_brokers = image.config(&ConfigResource::all_brokers());
-    let cluster_default = all_brokers.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
     // A new cluster stores the built-in default, which does not count as an override.
     let is_default = |value: &str| {
         let setting = settings::broker_setting(MIN_IN_SYNC_REPLICAS);
         setting.is_some_and(|setting| setting.is_default(value))
     };
-    cluster_default
-        .is_none_or(|value| is_default(value))
+    cluster_min_isr(&image)
+        .is_none_or(is_default)
         .then_some(minimum)
+}
+
+fn cluster_min_isr(image: &Image) -> Option<&str> {
+    let all_brokers = image.config(&ConfigResource::all_brokers())?;
+    all_brokers.get(MIN_IN_SYNC_REPLICAS).map(|it| &**it)
+}
+
+/// Warns if the cluster-wide `min.insync.replicas` is lower than that in this broker's file. A new
+/// cluster stores one, so raising the value in the files later does not change it.
+pub(crate) fn warn_if_min_isr_is_overridden(shared: &Shared, image: &Image) {
+    let number = |text: Option<&str>| text?.trim().parse::<u32>().ok();
+    if let Some(in_file) = number(shared.config.static_value(MIN_IN_SYNC_REPLICAS))
+        && let Some(stored) = number(cluster_min_isr(image)).filter(|it| *it < in_file)
+    {
+        tracing::warn!(
+            "the cluster-wide {MIN_IN_SYNC_REPLICAS}={stored} overrides the value {in_file} of \
+             this broker: run `highwater config set brokers {MIN_IN_SYNC_REPLICAS}={in_file}`"
+        );
+    }
 }
 
 /// Rejects a DeleteTopics request if `delete.topic.enable` is false in this broker's properties

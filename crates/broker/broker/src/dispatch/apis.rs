@@ -163,7 +163,7 @@ pub(crate) const APIS: &[Api] = &[
     api!(ListGroups, here list_groups::list_groups, [shared, group_coordinator]),
     api!(SaslHandshake, here not_supported::sasl_handshake),
     api!(ApiVersions, here api_versions::api_versions, [shared]),
-    api!(CreateTopics, controller topics::add_local_min_isr_to_request, [shared]),
+    api!(CreateTopics, here topics::create_topics, [shared, forwarding]),
     api!(DeleteTopics, controller topics::reject_deletion_if_disabled, [shared]),
     api!(DeleteRecords, here delete_records::delete_records, [shared, replicas]),
     api!(

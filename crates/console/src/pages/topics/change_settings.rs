@@ -246,11 +246,16 @@ fn effect_row(resource: &Resource, effect: &SettingPreview) -> Markup {
 }
 
 fn completion(page: &str, resource: &Resource, outcome: &SettingChanges) -> Completion {
+    let warning = outcome
+        .warning
+        .as_ref()
+        .map(|it| format!(" However, {it}."));
     Completion {
         message: format!(
-            "Changed {}: {}.",
+            "Changed {}: {}.{}",
             resource.label(),
-            outcome.changed.join(", ")
+            outcome.changed.join(", "),
+            warning.unwrap_or_default()
         ),
         url: resource_fields(resource).url(page),
     }

@@ -1,10 +1,9 @@
 //! Topic creation.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
 
 use metadata::records::{ConfigRecord, TopicRecord};
-use metadata::{Config, ConfigResource, ConfigResourceType, PartitionRegistration, Record};
+use metadata::{Config, ConfigResourceType, PartitionRegistration, Record};
 use settings::validate_topic_overrides;
 use types::{BrokerId, PartitionIndex, TopicId, TopicName, TopicNameError};
 
@@ -39,6 +38,8 @@ pub struct NewTopic {
     /// The manual replica assignment, or empty for automatic placement.
     pub assignments: Vec<(PartitionIndex, Vec<BrokerId>)>,
     pub configs: Vec<(String, Option<String>)>,
+    /// Whether `min.insync.replicas` in `configs` is from a broker's file, not from the client.
+    pub has_broker_min_isr: bool,
     /// Random seed for replica placement. It should differ between topics.
     pub seed: u64,
 }
@@ -241,6 +242,14 @@ fn create_one_topic(
         && !has_cluster_min_isr(cluster)
     {
         config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
+    } else if topic.has_broker_min_isr
+        && config
+            .get(MIN_IN_SYNC_REPLICAS)
+            .and_then(|it| it.trim().parse().ok())
+            == Some(cluster.default_min_in_sync_replicas())
+    {
+        // An override would hide later changes of the cluster-wide value.
+        config.remove(MIN_IN_SYNC_REPLICAS);
     }
     let record = TopicRecord {
         name: name.as_str().into(),
@@ -267,13 +276,13 @@ fn create_one_topic(
 }
 
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
-/// written when ELR is enabled merely repeats the default and does not count.
+/// written when ELR is enabled merely repeats the default and does not count. Neither does a value
+/// in the file that this record overrides.
 fn has_cluster_min_isr(cluster: Cluster<'_>) -> bool {
-    let dynamic = cluster.image.config(&ConfigResource::all_brokers());
-    let dynamic = dynamic.and_then(|config| config.get(MIN_IN_SYNC_REPLICAS));
-    let is_default = |value: &Arc<str>| value.trim().parse() == Ok(MIN_IN_SYNC_REPLICAS_DEFAULT);
-    cluster.settings.min_in_sync_replicas.is_some()
-        || dynamic.is_some_and(|value| !is_default(value))
+    let in_file = cluster.settings.min_in_sync_replicas;
+    let in_effect = cluster.default_min_in_sync_replicas();
+    in_effect != MIN_IN_SYNC_REPLICAS_DEFAULT
+        || in_file.is_some_and(|it| usize::try_from(it) == Ok(in_effect))
 }
 
 fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {

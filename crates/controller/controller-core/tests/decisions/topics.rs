@@ -93,6 +93,12 @@ fn min_isr_defaults_to_2_for_three_replicas_unless_configured() {
     simulation.settings.min_in_sync_replicas = Some(1);
     let file = new_topic(&mut simulation, "file", 1, 3);
     assert_eq!(minimum(create_topics(&mut simulation, file)), None);
+    simulation.settings.min_in_sync_replicas = Some(2);
+    let overridden = new_topic(&mut simulation, "overridden", 1, 3);
+    assert_eq!(
+        minimum(create_topics(&mut simulation, overridden)).as_deref(),
+        Some("2")
+    );
     simulation.settings.min_in_sync_replicas = None;
     set_config(
         &mut simulation,

@@ -92,6 +92,7 @@ fn new_topic(topic: &CreatableTopic, context: &DecisionContext<'_>) -> NewTopic 
                 (it.name.as_str().to_owned(), value)
             })
             .collect(),
+        has_broker_min_isr: topic.has_broker_min_isr,
         seed: context.random(),
     }
 }

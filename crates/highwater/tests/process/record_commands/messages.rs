@@ -72,3 +72,28 @@ fn explain_rejects_topic_with_several_partitions() {
     broker.run("topic create orders --partitions 2");
     broker.assert_fails("explain orders", "", REJECTED, "specify one");
 }
+
+#[test]
+fn raising_cluster_min_isr_warns_of_lower_overrides() {
+    let broker = TestBroker::start();
+    let raise = || {
+        broker
+            .run_successfully("config set brokers min.insync.replicas=2", "")
+            .1
+    };
+    broker.run("topic create inherits");
+    assert_eq!(raise(), "");
+    broker.run("topic create orders --config min.insync.replicas=1");
+    assert!(raise().contains("topic orders still has min.insync.replicas=1. "));
+}
+
+#[test]
+fn broker_warns_if_stored_min_isr_overrides_its_file() {
+    let mut broker = TestBroker::start_with("min.insync.replicas=2");
+    broker.run("config set brokers min.insync.replicas=1");
+    broker.0.kill();
+    broker.0.restart();
+    broker
+        .0
+        .wait_for("min.insync.replicas=1 overrides the value 2");
+}

@@ -109,6 +109,7 @@ impl NewTopic {
             replication_factor: self.replicas,
             assignments: assignments.collect(),
             configs: configs.collect(),
+            ..Default::default()
         }
     }
 

@@ -68,6 +68,8 @@ pub mod request {
         pub assignments: Vec<CreatableReplicaAssignment>,
         /// `Configs`, array of CreatableTopicConfig, versions 0+.
         pub configs: Vec<CreatableTopicConfig>,
+        /// `HasBrokerMinIsr`, bool, versions 5+, tag 18519.
+        pub has_broker_min_isr: bool,
     }
 
     impl Struct for CreatableTopic {
@@ -80,7 +82,18 @@ pub mod request {
             value.assignments =
                 reader.structs("CreatableTopic.Assignments", flexible, 6, version)?;
             value.configs = reader.structs("CreatableTopic.Configs", flexible, 3, version)?;
-            reader.skip_tags_if(flexible, "CreatableTopic")?;
+            if flexible {
+                let mut tags = reader.tags("CreatableTopic")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18519 => {
+                            value.has_broker_min_isr =
+                                reader.bool("CreatableTopic.HasBrokerMinIsr")?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -96,7 +109,17 @@ pub mod request {
                 version,
             )?;
             writer.structs("CreatableTopic.Configs", flexible, &self.configs, version)?;
-            writer.empty_tags_if(flexible);
+            if !(version >= 5) && self.has_broker_min_isr {
+                return not_in_version("CreatableTopic.HasBrokerMinIsr", version);
+            }
+            if flexible {
+                let count = writer.begin_tags();
+                if self.has_broker_min_isr {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.bool(self.has_broker_min_isr);
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }

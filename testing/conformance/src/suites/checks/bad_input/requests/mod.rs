@@ -100,6 +100,7 @@ impl Recorder {
             replication_factor: -1,
             assignments: vec![local_replica(0), local_replica(1)],
             configs: vec![retention],
+            ..Default::default()
         };
         let create = CreateTopicsRequest {
             topics: vec![topic],
@@ -157,6 +158,7 @@ impl Recorder {
             replication_factor: -1,
             assignments: vec![remote_replica],
             configs: Vec::new(),
+            ..Default::default()
         };
         let create = CreateTopicsRequest {
             topics: vec![new_topic],
