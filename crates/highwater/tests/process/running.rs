@@ -337,6 +337,7 @@ fn dev_does_not_adopt_cluster_on_its_port() {
     let (_, port) = other.address.split_once(':').expect("a port");
     let mut command = highwater();
     command.args(["dev", "--brokers", "1", "--no-console", "--port", port]);
+    command.arg("--data").arg(other.path("dev"));
     let mut dev = ChildGuard::start(command.stdout(Stdio::piped()).stderr(Stdio::null()));
     let mut output = BufReader::new(dev.0.stdout.take().expect("piped")).lines();
     assert!(output.next().is_none());

@@ -11,6 +11,7 @@ use protocol::messages::delete_topics::response::DeletableTopicResult;
 use protocol::messages::delete_topics::{DeleteTopicsRequest, DeleteTopicsResponse};
 use protocol::{ErrorCode, decode_request, decode_request_header, decode_response, encode_request};
 use replicas::runtime::context::Context;
+use replicas::runtime::return_address::ReturnAddress;
 use replicas::runtime::shared::Shared;
 use types::Uuid;
 
@@ -35,25 +36,26 @@ pub(crate) fn create_topics(
         true => to.version.max(FLEXIBLE_VERSION),
         false => to.version,
     };
-    let encoded = encode_request(
-        version,
-        to.correlation_id,
-        request.client_id.as_deref(),
-        &body,
-    );
+    let client = request.client_id.as_deref();
+    let encoded = encode_request(version, to.correlation_id, client, &body);
     let Ok(Ok(frame)) = encoded.map(Frame::into_bytes) else {
         return Reply::Close("CreateTopics cannot be re-encoded for forwarding".to_owned());
     };
-    let respond =
-        Box::new(
-            move |frame| match decode_response::<CreateTopicsRequest>(version, frame) {
-                Ok((_, response)) => to.reply(&response),
-                Err(error) => Reply::Close(format!(
-                    "the controller's response cannot be decoded: {error}"
-                )),
-            },
-        );
+    let respond = Box::new(move |frame| convert_response(to, version, frame));
     forwarding.forward_with(cx, request.from, to, frame, RequestKind::Mutating, respond)
+}
+
+/// Converts a CreateTopics response from `version` to the client's.
+fn convert_response(to: ReturnAddress, version: i16, frame: Bytes) -> Reply {
+    if version == to.version {
+        return to.reply_with_frame(Frame::from(frame));
+    }
+    match decode_response::<CreateTopicsRequest>(version, frame) {
+        Ok((_, response)) => to.reply(&response),
+        Err(error) => Reply::Close(format!(
+            "the controller's response cannot be decoded: {error}"
+        )),
+    }
 }
 
 /// Adds `min.insync.replicas` from this broker's properties file to the topics that do not set it.
