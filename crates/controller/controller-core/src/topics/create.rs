@@ -242,12 +242,7 @@ fn create_one_topic(
         && !has_cluster_min_isr(cluster)
     {
         config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
-    } else if topic.has_broker_min_isr
-        && config
-            .get(MIN_IN_SYNC_REPLICAS)
-            .and_then(|it| it.trim().parse().ok())
-            == Some(cluster.default_min_in_sync_replicas())
-    {
+    } else if topic.has_broker_min_isr && is_broker_min_isr_superseded(cluster, &config) {
         // An override would hide later changes of the cluster-wide value.
         config.remove(MIN_IN_SYNC_REPLICAS);
     }
@@ -273,6 +268,18 @@ fn create_one_topic(
         replication_factor,
         config,
     })
+}
+
+/// Returns whether a broker's `min.insync.replicas` applies anyway, or an operator has set a
+/// cluster-wide value that the broker has not received yet.
+fn is_broker_min_isr_superseded(cluster: Cluster<'_>, config: &Config) -> bool {
+    let in_effect = cluster.default_min_in_sync_replicas();
+    let is_dynamic = cluster
+        .dynamic_broker_config(MIN_IN_SYNC_REPLICAS)
+        .is_some();
+    let of_broker = config.get(MIN_IN_SYNC_REPLICAS);
+    of_broker.is_some_and(|it| it.trim().parse() == Ok(in_effect))
+        || (is_dynamic && in_effect != MIN_IN_SYNC_REPLICAS_DEFAULT)
 }
 
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
