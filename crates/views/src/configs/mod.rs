@@ -11,6 +11,9 @@ use crate::Failure;
 pub use preview::{SettingPreview, preview};
 pub use settings::HIDDEN;
 
+/// Maximum number of topics that a warning names.
+const LISTED_TOPICS_MAX: usize = 20;
+
 /// The optional parts of a [`SettingList`].
 #[derive(Clone, Copy, Debug)]
 pub struct DescribeOptions {
@@ -87,7 +90,7 @@ fn lower_min_isr_warning(cluster: &mut Cluster, changes: &[ConfigChange]) -> Opt
     let values = cluster.topics(None).and_then(|topics| {
         cluster.min_in_sync(&Vec::from_iter(topics.iter().map(|it| it.name.as_str())))
     });
-    let mut lower = match values {
+    let lower = match values {
         Ok(values) => values.into_iter().filter(|(_, it)| *it < minimum),
         Err(error) => {
             return Some(format!(
@@ -95,15 +98,18 @@ fn lower_min_isr_warning(cluster: &mut Cluster, changes: &[ConfigChange]) -> Opt
             ));
         }
     };
-    let (topic, value) = lower.next()?;
-    let others = match lower.count() {
-        0 => String::new(),
-        count => format!(", and a lower value also remains on {count} more"),
-    };
-    Some(format!(
-        "topic {topic} still has min.insync.replicas={value}{others}. Remove each override with \
-         `highwater config delete topic TOPIC min.insync.replicas`"
-    ))
+    let mut topics: Vec<String> = lower.map(|(topic, _)| topic).collect();
+    if topics.len() > LISTED_TOPICS_MAX {
+        let omitted = topics.drain(LISTED_TOPICS_MAX..).count();
+        topics.push(format!("and {omitted} more"));
+    }
+    (!topics.is_empty()).then(|| {
+        format!(
+            "these topics still have a lower value: {}. Raise each with `highwater config set \
+             topic TOPIC min.insync.replicas={minimum}`",
+            topics.join(", ")
+        )
+    })
 }
 
 pub fn describe(

@@ -20,8 +20,9 @@ pub(super) const SETTINGS: &[Setting] = &[
         .high()
         .cluster_wide()
         .doc(
-            "Minimum number of in-sync replicas for a write with acks=all. If it is not set \
-             anywhere, a new topic with three or more replicas gets a topic override of 2.",
+            "Minimum number of in-sync replicas for a write with acks=all. If it is 1 and no \
+             properties file says so, a new topic with three or more replicas gets a topic \
+             override of 2.",
         ),
     Setting::broker("auto.create.topics.enable", Kind::Boolean, Some("true"))
         .high()

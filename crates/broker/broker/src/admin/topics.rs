@@ -79,7 +79,7 @@ pub(crate) fn add_local_min_isr(shared: &Shared, topics: &mut [CreatableTopic]) 
 /// controller or a cluster-wide default overrides it.
 ///
 /// The leader and the controller must use the same value, and a dedicated controller's file may not
-/// have it. The value is therefore stored as a topic config, unless the controller has the same.
+/// have it. A value above 1 is therefore stored as a topic config.
 fn local_min_isr(shared: &Shared) -> Option<&str> {
     let minimum = shared.config.static_value(MIN_IN_SYNC_REPLICAS)?;
     if shared.config.roles.controller || shared.config.zookeeper.is_some() {

@@ -270,16 +270,14 @@ fn create_one_topic(
     })
 }
 
-/// Returns whether a broker's `min.insync.replicas` applies anyway, or an operator has set a
-/// cluster-wide value that the broker has not received yet.
+/// Returns whether a broker's `min.insync.replicas` merely repeats the default, or an operator has
+/// set a cluster-wide value that the broker has not received yet. A value in the controller's file
+/// does not count, because leaders do not inherit it.
 fn is_broker_min_isr_superseded(cluster: Cluster<'_>, config: &Config) -> bool {
-    let in_effect = cluster.default_min_in_sync_replicas();
-    let is_dynamic = cluster
-        .dynamic_broker_config(MIN_IN_SYNC_REPLICAS)
-        .is_some();
+    let is_default = |value: &str| value.trim().parse() == Ok(MIN_IN_SYNC_REPLICAS_DEFAULT);
     let of_broker = config.get(MIN_IN_SYNC_REPLICAS);
-    of_broker.is_some_and(|it| it.trim().parse() == Ok(in_effect))
-        || (is_dynamic && in_effect != MIN_IN_SYNC_REPLICAS_DEFAULT)
+    let stored = cluster.dynamic_broker_config(MIN_IN_SYNC_REPLICAS);
+    of_broker.is_some_and(|it| is_default(it)) || stored.is_some_and(|it| !is_default(it))
 }
 
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record

@@ -2,7 +2,8 @@
 
 use controller_core::{
     AlterOptions, AlterPartitionError, ConfigAlteration, ConfigOperation, Decision, FeatureUpdate,
-    UpgradeType, decide_incremental_alter_configs, decide_update_features,
+    NewTopic, UpgradeType, decide_create_topics, decide_incremental_alter_configs,
+    decide_update_features,
 };
 use metadata::records::ConfigRecord;
 use metadata::{ConfigResource, ConfigResourceType, ELIGIBLE_LEADER_REPLICAS_VERSION};
@@ -130,4 +131,32 @@ fn existing_broker_value_can_be_deleted_while_elr_is_enabled() {
     assert!(has_broker_value(&simulation));
     alter_min_isr(&mut simulation, ConfigResource::broker(id(1)), None);
     assert!(!has_broker_value(&simulation));
+}
+
+#[test]
+fn new_topic_keeps_min_isr_of_broker_only_if_leaders_would_inherit_less() {
+    for (cluster_wide, of_broker, expected) in [
+        (None, "2", Some("2")),
+        (None, "1", None),
+        (Some("1"), "2", Some("2")),
+        (Some("2"), "1", None),
+        (Some("3"), "2", None),
+    ] {
+        let mut simulation = Simulation::with_brokers(3);
+        simulation.settings.min_in_sync_replicas = Some(2);
+        set_elr_level(&mut simulation, 0);
+        alter_min_isr(&mut simulation, ConfigResource::all_brokers(), cluster_wide);
+        let topic = NewTopic {
+            name: "orders".into(),
+            id: simulation.topic_id(),
+            replication_factor: Some(3),
+            configs: vec![(KEY.into(), Some(of_broker.into()))],
+            has_broker_min_isr: true,
+            ..NewTopic::default()
+        };
+        let mut decision = decide_create_topics(simulation.cluster(), &[topic], false);
+        let created = decision.outcome.remove(0).expect("created");
+        let actual = created.config.get(KEY).map(|it| &**it);
+        assert_eq!(actual, expected, "{cluster_wide:?}, {of_broker}");
+    }
 }

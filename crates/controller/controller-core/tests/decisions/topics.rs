@@ -631,15 +631,3 @@ fn assignment_exceeding_store_limit_is_rejected() {
         "{rejection}"
     );
 }
-
-#[test]
-fn min_isr_of_lagging_broker_does_not_override_cluster_value() {
-    let key = "min.insync.replicas";
-    let mut simulation = Simulation::with_brokers(3);
-    set_config(&mut simulation, ConfigResource::all_brokers(), key, "2").expect("it may be set");
-    let mut topic = new_topic(&mut simulation, "orders", 1, 3);
-    topic.configs = vec![(key.into(), Some("1".into()))];
-    topic.has_broker_min_isr = true;
-    let created = create_topics(&mut simulation, topic).expect("created");
-    assert_eq!(created.config.get(key), None);
-}

@@ -84,7 +84,7 @@ fn raising_cluster_min_isr_warns_of_lower_overrides() {
     broker.run("topic create inherits");
     assert_eq!(raise(), "");
     broker.run("topic create orders --config min.insync.replicas=1");
-    assert!(raise().contains("topic orders still has min.insync.replicas=1. "));
+    assert!(raise().contains("still have a lower value: orders. "));
 }
 
 #[test]
