@@ -122,13 +122,6 @@ impl<'a> Cluster<'a> {
             .unwrap_or_else(|| self.static_min_in_sync_replicas())
     }
 
-    /// Returns the `min.insync.replicas` of topics without an override.
-    pub(crate) fn default_min_in_sync_replicas(&self) -> usize {
-        self.dynamic_broker_config(MIN_IN_SYNC_REPLICAS)
-            .and_then(|value| value.trim().parse().ok())
-            .unwrap_or_else(|| self.static_min_in_sync_replicas())
-    }
-
     /// Returns the `min.insync.replicas` that applies if there is no dynamic value.
     fn static_min_in_sync_replicas(&self) -> usize {
         let configured = self

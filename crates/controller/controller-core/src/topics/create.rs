@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::records::{ConfigRecord, TopicRecord};
-use metadata::{Config, ConfigResourceType, PartitionRegistration, Record};
+use metadata::{Config, ConfigResource, ConfigResourceType, PartitionRegistration, Record};
 use settings::validate_topic_overrides;
 use types::{BrokerId, PartitionIndex, TopicId, TopicName, TopicNameError};
 
@@ -270,14 +270,21 @@ fn create_one_topic(
     })
 }
 
+/// Returns the only default `min.insync.replicas` that all leaders inherit. The controller's own
+/// static and dynamic values do not apply to them.
+fn stored_min_isr(cluster: Cluster<'_>) -> Option<usize> {
+    min_isr_in(cluster.image.config(&ConfigResource::all_brokers())?)
+}
+
+fn min_isr_in(config: &Config) -> Option<usize> {
+    config.get(MIN_IN_SYNC_REPLICAS)?.trim().parse().ok()
+}
+
 /// Returns whether a broker's `min.insync.replicas` merely repeats the default, or an operator has
-/// set a cluster-wide value that the broker has not received yet. A value in the controller's file
-/// does not count, because leaders do not inherit it.
+/// set a cluster-wide value that the broker has not received yet.
 fn is_broker_min_isr_superseded(cluster: Cluster<'_>, config: &Config) -> bool {
-    let is_default = |value: &str| value.trim().parse() == Ok(MIN_IN_SYNC_REPLICAS_DEFAULT);
-    let of_broker = config.get(MIN_IN_SYNC_REPLICAS);
-    let stored = cluster.dynamic_broker_config(MIN_IN_SYNC_REPLICAS);
-    of_broker.is_some_and(|it| is_default(it)) || stored.is_some_and(|it| !is_default(it))
+    min_isr_in(config) == Some(MIN_IN_SYNC_REPLICAS_DEFAULT)
+        || stored_min_isr(cluster) > Some(MIN_IN_SYNC_REPLICAS_DEFAULT)
 }
 
 /// Returns whether an operator has set `min.insync.replicas` for the whole cluster. The record
@@ -285,9 +292,13 @@ fn is_broker_min_isr_superseded(cluster: Cluster<'_>, config: &Config) -> bool {
 /// in the file that this record overrides.
 fn has_cluster_min_isr(cluster: Cluster<'_>) -> bool {
     let in_file = cluster.settings.min_in_sync_replicas;
-    let in_effect = cluster.default_min_in_sync_replicas();
-    in_effect != MIN_IN_SYNC_REPLICAS_DEFAULT
-        || in_file.is_some_and(|it| usize::try_from(it) == Ok(in_effect))
+    match stored_min_isr(cluster) {
+        None => in_file.is_some(),
+        Some(stored @ MIN_IN_SYNC_REPLICAS_DEFAULT) => {
+            in_file.map(usize::try_from) == Some(Ok(stored))
+        }
+        Some(_) => true,
+    }
 }
 
 fn checked_config(topic: &NewTopic) -> Result<Config, CreateTopicError> {

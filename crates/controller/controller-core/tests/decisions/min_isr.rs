@@ -146,6 +146,8 @@ fn new_topic_keeps_min_isr_of_broker_only_if_leaders_would_inherit_less() {
         simulation.settings.min_in_sync_replicas = Some(2);
         set_elr_level(&mut simulation, 0);
         alter_min_isr(&mut simulation, ConfigResource::all_brokers(), cluster_wide);
+        simulation.settings.node = id(1);
+        alter_min_isr(&mut simulation, ConfigResource::broker(id(1)), Some("2"));
         let topic = NewTopic {
             name: "orders".into(),
             id: simulation.topic_id(),
