@@ -2,7 +2,7 @@
 
 use std::ffi::OsString;
 use std::path::PathBuf;
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::{ClientError, Cluster, Options};
@@ -16,31 +16,9 @@ const BOOTSTRAP_SERVER_VARIABLE: &str = "HIGHWATER_BOOTSTRAP_SERVER";
 pub(super) const COMMAND_CONFIG_VARIABLE: &str = "HIGHWATER_COMMAND_CONFIG";
 const DEFAULT_BOOTSTRAP_SERVER: &str = "localhost:9092";
 
-/// Keeps all clients of a command on the same cluster.
-static CLUSTER_ID: LazyLock<Arc<OnceLock<String>>> = LazyLock::new(Arc::default);
-
 pub(crate) fn connect(arguments: &Arguments) -> Result<Cluster, Failure> {
-    connect_with_timeout(
-        arguments,
-        Duration::from_secs_f64(arguments.request_timeout),
-    )
-}
-
-pub(crate) fn connect_with_timeout(
-    arguments: &Arguments,
-    timeout: Duration,
-) -> Result<Cluster, Failure> {
-    let Target {
-        options, sources, ..
-    } = resolve_target(arguments, timeout)?;
-    Cluster::connect(options).map_err(|error| match error {
-        ClientError::Unreachable { .. } | ClientError::AuthenticationFailed { .. }
-            if !sources.is_empty() =>
-        {
-            Failure::new(FAILED, error.to_string(), sources.join(" "))
-        }
-        error => error.into(),
-    })
+    let timeout = Duration::from_secs_f64(arguments.request_timeout);
+    resolve_target(arguments, timeout)?.connect(timeout)
 }
 
 /// The cluster that a command connects to.
@@ -51,7 +29,25 @@ pub(super) struct Target {
     sources: Vec<String>,
 }
 
-/// Selects the cluster, and directs the commands that later messages suggest to it.
+impl Target {
+    pub(super) fn connect(&self, timeout: Duration) -> Result<Cluster, Failure> {
+        let options = Options {
+            timeout,
+            ..self.options.clone()
+        };
+        Cluster::connect(options).map_err(|error| match error {
+            ClientError::Unreachable { .. } | ClientError::AuthenticationFailed { .. }
+                if !self.sources.is_empty() =>
+            {
+                Failure::new(FAILED, error.to_string(), self.sources.join(" "))
+            }
+            error => error.into(),
+        })
+    }
+}
+
+/// Selects the cluster, and directs the commands that later messages suggest to it. A command calls
+/// this only once, because the client file may be a pipe.
 pub(super) fn resolve_target(arguments: &Arguments, timeout: Duration) -> Result<Target, Failure> {
     let (file, file_source) = match &arguments.command_config {
         Some(file) => (Some(file.clone()), "--command-config"),
@@ -79,7 +75,7 @@ pub(super) fn resolve_target(arguments: &Arguments, timeout: Duration) -> Result
     }
     let options = Options {
         bootstrap: bootstrap.to_owned(),
-        cluster_id: Arc::clone(&CLUSTER_ID),
+        cluster_id: Arc::default(),
         client_id: "highwater".to_owned(),
         timeout,
         tls_config: settings.encryption,

@@ -46,7 +46,7 @@ use views::{humanize, offsets, partition_names, position};
 
 pub(crate) use arguments::{Arguments, Command};
 use arguments::{ClusterCommand, ConfigCommand};
-use connection::{connect, connect_with_timeout};
+use connection::connect;
 pub(crate) use failure::Failure;
 use output::Output;
 

@@ -105,8 +105,8 @@ fn lower_min_isr_warning(cluster: &mut Cluster, changes: &[ConfigChange]) -> Opt
     }
     (!topics.is_empty()).then(|| {
         format!(
-            "these topics still have a lower value: {}. Raise each, or remove it with `highwater \
-             config delete topic TOPIC min.insync.replicas`",
+            "these topics still have a lower value: {}. Raise each, or remove its override with \
+             `highwater config delete topic TOPIC min.insync.replicas`",
             topics.join(", ")
         )
     })

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 
 use client::Cluster;
 
-use crate::cli::{Arguments, Failure, connect_with_timeout};
+use crate::cli::connection::resolve_target;
+use crate::cli::{Arguments, Failure};
 
 const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 /// Time that a request gets even at the end of the wait, unless `--request-timeout` is lower.
@@ -20,7 +21,8 @@ pub(super) fn repeat<T>(
     is_final: impl Fn(&T) -> bool,
 ) -> Result<T, Failure> {
     let timeout = Duration::from_secs_f64(arguments.request_timeout);
-    let attempt = |timeout| check(&mut connect_with_timeout(arguments, timeout)?);
+    let target = resolve_target(arguments, timeout)?;
+    let attempt = |timeout| check(&mut target.connect(timeout)?);
     let Some(seconds) = seconds else {
         return attempt(timeout);
     };

@@ -136,3 +136,14 @@ fn waiting_check_rejects_result_of_other_cluster() {
         "{output:?}"
     );
 }
+
+#[test]
+fn waiting_check_keeps_settings_from_pipe() {
+    let settings = "security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\n\
+        sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required \
+        username=\"a\" password=\"b\";";
+    // The broker has no SASL, so only an attempt without the settings can succeed.
+    let arguments = "cluster health --wait 1 --command-config /dev/stdin";
+    let output = TestBroker::start().run_with_input(arguments, settings);
+    assert_eq!(output.status.code(), Some(FAILED), "{output:?}");
+}
