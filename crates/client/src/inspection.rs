@@ -21,6 +21,9 @@ pub struct BrokerReport {
     pub problems: Result<Option<Vec<ReplicaProblem>>, ClientError>,
     /// The listeners whose dynamic settings are unusable.
     pub listener_problems: Result<Vec<String>, ClientError>,
+    /// The time of a rollback of the metadata that the operator has not accepted. Unknown if
+    /// `listener_problems` is an error.
+    pub unaccepted_rollback: Option<i64>,
     pub directories: Result<Vec<LogDirectoryState>, ClientError>,
     /// The brokers that are fenced according to this broker's metadata. Empty if it does not report
     /// them.
@@ -85,6 +88,10 @@ fn inspect_broker(
     let problems =
         propagate_connection_error(persistent_problems(connection, topics, retry_limit))?;
     let listener_problems = propagate_connection_error(connection.listener_problems(id))?;
+    let unaccepted_rollback = match listener_problems {
+        Ok(_) => connection.unaccepted_rollback(id)?,
+        Err(_) => None,
+    };
     let directories = propagate_connection_error(connection.log_directories(id))?;
     let fenced = connection.fenced_brokers()?;
     // DescribeQuorum is sent last: a broker that cannot reach a controller delays the response,
@@ -100,6 +107,7 @@ fn inspect_broker(
     Ok(BrokerReport {
         problems,
         listener_problems,
+        unaccepted_rollback,
         directories,
         fenced,
         quorum,

@@ -48,23 +48,33 @@ impl ReplicaProblem {
 impl Connection {
     /// Returns a description of each listener of this broker whose dynamic settings are unusable.
     pub(crate) fn listener_problems(&mut self, broker: i32) -> Result<Vec<String>, ClientError> {
+        self.broker_values(broker, LISTENER_KEY)
+    }
+
+    /// Returns the time of a rollback of the metadata that the operator has not accepted.
+    pub(crate) fn unaccepted_rollback(&mut self, broker: i32) -> Result<Option<i64>, ClientError> {
+        let values = self.broker_values(broker, metadata::UNACCEPTED_ROLLBACK)?;
+        Ok(values.first().and_then(|it| it.parse().ok()))
+    }
+
+    fn broker_values(&mut self, broker: i32, key: &str) -> Result<Vec<String>, ClientError> {
         let request = DescribeConfigsRequest {
             resources: vec![DescribeConfigsResource {
                 resource_type: BROKER_RESOURCE_TYPE,
                 resource_name: broker.to_string().into(),
-                configuration_keys: Some(vec![LISTENER_KEY.into()]),
+                configuration_keys: Some(vec![key.into()]),
             }],
             ..Default::default()
         };
-        let mut problems = Vec::new();
+        let mut values = Vec::new();
         for result in self.call(&request, i16::MAX)?.results {
             let message = result.error_message.as_deref();
             check_error_code(format!("broker {broker}"), result.error_code, message)?;
             let entries = result.configs.iter();
-            let entries = entries.filter(|it| it.name.as_str() == LISTENER_KEY);
-            problems.extend(entries.filter_map(|it| it.value.as_deref().map(str::to_owned)));
+            let entries = entries.filter(|it| it.name.as_str() == key);
+            values.extend(entries.filter_map(|it| it.value.as_deref().map(str::to_owned)));
         }
-        Ok(problems)
+        Ok(values)
     }
 
     /// Returns the problems of this broker's replicas of `topics`, or `None` if the broker does

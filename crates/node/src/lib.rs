@@ -14,6 +14,7 @@ mod key_servers;
 mod parts;
 mod quorum_recovery;
 mod readiness;
+mod restore;
 mod stop_checker;
 mod zookeeper;
 
@@ -33,6 +34,7 @@ pub use parts::{ControllerParts, controller_settings};
 pub use peers::NodeCredentials;
 pub use quorum_recovery::{LogSummary, RecoveryError, inspect_metadata_log, make_sole_voter};
 pub use readiness::{NotReady, ReadinessCheck};
+pub use restore::declare_restore;
 pub use stop_checker::{CheckNumber, StopCheckError, StopCheckResult, StopChecker};
 pub use zookeeper::zookeeper_client_settings;
 

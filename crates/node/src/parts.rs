@@ -228,6 +228,7 @@ pub fn controller_settings(
             .auto_leader_rebalance
             .then_some(replica.leader_imbalance_check_interval),
         leaderless_check_interval: replica.unclean_election_interval,
+        recovery_wait: config.recovery_wait,
         fence_on_refused: config.fence_on_refused,
         default_replication_factor: replica.default_replication_factor,
         default_partition_count: replica.partitions,

@@ -4,13 +4,18 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 3] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 4] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
         END_OF_REQUEST,
     ),
     ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
+    (
+        "broker_registration",
+        "  HistoryStamp string 0+ tag=18519@0+\n",
+        END_OF_REQUEST,
+    ),
     (
         "create_topics",
         "    HasBrokerMinIsr bool 5+ tag=18519@5+\n",
@@ -26,10 +31,12 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     LeaderEpoch int32 0+
     LastEpoch int32 0+
     EndOffset int64 0+
+    HasLostFiles bool 0+ tag=0@0+
   UnreachableBrokers []int32 0+ tag=18520@0+
   HeartbeatIntervalMs int32 0+ tag=18521@0+
   MetadataStalled bool 0+ tag=18522@0+
   YieldsToElr bool 0+ tag=18523@0+
+  ReportsLogs bool 0+ tag=18524@0+
 ";
 
 /// Adds the fields to schemas that were read from Kafka's jars.

@@ -4,8 +4,8 @@ use std::fmt;
 
 use super::edits::Mutant;
 use super::{
-    availability, balancer, consistency, disks, groups, many_logs, migration, min_isr, permissions,
-    share_and_streams, table, tiering, timeline, transactions, voters,
+    availability, balancer, consistency, disks, groups, many_logs, migration, min_isr, mistakes,
+    permissions, share_and_streams, table, tiering, timeline, transactions, voters,
 };
 use Finder::{Features, Test};
 
@@ -66,6 +66,27 @@ const TABLES: &[(&[Mutant], Finder)] = &[
         Test {
             target: "clusters",
             name: "leader_that_misses_raised_min_isr_commits_nothing_without_elr",
+        },
+    ),
+    (
+        mistakes::MODEL,
+        Test {
+            target: "replication",
+            name: "lost_disks",
+        },
+    ),
+    (
+        mistakes::REPLACED_DISKS,
+        Test {
+            target: "clusters",
+            name: "replaced_disks::",
+        },
+    ),
+    (
+        mistakes::RESTORES,
+        Test {
+            target: "clusters",
+            name: "restores::",
         },
     ),
 ];

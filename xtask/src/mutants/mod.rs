@@ -15,6 +15,7 @@ mod groups;
 mod many_logs;
 mod migration;
 mod min_isr;
+mod mistakes;
 mod permissions;
 mod search;
 mod share_and_streams;

@@ -75,6 +75,8 @@ pub struct BrokerConfig {
     pub initial_registration_timeout: Duration,
     pub controlled_shutdown_enable: bool,
     pub request_timeout: Duration,
+    /// `highwater.recovery.wait.ms`.
+    pub recovery_wait: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
     /// Host and port of `highwater.metrics.listener`, or `None` if metrics are disabled.
@@ -433,6 +435,7 @@ impl BrokerConfig {
             initial_registration_timeout: read.duration("initial.broker.registration.timeout.ms"),
             controlled_shutdown_enable: read.boolean("controlled.shutdown.enable"),
             request_timeout: read.duration("request.timeout.ms"),
+            recovery_wait: read.duration("highwater.recovery.wait.ms"),
             fence_on_refused: read.boolean("highwater.fence.on.refused"),
             metrics_listener: read_address(&read, "highwater.metrics.listener", 9464, errors),
             console: read_console_config(&read, errors),

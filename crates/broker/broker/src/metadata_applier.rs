@@ -30,6 +30,10 @@ impl MetadataListener for Broker {
         &self.metadata_log
     }
 
+    fn check_metadata(&self, image: &Image) -> Result<(), String> {
+        self.lifecycle.check_origin(image)
+    }
+
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {
         self.forwarding
             .hold_responses_during(cx, |cx| apply_metadata(self, cx, image, delta));
@@ -105,8 +109,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
     if has_controlled_shutdown(&image, delta) {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
-    let affects_elections = !delta.brokers.is_empty() || !delta.topics.is_empty();
-    if affects_elections && broker.replicas.log_reports.is_any_needed(&image) {
+    if image.is_active(shared.id) && broker.replicas.log_reports.has_new_reports() {
         broker.lifecycle.heartbeat_now(broker, cx);
     }
 }

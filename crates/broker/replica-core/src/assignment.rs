@@ -3,7 +3,7 @@
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 
 /// Whether the leader is still recovering from an unclean election (KIP-704).
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum LeaderRecovery {
     #[default]
     Recovered,
@@ -12,7 +12,7 @@ pub enum LeaderRecovery {
 }
 
 /// The committed metadata of a partition.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Assignment {
     /// All replicas, in order of leader preference.
     pub replicas: Vec<BrokerId>,

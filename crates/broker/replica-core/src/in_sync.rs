@@ -10,7 +10,7 @@ use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 use crate::LeaderRecovery;
 
 /// The ISR as committed by the controller, sorted by broker ID.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct CommittedIsr(Vec<BrokerId>);
 
 impl CommittedIsr {
@@ -34,7 +34,7 @@ impl CommittedIsr {
 }
 
 /// An ISR change that the leader submits to the controller with AlterPartition.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct IsrProposal {
     /// Leader epoch in which the proposal was made.
     pub leader_epoch: LeaderEpoch,
@@ -48,7 +48,7 @@ pub struct IsrProposal {
 }
 
 /// The result of submitting an [`IsrProposal`].
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum ProposalOutcome {
     /// The controller committed the change. The fields are the new partition state.
     Committed {
@@ -66,7 +66,7 @@ pub enum ProposalOutcome {
 }
 
 /// The committed ISR and the pending proposal, if any.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum IsrState {
     /// No proposal is pending.
     Committed(CommittedIsr),

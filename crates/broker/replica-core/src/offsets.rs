@@ -7,7 +7,7 @@
 use types::Offset;
 
 /// When appended records start to count for replication and acknowledgement.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub enum Durability {
     /// As soon as they are in the page cache, as in Kafka.
     #[default]
@@ -16,7 +16,7 @@ pub enum Durability {
     Flushed,
 }
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ReplicaOffsets {
     /// Offset of the oldest retained record.
     pub log_start: Offset,

@@ -6,7 +6,7 @@ use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionEpoch};
 
 use crate::{Assignment, BrokerView, Durability, Follower, IsrProposal, Leader, ReplicaOffsets};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct ReplicaSettings {
     /// `min.insync.replicas`; at least 1.
     pub min_in_sync: usize,
@@ -19,7 +19,7 @@ pub struct ReplicaSettings {
 }
 
 /// This broker's role in the partition.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Role {
     /// The partition has no leader.
     Leaderless,
@@ -60,7 +60,7 @@ pub enum EpochCheck {
 }
 
 /// The replication state of one partition on this broker.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Replica {
     pub(crate) local_id: BrokerId,
     pub(crate) offsets: ReplicaOffsets,
@@ -193,8 +193,9 @@ impl Replica {
         assignment: &Assignment,
         brokers: &dyn BrokerView,
     ) -> ReplicaEffects {
-        if assignment.partition_epoch < self.partition_epoch
-            || assignment.leader_epoch < self.leader_epoch
+        // A rollback of the metadata raises only the leader epoch.
+        if (assignment.leader_epoch, assignment.partition_epoch)
+            < (self.leader_epoch, self.partition_epoch)
         {
             return ReplicaEffects::default();
         }

@@ -65,6 +65,7 @@ pub use delegation_tokens::{
 pub use features::{
     FeatureUpdate, UpdateFeaturesError, UpgradeType, decide_update_features, supported_features,
 };
+pub use partitions::comparison::LogReport;
 pub use partitions::connectivity::{
     Connectivity, ConnectivityChanges, Suspicion, decide_unreachable_leaders, needs_silent_brokers,
 };
@@ -76,7 +77,7 @@ pub use partitions::reassignment::{
     OngoingReassignment, ReassignError, ReassignResults, ReassignmentTarget,
     decide_alter_reassignments, list_reassignments,
 };
-pub use partitions::recovery::{LogReport, RECOVERY_TIMEOUT, Recoveries, decide_recoveries};
+pub use partitions::recovery::{REPORT_TIMEOUT, Recoveries, decide_recoveries};
 pub use partitions::sweep::{
     SweepOutcome, decide_leaders_for_leaderless, decide_preferred_leaders,
 };

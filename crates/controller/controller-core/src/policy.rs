@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use metadata::records::UserScramCredentialRecord;
 use metadata::{ConfigResource, Image, Topic};
@@ -28,6 +29,8 @@ pub struct ClusterSettings {
     pub min_in_sync_replicas: Option<i32>,
     /// `unclean.leader.election.enable`.
     pub unclean_leader_election_enabled: bool,
+    /// `highwater.recovery.wait.ms`.
+    pub recovery_wait: Duration,
     /// `delete.topic.enable`.
     pub delete_topics: bool,
     /// The limits that group configurations are validated against.

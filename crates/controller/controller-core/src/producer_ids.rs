@@ -1,7 +1,7 @@
 //! Allocation of producer ID blocks (KIP-730).
 
 use metadata::records::ProducerIdsRecord;
-use types::{BrokerEpoch, BrokerId, ProducerId};
+use types::{BrokerEpoch, BrokerId, ProducerId, Timestamp};
 
 use crate::brokers::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
@@ -33,10 +33,11 @@ pub fn decide_allocate_producer_ids(
     cluster: Cluster<'_>,
     broker: BrokerId,
     broker_epoch: BrokerEpoch,
+    now: Timestamp,
 ) -> Result<Decision<ProducerIdBlock>, AllocateProducerIdsError> {
     check_broker_epoch(cluster.image, broker, broker_epoch)
         .map_err(AllocateProducerIdsError::StaleBrokerEpoch)?;
-    let first = cluster.image.next_producer_id();
+    let first = cluster.image.unused_producer_id(now);
     let next_producer_id = first
         .0
         .checked_add(PRODUCER_ID_BLOCK_SIZE)

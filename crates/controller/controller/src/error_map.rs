@@ -16,7 +16,9 @@ impl ToErrorCode for RegistrationError {
     fn error_code(&self) -> ErrorCode {
         match self {
             Self::InconsistentClusterId { .. } => ErrorCode::InconsistentClusterId,
-            Self::DuplicateBrokerRegistration(_) => ErrorCode::DuplicateBrokerRegistration,
+            Self::DuplicateBrokerRegistration(_) | Self::UnconfirmedBrokers => {
+                ErrorCode::DuplicateBrokerRegistration
+            }
             Self::NoDirectories
             | Self::ReservedDirectory(_)
             | Self::DuplicateDirectory(_)

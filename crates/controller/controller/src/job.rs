@@ -6,7 +6,7 @@ use std::sync::{Arc, LazyLock};
 use authorizer_core::{Access, Authorizer, Operation, Origin, Requester, Resource};
 use controller_core::{Cluster, ClusterSettings, Connectivity, Recoveries, RegistrationError};
 use environment::{Entropy, Reply};
-use metadata::{Image, Record};
+use metadata::{Image, Position, Record};
 use metadata_store::Store;
 use protocol::{ErrorCode, Request, Text};
 use quota_core::{ClientName, Enforcement, MutationQuota};
@@ -33,6 +33,8 @@ pub(crate) struct DecisionInputs<'a> {
     pub(crate) node: Option<&'a BrokerConfig>,
     pub(crate) sessions: &'a BrokerSessions,
     pub(crate) recoveries: &'a Recoveries,
+    /// See [`metadata::Term::start`].
+    pub(crate) epoch_start: Position,
     pub(crate) balancer: &'a Balancer,
     pub(crate) authorizer: Option<Authorizer<'a>>,
     pub(crate) entropy: &'a dyn Entropy,
@@ -51,6 +53,8 @@ pub(crate) struct DecisionContext<'a> {
     pub(crate) next_offset: Offset,
     pub(crate) sessions: &'a BrokerSessions,
     pub(crate) recoveries: &'a Recoveries,
+    /// See [`metadata::Term::start`].
+    pub(crate) epoch_start: Position,
     pub(crate) balancer: &'a Balancer,
     /// `None` if authorization is disabled.
     pub(crate) authorizer: Option<Authorizer<'a>>,
@@ -94,6 +98,7 @@ impl<'a> DecisionContext<'a> {
             next_offset,
             sessions: inputs.sessions,
             recoveries: inputs.recoveries,
+            epoch_start: inputs.epoch_start,
             balancer: inputs.balancer,
             authorizer: inputs.authorizer,
             access: Access::trusted(&image.security_and_quotas().access_control),

@@ -336,6 +336,13 @@ impl BrokerSessions {
             .is_some_and(|session| session.has_heartbeat)
     }
 
+    /// Returns the unfenced brokers that have sent no heartbeat to this controller.
+    pub(crate) fn unconfirmed_brokers(&self, image: &Image) -> Vec<BrokerId> {
+        let unfenced = image.brokers().values().filter(|broker| !broker.fenced);
+        let ids = unfenced.map(|broker| broker.id);
+        ids.filter(|id| !self.has_heartbeat(*id)).collect()
+    }
+
     /// Starts the session of a committed registration, replacing that of the previous epoch.
     pub(crate) fn on_registered(&mut self, broker: BrokerId, epoch: BrokerEpoch, now: Instant) {
         match self.sessions.get(&broker) {

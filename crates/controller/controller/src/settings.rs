@@ -67,6 +67,8 @@ pub struct ControllerSettings {
     pub leader_imbalance_check_interval: Option<Duration>,
     /// `unclean.leader.election.interval.ms`: the interval between scans for leaderless partitions.
     pub leaderless_check_interval: Duration,
+    /// `highwater.recovery.wait.ms`.
+    pub recovery_wait: Duration,
     /// `highwater.fence.on.refused`.
     pub fence_on_refused: bool,
     /// `default.replication.factor`.
@@ -127,6 +129,7 @@ impl ControllerSettings {
             snapshot_after: Duration::from_secs(3600),
             leader_imbalance_check_interval: Some(Duration::from_secs(300)),
             leaderless_check_interval: Duration::from_secs(300),
+            recovery_wait: Duration::from_secs(300),
             fence_on_refused: true,
             default_replication_factor: 1,
             default_partition_count: 1,

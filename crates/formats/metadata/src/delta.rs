@@ -7,7 +7,7 @@ use types::{BrokerId, PartitionIndex, TopicId, TopicName};
 
 use crate::image::Image;
 use crate::image::brokers::BrokerRegistration;
-use crate::image::configs::ConfigResource;
+use crate::image::configs::{ConfigResource, ConfigResourceType};
 use crate::image::topics::{PartitionRegistration, Topic};
 
 /// The reason why a topic is missing from the new image.
@@ -88,6 +88,15 @@ pub struct Delta {
 }
 
 impl Delta {
+    /// Returns whether a cluster-wide default or a setting of any broker has changed.
+    #[must_use]
+    pub fn changes_broker_settings(&self) -> bool {
+        self.configs.keys().any(|resource| {
+            resource.resource_type == ConfigResourceType::BROKER
+                && *resource != ConfigResource::internal()
+        })
+    }
+
     /// Returns whether nothing has changed. The log position may still have advanced.
     #[must_use]
     pub fn is_empty(&self) -> bool {

@@ -13,6 +13,7 @@
 mod delta;
 mod features;
 mod framing;
+mod history;
 mod image;
 pub mod internal_topics;
 mod level;
@@ -27,6 +28,7 @@ mod node_features;
 #[allow(clippy::too_many_lines, reason = "generated code")]
 pub mod records;
 mod replay;
+mod rollback;
 mod snapshot;
 mod sorted_map;
 mod unsupported;
@@ -36,6 +38,7 @@ pub use features::{
     ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, SHARE_VERSION, STREAMS_VERSION,
     TRANSACTION_VERSION, supported_features,
 };
+pub use history::{HistoryStamp, StampCheck, Term};
 pub use image::access::{AccessControl, AccessControlEntry, EntriesByPrincipal};
 pub use image::brokers::{
     BrokerRegistration, ControllerRegistration, Endpoint, FeatureRange, INCOMPLETE_DIRECTORY,
@@ -51,5 +54,6 @@ pub use level::MetadataVersion;
 pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
+pub use rollback::{Rollback, UNACCEPTED_ROLLBACK, unused_leader_epoch};
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

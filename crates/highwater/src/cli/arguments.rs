@@ -30,7 +30,9 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 
 pub(crate) use access::{AclArguments, AclCommand, AclWord};
 pub(crate) use balancer::{BalanceCommand, DrainCommand};
-pub(crate) use cluster::{ClusterCommand, ElectCommand, ElectionKind, ImportCommand};
+pub(crate) use cluster::{
+    ClusterCommand, DeclareRestoreCommand, ElectCommand, ElectionKind, ImportCommand,
+};
 pub(crate) use events::EventsCommand;
 pub(crate) use features::{FeatureUpdateCommand, FeaturesCommand};
 pub(crate) use lag::{ExplainGroupArguments, WatchArguments};

@@ -8,6 +8,7 @@ mod elect;
 mod events;
 mod features;
 pub(super) mod health;
+pub(super) mod history;
 mod log_level;
 pub(super) mod move_replicas;
 pub(super) mod recover_quorum;
@@ -47,7 +48,9 @@ pub(crate) fn run(
         ClusterCommand::LogLevel(command) => log_level::run(command, cluster, output),
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
         ClusterCommand::Controller(command) => controller::run(command, cluster, output),
-        ClusterCommand::ImportZookeeper(_)
+        ClusterCommand::AcceptHistory => history::accept(cluster, output),
+        ClusterCommand::DeclareRestore(_)
+        | ClusterCommand::ImportZookeeper(_)
         | ClusterCommand::ExportZookeeper(_)
         | ClusterCommand::MigrateToQuorum(_)
         | ClusterCommand::RecoverQuorum(_) => {

@@ -99,6 +99,9 @@ fn dispatch(arguments: &Arguments) -> Result<(), Failure> {
         Command::Cluster(ClusterCommand::RecoverQuorum(command)) => {
             cluster::recover_quorum::run(command, &output)
         }
+        Command::Cluster(ClusterCommand::DeclareRestore(command)) => {
+            cluster::history::declare_restore(command, &output)
+        }
         Command::Storage(command) => storage::run(command, &output),
         Command::Cluster(ClusterCommand::Health(command)) => {
             cluster::health::run(command, arguments, &output)

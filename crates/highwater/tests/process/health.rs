@@ -150,3 +150,37 @@ fn leader_that_rejects_writes_is_reported() {
     );
     assert_eq!(code, 1, "{text}");
 }
+
+#[test]
+fn declared_restore_is_reported_until_it_is_accepted() {
+    let (data, files) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let file = files.path().join("server.properties");
+    fs::write(
+        &file,
+        format!("node.id=1\nlog.dirs={}\n", data.path().display()),
+    )
+    .unwrap();
+    let declare = || {
+        let mut command = nodes::highwater();
+        let output = command
+            .args(["cluster", "declare-restore"])
+            .arg(&file)
+            .output();
+        output.expect("it runs").status.success()
+    };
+    assert!(!declare(), "nothing was restored");
+    write_three_segments(data.path());
+    assert!(declare());
+
+    let node = single_node(data.path());
+    assert!(!declare(), "the node is running");
+    let (code, text) = run_until_output_contains(&node, "cluster health", "rolled back");
+    assert!(
+        code == 1 && text.contains("ACLs and users may be back"),
+        "{text}"
+    );
+    let (_, text) = run(&node, "cluster accept-history", "");
+    assert!(text.contains("accepted the rollback of"), "{text}");
+    run_until_output_contains(&node, "cluster health", "is healthy");
+    assert_eq!(run(&node, "produce orders", "x").0, 0);
+}

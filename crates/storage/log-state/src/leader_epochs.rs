@@ -9,7 +9,7 @@ use types::{LeaderEpoch, Offset};
 use crate::snapshot::StateFileError;
 
 /// A leader epoch and the offset of the first record that its leader appended.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct EpochStart {
     pub epoch: LeaderEpoch,
     pub start_offset: Offset,
@@ -26,7 +26,7 @@ pub struct EpochEnd {
 }
 
 /// The leader epochs of one log, oldest first.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct LeaderEpochs {
     entries: Vec<EpochStart>,
 }

@@ -7,6 +7,7 @@ pub(crate) mod departures;
 mod expected_ends;
 mod export;
 mod handle;
+pub(crate) mod history;
 pub(crate) mod identity;
 mod losses;
 pub(crate) mod new_logs;
@@ -131,6 +132,7 @@ impl LogDirectory {
         environment.strays = StrayDirectories::load(&*disk, &environment.path, &listed)?;
         environment.departures = departures::Departures::load(&entries);
         environment.new_logs = new_logs;
+        environment.stamp = history::StampFile::load(&*disk, &environment.path)?;
         if restart == Restart::Unclean
             && let Err(error) = environment.cap_high_watermarks_at_recovery_points()
         {
@@ -408,6 +410,7 @@ impl LogDirectory {
         self.environment.close();
         self.environment.checkpoints.end_periodic_writes();
         self.write_checkpoints()?;
+        self.environment.write_stamp()?;
         let was_clean = matches!(self.restart, Restart::New | Restart::Clean { .. });
         let clean =
             (was_clean || self.are_all_logs_recovered()) && !self.environment.has_open_logs();

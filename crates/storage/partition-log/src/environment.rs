@@ -21,6 +21,7 @@ pub(crate) use checkpoints::{
 };
 
 use crate::directory::departures::Departures;
+use crate::directory::history::StampFile;
 use crate::directory::identity::Identity;
 use crate::directory::new_logs::NewLogs;
 use crate::directory::strays::StrayDirectories;
@@ -41,6 +42,7 @@ pub(crate) struct DirectoryState {
     clock: Mutex<WallClock>,
     pub(crate) strays: StrayDirectories,
     pub(crate) departures: Departures,
+    pub(crate) stamp: StampFile,
     /// Topic IDs of recently created logs.
     pub(crate) new_logs: NewLogs,
     pub(crate) cleaner_offsets: CheckpointFile,
@@ -74,6 +76,7 @@ impl DirectoryState {
             clock: Mutex::default(),
             strays: StrayDirectories::default(),
             departures: Departures::default(),
+            stamp: StampFile::default(),
             new_logs: NewLogs::default(),
             cleaner_offsets,
             loss_file_lock: Mutex::default(),

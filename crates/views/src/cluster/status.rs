@@ -143,6 +143,15 @@ impl ClusterStatus {
     }
 
     fn check_metadata(&self, findings: &mut Findings) {
+        let reports = self.reports.values().flatten();
+        if let Some(time) = reports.filter_map(|it| it.unaccepted_rollback).max() {
+            findings.problems.push(format!(
+                "rolled back: the metadata was found to be restored at {}, so deleted ACLs and \
+                 users may be back, and newer topics, settings and moves may be missing; check \
+                 them, and run `highwater cluster accept-history`",
+                humanize::timestamp(time)
+            ));
+        }
         let fenced = self.members.iter().filter(|member| member.fenced);
         let fenced: Vec<i32> = fenced.map(|member| member.broker.id).collect();
         if !fenced.is_empty() {
@@ -240,7 +249,8 @@ impl ClusterStatus {
                     findings.problems.extend(problems.iter().map(describe));
                 }
                 Err(error) if error.is_denied() => findings.not_checked.push(format!(
-                    "the listeners of broker {id}, which requires DescribeConfigs on the cluster"
+                    "rollbacks and the listeners of broker {id}, which requires DescribeConfigs on \
+                     the cluster"
                 )),
                 Err(error) => findings.add_unknown(&format!("the listeners of broker {id}"), error),
             }

@@ -103,9 +103,23 @@ impl PartitionSnapshot {
         self.is_live(broker) && !self.state.offline.contains(&broker)
     }
 
-    /// A replica in the ISR or ELR has all committed records.
-    pub(crate) fn is_in_isr_or_elr(&self, broker: i32) -> bool {
-        self.state.in_sync.contains(&broker) || self.state.eligible.contains(&broker)
+    /// Returns whether a replica is known to have all committed records.
+    pub(crate) fn is_complete(&self, broker: i32) -> bool {
+        let state = &self.state;
+        (state.in_sync.contains(&broker) || state.eligible.contains(&broker))
+            && self.awaited_last_leader() != Some(broker)
+    }
+
+    /// Returns the last leader if no replica is known to be complete.
+    pub(crate) fn awaited_last_leader(&self) -> Option<i32> {
+        let state = &self.state;
+        let last = match state.in_sync[..] {
+            [] => state.last_known_eligible.first().copied(),
+            // Without the ELR feature, it stays in the ISR. It would lead if it were complete.
+            [last] if self.is_up(last) => Some(last),
+            _ => None,
+        };
+        last.filter(|_| state.leader < 0 && state.eligible.is_empty())
     }
 }
 

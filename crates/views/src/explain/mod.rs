@@ -47,6 +47,8 @@ pub fn explain(
 
 /// The number of records that an election would lose.
 pub struct LossEstimate {
+    /// The replica that would be elected.
+    pub leader: i32,
     pub records: i64,
     /// `false` if `records` is only a lower bound, because a replica cannot be reached.
     pub is_exact: bool,
@@ -62,10 +64,12 @@ pub fn unclean_loss(
     let chosen = reasons::predicted_leader(&facts, &explanation.candidates);
     Ok(chosen.map(|chosen| match &chosen.loss {
         Some(loss) => LossEstimate {
+            leader: chosen.broker,
             records: loss.records(),
             is_exact: loss.unreachable_replicas.is_empty(),
         },
         None => LossEstimate {
+            leader: chosen.broker,
             records: 0,
             is_exact: facts.log(chosen.broker).is_some(),
         },

@@ -65,7 +65,7 @@ pub(crate) struct EstimatedLoss {
     /// The time range of the lost records, `(after, until]`, in Unix milliseconds.
     pub(crate) after: Option<i64>,
     pub(crate) until: Option<i64>,
-    /// ISR or ELR members that are unreachable and may have more records.
+    /// Replicas that are unreachable and may have more records.
     pub(crate) unreachable_replicas: Vec<i32>,
 }
 
@@ -146,15 +146,16 @@ fn explain_offline(facts: &PartitionSnapshot) -> String {
         false => "in sync",
         true => "eligible",
     };
+    if let Some(last) = facts.awaited_last_leader() {
+        return format!(
+            "No replica leads: the last leader, broker {last}, may have lost records, so the \
+             election waits to compare all logs. It stops waiting after \
+             highwater.recovery.wait.ms if that broker is up and its log is neither empty nor \
+             missing files."
+        );
+    }
     if complete.is_empty() {
-        return match state.last_known_eligible.as_slice() {
-            [] => "Nobody leads: no replica is known to have everything.".to_owned(),
-            last => format!(
-                "Nobody leads: all replicas stopped uncleanly, and the election waits for the \
-                 last leader ({}).",
-                humanize::list(last)
-            ),
-        };
+        return "Nobody leads: no replica is known to have everything.".to_owned();
     }
     let down: Vec<String> = complete
         .iter()
@@ -301,16 +302,15 @@ pub(crate) fn format_record_count(count: i64) -> String {
 fn evaluate_candidate(facts: &PartitionSnapshot, broker: i32) -> Candidate {
     let state = &facts.state;
     let up = facts.is_up(broker);
-    let nobody_complete = state.in_sync.is_empty() && state.eligible.is_empty();
     let eligibility = if state.leader == broker {
         Eligibility::Leader
-    } else if facts.is_in_isr_or_elr(broker) {
+    } else if facts.is_complete(broker) {
         if up {
             Eligibility::Ready
         } else {
             Eligibility::CompleteButOffline
         }
-    } else if nobody_complete && state.last_known_eligible == [broker] {
+    } else if facts.awaited_last_leader() == Some(broker) {
         Eligibility::LastKnown
     } else if up {
         Eligibility::Unclean
@@ -368,9 +368,13 @@ fn estimate_loss(facts: &PartitionSnapshot, broker: i32) -> Option<EstimatedLoss
         (high_watermark - common_end(log)).max(0)
     });
     loss.committed = committed.max().unwrap_or(0).min(loss.records());
-    let complete = facts.replicas.keys().copied();
-    let complete = complete
-        .filter(|&id| facts.is_in_isr_or_elr(id) || facts.state.last_known_eligible.contains(&id));
+    // If no replica is known to be complete, any of them may have the most records.
+    let all = facts.replicas.keys().copied();
+    let complete = all.filter(|&id| {
+        facts.is_complete(id)
+            || facts.state.last_known_eligible.contains(&id)
+            || facts.awaited_last_leader().is_some()
+    });
     let unreachable = complete.filter(|&id| id != broker && facts.log(id).is_none());
     loss.unreachable_replicas = unreachable.collect();
     (!loss.is_none()).then_some(loss)
@@ -402,32 +406,10 @@ fn advice(
     candidates: &[Candidate],
 ) -> Vec<String> {
     let state = &facts.state;
-    let mut advice = Vec::new();
-    let with_eligibility = |eligibility: Eligibility| {
-        candidates
-            .iter()
-            .filter(move |it| it.eligibility == eligibility)
-    };
     if health.is_offline() {
-        let offline_complete: Vec<i32> = with_eligibility(Eligibility::CompleteButOffline)
-            .map(|it| it.broker)
-            .collect();
-        if !offline_complete.is_empty() {
-            advice.push(format!(
-                "Bring broker {} back: {}, and nothing acknowledged is lost.",
-                format_alternatives(&offline_complete),
-                if offline_complete.len() == 1 {
-                    "it leads at once"
-                } else {
-                    "the first that returns leads at once"
-                }
-            ));
-        }
-        if let Some(chosen) = predicted_leader(facts, candidates) {
-            advice.push(unclean_election_advice(facts, chosen, candidates));
-        }
-        return advice;
+        return offline_advice(facts, candidates);
     }
+    let mut advice = Vec::new();
     let down: Vec<i32> = state
         .replicas
         .iter()
@@ -463,46 +445,84 @@ fn advice(
     advice
 }
 
-/// Predicts the winner of an unclean election: the last known leader if it is online, and otherwise
-/// the first online replica.
+fn offline_advice(facts: &PartitionSnapshot, candidates: &[Candidate]) -> Vec<String> {
+    let mut advice = Vec::new();
+    let offline_complete: Vec<i32> = candidates
+        .iter()
+        .filter(|it| it.eligibility == Eligibility::CompleteButOffline)
+        .map(|it| it.broker)
+        .collect();
+    if !offline_complete.is_empty() {
+        advice.push(format!(
+            "Bring broker {} back: {}, and nothing acknowledged is lost.",
+            format_alternatives(&offline_complete),
+            if offline_complete.len() == 1 {
+                "it leads at once"
+            } else {
+                "the first that returns leads at once"
+            }
+        ));
+    }
+    let down = Vec::from_iter(
+        facts
+            .state
+            .replicas
+            .iter()
+            .copied()
+            .filter(|id| !facts.is_up(*id)),
+    );
+    if facts.awaited_last_leader().is_some() && !down.is_empty() {
+        advice.push(format!(
+            "Start {}: the most complete log then leads.",
+            humanize::nodes("broker", &down)
+        ));
+    }
+    if let Some(chosen) = predicted_leader(facts, candidates) {
+        advice.push(unclean_election_advice(facts, chosen));
+    }
+    advice
+}
+
+/// Predicts the winner of an unclean election, in the order in which the controller ranks logs.
 pub(crate) fn predicted_leader<'a>(
     facts: &PartitionSnapshot,
     candidates: &'a [Candidate],
 ) -> Option<&'a Candidate> {
-    let find_candidate = |id: i32| candidates.iter().find(|it| it.broker == id);
-    let last = candidates
-        .iter()
-        .find(|it| it.eligibility == Eligibility::LastKnown);
-    let up = facts.state.replicas.iter().find(|id| facts.is_up(**id));
-    last.filter(|it| facts.is_up(it.broker))
-        .or_else(|| find_candidate(*up?))
+    let online = || (facts.state.replicas.iter().copied()).filter(|id| facts.is_up(*id));
+    let highest_epoch = online().filter_map(|id| last_epoch(facts.log(id)?)).max();
+    let best = online().rev().max_by_key(|&id| {
+        let log = facts.log(id).map(|log| {
+            let epoch = last_epoch(log);
+            (epoch.is_none() || epoch == highest_epoch, log.end, epoch)
+        });
+        (
+            facts.is_complete(id),
+            log,
+            facts.awaited_last_leader() == Some(id),
+        )
+    })?;
+    candidates.iter().find(|it| it.broker == best)
 }
 
-fn unclean_election_advice(
-    facts: &PartitionSnapshot,
-    chosen: &Candidate,
-    candidates: &[Candidate],
-) -> String {
+/// Returns the epoch of the last record. Later epochs have no records.
+fn last_epoch(log: &ReplicaLog) -> Option<i32> {
+    let at_end = log.epochs.iter().filter(|it| it.end >= log.end);
+    at_end
+        .map(|it| it.epoch)
+        .min()
+        .filter(|_| log.start < log.end)
+}
+
+fn unclean_election_advice(facts: &PartitionSnapshot, chosen: &Candidate) -> String {
     let option = match &chosen.loss {
         Some(loss) if loss.unreachable_replicas.is_empty() => {
             format!("--loss-max {}", loss.records())
         }
         Some(_) | None => "--accept-loss".to_owned(),
     };
-    let lost = |it: &Candidate| it.loss.as_ref().map_or(0, EstimatedLoss::records);
-    let better = candidates
-        .iter()
-        .filter(|it| facts.is_up(it.broker) && lost(it) < lost(chosen))
-        .min_by_key(|it| lost(it));
-    let better = better.map_or_else(String::new, |it| {
-        format!(
-            " Broker {} would lose less: stop broker {} first.",
-            it.broker, chosen.broker
-        )
-    });
     format!(
         "If none that has everything ever returns: `highwater cluster elect-leaders {} --type \
-         unclean {option}`. Broker {} leads then, and what it lacks is gone.{better}",
+         unclean {option}`. Broker {} leads then, and what it lacks is gone.",
         facts.partition, chosen.broker
     )
 }

@@ -147,11 +147,9 @@ fn leaderless_partition_reports_known_and_unknown_loss() {
         "Bring broker 2 back: it leads at once, and nothing acknowledged is lost."
     );
     assert!(explanation.advice[1].contains("orders-3 --type unclean --accept-loss"));
-    // The controller elects the first online replica, although broker 3 has more records.
-    assert!(explanation.advice[1].contains("Broker 3 would lose less: stop broker 1 first."));
     assert_eq!(
         predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
-        Some(1)
+        Some(3)
     );
 }
 
@@ -165,7 +163,16 @@ fn last_known_leader_is_first_candidate_after_unclean_shutdown() {
         predicted_leader(&facts, &explanation.candidates).map(|it| it.broker),
         Some(2)
     );
-    assert!(explanation.reasons[0].contains("all replicas stopped uncleanly"));
+    assert!(explanation.reasons[0].contains("broker 2, may have lost records"));
+}
+
+#[test]
+fn running_isr_member_that_does_not_lead_is_not_called_complete() {
+    let facts = snapshot_with_logs(-1, &[1], [Some(log(&[])), None, None]);
+    let explanation = explain(&facts);
+    assert_eq!(eligibilities(&explanation)[0], (1, Eligibility::LastKnown));
+    assert_eq!(loss_of(&explanation, 1).unreachable_replicas, [2, 3]);
+    assert!(explanation.advice[0].starts_with("Start brokers 2"));
 }
 
 /// For random logs that are prefixes of each other, a candidate loses exactly the records between

@@ -69,8 +69,8 @@ pub(super) fn describe_candidate(facts: &PartitionSnapshot, candidate: &Candidat
             )
         }
         Eligibility::LastKnown => format!(
-            "broker {id} was the last leader before all replicas stopped uncleanly: it leads when \
-             it is running, unless another log is longer; {}",
+            "broker {id} was the last leader, but may have lost records: it leads if no other log \
+             is more complete; {}",
             lost()
         ),
         Eligibility::Unclean if loss.is_none() && facts.log(id).is_some() => {

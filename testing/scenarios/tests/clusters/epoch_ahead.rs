@@ -50,19 +50,13 @@ fn elect_log_with_epoch(store: Store, epoch: i32) -> (Fixture, Vec<u8>) {
 }
 
 #[test]
-fn log_that_is_ahead_leads_only_after_operator_has_chosen_it() {
+fn log_that_is_ahead_wins_comparison_and_leads_in_higher_epoch() {
     for store in STORES {
-        let (mut fixture, log) = elect_log_with_epoch(store, 900);
-        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 900);
-        let replicas = [LEADER, FOLLOWER].map(|it| broker_id(it).0);
-        for count in [1, 2] {
-            fixture.reassign(TOPIC, &replicas[..count]);
-            fixture.run_for_secs(10);
-        }
+        let (mut fixture, log) = elect_log_with_epoch(store, 5_000);
         for member in [LEADER, FOLLOWER] {
             assert_eq!(fixture.log(member, TOPIC, 0).unwrap(), log);
         }
-        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 > 900);
+        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 > 5_000);
         let request = produce_request(TOPIC, 0, fixture.batch(None, Some(b"next")));
         assert_eq!(fixture.produce_to(LEADER, &request).error_code, 0);
     }
@@ -71,7 +65,7 @@ fn log_that_is_ahead_leads_only_after_operator_has_chosen_it() {
 #[test]
 fn log_that_is_too_far_ahead_is_not_replaced_by_a_shorter_one() {
     for store in STORES {
-        let (fixture, log) = elect_log_with_epoch(store, 5_000);
+        let (fixture, log) = elect_log_with_epoch(store, 1 << 30);
         assert_eq!(fixture.log(LEADER, TOPIC, 0).unwrap(), log);
         assert_eq!(fixture.partition(TOPIC, 0).leader, broker_id(LEADER));
     }

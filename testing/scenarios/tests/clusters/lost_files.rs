@@ -142,7 +142,7 @@ fn unclean_recovery_prefers_replica_with_intact_log() {
 }
 
 #[test]
-fn last_isr_member_is_elected_despite_lost_files_if_elr_is_disabled() {
+fn last_isr_member_with_lost_files_waits_for_other_replica_if_elr_is_disabled() {
     let configs = [("cleanup.policy", "delete"), ("min.insync.replicas", "1")];
     let mut fixture = fixture_with_segments(&[1, 3], &configs);
     let request = update_feature_request("eligible.leader.replicas.version", 0, SAFE_DOWNGRADE);
@@ -152,6 +152,7 @@ fn last_isr_member_is_elected_despite_lost_files_if_elr_is_disabled() {
     fixture.cluster.crash(0, Crash::Process);
     remove_segment(&fixture, 0, 0);
     start_and_settle(&mut fixture, 0);
-    assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
-    put(&mut fixture, "f", Some("1"));
+    assert!(!fixture.partition(TOPIC, 0).has_leader());
+    start_and_settle(&mut fixture, 2);
+    assert_replicas_serve(&fixture, &KEYS);
 }

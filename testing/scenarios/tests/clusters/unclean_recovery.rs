@@ -9,7 +9,8 @@ use scenarios::{Fixture, Store, WORKLOAD_TOPIC, member_index, seeds, workload_se
 const NODES: usize = 3;
 
 fn start_cluster(seed: u64, store: Store) -> Fixture {
-    let mut fixture = Fixture::with_seed(seed, store.layout(NODES, NODES), "");
+    let properties = "highwater.recovery.wait.ms=5000";
+    let mut fixture = Fixture::with_seed(seed, store.layout(NODES, NODES), properties);
     fixture.start_nodes();
     fixture.start_workload(workload_settings(3, NODES, &[("min.insync.replicas", "2")]));
     fixture.wait_for_acks(50);

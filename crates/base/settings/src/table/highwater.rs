@@ -45,6 +45,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::highwater_only("highwater.open.files.max", Kind::Int, "10000")
         .between(64, 1_000_000)
         .doc("Maximum number of segment and index files that are kept open."),
+    Setting::highwater_only("highwater.recovery.wait.ms", Kind::Int, "300000")
+        .at_least(0)
+        .doc(
+            "How long a partition without a complete replica waits for the replicas that are \
+             down, once its last leader is up with its records. Set it on the controllers.",
+        ),
     Setting::highwater_only("highwater.scrub.bytes.per.second", Kind::Long, "20971520")
         .at_least(1)
         .doc("Maximum read rate of the background scan for corruption."),
@@ -63,6 +69,12 @@ pub(super) const SETTINGS: &[Setting] = &[
             "How long the broker keeps a stray log, which the metadata does not assign to it. \
              After this time the log may be deleted, but only if a metadata record removed the \
              replica.",
+        ),
+    Setting::broker("highwater.unaccepted.rollback", Kind::Long, None)
+        .dynamic_only()
+        .doc(
+            "When the metadata was found to be restored, in Unix milliseconds. The controller sets \
+             it, and the cluster is unhealthy until `highwater cluster accept-history` removes it.",
         ),
     Setting::highwater_only("highwater.zookeeper.sasl.password", Kind::Password, "")
         .doc("Password of highwater.zookeeper.sasl.username. It is never sent over the network."),

@@ -4,6 +4,7 @@
 //! together: the first checks that it is read from the properties file, and the last checks its
 //! effect.
 
+use super::Level::AllBrokers;
 use super::proof::{Coverage, dynamic_settings, static_settings, topic_overrides};
 
 const TOPICS_TEST: &str =
@@ -327,6 +328,17 @@ pub(super) const COVERAGE: &[Coverage] = &[
         ],
         &["broker.session.timeout.ms", "highwater.fence.on.refused"],
     ),
+    static_settings(
+        &[
+            "testing/scenarios/tests/clusters/replaced_disks.rs::intact_last_leader_leads_after_wait",
+        ],
+        &["highwater.recovery.wait.ms"],
+    ),
+    Coverage {
+        tests: &["testing/scenarios/tests/clusters/restores.rs::accepted_rollback_stays_accepted"],
+        levels: &[AllBrokers],
+        keys: &["highwater.unaccepted.rollback"],
+    },
     static_settings(
         &[
             "testing/scenarios/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",

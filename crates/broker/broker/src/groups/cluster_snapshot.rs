@@ -11,8 +11,8 @@ use group_core::share::ShareSettings;
 use group_core::streams::StreamsSettings;
 use group_core::{ClusterView, GroupId, GroupTiming, TopicSpec};
 use metadata::{
-    BrokerChange, BrokerRegistration, ConfigResourceType, Delta, Image, PartitionRegistration,
-    SortedMap, Topic, TopicChange,
+    BrokerChange, BrokerRegistration, Delta, Image, PartitionRegistration, SortedMap, Topic,
+    TopicChange,
 };
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
@@ -72,8 +72,7 @@ impl ClusterSnapshot {
                 update_hash(topic);
             }
         }
-        let mut resources = delta.configs.keys();
-        let config = if resources.any(|it| it.resource_type == ConfigResourceType::BROKER) {
+        let config = if delta.changes_broker_settings() {
             Arc::new(load_config())
         } else {
             self.config.clone()

@@ -9,7 +9,7 @@ pub use fetch::{FetchRejection, FollowerAction};
 pub use truncate::DivergingEpoch;
 
 /// The state of a follower during one leader epoch.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Follower {
     leader: BrokerId,
     awaiting_metadata: bool,

@@ -17,7 +17,7 @@ pub use readers::ReplicaSelector;
 use crate::{Assignment, CommittedIsr, IsrState, LeaderRecovery};
 
 /// The state of a leader. It is kept across consecutive epochs in which this broker leads.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct Leader {
     local_id: BrokerId,
     leader_epoch: LeaderEpoch,

@@ -13,7 +13,7 @@ use super::Leader;
 use crate::{BrokerView, Replica, ReplicaEffects, Role};
 
 /// The leader's record of one follower's progress.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct FollowerProgress {
     log_end: Option<Offset>,
     log_start: Offset,

@@ -376,7 +376,10 @@ impl Replicas {
     ///
     /// Logs of partitions that are missing from the metadata are left alone, because the broker may
     /// have been given the wrong metadata.
-    pub fn mark_reassigned_logs_stray(&self, now: Now) {
+    ///
+    /// If the metadata `was_rolled_back`, it may have lost the move to this broker, so the strays
+    /// never expire.
+    pub fn mark_reassigned_logs_stray(&self, now: Now, was_rolled_back: bool) {
         let image = self.shared.image.load();
         for directory in self.directories.lock().iter().flatten() {
             let listed = directory.listed_directories().iter();
@@ -389,9 +392,10 @@ impl Replicas {
                 tracing::warn!(partition = %name,
                     "a replica was reassigned to other brokers: moving its log to a -stray \
                      directory");
-                let marked = directory.mark_stray(name, topic, now.wall).and_then(|()| {
-                    directory.mark_strays_removed(topic, Some(name.partition), now.wall)
-                });
+                let mut marked = directory.mark_stray(name, topic, now.wall);
+                if marked.is_ok() && !was_rolled_back {
+                    marked = directory.mark_strays_removed(topic, Some(name.partition), now.wall);
+                }
                 if let Err(error) = marked {
                     tracing::error!(partition = %name, %error,
                         "cannot move the log of a reassigned replica to a -stray directory");

@@ -100,10 +100,7 @@ impl Replicas {
             return Ok(false);
         }
         let is_leader = registration.leader == id;
-        // Without the ELR feature the last member cannot leave the ISR.
-        let is_only_candidate = registration.replicas == [id]
-            || (registration.in_sync == [id] && !image.eligible_leader_replicas_enabled());
-        if is_only_candidate
+        if registration.replicas == [id]
             || (is_leader && state.is_last_resort_leader)
             || (is_leader && !self.can_block_leadership(image, registration))
         {

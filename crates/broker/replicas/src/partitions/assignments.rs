@@ -88,7 +88,9 @@ impl Replicas {
         }
         if !after.replicas.contains(&self.shared.id) {
             self.stop_hosting(cx, topic_id, index, RemovalCause::ByRecord);
-            self.mark_strays_for_deletion(cx.now, topic_id, Some(index));
+            if (change.before.as_ref()).is_some_and(|it| it.replicas.contains(&self.shared.id)) {
+                self.mark_strays_for_deletion(cx.now, topic_id, Some(index));
+            }
             return;
         }
         let Some(hosted) = self.partitions.get(topic_id, index) else {
@@ -113,7 +115,8 @@ impl Replicas {
                 .failed_directories
                 .push((hosted.directory(), error.to_string()));
         }
-        self.log_reports.update(&hosted, after, epoch_ahead);
+        self.log_reports
+            .update(self.shared.id, &hosted, after, epoch_ahead);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -187,10 +190,7 @@ impl Replicas {
             .filter(|resource| resource.resource_type == metadata::ConfigResourceType::TOPIC)
             .map(|resource| &*resource.name)
             .collect();
-        let brokers = delta
-            .configs
-            .keys()
-            .any(|resource| resource.resource_type == metadata::ConfigResourceType::BROKER);
+        let brokers = delta.changes_broker_settings();
         if topics.is_empty() && !brokers {
             return;
         }

@@ -1,8 +1,7 @@
-//! Keeps an elected replica from serving while its log has a higher leader epoch than the metadata,
-//! for example after the metadata was restored from a backup.
+//! Keeps an elected replica from serving while its log has a higher leader epoch than the metadata.
 //!
-//! A sole replica reports its epoch in heartbeats until the controller has raised the partition's.
-//! No replica withdraws, because elections would then select one that lacks the newer records.
+//! The replica reports its epoch in heartbeats until the controller has raised the partition's. It
+//! does not withdraw, because elections would then select one that lacks the newer records.
 
 use metadata::PartitionRegistration;
 use types::{BrokerId, LeaderEpoch};
@@ -32,8 +31,7 @@ impl HostedPartition {
             tracing::warn!(
                 partition = %self.name,
                 "the log has leader epoch {latest}, which is ahead of the metadata at {epoch}: the \
-                 partition is unavailable until the controller has raised its epoch, which it does \
-                 only for a sole replica"
+                 partition is unavailable until the controller has raised its epoch"
             );
         }
         state.epoch_ahead = Some(latest);

@@ -73,7 +73,7 @@ impl Replicas {
                 let key = (topic_id, index);
                 if deferred.contains(key) {
                     // Opening the log here would delay the other changes, such as elections.
-                    if after.has_no_complete_replica() {
+                    if after.needs_log_report(broker) {
                         deferred.request_all(&[key]);
                     }
                     return !after.replicas.contains(&broker) && deferred.remove(key);

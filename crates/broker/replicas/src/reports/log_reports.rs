@@ -1,14 +1,14 @@
-//! Reports the log end offsets of partitions that have no leader, ISR or ELR, so that the
-//! controller can elect the most complete replica. Heartbeats carry the reports until the partition
-//! has a leader. A sole replica whose log is ahead of the metadata also reports its epoch.
+//! Reports the log end offsets of leaderless partitions, so that the controller can elect the most
+//! complete replica. Heartbeats carry the reports until the partition has a leader. A leader whose
+//! log is ahead of the metadata also reports its epoch.
 
 use std::collections::BTreeMap;
 use std::ops::Bound;
 
-use metadata::{Image, PartitionRegistration};
+use metadata::PartitionRegistration;
 use partition_log::{LogError, PartitionLog};
 use protocol::messages::broker_heartbeat::LogEnd;
-use types::{BrokerId, DirectoryId, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::locked;
 use crate::partitions::HostedPartition;
@@ -27,26 +27,11 @@ pub struct LogReports {
 
 #[derive(Debug, Default)]
 struct State {
-    reports: BTreeMap<PartitionKey, LogReport>,
+    reports: BTreeMap<PartitionKey, LogEnd>,
     /// The last partition reported in the previous heartbeat, if more reports remained.
     resume_after: Option<PartitionKey>,
-}
-
-#[derive(Debug)]
-struct LogReport {
-    last_leader: BrokerId,
-    last_leader_directory: DirectoryId,
-    log_end: LogEnd,
-}
-
-impl LogReport {
-    /// Returns whether the controller needs this report. It accepts reports only while the last
-    /// known leader is up.
-    fn is_needed(&self, image: &Image) -> bool {
-        let broker = image.broker(self.last_leader);
-        broker
-            .is_some_and(|it| it.is_active() && it.has_online_directory(self.last_leader_directory))
-    }
+    /// Whether a report was added since the last heartbeat that carried any.
+    has_new_reports: bool,
 }
 
 impl LogReports {
@@ -56,23 +41,19 @@ impl LogReports {
     /// `epoch_ahead` is the epoch that the partition's must exceed before this replica can lead.
     pub(crate) fn update(
         &self,
+        local: BrokerId,
         hosted: &HostedPartition,
         partition: &PartitionRegistration,
         epoch_ahead: Option<LeaderEpoch>,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
-        let last_leader = match epoch_ahead {
-            Some(_) => Some(partition.leader).filter(|it| partition.replicas == [*it]),
-            None if partition.has_no_complete_replica() => {
-                partition.last_known_eligible_leaders.first().copied()
-            }
-            None => None,
-        };
-        let last_leader = last_leader.and_then(|id| Some((id, partition.directory(id)?)));
-        let Some((last_leader, last_leader_directory)) = last_leader else {
+        if epoch_ahead.is_none() && !partition.needs_log_report(local) {
             return self.remove(key);
+        }
+        let (end, has_lost_files) = {
+            let log = &mut hosted.lock().log;
+            (read_log_end(log), log.has_lost_files())
         };
-        let end = read_log_end(&mut hosted.lock().log);
         let (last_epoch, end_offset) = match end {
             Ok(end) => end,
             Err(error) => {
@@ -84,45 +65,43 @@ impl LogReports {
         // The controller acts only on an epoch that is above the partition's.
         let next_epoch = partition.leader_epoch.0.saturating_add(1);
         let last_epoch = epoch_ahead.map_or(last_epoch.0, |it| it.0.max(next_epoch));
-        let report = LogReport {
-            last_leader,
-            last_leader_directory,
-            log_end: LogEnd {
-                topic_id: key.0,
-                partition_index: key.1.0,
-                leader_epoch: partition.leader_epoch.0,
-                last_epoch,
-                end_offset: end_offset.0,
-            },
+        let report = LogEnd {
+            topic_id: key.0,
+            partition_index: key.1.0,
+            leader_epoch: partition.leader_epoch.0,
+            last_epoch,
+            end_offset: end_offset.0,
+            has_lost_files,
         };
-        locked(&self.state).reports.insert(key, report);
+        let mut state = locked(&self.state);
+        state.reports.insert(key, report);
+        state.has_new_reports = true;
     }
 
     pub(crate) fn remove(&self, key: PartitionKey) {
         locked(&self.state).reports.remove(&key);
     }
 
-    /// Returns whether the controller is waiting for any report.
-    pub fn is_any_needed(&self, image: &Image) -> bool {
-        let state = locked(&self.state);
-        state.reports.values().any(|report| report.is_needed(image))
+    /// Returns whether a report has not been sent yet.
+    pub fn has_new_reports(&self) -> bool {
+        locked(&self.state).has_new_reports
     }
 
     /// Returns the reports for the next heartbeat, and whether more remain for the one after it.
-    pub fn next_batch(&self, image: &Image) -> (Vec<LogEnd>, bool) {
-        locked(&self.state).next_batch(|report| report.is_needed(image))
+    pub fn next_batch(&self) -> (Vec<LogEnd>, bool) {
+        locked(&self.state).next_batch()
     }
 }
 
 impl State {
-    fn next_batch(&mut self, is_wanted: impl Fn(&LogReport) -> bool) -> (Vec<LogEnd>, bool) {
+    fn next_batch(&mut self) -> (Vec<LogEnd>, bool) {
+        self.has_new_reports = false;
         let start = self.resume_after.map_or(Bound::Unbounded, Bound::Excluded);
-        let remaining = self.reports.range((start, Bound::Unbounded));
-        let mut wanted = remaining.filter(|(_, report)| is_wanted(report));
-        let batch: Vec<_> = wanted.by_ref().take(REPORTS_PER_HEARTBEAT).collect();
-        let has_more = wanted.next().is_some();
+        let mut remaining = self.reports.range((start, Bound::Unbounded));
+        let batch: Vec<_> = remaining.by_ref().take(REPORTS_PER_HEARTBEAT).collect();
+        let has_more = remaining.next().is_some();
         self.resume_after = batch.last().map(|(key, _)| **key).filter(|_| has_more);
-        let batch = batch.iter().map(|(_, report)| report.log_end.clone());
+        let batch = batch.into_iter().map(|(_, report)| report.clone());
         (batch.collect(), has_more)
     }
 }
@@ -140,8 +119,6 @@ fn read_log_end(log: &mut PartitionLog) -> Result<(LeaderEpoch, Offset), LogErro
     // The latest epoch cannot be used, because a leader may have started it without writing any
     // records.
     let last_epoch = log.epochs()?.epoch_for_offset(Offset(end.0 - 1));
-    // A log that lost files counts as one record shorter, so that an intact one wins a tie.
-    let end = Offset(end.0 - i64::from(log.has_lost_files()));
     Ok((last_epoch.unwrap_or(LeaderEpoch::NONE), end))
 }
 
@@ -155,19 +132,15 @@ mod tests {
     fn report_batches_cycle_through_all_partitions() {
         let mut state = State::default();
         for index in 0..100_000 {
-            let report = LogReport {
-                last_leader: BrokerId(1),
-                last_leader_directory: metadata::UNASSIGNED_DIRECTORY,
-                log_end: LogEnd {
-                    partition_index: index,
-                    ..LogEnd::default()
-                },
+            let report = LogEnd {
+                partition_index: index,
+                ..LogEnd::default()
             };
             let key = (Uuid::from_u128(7), PartitionIndex(index));
             state.reports.insert(key, report);
         }
         for round in 0..20 {
-            let (batch, has_more) = state.next_batch(|_| true);
+            let (batch, has_more) = state.next_batch();
             let first = round % 10 * 10_000;
             let indexes = batch.iter().map(|it| it.partition_index);
             assert!(indexes.eq(first..first + 10_000), "round {round}");

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use environment::{ConnectionRates, Output};
 use metadata::internal_topics::REMOTE_LOG_METADATA;
-use metadata::{ConfigResource, ConfigResourceType, Delta, Image};
+use metadata::{ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
 use replica_core::{Durability, ReplicaSettings};
@@ -41,9 +41,7 @@ impl Shared {
     /// Passes the connection limits to the driver if this broker's registration or any broker
     /// setting has changed.
     pub fn apply_connection_limits(&self, delta: &Delta, out: &mut Vec<Output>) {
-        let is_broker_resource =
-            |resource: &ConfigResource| resource.resource_type == ConfigResourceType::BROKER;
-        if !delta.brokers.contains_key(&self.id) && !delta.configs.keys().any(is_broker_resource) {
+        if !delta.brokers.contains_key(&self.id) && !delta.changes_broker_settings() {
             return;
         }
         let image = self.image.load();

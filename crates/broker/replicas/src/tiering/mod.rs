@@ -35,7 +35,7 @@ mod verification;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use metadata::{ConfigResourceType, Delta, Image};
+use metadata::{Delta, Image};
 use remote_format::RemotePartition;
 use settings::TieringSettings;
 use tier_core::ByteQuota;
@@ -151,8 +151,7 @@ impl Replicas {
         if !self.shared.config.tiering.enabled {
             return;
         }
-        let mut resources = delta.configs.keys();
-        if resources.any(|it| it.resource_type == ConfigResourceType::BROKER) {
+        if delta.changes_broker_settings() {
             let config = self.shared.live_config(&self.shared.image.load());
             self.tiering.settings.store(Arc::new(config.tiering));
         }

@@ -69,11 +69,11 @@ pub fn decide_assign_replicas_to_directories(
             withdraw_replica(&mut change, broker);
             // A replica in `LOST_DIRECTORY` is only temporarily offline; its log is intact.
             if directory != metadata::LOST_DIRECTORY {
-                mark_data_lost(&mut change, broker);
+                change.mark_data_lost(broker);
             }
         } else if old_directory_offline && before != Some(directory) {
             // The replica's old directory is gone, so this log was recreated from scratch.
-            mark_data_lost(&mut change, broker);
+            change.mark_data_lost(broker);
         }
         records.extend(change.build().map(Record::from));
     }
@@ -103,12 +103,6 @@ fn check_replica(
 fn withdraw_replica(change: &mut PartitionChange<'_>, broker: BrokerId) {
     change.in_sync.retain(|&member| member != broker);
     change.excluded_leaders.push(broker);
-}
-
-/// Removes a replica that may have lost acknowledged records from the ISR and the ELR.
-fn mark_data_lost(change: &mut PartitionChange<'_>, broker: BrokerId) {
-    change.in_sync.retain(|&member| member != broker);
-    change.lost_data.push(broker);
 }
 
 /// Appends the records for a broker's newly failed log directories. The replicas in them leave the
@@ -146,7 +140,7 @@ pub(super) fn append_directory_failure_records(
         {
             let policy = *policy.get_or_insert_with(|| cluster.topic_policy(topic));
             let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
-            mark_data_lost(&mut change, broker.id);
+            change.mark_data_lost(broker.id);
             records.extend(change.build().map(Record::from));
         }
     }

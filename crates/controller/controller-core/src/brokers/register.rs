@@ -3,11 +3,15 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use metadata::{BrokerRegistration, Endpoint, FeatureRange, UnsupportedLevels};
-use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset};
+use metadata::{
+    BrokerRegistration, Endpoint, FeatureRange, HistoryStamp, Image, Rollback, StampCheck,
+    UnsupportedLevels,
+};
+use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset, Timestamp};
 
 use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
+use crate::partitions::rollback::append_rollback_records;
 use crate::policy::Cluster;
 
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -26,6 +30,8 @@ pub struct BrokerRegistrationRequest {
     /// process crash without a reboot (KIP-966). Otherwise [`BrokerEpoch::NONE`]. `None` if the
     /// request version lacks the field.
     pub previous_broker_epoch: Option<BrokerEpoch>,
+    /// The latest metadata that the broker has applied, or `None` if that is unknown.
+    pub stamp: Option<HistoryStamp>,
 }
 
 /// The status of the process that is currently registered under a broker ID.
@@ -43,7 +49,7 @@ pub enum RegisteredProcess {
 
 /// Inputs for a registration that do not come from the metadata image.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RegistrationContext {
+pub struct RegistrationContext<'a> {
     /// The new broker epoch, higher than all earlier ones. With a metadata log, it is the offset at
     /// which the decision will be written.
     pub epoch: BrokerEpoch,
@@ -52,6 +58,10 @@ pub struct RegistrationContext {
     /// Whether a process that registers again without restarting also gets the new epoch. True if
     /// broker epochs are derived from store sessions, as with ZooKeeper.
     pub renews_epoch: bool,
+    /// The other unfenced brokers that have sent no heartbeat to this controller. They may have
+    /// failed before it became active.
+    pub unconfirmed_brokers: &'a [BrokerId],
+    pub now: Timestamp,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -79,6 +89,12 @@ pub enum RegistrationError {
          not, give this broker another node.id."
     )]
     DuplicateBrokerRegistration(BrokerId),
+    /// The broker must retry once the unconfirmed brokers have sent a heartbeat or are fenced.
+    #[error(
+        "The controller does not know yet which other brokers are running. This registration \
+         succeeds within broker.session.timeout.ms."
+    )]
+    UnconfirmedBrokers,
     #[error("No directories specified in request")]
     NoDirectories,
     #[error("Reserved directory ID in request: {0}")]
@@ -98,26 +114,27 @@ pub enum RegistrationError {
 pub fn decide_register_broker(
     cluster: Cluster<'_>,
     request: &BrokerRegistrationRequest,
-    context: RegistrationContext,
+    context: RegistrationContext<'_>,
 ) -> Result<Decision<RegistrationOutcome>, RegistrationError> {
-    let existing = cluster.image.broker(request.id);
+    check_request(cluster, request, context.registered)?;
+    let image = cluster.image;
+    let existing = image.broker(request.id);
     let same_incarnation =
         existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
-    if cluster.settings.cluster_id != request.cluster_id {
-        let (expected, given) = (
-            cluster.settings.cluster_id.clone(),
-            request.cluster_id.clone(),
-        );
-        return Err(RegistrationError::InconsistentClusterId { expected, given });
-    }
-    if let Some(existing) = existing.filter(|_| same_incarnation.is_none())
-        && !may_replace(existing, request, context.registered)
+    let is_new_incarnation = same_incarnation.is_none();
+    let (is_rolled_back, rollback) = match request.stamp.map(|it| (image.check_stamp(it), it)) {
+        Some((StampCheck::NewRollback, stamp)) => {
+            (true, Some(Rollback::after(stamp.rollback, context.now)))
+        }
+        Some((StampCheck::RecordedRollback, _)) => (true, None),
+        // A broker with another origin exits before it is unfenced.
+        Some((StampCheck::Contained | StampCheck::OtherOrigin { .. }, _)) | None => (false, None),
+    };
+    let unconfirmed = context.unconfirmed_brokers;
+    if !unconfirmed.is_empty()
+        && (is_rolled_back || is_new_incarnation && leaves_isr_to(unconfirmed, request.id, image))
     {
-        return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
-    }
-    check_directories(cluster, request)?;
-    if let Some(levels) = UnsupportedLevels::find(cluster.image, &request.features) {
-        return Err(RegistrationError::UnsupportedFeatures(levels));
+        return Err(RegistrationError::UnconfirmedBrokers);
     }
     let mut registration = BrokerRegistration {
         id: request.id,
@@ -132,8 +149,6 @@ pub fn decide_register_broker(
         cordoned_log_dirs: None,
         registered_at: Offset::NONE,
     };
-    let mut records = Vec::new();
-    let mut lost_data = false;
     if let Some(same_incarnation) = same_incarnation {
         registration.fenced = same_incarnation.fenced;
         registration.in_controlled_shutdown = same_incarnation.in_controlled_shutdown;
@@ -141,7 +156,12 @@ pub fn decide_register_broker(
         if !context.renews_epoch {
             registration.epoch = same_incarnation.epoch;
         }
-    } else {
+    }
+    let mut records = Vec::new();
+    let mut lost_data = is_rolled_back;
+    if is_rolled_back {
+        append_rollback_records(cluster, request.id, rollback, &mut records);
+    } else if is_new_incarnation {
         let before = existing.map(|existing| existing.epoch);
         let epoch_mismatch = request
             .previous_broker_epoch
@@ -157,13 +177,48 @@ pub fn decide_register_broker(
         update_affected_partitions(cluster, transition, &mut records);
     }
     records.push(registration.to_record().into());
-    let is_new_incarnation = same_incarnation.is_none();
     let outcome = RegistrationOutcome {
         epoch: registration.epoch,
         is_new_incarnation,
         lost_data,
     };
     Ok(Decision::atomic(records, outcome))
+}
+
+fn check_request(
+    cluster: Cluster<'_>,
+    request: &BrokerRegistrationRequest,
+    registered: RegisteredProcess,
+) -> Result<(), RegistrationError> {
+    if cluster.settings.cluster_id != request.cluster_id {
+        return Err(RegistrationError::InconsistentClusterId {
+            expected: cluster.settings.cluster_id.clone(),
+            given: request.cluster_id.clone(),
+        });
+    }
+    if let Some(existing) = cluster.image.broker(request.id)
+        && existing.incarnation_id != request.incarnation_id
+        && !may_replace(existing, request, registered)
+    {
+        return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
+    }
+    check_directories(cluster, request)?;
+    match UnsupportedLevels::find(cluster.image, &request.features) {
+        Some(levels) => Err(RegistrationError::UnsupportedFeatures(levels)),
+        None => Ok(()),
+    }
+}
+
+/// Returns whether only `others` would remain in an ISR that `broker` leaves. If they have failed
+/// together with it, the partition would then wait for them although `broker` is as complete.
+fn leaves_isr_to(others: &[BrokerId], broker: BrokerId, image: &Image) -> bool {
+    let mut partitions = image.topics().iter().flat_map(|it| it.partitions.values());
+    partitions.any(|partition| {
+        let isr = &partition.in_sync;
+        isr.len() > 1
+            && isr.contains(&broker)
+            && isr.iter().all(|id| *id == broker || others.contains(id))
+    })
 }
 
 /// Returns whether a new process may take over a registered broker ID. While the session is active,

@@ -35,7 +35,7 @@ pub(crate) struct PartitionChange<'a> {
     /// Brokers that must not be elected, regardless of the metadata image.
     pub(crate) excluded_leaders: Vec<BrokerId>,
     /// Brokers that may have lost acknowledged records. They leave the ELR and cannot be elected.
-    pub(crate) lost_data: Vec<BrokerId>,
+    lost_data: Vec<BrokerId>,
     /// A broker that the same decision unfences.
     pub(crate) unfencing_broker: Option<BrokerId>,
     /// Log directories that brokers have reported for their replicas.
@@ -63,7 +63,7 @@ impl<'a> PartitionChange<'a> {
             } else {
                 Election::Online
             },
-            in_sync: before.in_sync.clone(),
+            in_sync: complete_isr(before).to_vec(),
             replicas: before.replicas.clone(),
             adding_replicas: before.adding_replicas.clone(),
             removing_replicas: before.removing_replicas.clone(),
@@ -74,6 +74,12 @@ impl<'a> PartitionChange<'a> {
             directories: BTreeMap::new(),
             eligible_leaders: before.eligible_leaders.clone(),
         }
+    }
+
+    /// Removes a replica that may have lost acknowledged records from the ISR and the ELR.
+    pub(crate) fn mark_data_lost(&mut self, broker: BrokerId) {
+        self.in_sync.retain(|&member| member != broker);
+        self.lost_data.push(broker);
     }
 
     /// Returns the change record, or `None` if nothing changes.
@@ -89,7 +95,7 @@ impl<'a> PartitionChange<'a> {
             topic_id: self.topic,
             ..Default::default()
         };
-        self.elect(&mut record);
+        let leader = self.elect(&mut record);
         // Electing an ELR member may satisfy the minimum ISR again. With ELR disabled, a partition
         // with a non-empty ISR has no ELR.
         let enabled = self.cluster.image.eligible_leader_replicas_enabled();
@@ -97,6 +103,9 @@ impl<'a> PartitionChange<'a> {
             || (!enabled && !self.in_sync.is_empty())
         {
             self.eligible_leaders.clear();
+        }
+        if leader == BrokerId::NONE && (!enabled || self.before.has_no_complete_replica()) {
+            self.keep_last_members();
         }
         self.set_isr_and_elr(&mut record);
         self.set_last_known_leader(&mut record);
@@ -170,7 +179,7 @@ impl<'a> PartitionChange<'a> {
             self.eligible_leaders.clear();
             return;
         }
-        for &member in &self.before.in_sync {
+        for &member in complete_isr(self.before) {
             if !self.eligible_leaders.contains(&member) {
                 self.eligible_leaders.push(member);
             }
@@ -187,7 +196,8 @@ impl<'a> PartitionChange<'a> {
         reported.or_else(|| self.before.directory(replica))
     }
 
-    fn elect(&mut self, record: &mut PartitionChangeRecord) {
+    /// Returns the leader after the change.
+    fn elect(&mut self, record: &mut PartitionChangeRecord) -> BrokerId {
         let is_up = |replica| {
             let is_excluded =
                 self.excluded_leaders.contains(&replica) || self.lost_data.contains(&replica);
@@ -203,7 +213,6 @@ impl<'a> PartitionChange<'a> {
             adding_replicas: &self.adding_replicas,
             in_sync: &self.in_sync,
             eligible_leaders: &self.eligible_leaders,
-            last_known_eligible_leaders: &self.before.last_known_eligible_leaders,
             leader: self.before.leader,
             is_up: &is_up,
         };
@@ -220,6 +229,10 @@ impl<'a> PartitionChange<'a> {
                 self.in_sync = vec![elected.leader];
                 self.eligible_leaders
                     .retain(|&member| member != elected.leader);
+            } else if !self.before.has_leader() {
+                let (cluster, unfencing) = (self.cluster, self.unfencing_broker);
+                self.in_sync
+                    .retain(|&member| cluster.may_host_leader(member, None, unfencing));
             }
         } else if self
             .before
@@ -230,16 +243,31 @@ impl<'a> PartitionChange<'a> {
             // Bump the leader epoch so that a removed replica stops fetching as a follower.
             record.leader = self.before.leader.0;
         }
+        elected.leader
+    }
+
+    /// Lets the ISR of a leaderless partition take the place of the ELR: members leave it only if
+    /// they have lost data. The last one stays even then, but no longer counts as complete.
+    fn keep_last_members(&mut self) {
+        let members = self.before.in_sync.iter().copied();
+        let (intact, lost): (Vec<_>, Vec<_>) = members
+            .filter(|member| self.replicas.contains(member))
+            .partition(|member| !self.lost_data.contains(member));
+        if !intact.is_empty() {
+            self.in_sync = intact;
+        } else if let Some(&last) = lost.first() {
+            self.in_sync = vec![last];
+            if self.replicas.len() > 1 {
+                self.leader_recovery_state = LeaderRecoveryState::Recovering;
+            }
+        }
     }
 
     fn set_isr_and_elr(&self, record: &mut PartitionChangeRecord) {
-        let enabled = self.cluster.image.eligible_leader_replicas_enabled();
         if self.eligible_leaders != self.before.eligible_leaders {
             record.eligible_leader_replicas = Some(raw_ids(&self.eligible_leaders));
         }
-        // With ELR disabled, the last member must stay in the ISR, or no leader could ever be
-        // elected.
-        if self.in_sync != self.before.in_sync && (enabled || !self.in_sync.is_empty()) {
+        if self.in_sync != self.before.in_sync {
             record.isr = Some(raw_ids(&self.in_sync));
         }
     }
@@ -275,6 +303,14 @@ impl<'a> PartitionChange<'a> {
         if self.adding_replicas != self.before.adding_replicas {
             record.adding_replicas = Some(raw_ids(&self.adding_replicas));
         }
+    }
+}
+
+/// Returns the ISR, unless its last member may have lost records.
+fn complete_isr(partition: &PartitionRegistration) -> &[BrokerId] {
+    match partition.has_no_complete_replica() {
+        true => &[],
+        false => &partition.in_sync,
     }
 }
 

@@ -7,16 +7,17 @@ use types::PartitionIndex;
 
 use super::change::{PartitionChange, new_leader};
 use super::election::Election;
+use super::recovery::Recoveries;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum ElectionType {
+#[derive(Clone, Copy, Debug)]
+pub enum ElectionType<'a> {
     /// Elect the first replica.
     Preferred,
-    /// Elect any live replica of a leaderless partition, even if it lacks committed records and the
-    /// topic disallows unclean elections.
-    Unclean,
+    /// Elect the live replica of a leaderless partition that has reported the best log, even if it
+    /// lacks committed records and the topic disallows unclean elections.
+    Unclean(&'a Recoveries),
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -54,7 +55,7 @@ pub enum ElectLeaderError {
 /// Handles ElectLeaders, returning one result per partition.
 pub fn decide_elect_leaders(
     cluster: Cluster<'_>,
-    election: ElectionType,
+    election: ElectionType<'_>,
     partitions: &PartitionsToElect,
 ) -> Decision<BTreeMap<ElectionTarget, Result<(), ElectLeaderError>>> {
     let mut records = Vec::new();
@@ -98,7 +99,7 @@ pub fn decide_elect_leaders(
 
 fn elect_target(
     cluster: Cluster<'_>,
-    election: ElectionType,
+    election: ElectionType<'_>,
     target: &ElectionTarget,
     records: &mut Vec<Record>,
 ) -> Result<(), ElectLeaderError> {
@@ -118,7 +119,7 @@ fn elect_target(
 
 pub(crate) fn elect_partition_leader(
     cluster: Cluster<'_>,
-    election: ElectionType,
+    election: ElectionType<'_>,
     topic: &Topic,
     index: PartitionIndex,
     partition: &PartitionRegistration,
@@ -126,7 +127,7 @@ pub(crate) fn elect_partition_leader(
 ) -> Result<(), ElectLeaderError> {
     let needed = match election {
         ElectionType::Preferred => partition.leader != partition.preferred_leader(),
-        ElectionType::Unclean => !partition.has_leader(),
+        ElectionType::Unclean(_) => !partition.has_leader(),
     };
     if !needed {
         return Err(ElectLeaderError::NotNeeded);
@@ -140,7 +141,9 @@ pub(crate) fn elect_partition_leader(
     );
     change.election = match election {
         ElectionType::Preferred => Election::Preferred,
-        ElectionType::Unclean => Election::Forced,
+        ElectionType::Unclean(recoveries) => recoveries
+            .best_live_replica(cluster, (topic.id, index))
+            .map_or(Election::Online, Election::Compared),
     };
     let record = change.build();
     let elected = record.as_ref().and_then(new_leader);
@@ -148,7 +151,7 @@ pub(crate) fn elect_partition_leader(
         (ElectionType::Preferred, elected) if elected != Some(partition.preferred_leader()) => {
             Err(ElectLeaderError::PreferredLeaderNotAvailable)
         }
-        (ElectionType::Unclean, None) => Err(ElectLeaderError::EligibleLeadersNotAvailable),
+        (ElectionType::Unclean(_), None) => Err(ElectLeaderError::EligibleLeadersNotAvailable),
         _ => {
             records.extend(record.map(Record::from));
             Ok(())

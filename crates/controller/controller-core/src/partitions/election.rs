@@ -9,15 +9,12 @@ pub(crate) enum Election {
     Preferred,
     /// Tries the current leader, then any electable replica.
     Online,
-    /// Like `Online`, but falls back to a live replica that may lack committed records. It skips
-    /// replicas that a reassignment is adding: they may be almost empty, and electing one would
-    /// complete the reassignment and delete the original.
+    /// Like `Online`, but falls back to the only live replica, which may lack committed records. It
+    /// skips replicas that a reassignment is adding: they may be almost empty, and electing one
+    /// would complete the reassignment and delete the original.
     Unclean,
-    /// Like `Unclean`, but requested by an operator, so any live replica may be elected.
-    Forced,
-    /// Like `Online`, but elects the replica chosen by unclean recovery if the ISR and ELR are
-    /// empty.
-    Recovered(BrokerId),
+    /// Like `Online`, but falls back to this live replica, which has won a comparison of the logs.
+    Compared(BrokerId),
 }
 
 /// The inputs of an election. The replica lists already reflect the pending change.
@@ -26,9 +23,6 @@ pub(crate) struct Candidates<'a> {
     pub(crate) adding_replicas: &'a [BrokerId],
     pub(crate) in_sync: &'a [BrokerId],
     pub(crate) eligible_leaders: &'a [BrokerId],
-    /// The partition's last known ELR. It holds the last leader while the partition is leaderless,
-    /// and is empty otherwise.
-    pub(crate) last_known_eligible_leaders: &'a [BrokerId],
     pub(crate) leader: BrokerId,
     /// Returns whether a replica's broker and log directory are online.
     pub(crate) is_up: &'a dyn Fn(BrokerId) -> bool,
@@ -46,9 +40,8 @@ impl Candidates<'_> {
     /// Chooses a leader. A replica is electable if it is online and in the ISR, or in the ELR while
     /// the ISR is empty (KIP-966).
     ///
-    /// If both sets are empty and the last known leader is online, the election is unclean. It then
-    /// waits for [`super::recovery`] to compare the logs, unless there is only one replica or
-    /// unclean elections are allowed.
+    /// Any other election is unclean. If it has several candidates, it waits for
+    /// [`super::recovery`] to compare their logs.
     pub(crate) fn elect(&self, election: Election) -> ElectionResult {
         let clean = |leader| ElectionResult {
             leader,
@@ -68,37 +61,22 @@ impl Candidates<'_> {
         if let Some(leader) = choices.find(|&replica| self.is_electable(replica)) {
             return clean(leader);
         }
-        if let Some(last) = self.last_known_leader() {
-            return match election {
-                Election::Recovered(most_complete) => unclean(most_complete),
-                Election::Unclean | Election::Forced => unclean(last),
-                _ if self.replicas.len() == 1 => unclean(last),
-                Election::Preferred | Election::Online => clean(BrokerId::NONE),
-            };
-        }
-        let mut live = self.replicas.iter().filter(|&&id| (self.is_up)(id));
+        let mut live = (self.replicas.iter().copied())
+            .filter(|id| (self.is_up)(*id) && !self.adding_replicas.contains(id));
+        let only_live = live.next().filter(|_| live.next().is_none());
         let fallback = match election {
-            Election::Unclean => live.find(|id| !self.adding_replicas.contains(id)),
-            Election::Forced => live.next(),
-            Election::Preferred | Election::Online | Election::Recovered(_) => None,
+            Election::Compared(winner) => Some(winner),
+            Election::Unclean => only_live,
+            Election::Preferred | Election::Online => {
+                only_live.filter(|_| self.replicas.len() == 1)
+            }
         };
-        fallback.map_or(clean(BrokerId::NONE), |&leader| unclean(leader))
+        fallback.map_or(clean(BrokerId::NONE), unclean)
     }
 
     fn is_electable(&self, replica: BrokerId) -> bool {
         let has_committed_records = self.in_sync.contains(&replica)
             || (self.in_sync.is_empty() && self.eligible_leaders.contains(&replica));
         has_committed_records && (self.is_up)(replica)
-    }
-
-    fn last_known_leader(&self) -> Option<BrokerId> {
-        let isr_and_elr_empty = self.in_sync.is_empty() && self.eligible_leaders.is_empty();
-        match self.last_known_eligible_leaders {
-            [last] if isr_and_elr_empty && (self.is_up)(*last) => {
-                // The last leader may have been removed by a reassignment.
-                self.replicas.contains(last).then_some(*last)
-            }
-            _ => None,
-        }
     }
 }

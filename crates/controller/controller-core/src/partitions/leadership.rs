@@ -57,10 +57,7 @@ pub(crate) fn update_affected_partitions(
                     change.in_sync.retain(|member| !brokers.contains(member));
                     change.excluded_leaders = brokers.to_vec();
                 }
-                BrokerTransition::LostData(broker) => {
-                    change.in_sync.retain(|&member| member != broker);
-                    change.lost_data = vec![broker];
-                }
+                BrokerTransition::LostData(broker) => change.mark_data_lost(broker),
                 BrokerTransition::Unfenced(broker) => change.unfencing_broker = Some(broker),
             }
             records.extend(change.build().map(Record::from));

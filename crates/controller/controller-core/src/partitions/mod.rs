@@ -1,6 +1,7 @@
 //! Partition state changes: ISR, ELR, leader election and reassignment.
 
 pub(crate) mod change;
+pub(crate) mod comparison;
 pub(crate) mod connectivity;
 pub(crate) mod elect;
 pub(crate) mod election;
@@ -11,4 +12,5 @@ pub(crate) mod leadership;
 pub(crate) mod min_isr;
 pub(crate) mod reassignment;
 pub(crate) mod recovery;
+pub(crate) mod rollback;
 pub(crate) mod sweep;

@@ -158,7 +158,7 @@ pub(crate) fn cancel_reassignment(
     };
     let mut change = PartitionChange::new(cluster, policy, topic.id, index, partition);
     change.replicas = without_adding(&partition.replicas);
-    change.in_sync = without_adding(&partition.in_sync);
+    change.in_sync = without_adding(&change.in_sync);
     change.adding_replicas.clear();
     change.removing_replicas.clear();
     if change.replicas.is_empty() {
@@ -170,9 +170,7 @@ pub(crate) fn cancel_reassignment(
         cluster.image.eligible_leader_replicas_enabled() || partition.in_sync.is_empty();
     let no_eligible_kept = !is_elr_valid || without_adding(&partition.eligible_leaders).is_empty();
     let keeps_no_complete_replica = change.in_sync.is_empty() && no_eligible_kept;
-    let had_complete_replica =
-        !partition.in_sync.is_empty() || !partition.eligible_leaders.is_empty();
-    if keeps_no_complete_replica && had_complete_replica {
+    if keeps_no_complete_replica && !partition.has_no_complete_replica() {
         if !policy.unclean_leader_election {
             return Err(ReassignError::WouldBeUnclean(topic.name.to_string(), index));
         }

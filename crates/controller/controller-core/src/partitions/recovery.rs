@@ -1,55 +1,49 @@
-//! Unclean recovery (KIP-966): elects the replica with the most complete log when a partition's ISR
-//! and ELR are both empty.
+//! Unclean recovery (KIP-966): compares the logs of a leaderless partition that has no live replica
+//! in its ISR or ELR.
 //!
-//! A recovery starts when the last known leader is online. It ends when every replica has reported
-//! the end of its log, or after [`RECOVERY_TIMEOUT`]. Reports are not persisted. Brokers repeat
-//! them until the partition has a leader, so a new controller simply starts over.
+//! If no replica is known to be complete, the best log leads once all replicas have reported. The
+//! wait for replicas that are down ends only if the last leader is up with its flushed records. An
+//! unclean election waits only for the live replicas.
+//!
+//! Reports are not persisted. Brokers repeat them until the partition has a leader, so a new
+//! controller simply starts over.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metadata::{Image, PartitionRegistration, Record};
-use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use metadata::{Image, PartitionRegistration, Record, unused_leader_epoch};
+use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
+use super::comparison::{LogReport, most_complete_replica};
 use super::election::Election;
-use super::epoch_ahead::{LeadersAhead, next_epoch_record};
+use super::epoch_ahead::LogsAhead;
 use super::sweep::SweepOutcome;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
-/// How long a recovery waits for replicas that are down or do not send reports.
-pub const RECOVERY_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long a live replica may take to report its log.
+pub const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Maximum number of epochs by which a log may be ahead of the metadata. Skipping an epoch costs
-/// one record.
-pub(super) const EPOCHS_AHEAD_MAX: i32 = 1_000;
+pub(super) type PartitionKey = (TopicId, PartitionIndex);
 
-/// A broker's report of its log end for a leaderless partition, or for one that it cannot lead in
-/// the current epoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct LogReport {
-    /// The broker's epoch when it sent the report.
-    pub broker_epoch: BrokerEpoch,
-    /// The partition's leader epoch when the log was read.
-    pub leader_epoch: LeaderEpoch,
-    /// The epoch of the last record; negative if the log is empty or has no epochs.
-    pub last_epoch: LeaderEpoch,
-    /// The log end offset; negative if the log is an incomplete copy, which must not lead.
-    pub end_offset: Offset,
-}
-
-/// The recoveries in progress. Soft state of the active controller.
+/// The leaderless partitions that have a live replica. Soft state of the active controller.
 #[derive(Clone, Debug, Default)]
 pub struct Recoveries {
-    partitions: BTreeMap<(TopicId, PartitionIndex), Recovery>,
-    leaders_ahead: LeadersAhead,
+    partitions: BTreeMap<PartitionKey, Recovery>,
+    logs_ahead: LogsAhead,
+    /// The registrations of brokers that may never report: Kafka, and releases before 0.4.0.
+    silent_brokers: BTreeMap<BrokerId, BrokerEpoch>,
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Recovery {
     leader_epoch: LeaderEpoch,
-    deadline: Instant,
+    live_replicas: Vec<BrokerId>,
+    /// When all of `live_replicas` should have reported.
+    reports_deadline: Instant,
+    /// When the wait for the other replicas ends. `None` while the last leader is down.
+    wait_deadline: Option<Instant>,
     reports: BTreeMap<BrokerId, LogReport>,
 }
 
@@ -57,14 +51,15 @@ impl Recoveries {
     /// Returns whether `record` may start or unblock a recovery. `image` already includes the
     /// record.
     #[must_use]
-    pub fn are_affected_by(record: &Record, image: &Image) -> bool {
+    pub fn are_affected_by(&self, record: &Record, image: &Image) -> bool {
         let is_leaderless = |topic, index| {
             let partition = image.partition(topic, PartitionIndex(index));
-            partition.is_some_and(|partition| partition.has_no_complete_replica())
+            partition.is_some_and(|partition| !partition.has_leader())
         };
         match record {
             Record::Partition(it) => is_leaderless(it.topic_id, it.partition_id),
             Record::PartitionChange(it) => is_leaderless(it.topic_id, it.partition_id),
+            Record::Config(_) => !self.is_empty(),
             Record::RegisterBroker(_)
             | Record::BrokerRegistrationChange(_)
             | Record::FeatureLevel(_) => true,
@@ -74,21 +69,28 @@ impl Recoveries {
 
     /// Starts a recovery for each partition that needs one, and drops all others.
     pub fn update(&mut self, cluster: Cluster<'_>, now: Instant) {
-        self.leaders_ahead.remove_obsolete(cluster.image);
+        self.logs_ahead.remove_obsolete(cluster.image);
         let mut before = std::mem::take(&mut self.partitions);
         for topic in cluster.image.topics().iter() {
-            for (&index, partition) in topic.partitions.iter() {
-                if available_last_leader(cluster, partition).is_none() {
+            for (&index, partition) in topic.partitions.iter().filter(|it| !it.1.has_leader()) {
+                let live = Vec::from_iter(live_replicas(cluster, partition));
+                if live.is_empty() {
                     continue;
                 }
-                let recovery = before
+                let mut recovery = before
                     .remove(&(topic.id, index))
                     .filter(|recovery| recovery.leader_epoch == partition.leader_epoch)
-                    .unwrap_or_else(|| Recovery {
-                        leader_epoch: partition.leader_epoch,
-                        deadline: now + RECOVERY_TIMEOUT,
-                        reports: BTreeMap::new(),
-                    });
+                    .unwrap_or_default();
+                recovery.leader_epoch = partition.leader_epoch;
+                if live.iter().any(|id| !recovery.live_replicas.contains(id)) {
+                    recovery.reports_deadline = now + REPORT_TIMEOUT;
+                }
+                let is_waiting = partition.has_no_complete_replica()
+                    && partition.last_leader().is_some_and(|id| live.contains(&id));
+                let new_deadline = now + cluster.settings.recovery_wait;
+                recovery.wait_deadline =
+                    is_waiting.then_some(recovery.wait_deadline.unwrap_or(new_deadline));
+                recovery.live_replicas = live;
                 self.partitions.insert((topic.id, index), recovery);
             }
         }
@@ -98,159 +100,189 @@ impl Recoveries {
     /// whether it needs a decision.
     pub fn add_report(
         &mut self,
-        partition: (TopicId, PartitionIndex),
+        partition: PartitionKey,
         broker: BrokerId,
-        report: LogReport,
+        mut report: LogReport,
+        now: Now,
     ) -> bool {
-        match self.partitions.get_mut(&partition) {
-            Some(recovery) if recovery.leader_epoch == report.leader_epoch => {
-                recovery.reports.insert(broker, report) != Some(report)
-            }
-            _ => self.leaders_ahead.add_report(partition, broker, report),
+        if report.last_epoch > unused_leader_epoch(report.leader_epoch, now.wall) {
+            // No controller can have assigned this epoch, so the log is corrupt.
+            report.end_offset = Offset::NONE;
+        } else if report.last_epoch > report.leader_epoch {
+            self.logs_ahead.add_report(partition, report);
+            return true;
         }
+        let recovery = self.partitions.get_mut(&partition);
+        let recovery = recovery.filter(|it| it.leader_epoch == report.leader_epoch);
+        recovery.is_some_and(|it| it.reports.insert(broker, report) != Some(report))
+    }
+
+    /// Records that a broker may never report its logs. Returns whether this needs a decision.
+    pub fn add_silent_broker(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
+        self.silent_brokers.insert(broker, epoch) != Some(epoch) && !self.is_empty()
     }
 
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.partitions.is_empty() && self.leaders_ahead.is_empty()
+        self.partitions.is_empty() && self.logs_ahead.is_empty()
     }
 
     /// Returns the first timeout after `now`, or [`Instant::NEVER`] if there is none.
     #[must_use]
     pub fn next_deadline(&self, now: Instant) -> Instant {
-        let deadlines = self.partitions.values().map(|recovery| recovery.deadline);
-        let future = deadlines.filter(|deadline| *deadline > now);
+        let recoveries = self.partitions.values();
+        let deadlines = recoveries.flat_map(|it| [Some(it.reports_deadline), it.wait_deadline]);
+        let future = deadlines.flatten().filter(|deadline| *deadline > now);
         future.min().unwrap_or(Instant::NEVER)
+    }
+
+    /// Returns whether an unclean election should wait for the report of a live replica.
+    #[must_use]
+    pub fn await_reports(&self, cluster: Cluster<'_>, now: Instant) -> bool {
+        let mut comparisons = (self.partitions.keys()).filter_map(|it| self.compare(cluster, *it));
+        comparisons.any(|it| it.awaits_live_replicas(now))
+    }
+
+    /// Returns the live replica with the best log, for an unclean election by the operator.
+    pub(super) fn best_live_replica(
+        &self,
+        cluster: Cluster<'_>,
+        key: PartitionKey,
+    ) -> Option<BrokerId> {
+        let comparison = self.compare(cluster, key)?;
+        comparison.best_of(|replica| comparison.is_live(replica))
+    }
+
+    /// Returns `None` if the partition does not exist or has a leader.
+    fn compare<'a>(&'a self, cluster: Cluster<'a>, key: PartitionKey) -> Option<Comparison<'a>> {
+        let partition = cluster.image.partition(key.0, key.1)?;
+        let recovery = self.partitions.get(&key);
+        (!partition.has_leader()).then_some(Comparison {
+            cluster,
+            partition,
+            recovery: recovery.filter(|it| it.leader_epoch == partition.leader_epoch),
+            silent_brokers: &self.silent_brokers,
+        })
     }
 }
 
-/// Elects leaders for the recoveries that can complete, stopping after `records_max` records.
+/// Elects leaders for the recoveries that can complete, stopping after `records_max` records. The
+/// outcome counts the winners of comparisons.
 pub fn decide_recoveries(
     cluster: Cluster<'_>,
     recoveries: &Recoveries,
-    now: Instant,
+    now: Now,
     records_max: usize,
 ) -> Decision<SweepOutcome> {
-    let mut records: Vec<Record> = Vec::new();
-    let (mut elected, mut more) = (0, false);
-    for (&(topic_id, index), recovery) in &recoveries.partitions {
-        let topic = cluster.image.topics().by_id(topic_id);
-        let Some((topic, partition)) = topic.and_then(|it| Some((it, it.partition(index)?))) else {
-            continue;
-        };
-        let Some(leader) = recovery.choose_leader(cluster, partition, now) else {
-            continue;
-        };
-        if records.len() >= records_max {
-            more = true;
-            break;
+    let elections = recoveries.partitions.keys().filter_map(|&key| {
+        let comparison = recoveries.compare(cluster, key)?;
+        let partition = comparison.partition;
+        if recoveries.logs_ahead.contains(key, partition) {
+            return None;
         }
-        let policy = cluster.topic_policy(topic);
-        let mut change = PartitionChange::new(cluster, policy, topic_id, index, partition);
-        change.election = Election::Recovered(leader);
-        let Some(election) = change.build() else {
-            unreachable!("broker {leader} is up but cannot lead {topic_id}-{index}");
-        };
-        assert_eq!(new_leader(&election), Some(leader), "{topic_id}-{index}");
-        // Metadata restored from a backup may be older than the log. Skip leader epochs so that the
-        // new one is higher than any in the log.
-        let report = recovery.current_report(cluster, leader);
-        let last_epoch = report.map_or(partition.leader_epoch, |report| report.last_epoch);
-        let skipped = partition.leader_epoch.0..last_epoch.0;
-        records.extend(skipped.map(|_| next_epoch_record(topic_id, index, BrokerId::NONE)));
-        records.push(election.into());
-        elected += 1;
-    }
-    for elections in recoveries.leaders_ahead.decide(cluster.image) {
-        if records.len() >= records_max {
-            more = true;
-            break;
+        let policy = cluster.topic_policy(cluster.image.topics().by_id(key.0)?);
+        let mut winner = comparison.recovery_winner(now.instant);
+        if policy.unclean_leader_election {
+            winner = winner.or_else(|| comparison.unclean_winner(now.instant));
         }
-        records.extend(elections);
-    }
-    Decision::splittable(
-        records,
-        SweepOutcome {
-            elected,
-            has_more: more,
-        },
-    )
+        let mut change = PartitionChange::new(cluster, policy, key.0, key.1, partition);
+        change.election = winner.map_or(Election::Online, Election::Compared);
+        let record = change.build()?;
+        new_leader(&record).map(|_| (Record::from(record), winner.is_some()))
+    });
+    let new_epochs = recoveries.logs_ahead.decide(cluster.image, now.wall);
+    let mut changes = elections.chain(new_epochs.map(|record| (record, false)));
+    let (records, were_compared): (Vec<_>, Vec<_>) = changes.by_ref().take(records_max).unzip();
+    let outcome = SweepOutcome {
+        elected: were_compared.into_iter().filter(|it| *it).count(),
+        has_more: changes.next().is_some(),
+    };
+    Decision::splittable(records, outcome)
 }
 
-impl Recovery {
-    /// Returns the replica to elect, or `None` if the recovery must wait or is obsolete.
-    fn choose_leader(
-        &self,
-        cluster: Cluster<'_>,
-        partition: &PartitionRegistration,
-        now: Instant,
-    ) -> Option<BrokerId> {
-        let last_leader = available_last_leader(cluster, partition)
-            .filter(|_| partition.leader_epoch == self.leader_epoch)?;
-        let is_up = |replica| cluster.may_host_leader(replica, partition.directory(replica), None);
-        let mut reports: Vec<_> = partition
-            .replicas
-            .iter()
-            .filter_map(|&replica| Some((replica, self.current_report(cluster, replica)?)))
-            .collect();
-        if now < self.deadline {
-            if reports.len() < partition.replicas.len() {
-                return None;
-            }
-            return most_complete_replica(reports, last_leader).filter(|&replica| is_up(replica));
+/// What the controller knows of the logs of a leaderless partition.
+struct Comparison<'a> {
+    cluster: Cluster<'a>,
+    partition: &'a PartitionRegistration,
+    /// `None` if the partition has changed since [`Recoveries::update`].
+    recovery: Option<&'a Recovery>,
+    silent_brokers: &'a BTreeMap<BrokerId, BrokerEpoch>,
+}
+
+impl Comparison<'_> {
+    /// Returns the replica that may lead without the operator's consent.
+    fn recovery_winner(&self, now: Instant) -> Option<BrokerId> {
+        if !self.partition.has_no_complete_replica() {
+            return None;
         }
-        // The last leader has not reported, so no other log is known to be longer. Elect it.
-        if self.current_report(cluster, last_leader).is_none() {
+        let is_settled = |id| self.report(id).is_some() || self.will_not_report(id, now);
+        if self.partition.replicas.iter().copied().all(is_settled)
+            && let Some(best) = self.best_of(|_| true).filter(|id| self.is_live(*id))
+        {
+            return Some(best);
+        }
+        let last_leader = (self.partition.last_leader()).filter(|id| self.is_live(*id))?;
+        if self.will_not_report(last_leader, now) {
             return Some(last_leader);
         }
-        reports.retain(|&(replica, _)| is_up(replica));
-        most_complete_replica(reports, last_leader)
+        let best = self.best_of(|id| self.is_live(id))?;
+        let is_intact = |id| self.report(id).is_some_and(|it| !it.may_be_lost());
+        let has_timed_out = self.recovery?.wait_deadline? <= now && !self.awaits_live_replicas(now);
+        (has_timed_out && is_intact(last_leader) && is_intact(best)).then_some(best)
+    }
+
+    /// Returns the winner under `unclean.leader.election.enable`. See [`Election::Unclean`].
+    fn unclean_winner(&self, now: Instant) -> Option<BrokerId> {
+        let is_original = |id| !self.partition.adding_replicas.contains(&id);
+        let has_led = |id| self.partition.last_leader() == Some(id);
+        let best = self.best_of(|id| self.is_live(id) && (is_original(id) || has_led(id)));
+        best.filter(|_| !self.awaits_live_replicas(now))
+    }
+
+    fn best_of(&self, is_candidate: impl Fn(BrokerId) -> bool) -> Option<BrokerId> {
+        let replicas = self.partition.replicas.iter().copied();
+        let candidates = replicas.filter(|id| is_candidate(*id));
+        let logs = Vec::from_iter(candidates.map(|id| (id, self.report(id))));
+        most_complete_replica(&logs, self.partition.last_leader())
+    }
+
+    fn awaits_live_replicas(&self, now: Instant) -> bool {
+        let live = || live_replicas(self.cluster, self.partition);
+        live().count() > 1
+            && live().any(|id| self.report(id).is_none() && !self.is_overdue(id, now))
+    }
+
+    fn will_not_report(&self, replica: BrokerId, now: Instant) -> bool {
+        self.report(replica).is_none()
+            && self.is_overdue(replica, now)
+            && self.silent_brokers.get(&replica).copied() == self.broker_epoch(replica)
+    }
+
+    /// Returns whether a replica has been live for long enough to report its log.
+    fn is_overdue(&self, replica: BrokerId, now: Instant) -> bool {
+        (self.recovery)
+            .is_some_and(|it| it.live_replicas.contains(&replica) && it.reports_deadline <= now)
     }
 
     /// Returns the broker's report, unless it has since registered again and may have lost records.
-    fn current_report(&self, cluster: Cluster<'_>, broker: BrokerId) -> Option<LogReport> {
-        let epoch = cluster.image.broker(broker)?.epoch;
-        let report = self.reports.get(&broker).copied();
-        report.filter(|report| report.broker_epoch == epoch)
+    fn report(&self, replica: BrokerId) -> Option<LogReport> {
+        let report = self.recovery?.reports.get(&replica).copied();
+        report.filter(|report| Some(report.broker_epoch) == self.broker_epoch(replica))
+    }
+
+    fn broker_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
+        Some(self.cluster.image.broker(broker)?.epoch)
+    }
+
+    fn is_live(&self, replica: BrokerId) -> bool {
+        live_replicas(self.cluster, self.partition).any(|id| id == replica)
     }
 }
 
-/// Returns the replica with the highest last epoch, then the highest end offset. Ties go to a
-/// non-empty log, then to the last leader, then to the first replica.
-fn most_complete_replica(
-    mut reports: Vec<(BrokerId, LogReport)>,
-    last_leader: BrokerId,
-) -> Option<BrokerId> {
-    reports.retain(|(_, report)| {
-        let epochs_ahead = i64::from(report.last_epoch.0) - i64::from(report.leader_epoch.0);
-        report.end_offset >= Offset::ZERO && epochs_ahead <= i64::from(EPOCHS_AHEAD_MAX)
-    });
-    let highest_epoch = reports.iter().map(|(_, report)| report.last_epoch).max()?;
-    let best = reports.iter().rev().max_by_key(|(replica, report)| {
-        // A log that retention has emptied has no epoch, so only its end offset is compared.
-        let has_epoch = report.last_epoch >= LeaderEpoch(0);
-        let is_newest = !has_epoch || report.last_epoch == highest_epoch;
-        (
-            is_newest,
-            report.end_offset,
-            has_epoch,
-            *replica == last_leader,
-        )
-    });
-    best.map(|(replica, _)| *replica)
-}
-
-/// Returns the last known leader if the partition needs a recovery and that replica is online.
-/// Recovery also runs with ELR disabled, because nothing else could refill the empty ISR.
-fn available_last_leader(
+fn live_replicas(
     cluster: Cluster<'_>,
     partition: &PartitionRegistration,
-) -> Option<BrokerId> {
-    let &[last] = partition.last_known_eligible_leaders.as_slice() else {
-        return None;
-    };
-    let is_available = partition.has_no_complete_replica()
-        && !partition.has_exhausted_epoch()
-        && cluster.may_host_leader(last, Some(partition.directory(last)?), None);
-    is_available.then_some(last)
+) -> impl Iterator<Item = BrokerId> {
+    let replicas = partition.replicas.iter().copied();
+    replicas.filter(move |&id| cluster.may_host_leader(id, partition.directory(id), None))
 }

@@ -11,6 +11,7 @@ mod controllers;
 mod directories;
 mod features;
 mod heartbeats;
+mod history;
 mod min_isr;
 mod reassignments;
 mod recovery;

@@ -1,13 +1,13 @@
 //! Unclean recovery: elections for a partition whose ISR and ELR are both empty.
 
 use controller_core::{
-    DirectoryAssignment, FeatureUpdate, LogReport, RECOVERY_TIMEOUT, Recoveries, UpgradeType,
+    DirectoryAssignment, FeatureUpdate, LogReport, REPORT_TIMEOUT, Recoveries, UpgradeType,
     decide_assign_replicas_to_directories, decide_recoveries, decide_update_features,
 };
 use metadata::LeaderRecoveryState;
 use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
-use crate::cluster::{Simulation, id};
+use crate::cluster::{RECOVERY_WAIT, Simulation, at, id};
 
 const START: Instant = Instant(0);
 
@@ -52,6 +52,7 @@ impl Fixture {
             leader_epoch: self.simulation.partition("t").leader_epoch,
             last_epoch: LeaderEpoch(last_epoch),
             end_offset: Offset(end_offset),
+            has_lost_files: false,
         }
     }
 
@@ -59,14 +60,14 @@ impl Fixture {
         let report = self.log_report(broker, log);
         assert!(
             self.recoveries
-                .add_report(self.partition_key(), id(broker), report)
+                .add_report(self.partition_key(), id(broker), report, at(START))
         );
     }
 
     /// Runs the recoveries at `now`, and returns the leader.
     fn leader_at(&mut self, now: Instant) -> i32 {
         self.recoveries.update(self.simulation.cluster(), now);
-        let decision = decide_recoveries(self.simulation.cluster(), &self.recoveries, now, 10);
+        let decision = decide_recoveries(self.simulation.cluster(), &self.recoveries, at(now), 10);
         self.simulation.apply(decision);
         self.simulation.partition("t").leader.0
     }
@@ -101,30 +102,53 @@ fn best_reported_log_is_elected_after_timeout() {
     let mut fixture = Fixture::new();
     fixture.report(1, (0, 100));
     fixture.report(3, (0, 200));
-    let deadline = fixture.recoveries.next_deadline(START);
-    assert_eq!(deadline, START + RECOVERY_TIMEOUT);
+    let deadline = fixture.recoveries.next_deadline(START + REPORT_TIMEOUT);
+    assert_eq!(deadline, START + RECOVERY_WAIT);
     assert_eq!(fixture.leader_at(Instant(deadline.0 - 1)), -1);
     assert_eq!(fixture.leader_at(deadline), 3);
 }
 
 #[test]
-fn last_leader_is_elected_after_timeout_if_it_sent_no_report() {
-    let mut fixture = Fixture::new();
-    fixture.report(2, (0, 200));
-    assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 1);
+fn no_timeout_applies_if_last_leader_may_have_lost_its_log() {
+    for (log, has_lost_files) in [((-1, 0), false), ((0, 100), true)] {
+        let mut fixture = Fixture::new();
+        let report = LogReport {
+            has_lost_files,
+            ..fixture.log_report(1, log)
+        };
+        fixture
+            .recoveries
+            .add_report(fixture.partition_key(), id(1), report, at(START));
+        fixture.simulation.fence(&[3]);
+        fixture.report(2, (0, 50));
+        assert_eq!(fixture.leader_at(START + RECOVERY_WAIT * 2), -1);
+    }
 }
 
 #[test]
-fn no_replica_is_elected_while_last_leader_is_down() {
+fn last_leader_without_report_is_elected_only_if_it_cannot_report() {
     let mut fixture = Fixture::new();
-    for broker in 1..=3 {
+    fixture.report(2, (0, 200));
+    assert_eq!(fixture.leader_at(START + RECOVERY_WAIT), -1);
+    fixture
+        .recoveries
+        .add_silent_broker(id(1), fixture.simulation.epoch(1));
+    assert_eq!(fixture.leader_at(START), -1);
+    assert_eq!(fixture.leader_at(START + REPORT_TIMEOUT), 1);
+}
+
+#[test]
+fn no_timeout_applies_while_last_leader_is_down() {
+    let mut fixture = Fixture::new();
+    for broker in 1..=2 {
         fixture.report(broker, (0, broker.into()));
     }
-    fixture.simulation.fence(&[1]);
-    let later = START + RECOVERY_TIMEOUT;
+    fixture.simulation.fence(&[1, 3]);
+    let later = START + RECOVERY_WAIT;
     assert_eq!(fixture.leader_at(later), -1);
     fixture.simulation.unfence(1);
     assert_eq!(fixture.leader_at(later), -1, "the wait starts again");
+    assert_eq!(fixture.leader_at(later + RECOVERY_WAIT), 2);
 }
 
 #[test]
@@ -143,7 +167,7 @@ fn replica_in_offline_directory_is_not_elected() {
     let decision = decide_assign_replicas_to_directories(cluster, id(3), epoch, &[lost]);
     fixture.simulation.apply(decision.expect("its epoch"));
     assert_eq!(fixture.leader_at(START), -1);
-    assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 2);
+    assert_eq!(fixture.leader_at(START + RECOVERY_WAIT), 2);
 }
 
 #[test]
@@ -159,24 +183,27 @@ fn reports_with_stale_broker_or_leader_epoch_are_ignored() {
     assert!(
         !fixture
             .recoveries
-            .add_report(fixture.partition_key(), id(3), stale)
+            .add_report(fixture.partition_key(), id(3), stale, at(START))
     );
-    assert_eq!(fixture.leader_at(START + RECOVERY_TIMEOUT), 1);
+    assert_eq!(fixture.leader_at(START + RECOVERY_WAIT), 1);
 }
 
 #[test]
 fn new_leader_epoch_exceeds_last_epoch_of_elected_log() {
     let mut fixture = Fixture::new();
-    fixture.report(1, (0, 100));
-    fixture.report(2, (7, 200));
-    fixture.report(3, (0, 100));
-    assert_eq!(fixture.leader_at(START), 2);
-    let epoch = fixture.simulation.partition("t").leader_epoch;
-    assert_eq!(epoch, LeaderEpoch(8));
+    // The first decision raises the epoch, and the brokers then report again.
+    for leader in [-1, 2] {
+        fixture.leader_at(START);
+        fixture.report(1, (0, 100));
+        fixture.report(2, (7, 200));
+        fixture.report(3, (0, 100));
+        assert_eq!(fixture.leader_at(START), leader);
+    }
+    assert!(fixture.simulation.partition("t").leader_epoch > LeaderEpoch(7));
 }
 
 #[test]
-fn recovery_is_skipped_for_single_replica_or_unclean_election() {
+fn recovery_is_skipped_for_single_replica_or_single_unclean_candidate() {
     for fixture in [
         Fixture::with_topic(&[1], "false"),
         Fixture::with_topic(&[1, 2], "true"),

@@ -447,7 +447,11 @@ fn unclean_election_requires_topic_setting_or_admin_request() {
         partition: PartitionIndex(0),
     };
     let partitions = PartitionsToElect::Listed(vec![target.clone(), target.clone()]);
-    let decision = decide_elect_leaders(simulation.cluster(), ElectionType::Unclean, &partitions);
+    let decision = decide_elect_leaders(
+        simulation.cluster(),
+        ElectionType::Unclean(&Default::default()),
+        &partitions,
+    );
     assert_eq!(decision.records.len(), 1);
     assert_eq!(simulation.apply(decision).get(&target), Some(&Ok(())));
     assert_eq!(

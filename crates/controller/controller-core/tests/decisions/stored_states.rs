@@ -74,8 +74,9 @@ fn decisions_on_arbitrary_partitions_can_be_replayed() {
                 2 => simulation.restart_uncleanly(broker),
                 3 => simulation.time_out_recoveries(),
                 4 => {
-                    let kind =
-                        [ElectionType::Preferred, ElectionType::Unclean][random.next_below(2)];
+                    let recoveries = Default::default();
+                    let kind = [ElectionType::Preferred, ElectionType::Unclean(&recoveries)]
+                        [random.next_below(2)];
                     let decision =
                         decide_elect_leaders(simulation.cluster(), kind, &PartitionsToElect::All);
                     simulation.apply(decision);

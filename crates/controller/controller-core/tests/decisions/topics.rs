@@ -564,14 +564,15 @@ fn min_isr_changes_keep_elr_safe() {
 }
 
 #[test]
-fn producer_id_blocks_never_overlap() {
+fn producer_id_blocks_follow_clock_and_never_overlap() {
     let mut simulation = Simulation::with_brokers(2);
     let mut firsts = Vec::new();
-    for broker in [1, 2, 1] {
+    for (broker, now) in [(1, 0), (2, 0), (1, 7), (1, 7), (1, 5), (1, i64::MAX)] {
         let decision = decide_allocate_producer_ids(
             simulation.cluster(),
             id(broker),
             simulation.epoch(broker),
+            types::Timestamp(now),
         )
         .expect("its epoch");
         let block = simulation.apply(decision);
@@ -580,9 +581,10 @@ fn producer_id_blocks_never_overlap() {
     }
     assert_eq!(
         firsts,
-        [ProducerId(0), ProducerId(1_000), ProducerId(2_000)]
+        [0, 1_000, 7_000, 8_000, 9_000, 1 << 52].map(ProducerId)
     );
-    assert!(decide_allocate_producer_ids(simulation.cluster(), id(1), BrokerEpoch(0)).is_err());
+    let (cluster, now) = (simulation.cluster(), types::Timestamp(0));
+    assert!(decide_allocate_producer_ids(cluster, id(1), BrokerEpoch(0), now).is_err());
 }
 
 #[test]

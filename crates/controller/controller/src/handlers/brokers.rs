@@ -12,7 +12,7 @@ use controller_core::{
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
 use environment::Reply;
-use metadata::{Endpoint, FeatureRange, Image, SecurityProtocol};
+use metadata::{Endpoint, FeatureRange, HistoryStamp, Image, SecurityProtocol};
 use metadata_store::{SessionEpoch, Store};
 use protocol::ErrorCode;
 use protocol::messages::allocate_producer_ids::{
@@ -89,8 +89,13 @@ impl Decide for BrokerRegistrationRequest {
             log_dirs: self.log_dirs.clone(),
             previous_broker_epoch: (version >= 3)
                 .then_some(BrokerEpoch(self.previous_broker_epoch)),
+            stamp: HistoryStamp::parse(&self.history_stamp),
         };
-        let Some(registration_context) = build_registration_context(&request, context) else {
+        let mut unconfirmed = context.sessions.unconfirmed_brokers(context.image);
+        unconfirmed.retain(|id| *id != broker);
+        let Some(registration_context) =
+            build_registration_context(&request, &unconfirmed, context)
+        else {
             tracing::debug!("broker {broker} is not registered: it has no ZooKeeper session yet");
             return Outcome::without_records(self.error_response(ErrorCode::BrokerNotAvailable));
         };
@@ -131,10 +136,11 @@ impl Decide for BrokerRegistrationRequest {
 
 /// Returns the broker epoch to assign and the state of the previously registered process. `None` if
 /// the store tracks sessions and this broker has none.
-fn build_registration_context(
+fn build_registration_context<'a>(
     request: &Registration,
+    unconfirmed_brokers: &'a [BrokerId],
     context: &DecisionContext<'_>,
-) -> Option<RegistrationContext> {
+) -> Option<RegistrationContext<'a>> {
     let existing = context.image.broker(request.id);
     match context.store.session_epoch(request.id) {
         SessionEpoch::Offset => {
@@ -157,6 +163,8 @@ fn build_registration_context(
                 epoch: BrokerEpoch(context.next_offset.0.max(epoch_min)),
                 registered,
                 renews_epoch: false,
+                unconfirmed_brokers,
+                now: context.now.wall,
             })
         }
         // Each incarnation has its own session, so an unchanged epoch means that the registered
@@ -168,6 +176,8 @@ fn build_registration_context(
                 false => RegisteredProcess::WithoutSession,
             },
             renews_epoch: true,
+            unconfirmed_brokers,
+            now: context.now.wall,
         }),
         SessionEpoch::None => None,
     }
@@ -363,7 +373,7 @@ impl Decide for AllocateProducerIdsRequest {
         context: &DecisionContext<'_>,
     ) -> Outcome<AllocateProducerIdsResponse> {
         let (broker, epoch) = (BrokerId(self.broker_id), BrokerEpoch(self.broker_epoch));
-        match decide_allocate_producer_ids(context.cluster(), broker, epoch) {
+        match decide_allocate_producer_ids(context.cluster(), broker, epoch, context.now.wall) {
             Ok(decision) => {
                 let response = AllocateProducerIdsResponse {
                     producer_id_start: decision.outcome.first.0,

@@ -11,12 +11,12 @@ use controller_core::{
     decide_unreachable_leaders, initial_mode_record, supported_features,
 };
 use environment::Reply;
-use metadata::{Endpoint, Image};
-use metadata_store::SessionEpoch;
+use metadata::{BrokerRegistration, Endpoint, Image, Term};
+use metadata_store::{SessionEpoch, migration_id};
 use protocol::ErrorCode;
 use timeline::Trigger;
 use timeline_core::Cause;
-use types::BrokerId;
+use types::{BrokerId, Uuid};
 
 use crate::job::{DecisionContext, FollowUp, Job, JobResult, Sweep};
 use crate::reply::ReplyTo;
@@ -46,10 +46,23 @@ impl Job for Activation {
         let mut records = decide_activation(context.cluster()).records;
         let file_mode = context.node.map(|node| node.balancer.mode);
         records.extend(file_mode.and_then(|mode| initial_mode_record(context.image, mode)));
+        records.extend(context.image.term_records(new_term(context)));
         JobResult::without_reply(records, FollowUp::Activated)
     }
 
     silent!();
+}
+
+fn new_term(context: &DecisionContext<'_>) -> Term {
+    let mut id = Uuid::ZERO;
+    context.entropy.fill(&mut id.0);
+    let log = match context.store.session_epoch(context.node_id) {
+        SessionEpoch::Offset => migration_id(context.image).unwrap_or_default(),
+        // With ZooKeeper, each controller serves a log of its own.
+        SessionEpoch::Session(_) | SessionEpoch::None => id,
+    };
+    let start = context.epoch_start;
+    Term { id, log, start }
 }
 
 /// Registers the active controller itself.
@@ -104,6 +117,9 @@ impl Job for Fencing {
 }
 
 /// Fences a broker whose store session has ended, unless it has already registered with a new one.
+///
+/// All others without their session are fenced with it. One by one, they would leave the ISR to
+/// each other, and the partition would wait for the last.
 #[derive(Debug)]
 pub(crate) struct SessionEnded(pub(crate) BrokerId);
 
@@ -113,15 +129,16 @@ impl Job for SessionEnded {
     }
 
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
-        let registered = context.image.broker(self.0).map(|broker| broker.epoch);
-        let session = match context.store.session_epoch(self.0) {
-            SessionEpoch::Session(epoch) => Some(epoch),
-            SessionEpoch::Offset | SessionEpoch::None => None,
+        let has_ended = |broker: &&Arc<BrokerRegistration>| {
+            context.store.session_epoch(broker.id) != SessionEpoch::Session(broker.epoch)
         };
-        if registered.is_none() || registered == session {
+        let ended = context.image.brokers().values().filter(has_ended);
+        let ended = ended.filter(|it| !it.fenced || it.id == self.0);
+        let ended = Vec::from_iter(ended.map(|it| it.id));
+        if !ended.contains(&self.0) {
             return JobResult::without_reply(Vec::new(), FollowUp::Nothing);
         }
-        Fencing(vec![self.0], Cause::ZookeeperSessionEnded).decide(context)
+        Fencing(ended, Cause::ZookeeperSessionEnded).decide(context)
     }
 
     silent!();
@@ -216,15 +233,17 @@ impl Job for SweepPartitions {
             Sweep::Preferred => {
                 decide_preferred_leaders(cluster, &context.connectivity(), ELECTIONS_PER_SWEEP)
             }
-            Sweep::Recoveries => {
-                let now = context.now.instant;
-                decide_recoveries(cluster, context.recoveries, now, ELECTIONS_PER_SWEEP)
-            }
+            Sweep::Recoveries => decide_recoveries(
+                cluster,
+                context.recoveries,
+                context.now,
+                ELECTIONS_PER_SWEEP,
+            ),
         };
         if self.0 == Sweep::Recoveries && decision.outcome.elected > 0 {
             tracing::warn!(
                 name: "unclean recovery elects leaders", partitions = decision.outcome.elected,
-                "no replica is known to be complete: electing the most complete logs that were \
+                "no live replica is known to be complete: electing the most complete logs that were \
                  reported"
             );
         }

@@ -173,7 +173,7 @@ fn route(state: &mut State, incoming: IncomingRequest<'_>, effects: &mut Effects
         }
         ApiKey::AlterConfigs => balancer::submit_change::<AlterConfigsRequest>(state, incoming),
         ApiKey::DescribeConfigs if is_forwarded => describe_configs(state, incoming),
-        ApiKey::ElectLeaders => submit::<m::elect_leaders::ElectLeadersRequest>(state, incoming),
+        ApiKey::ElectLeaders => partitions::elect_leaders(state, incoming),
         ApiKey::AlterPartitionReassignments => {
             type Request = m::alter_partition_reassignments::AlterPartitionReassignmentsRequest;
             submit::<Request>(state, incoming)

@@ -8,6 +8,7 @@ use controller_core::{
     ElectionTarget, ElectionType, IsrProposal, PartitionsToElect, ReassignmentTarget,
     decide_alter_partitions, decide_alter_reassignments, decide_elect_leaders, list_reassignments,
 };
+use environment::Reply;
 use metadata::LeaderRecoveryState;
 use protocol::ErrorCode;
 use protocol::messages::alter_partition::response::{PartitionData, TopicData};
@@ -29,8 +30,10 @@ use protocol::messages::list_partition_reassignments::{
 };
 use types::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId};
 
+use super::{IncomingRequest, request_job};
 use crate::error_map::ToErrorCode;
 use crate::job::{Decide, DecisionContext, Outcome, RequiredPermission};
+use crate::state::State;
 
 fn to_raw_ids(brokers: &[BrokerId]) -> Vec<i32> {
     brokers.iter().map(|broker| broker.0).collect()
@@ -147,13 +150,27 @@ impl Decide for AlterPartitionRequest {
     }
 }
 
+/// The `ElectionType` of an unclean election.
+const UNCLEAN_ELECTION: i8 = 1;
+
+pub(super) fn elect_leaders(state: &mut State, incoming: IncomingRequest<'_>) -> Reply {
+    let now = incoming.now;
+    match request_job::<ElectLeadersRequest>(state, incoming) {
+        Ok(job) if job.request.election_type == UNCLEAN_ELECTION => {
+            state.submit_unclean_election(now, job)
+        }
+        Ok(job) => state.submit(now, job),
+        Err(reply) => reply,
+    }
+}
+
 impl Decide for ElectLeadersRequest {
     const REQUIRED_PERMISSION: RequiredPermission = RequiredPermission::Cluster(Operation::Alter);
 
     fn decide(&self, version: i16, context: &DecisionContext<'_>) -> Outcome<ElectLeadersResponse> {
         let election = match self.election_type {
             0 => ElectionType::Preferred,
-            1 if version >= 1 => ElectionType::Unclean,
+            UNCLEAN_ELECTION if version >= 1 => ElectionType::Unclean(context.recoveries),
             _ => return Outcome::without_records(self.error_response(ErrorCode::InvalidRequest)),
         };
         let partitions = match &self.topic_partitions {

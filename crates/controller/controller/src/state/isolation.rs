@@ -73,11 +73,15 @@ impl State {
             }
             // One broker has reconnected. Give the others time to do the same.
             None if was_postponed => self.sessions.postpone_fencing(now.instant + timeout),
-            Some(_) | None => {
-                let expired = self.sessions.take_expired(&self.image, now.instant);
-                let fencing = Fencing(expired, Cause::SessionExpired);
-                self.driver.push(Box::new(fencing), now.instant);
-            }
+            Some(_) | None => self.fence_expired_now(now),
+        }
+    }
+
+    pub(super) fn fence_expired_now(&mut self, now: Now) {
+        let expired = self.sessions.take_expired(&self.image, now.instant);
+        if !expired.is_empty() {
+            let fencing = Fencing(expired, Cause::SessionExpired);
+            self.driver.push(Box::new(fencing), now.instant);
         }
     }
 

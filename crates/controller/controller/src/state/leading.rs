@@ -62,6 +62,7 @@ impl State {
         self.sessions.clear();
         self.isolation.is_fencing_postponed = false;
         self.recoveries = Recoveries::default();
+        self.release_elections(now.instant);
         self.probes.cancel_all();
         self.next_leaderless_sweep = Instant::NEVER;
         self.next_preferred_sweep = Instant::NEVER;
@@ -168,6 +169,7 @@ impl State {
             node: self.settings.node.as_deref(),
             sessions: &self.sessions,
             recoveries: &self.recoveries,
+            epoch_start: self.epoch_start,
             balancer: &self.balancer,
             authorizer: authorizer(&self.settings),
             entropy: &*self.entropy,
@@ -264,6 +266,10 @@ impl State {
     /// Handles a rejected registration, such as a duplicate ID or an incompatible broker. The
     /// broker retries indefinitely, so the warning is rate-limited.
     fn on_registration_rejected(&mut self, now: Now, broker: BrokerId, error: RegistrationError) {
+        if error == RegistrationError::UnconfirmedBrokers {
+            // Fencing may be postponed until some broker sends a heartbeat, which this one cannot.
+            return self.fence_expired_now(now);
+        }
         if matches!(error, RegistrationError::DuplicateBrokerRegistration(_)) {
             self.probe_if_disconnected(now, broker);
         }

@@ -23,7 +23,7 @@ use authorizer_core::{Access, Authorizer, Requester};
 use bytes::Bytes;
 use controller_core::{ClusterSettings, Recoveries, RegistrationError};
 use environment::{ConnectionInfo, Entropy, Event, Output, Reply, RequestId};
-use metadata::Image;
+use metadata::{Image, Position};
 use metadata_store::Effects;
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
@@ -59,6 +59,8 @@ pub(crate) struct State {
     pub(crate) store: ControllerStore,
     entropy: Arc<dyn Entropy>,
     image: Image,
+    /// The image's epoch, and an offset above all those of earlier epochs.
+    epoch_start: Position,
     /// Timestamp of the last record in the image.
     written_at: Timestamp,
     /// The epoch in which this controller is active.
@@ -66,6 +68,8 @@ pub(crate) struct State {
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
     recoveries: Recoveries,
+    /// Requests for unclean elections that wait for log reports, and when they stop waiting.
+    waiting_elections: Option<(Instant, Vec<Box<dyn Job>>)>,
     pub(crate) balancer: Balancer,
     driver: StoreDriver,
     mutations: MutationQuotas,
@@ -117,46 +121,52 @@ pub(super) fn authorizer(settings: &ControllerSettings) -> Option<Authorizer<'_>
     Some(Authorizer::new(&settings.super_users, allow_by_default))
 }
 
+fn cluster_settings(settings: &ControllerSettings, store: &ControllerStore) -> ClusterSettings {
+    let on_zookeeper = matches!(store, ControllerStore::Zookeeper(_));
+    let formatted = match store {
+        ControllerStore::Embedded(store) => store.bootstrap_metadata().clone(),
+        ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
+    };
+    let group_limits = settings.node.as_deref().map(::settings::GroupLimits::of);
+    ClusterSettings {
+        node: settings.node_id,
+        voters: BTreeSet::new(),
+        kraft_version: 0,
+        formatted_features: formatted.features,
+        formatted_users: formatted.scram_users,
+        topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
+        group_id_bytes_max: on_zookeeper.then_some(metadata_store::GROUP_ID_BYTES_MAX),
+        reassignment_waits_for_all: on_zookeeper,
+        cluster_id: settings.cluster_id.clone().unwrap_or_default(),
+        default_replication_factor: settings.default_replication_factor,
+        default_partition_count: settings.default_partition_count,
+        min_in_sync_replicas: settings.min_in_sync_replicas,
+        unclean_leader_election_enabled: settings.unclean_leader_election_enabled,
+        recovery_wait: settings.recovery_wait,
+        delete_topics: settings.delete_topics,
+        group_limits: group_limits.unwrap_or_default(),
+        node_config: settings.node.clone(),
+    }
+}
+
 impl State {
     pub(crate) fn new(
         settings: ControllerSettings,
         store: ControllerStore,
         entropy: Arc<dyn Entropy>,
     ) -> Self {
-        let on_zookeeper = matches!(store, ControllerStore::Zookeeper(_));
-        let formatted = match &store {
-            ControllerStore::Embedded(store) => store.bootstrap_metadata().clone(),
-            ControllerStore::Zookeeper(_) | ControllerStore::Memory(_) => Default::default(),
-        };
-        let group_limits = settings.node.as_deref().map(::settings::GroupLimits::of);
-        let cluster_settings = ClusterSettings {
-            node: settings.node_id,
-            voters: BTreeSet::new(),
-            kraft_version: 0,
-            formatted_features: formatted.features,
-            formatted_users: formatted.scram_users,
-            topic_bytes_max: on_zookeeper.then_some(metadata_store::TOPIC_BYTES_MAX),
-            group_id_bytes_max: on_zookeeper.then_some(metadata_store::GROUP_ID_BYTES_MAX),
-            reassignment_waits_for_all: on_zookeeper,
-            cluster_id: settings.cluster_id.clone().unwrap_or_default(),
-            default_replication_factor: settings.default_replication_factor,
-            default_partition_count: settings.default_partition_count,
-            min_in_sync_replicas: settings.min_in_sync_replicas,
-            unclean_leader_election_enabled: settings.unclean_leader_election_enabled,
-            delete_topics: settings.delete_topics,
-            group_limits: group_limits.unwrap_or_default(),
-            node_config: settings.node.clone(),
-        };
         Self {
             sessions: BrokerSessions::new(settings.broker_session_timeout),
-            cluster_settings,
+            cluster_settings: cluster_settings(&settings, &store),
             store,
             entropy,
             image: Image::empty(),
+            epoch_start: Position::default(),
             written_at: Timestamp::NONE,
             active_epoch: None,
             leader: (ControllerEpoch(0), None),
             recoveries: Recoveries::default(),
+            waiting_elections: None,
             balancer: Balancer::new(settings.node.clone()),
             driver: StoreDriver::default(),
             mutations: MutationQuotas::new(settings.node.as_deref()),
@@ -368,6 +378,7 @@ impl State {
             node: self.settings.node.as_deref(),
             sessions: &self.sessions,
             recoveries: &self.recoveries,
+            epoch_start: self.epoch_start,
             balancer: &self.balancer,
             authorizer: authorizer(&self.settings),
             entropy: &*self.entropy,

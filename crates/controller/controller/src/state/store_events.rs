@@ -31,6 +31,8 @@ impl State {
                     Ok(image) => self.image = image,
                     Err(error) => self.exit(&error, effects),
                 }
+                let offset = last_offset.next();
+                self.epoch_start = Position { epoch, offset };
                 self.next_recovery_check = now.instant;
             }
             // Elected again during shutdown, so resign again.
@@ -98,6 +100,10 @@ impl State {
     fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
         let expected = self.driver.take_expected_image(&batch);
         let before = self.image.clone();
+        if batch.epoch != self.epoch_start.epoch {
+            let (epoch, offset) = (batch.epoch, batch.base_offset);
+            self.epoch_start = Position { epoch, offset };
+        }
         if let Some(image) = expected {
             self.image = image;
         } else if batch.records.is_empty() {

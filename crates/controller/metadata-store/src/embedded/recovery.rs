@@ -4,8 +4,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use environment::Disk;
-use metadata::records::{AbortTransactionRecord, ProducerIdsRecord};
-use metadata::{Image, Position, Record, replay};
+use metadata::records::{AbortTransactionRecord, BrokerRegistrationChangeRecord};
+use metadata::{Image, PartitionRegistration, Position, Record, Rollback, replay};
 use partition_log::PartitionLog;
 use quorum_core::{ElectionState, LogPosition, LogView as _, Membership, ReplicaKey};
 use types::{BrokerId, DirectoryId, LeaderEpoch, Now, Timestamp};
@@ -17,12 +17,6 @@ use super::{EmbeddedError, Voter};
 
 /// Epochs to skip, because the lost majority may have held elections that no survivor saw.
 const EPOCH_GAP: i32 = 1_000;
-/// Producer IDs to skip, because the lost majority may have allocated some. A reused ID would make
-/// a broker discard new records as duplicates.
-const PRODUCER_ID_GAP: i64 = 1_000_000_000;
-/// Leader epochs to skip in each partition. Replicas have records of the elections that the lost
-/// majority held, and a leader's epoch must be higher than theirs.
-const LEADER_EPOCH_GAP: i32 = 1_000_000;
 const RECORDS_PER_BATCH: usize = 5_000;
 
 /// The metadata log of a stopped controller.
@@ -97,32 +91,36 @@ impl StoppedLog {
         self.overrides.directory_id.unwrap_or(actual)
     }
 
-    /// Returns the records that skip the producer IDs and leader epochs that may have been used.
-    fn skipping_records(&self, survivor: BrokerId) -> Vec<Record> {
+    /// Returns the records of a rollback. They fence all brokers at once, so that every complete
+    /// replica stays a candidate, whichever brokers were lost.
+    fn rollback_records(&self, survivor: BrokerId, now: Timestamp) -> Vec<Record> {
         let reason = Some("Quorum recovery".into());
         let abort = self
             .image
             .open_transaction()
             .map(|_| AbortTransactionRecord { reason }.into());
         let mut records = Vec::from_iter(abort);
-        let skipped_ids = ProducerIdsRecord {
-            broker_id: survivor.0,
-            next_producer_id: self
-                .image
-                .next_producer_id()
-                .0
-                .saturating_add(PRODUCER_ID_GAP),
-            ..ProducerIdsRecord::default()
-        };
-        records.push(skipped_ids.into());
+        let rollback = Rollback::after(self.image.last_rollback(), now);
         for topic in self.image.topics().iter() {
-            for (index, partition) in topic.partitions.iter() {
-                let mut record = partition.to_record(topic.id, *index);
-                record.leader_epoch = record.leader_epoch.saturating_add(LEADER_EPOCH_GAP);
-                record.partition_epoch += 1;
-                records.push(record.into());
+            let partitions = topic.partitions.iter();
+            for (index, partition) in partitions.filter(|it| !it.1.has_exhausted_epoch()) {
+                let mut partition = PartitionRegistration::clone(partition);
+                partition.remove_leader(self.image.eligible_leader_replicas_enabled());
+                partition.leader_epoch = rollback.next_leader_epoch(partition.leader_epoch);
+                partition.partition_epoch = partition.partition_epoch.next();
+                records.push(partition.to_record(topic.id, *index).into());
             }
         }
+        let unfenced = self.image.brokers().values().filter(|it| !it.fenced);
+        records.extend(unfenced.map(|broker| {
+            Record::from(BrokerRegistrationChangeRecord {
+                broker_id: broker.id.0,
+                broker_epoch: broker.epoch.0,
+                fenced: 1,
+                ..BrokerRegistrationChangeRecord::default()
+            })
+        }));
+        records.extend(rollback.records(&self.image, survivor));
         self.image.level().restrict_all(records)
     }
 
@@ -148,7 +146,10 @@ impl StoppedLog {
         self.files.store_election(&*disk, election, None)?;
         self.log
             .append_control(epoch, &[leader_change_record(id, &[id], &[id])], now)?;
-        for batch in self.skipping_records(id).chunks(RECORDS_PER_BATCH) {
+        for batch in self
+            .rollback_records(id, now.wall)
+            .chunks(RECORDS_PER_BATCH)
+        {
             self.log.append(epoch, batch.to_vec(), now)?;
         }
         // Kafka rejects a log in which several voters change in one record.

@@ -113,7 +113,8 @@ impl Zookeeper {
                 true => Err(format!(
                     "it is {}, but this node has seen {highest_seen}: ZooKeeper was restored from \
                      an older backup, without later changes of the cluster. To continue without \
-                     those changes, write {highest_seen} to this znode",
+                     those changes, run `highwater cluster declare-restore FILE --zookeeper-only` \
+                     with this node's properties file, or write {highest_seen} to this znode",
                     stored.0
                 )),
             }

@@ -35,7 +35,10 @@ pub fn plan_export(tree: &ZnodeTree) -> Result<ExportPlan, Vec<ImportBlocker>> {
     let plan = plan_import(&readable)?;
     let (mut writes, mut blockers) = (Vec::new(), ignored_denials(&plan.image));
     for topic in plan.image.topics().iter() {
-        for (index, partition) in topic.partitions.iter().filter(|it| it.1.in_sync.is_empty()) {
+        for (index, partition) in topic.partitions.iter() {
+            if !partition.in_sync.is_empty() && !partition.has_no_complete_replica() {
+                continue;
+            }
             let path = paths::state(topic.name.as_str(), *index);
             if partition.eligible_leaders.is_empty() {
                 let reason = "no replica is known to have all records: start the brokers with \

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use crate::records::{ConfigRecord, Record};
+
 /// The type of a configurable resource, as Kafka's numeric ID.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ConfigResourceType(pub i8);
@@ -65,6 +67,24 @@ impl ConfigResource {
     #[must_use]
     pub fn all_brokers() -> Self {
         Self::new(ConfigResourceType::BROKER, "")
+    }
+
+    /// Returns the resource for state that Kafka has no record for: a broker that cannot exist.
+    /// Kafka keeps its settings, and no client sees them.
+    #[must_use]
+    pub fn internal() -> Self {
+        Self::broker(types::BrokerId::NONE)
+    }
+
+    /// Returns the record that sets a key, or deletes it if `value` is `None`.
+    #[must_use]
+    pub fn record(&self, key: &str, value: Option<String>) -> Record {
+        Record::Config(ConfigRecord {
+            resource_type: self.resource_type.0,
+            resource_name: (&*self.name).into(),
+            name: key.into(),
+            value: value.map(Into::into),
+        })
     }
 }
 

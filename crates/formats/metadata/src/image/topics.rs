@@ -55,9 +55,31 @@ impl PartitionRegistration {
     }
 
     /// Returns whether there is no leader and no replica is known to have all committed records.
+    ///
+    /// Without the ELR feature, the last member cannot leave the ISR. If it may have lost records,
+    /// the partition is marked as recovering instead.
     #[must_use]
     pub fn has_no_complete_replica(&self) -> bool {
-        !self.has_leader() && self.in_sync.is_empty() && self.eligible_leaders.is_empty()
+        let is_recovering = self.leader_recovery_state == LeaderRecoveryState::Recovering;
+        !self.has_leader()
+            && self.eligible_leaders.is_empty()
+            && (self.in_sync.is_empty() || is_recovering)
+    }
+
+    /// Returns whether there is no leader, and `replica` can be elected only uncleanly.
+    #[must_use]
+    pub fn needs_log_report(&self, replica: BrokerId) -> bool {
+        let is_candidate = self.in_sync.contains(&replica)
+            || (self.in_sync.is_empty() && self.eligible_leaders.contains(&replica));
+        self.has_no_complete_replica() || !(self.has_leader() || is_candidate)
+    }
+
+    /// Returns the replica that leads or led last, or else one that was in sync until then.
+    #[must_use]
+    pub fn last_leader(&self) -> Option<BrokerId> {
+        let former = self.last_known_eligible_leaders.iter().chain(&self.in_sync);
+        let mut all = [&self.leader].into_iter().chain(former);
+        all.find(|id| self.replicas.contains(id)).copied()
     }
 
     /// Returns the first replica, or [`BrokerId::NONE`] if there are none.

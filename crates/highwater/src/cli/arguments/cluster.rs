@@ -54,12 +54,34 @@ pub(crate) enum ClusterCommand {
     Controller(super::ControllerCommand),
     /// Rebuild the quorum from a stopped controller, after a majority of the voters is lost.
     RecoverQuorum(super::RecoverQuorumCommand),
+    /// Tell a broker that its cluster was restored from backups.
+    DeclareRestore(DeclareRestoreCommand),
+    /// Accept that the metadata was rolled back, after checking the ACLs, users and settings.
+    AcceptHistory,
     /// Import a stopped Kafka 3 cluster whose metadata is in ZooKeeper.
     ImportZookeeper(ImportCommand),
     /// Return a stopped cluster whose metadata is in ZooKeeper to Kafka 3.9.
     ExportZookeeper(super::ExportCommand),
     /// Move a running cluster's metadata from ZooKeeper to a controller quorum.
     MigrateToQuorum(super::MigrateCommand),
+}
+
+#[derive(Args, Debug)]
+#[command(
+    after_help = "Run the command on every broker, after restoring it and before starting it.\n\
+    The cluster then skips the leader epochs that it may have used since the backups,\n\
+    and elects the most complete logs. Restoring one node of a running cluster needs\n\
+    no declaration.\n\n\
+    Examples:\n  highwater cluster declare-restore server.properties\n  \
+    highwater cluster declare-restore server.properties --zookeeper-only"
+)]
+pub(crate) struct DeclareRestoreCommand {
+    /// The broker's properties file.
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// Let a cluster continue after only ZooKeeper was restored. The brokers may keep running.
+    #[arg(long)]
+    pub(crate) zookeeper_only: bool,
 }
 
 #[derive(Args, Debug)]
@@ -123,6 +145,6 @@ pub(crate) struct ElectCommand {
 pub(crate) enum ElectionKind {
     /// Elect the first replica in the assignment.
     Preferred,
-    /// Elect any live replica of a partition without a leader.
+    /// Elect the most complete live replica of a partition without a leader.
     Unclean,
 }

@@ -43,7 +43,7 @@ pub(crate) fn run(
         );
     }
     if command.dry_run {
-        return print_dry_run(command.kind, &needed, &topics, output);
+        return print_dry_run(command.kind, &needed, &topics, cluster, output);
     }
     let election = match command.kind {
         ElectionKind::Preferred => Election::Preferred,
@@ -155,37 +155,31 @@ fn print_dry_run(
     kind: ElectionKind,
     needed: &BTreeSet<PartitionName>,
     topics: &[TopicState],
+    cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let columns = ["topic", "partition", "leader", "would lead"];
-    let rows = needed.iter().filter_map(|name| {
-        let state = find_partition(name, topics)?;
-        Some(vec![
+    let mut rows = Vec::new();
+    for name in needed {
+        let Some(state) = find_partition(name, topics) else {
+            continue;
+        };
+        let winner = match kind {
+            ElectionKind::Preferred => available_preferred_leader(state),
+            ElectionKind::Unclean => explain::unclean_loss(name, cluster)?.map(|it| it.leader),
+        };
+        rows.push(vec![
             name.topic.as_str().into(),
             name.index.into(),
             humanize::broker(state.leader),
-            predicted_leader(kind, state).map_or(Value::Null, Value::from),
-        ])
-    });
-    output.print_rows(&columns, rows.collect())
+            winner.map_or(Value::Null, Value::from),
+        ]);
+    }
+    output.print_rows(&["topic", "partition", "leader", "would lead"], rows)
 }
 
-/// Predicts the leader that an election would choose, based on the metadata.
-fn predicted_leader(kind: ElectionKind, state: &PartitionState) -> Option<i32> {
-    let is_up = |id: &i32| !state.offline.contains(id);
-    let in_sync = |id: &i32| state.in_sync.contains(id);
-    let eligible = |id: &i32| state.in_sync.is_empty() && state.eligible.contains(id);
-    let mut up = state.replicas.iter().copied().filter(is_up);
-    match kind {
-        ElectionKind::Preferred => {
-            let preferred = state.replicas.first().copied();
-            preferred.filter(|id| is_up(id) && in_sync(id))
-        }
-        ElectionKind::Unclean => {
-            let clean = up.clone().find(|id| in_sync(id) || eligible(id));
-            clean.or_else(|| up.next())
-        }
-    }
+fn available_preferred_leader(state: &PartitionState) -> Option<i32> {
+    let preferred = state.replicas.first().copied();
+    preferred.filter(|id| state.in_sync.contains(id) && !state.offline.contains(id))
 }
 
 fn print_results(
@@ -233,21 +227,9 @@ mod tests {
 
     #[test]
     fn preferred_leader_must_be_online_and_in_sync() {
-        let chosen = |state| predicted_leader(ElectionKind::Preferred, &state);
+        let chosen = |state| available_preferred_leader(&state);
         assert_eq!(chosen(partition(2, &[1, 2], &[])), Some(1));
         assert_eq!(chosen(partition(2, &[2, 3], &[])), None);
-    }
-
-    #[test]
-    fn unclean_election_prefers_eligible_replica_over_first_replica() {
-        let chosen = |state| predicted_leader(ElectionKind::Unclean, &state);
-        let mut state = partition(-1, &[], &[3]);
-        state.offline = vec![2];
-        assert_eq!(chosen(state.clone()), Some(3));
-        state.offline = vec![2, 3];
-        assert_eq!(chosen(state.clone()), Some(1));
-        state.offline = vec![1, 2, 3];
-        assert_eq!(chosen(state), None);
     }
 
     #[test]

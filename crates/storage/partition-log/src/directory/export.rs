@@ -6,6 +6,7 @@ use environment::Disk;
 
 use super::LogDirectory;
 use super::controller_epoch::CONTROLLER_EPOCH_FILE;
+use super::history::HISTORY_FILE;
 use super::identity::{ClusterIdentity, META_PROPERTIES_FILE};
 use super::pending_registration::PENDING_REGISTRATION;
 use super::restart::{RUNNING_MARKER, forget_broker_epoch};
@@ -71,7 +72,7 @@ impl DirectoryExport {
 
     /// Rewrites `meta.properties`, and deletes the files that would be outdated at a later import.
     pub fn apply(&self, disk: &dyn Disk) -> Result<(), LogError> {
-        for name in [CONTROLLER_EPOCH_FILE, PENDING_REGISTRATION] {
+        for name in [CONTROLLER_EPOCH_FILE, HISTORY_FILE, PENDING_REGISTRATION] {
             let path = self.path.join(name);
             if disk.exists(&path) {
                 disk.remove_file(&path)

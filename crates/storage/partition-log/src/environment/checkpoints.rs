@@ -364,7 +364,8 @@ impl DirectoryState {
         self.write_current(CheckpointKind::HighWatermarks)
     }
 
-    /// Writes all three files. Skips the remaining ones if the directory is released meanwhile.
+    /// Writes all three files and the history stamp. Skips the remaining ones if the directory is
+    /// released meanwhile.
     pub(crate) fn write_periodic_checkpoints(&self) -> Result<(), LogError> {
         let checkpoints = &self.checkpoints;
         let written = CheckpointKind::ALL.into_iter().try_for_each(|kind| {
@@ -378,7 +379,10 @@ impl DirectoryState {
         checkpoints
             .is_disk_full
             .store(is_disk_full, Ordering::SeqCst);
-        written
+        match checkpoints.is_cancelled.load(Ordering::SeqCst) {
+            true => written,
+            false => written.and_then(|()| self.write_stamp()),
+        }
     }
 
     /// Makes the next checkpoint of log start offsets flush a partition directory first.

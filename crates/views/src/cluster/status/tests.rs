@@ -34,6 +34,7 @@ fn report(quorum: Result<Quorum, ClientError>) -> BrokerReport {
     BrokerReport {
         problems: Ok(Some(Vec::new())),
         listener_problems: Ok(Vec::new()),
+        unaccepted_rollback: None,
         directories: Ok(Vec::new()),
         fenced: Vec::new(),
         quorum,

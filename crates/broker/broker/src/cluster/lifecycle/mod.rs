@@ -4,6 +4,7 @@
 //! to be unfenced, and is RUNNING once the controller agrees. Transitions are driven by events
 //! wherever possible: for example, applying the registration triggers a heartbeat immediately.
 
+mod history;
 mod identity;
 mod join_failure;
 mod registration;
@@ -223,7 +224,7 @@ impl Lifecycle {
         // Only an active broker can be elected leader, so only active brokers report log end
         // offsets. Inactive brokers also send heartbeats too often for such large reports.
         let (log_ends, has_more_reports) = match image.is_active(self.shared.id) {
-            true => self.replicas.log_reports.next_batch(&image),
+            true => self.replicas.log_reports.next_batch(),
             false => (Vec::new(), false),
         };
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
@@ -253,6 +254,7 @@ impl Lifecycle {
                     .unwrap_or(i32::MAX),
                 metadata_stalled,
                 yields_to_elr,
+                reports_logs: true,
             }
         };
         let to = self.shared.controllers.short_request_target();
@@ -343,7 +345,7 @@ impl Lifecycle {
     ) {
         let image = self.shared.image.load();
         let registered = image.broker(self.shared.id).map(|broker| broker.epoch);
-        let (caught_up, newly_unfenced) = {
+        let (is_own_registration, caught_up, newly_unfenced) = {
             let mut state = locked(&self.state);
             let epoch = self.shared.controllers.broker_epoch();
             let is_own_registration = epoch.is_some() && registered == epoch;
@@ -363,14 +365,19 @@ impl Lifecycle {
             let is_unfenced = is_own_registration && !fenced;
             let newly_unfenced = is_unfenced && !state.was_unfenced;
             state.was_unfenced |= is_unfenced;
-            (first, newly_unfenced)
+            (is_own_registration, first, newly_unfenced)
         };
         if caught_up {
-            self.replicas.mark_reassigned_logs_stray(cx.now);
+            let was_rolled_back = self.is_rolled_back(&image);
+            self.replicas
+                .mark_reassigned_logs_stray(cx.now, was_rolled_back);
             if let Some(registered) = registered {
                 self.replicas.write_broker_epoch(registered);
             }
             self.send_due_requests(listener, cx);
+        }
+        if is_own_registration {
+            self.advance_history(&image);
         }
         if newly_unfenced {
             listener.on_started(cx);

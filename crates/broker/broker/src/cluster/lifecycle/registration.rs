@@ -127,6 +127,7 @@ impl Lifecycle {
                 min_supported_version: min,
                 max_supported_version: max,
             });
+        let stamp = self.history_stamp().map(|it| it.to_string());
         let request = BrokerRegistrationRequest {
             broker_id: self.shared.id.0,
             cluster_id: Text::from(self.shared.cluster_id().unwrap_or_default()),
@@ -137,6 +138,7 @@ impl Lifecycle {
             is_migrating_zk_broker: false,
             log_dirs: self.online_directories(),
             previous_broker_epoch: self.registration.previous_epoch.0,
+            history_stamp: stamp.unwrap_or_default().into(),
         };
         let to = self
             .shared

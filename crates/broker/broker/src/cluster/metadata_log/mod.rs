@@ -43,6 +43,9 @@ pub(crate) trait MetadataListener {
     /// Returns the fetcher, so that a response handler can reach it.
     fn metadata_log(&self) -> &MetadataFetcher;
 
+    /// Returns an error message if the broker must not apply `image`.
+    fn check_metadata(&self, image: &Image) -> Result<(), String>;
+
     /// Publishes a new image and acts on the changes in it.
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta);
 

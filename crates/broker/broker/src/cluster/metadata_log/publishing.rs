@@ -91,6 +91,7 @@ impl MetadataFetcher {
              snapshot"
         );
         let image = Image::from_snapshot(position, all).map_err(|error| error.to_string())?;
+        listener.check_metadata(&image)?;
         {
             let mut state = locked(&self.state);
             (state.position.next_offset, state.position.last_epoch) = (end_offset, epoch);
@@ -115,6 +116,7 @@ impl MetadataFetcher {
                 let image = staged.map_or_else(|| self.shared.image.load_full(), Arc::new);
                 let (image, delta) = replay(&image, header.base_offset, epoch, &records)
                     .map_err(|error| error.to_string())?;
+                listener.check_metadata(&image)?;
                 self.publish(listener, cx, image, Some(delta));
             } else {
                 self.shared.apply_voters_record(&batch);

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::time::Duration;
 
 use controller_core::{
     BrokerRegistrationRequest, Cluster, ClusterSettings, Decision, Heartbeat, HeartbeatOutcome,
@@ -13,9 +14,14 @@ use controller_core::{
     supported_features,
 };
 use metadata::{Image, PartitionRegistration, Topic, replay};
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Offset, PartitionIndex, Uuid};
+use types::{
+    BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, PartitionIndex, Timestamp, Uuid,
+};
 
 pub(crate) const CLUSTER_ID: &str = "MkU3OEVBNTcwNTJENDM2Qk";
+pub(crate) const RECOVERY_WAIT: Duration = Duration::from_secs(300);
+/// The start of 2026.
+pub(crate) const WALL: Timestamp = Timestamp(1_767_225_600_000);
 const EPOCH: ControllerEpoch = ControllerEpoch(1);
 
 pub(crate) struct Simulation {
@@ -25,6 +31,13 @@ pub(crate) struct Simulation {
     incarnations: u128,
     /// Whether to check the invariants, which assume that ELR is enabled, after every change.
     pub(crate) checks_invariants: bool,
+}
+
+pub(crate) fn at(instant: Instant) -> Now {
+    Now {
+        instant,
+        wall: WALL,
+    }
 }
 
 pub(crate) fn id(id: i32) -> BrokerId {
@@ -49,6 +62,7 @@ pub(crate) fn settings() -> ClusterSettings {
         default_partition_count: 1,
         min_in_sync_replicas: None,
         unclean_leader_election_enabled: false,
+        recovery_wait: RECOVERY_WAIT,
         delete_topics: true,
         group_id_bytes_max: None,
         group_limits: Default::default(),
@@ -239,14 +253,17 @@ impl Simulation {
                 1_000_000 + u128::from(broker.unsigned_abs()),
             )],
             previous_broker_epoch: Some(BrokerEpoch::NONE),
+            stamp: None,
         }
     }
 
-    pub(crate) fn registration_context(&self) -> RegistrationContext {
+    pub(crate) fn registration_context(&self) -> RegistrationContext<'static> {
         RegistrationContext {
             epoch: BrokerEpoch(self.next_offset.0),
             registered: RegisteredProcess::WithoutSession,
             renews_epoch: false,
+            unconfirmed_brokers: &[],
+            now: WALL,
         }
     }
 
@@ -332,12 +349,15 @@ impl Simulation {
         self.apply(decision);
     }
 
-    /// Lets all unclean recoveries time out without reports.
+    /// Lets all unclean recoveries time out without reports, as with Kafka's brokers.
     #[track_caller]
     pub(crate) fn time_out_recoveries(&mut self) {
         let mut recoveries = Recoveries::default();
         recoveries.update(self.cluster(), Instant(0));
-        let deadline = recoveries.next_deadline(Instant(0));
+        for broker in self.image.brokers().values() {
+            recoveries.add_silent_broker(broker.id, broker.epoch);
+        }
+        let deadline = at(recoveries.next_deadline(Instant(0)));
         let decision = decide_recoveries(self.cluster(), &recoveries, deadline, usize::MAX);
         self.apply(decision);
     }

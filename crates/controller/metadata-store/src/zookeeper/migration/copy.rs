@@ -1,35 +1,28 @@
 //! Builds the records that bring the metadata from ZooKeeper into the quorum's log.
 
 use metadata::records::{
-    AbortTransactionRecord, BeginTransactionRecord, ConfigRecord, EndTransactionRecord,
+    AbortTransactionRecord, BeginTransactionRecord, EndTransactionRecord,
     RemoveAccessControlEntryRecord, RemoveUserScramCredentialRecord,
 };
 use metadata::{
     ConfigResource, ConfigResourceType, Image, METADATA_VERSION, MigrationState, Position, Record,
 };
-use types::{BrokerId, ControllerEpoch, Uuid};
+use types::{ControllerEpoch, Uuid};
 
 use super::super::znodes::{ZnodeCache, read_records};
 
-/// The quorum's ID is stored as a setting of a broker that cannot exist, where no client sees it.
-const ID_OWNER: BrokerId = BrokerId::NONE;
 const ID_KEY: &str = "highwater.migration.id";
 const RECORDS_PER_BATCH: usize = 5_000;
 
 /// Returns the ID of a quorum that was prepared for a migration.
 #[must_use]
 pub fn migration_id(image: &Image) -> Option<Uuid> {
-    let config = image.config(&ConfigResource::broker(ID_OWNER))?;
+    let config = image.config(&ConfigResource::internal())?;
     config.get(ID_KEY)?.parse().ok()
 }
 
 fn id_record(id: Option<Uuid>) -> Record {
-    Record::Config(ConfigRecord {
-        resource_type: ConfigResourceType::BROKER.0,
-        resource_name: ID_OWNER.to_string().into(),
-        name: ID_KEY.into(),
-        value: id.map(|id| id.to_string().into()),
-    })
+    ConfigResource::internal().record(ID_KEY, id.map(|id| id.to_string()))
 }
 
 /// Returns a copy of `image` without the quorum's ID.

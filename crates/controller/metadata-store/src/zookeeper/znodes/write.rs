@@ -233,6 +233,8 @@ impl PlanBuilder<'_> {
                 Record::Partition(partition) if partition.topic_id == topic.id => Some(partition),
                 _ => None,
             })
+            // A rollback replaces partitions that exist.
+            .filter(|it| topic.partition(PartitionIndex(it.partition_id)).is_none())
             .collect();
         if !later.is_empty() {
             self.incomplete_topic = Some(topic.id);

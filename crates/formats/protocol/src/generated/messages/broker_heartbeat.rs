@@ -33,6 +33,8 @@ pub mod request {
         pub metadata_stalled: bool,
         /// `YieldsToElr`, bool, versions 0+, tag 18523.
         pub yields_to_elr: bool,
+        /// `ReportsLogs`, bool, versions 0+, tag 18524.
+        pub reports_logs: bool,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -50,6 +52,7 @@ pub mod request {
                 heartbeat_interval_ms: 0,
                 metadata_stalled: false,
                 yields_to_elr: false,
+                reports_logs: false,
             }
         }
     }
@@ -92,6 +95,9 @@ pub mod request {
                     }
                     18523 => {
                         value.yields_to_elr = reader.bool("BrokerHeartbeatRequest.YieldsToElr")?
+                    }
+                    18524 => {
+                        value.reports_logs = reader.bool("BrokerHeartbeatRequest.ReportsLogs")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -164,6 +170,11 @@ pub mod request {
                 writer.bool(self.yields_to_elr);
                 writer.end_tag(start);
             }
+            if self.reports_logs {
+                let start = writer.begin_tag(&count, 18524);
+                writer.bool(self.reports_logs);
+                writer.end_tag(start);
+            }
 
             Ok(())
         }
@@ -182,6 +193,8 @@ pub mod request {
         pub last_epoch: i32,
         /// `EndOffset`, int64, versions 0+.
         pub end_offset: i64,
+        /// `HasLostFiles`, bool, versions 0+, tag 0.
+        pub has_lost_files: bool,
     }
 
     impl Struct for LogEnd {
@@ -192,7 +205,13 @@ pub mod request {
             value.leader_epoch = reader.i32("LogEnd.LeaderEpoch")?;
             value.last_epoch = reader.i32("LogEnd.LastEpoch")?;
             value.end_offset = reader.i64("LogEnd.EndOffset")?;
-            reader.skip_tags("LogEnd")?;
+            let mut tags = reader.tags("LogEnd")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    0 => value.has_lost_files = reader.bool("LogEnd.HasLostFiles")?,
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -202,7 +221,13 @@ pub mod request {
             writer.i32(self.leader_epoch);
             writer.i32(self.last_epoch);
             writer.i64(self.end_offset);
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if self.has_lost_files {
+                let start = writer.begin_tag(&count, 0);
+                writer.bool(self.has_lost_files);
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

@@ -27,6 +27,8 @@ pub mod request {
         pub log_dirs: Vec<Uuid>,
         /// `PreviousBrokerEpoch`, int64, versions 3+, default -1, ignorable.
         pub previous_broker_epoch: i64,
+        /// `HistoryStamp`, string, versions 0+, tag 18519.
+        pub history_stamp: Text,
     }
 
     impl Default for BrokerRegistrationRequest {
@@ -41,6 +43,7 @@ pub mod request {
                 is_migrating_zk_broker: false,
                 log_dirs: Default::default(),
                 previous_broker_epoch: -1,
+                history_stamp: Default::default(),
             }
         }
     }
@@ -67,7 +70,16 @@ pub mod request {
                 value.previous_broker_epoch =
                     reader.i64("BrokerRegistrationRequest.PreviousBrokerEpoch")?;
             }
-            reader.skip_tags("BrokerRegistrationRequest")?;
+            let mut tags = reader.tags("BrokerRegistrationRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.history_stamp =
+                            reader.text("BrokerRegistrationRequest.HistoryStamp", true)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -103,7 +115,17 @@ pub mod request {
             if version >= 3 {
                 writer.i64(self.previous_broker_epoch);
             }
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.history_stamp.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.text(
+                    "BrokerRegistrationRequest.HistoryStamp",
+                    true,
+                    &self.history_stamp,
+                )?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

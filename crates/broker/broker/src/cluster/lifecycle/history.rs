@@ -1,0 +1,60 @@
+//! Keeps the history stamps of the log directories, with which the controller detects a rollback of
+//! the metadata.
+
+use metadata::{HistoryStamp, Image, StampCheck};
+use types::LeaderEpoch;
+
+use super::Lifecycle;
+
+impl Lifecycle {
+    /// Returns the newest stamp of any log directory.
+    pub(super) fn history_stamp(&self) -> Option<HistoryStamp> {
+        let directories = self.replicas.online_directories().into_iter();
+        let stamps = directories.filter_map(|(_, directory)| directory.history_stamp());
+        stamps.filter_map(|text| HistoryStamp::parse(&text)).max()
+    }
+
+    /// Returns whether `image` may lack changes that were applied to the log directories.
+    pub(super) fn is_rolled_back(&self, image: &Image) -> bool {
+        let stamp = self.history_stamp();
+        stamp.is_some_and(|it| image.check_stamp(it) != StampCheck::Contained)
+            || stamp.map_or(LeaderEpoch(0), |it| it.rollback) != image.last_rollback()
+    }
+
+    /// Returns an error message if `image` shares no history with the log directories.
+    pub(crate) fn check_origin(&self, image: &Image) -> Result<(), String> {
+        match self.history_stamp().map(|it| image.check_stamp(it)) {
+            Some(StampCheck::OtherOrigin { expected, found }) => Err(format!(
+                "the log directories belong to the metadata history {expected}, but the \
+                 controllers have the history {found}: their metadata was created anew, or \
+                 restored from before release 0.4.0. No log was changed. Restore the controllers' \
+                 data, or run `highwater cluster declare-restore FILE` with this broker's \
+                 properties file to continue with their topics, users and ACLs"
+            )),
+            _ => Ok(()),
+        }
+    }
+
+    /// Stamps the log directories with `image`, which must contain this broker's registration. A
+    /// stamp that shows a rollback stays until the controller has recorded one.
+    pub(super) fn advance_history(&self, image: &Image) {
+        let previous = self.history_stamp();
+        let Some(stamp) = image.stamp().filter(|it| Some(*it) != previous) else {
+            return;
+        };
+        if let Some(previous) = previous {
+            match image.check_stamp(previous) {
+                StampCheck::NewRollback | StampCheck::OtherOrigin { .. } => return,
+                StampCheck::RecordedRollback => tracing::warn!(
+                    name: "the metadata was rolled back",
+                    "the cluster's metadata was restored, and may lack changes that this broker \
+                     had applied: see `highwater cluster health`"
+                ),
+                StampCheck::Contained => {}
+            }
+        }
+        for (_, directory) in self.replicas.online_directories() {
+            directory.set_history_stamp(stamp.to_string());
+        }
+    }
+}

@@ -1,0 +1,114 @@
+//! Registrations whose history stamps show that the metadata has lost changes.
+
+use controller_core::Decision;
+use metadata::{HistoryStamp, Position, StampCheck, Term};
+use types::{ControllerEpoch, LeaderEpoch, Uuid};
+
+use crate::cluster::{Simulation, WALL};
+
+/// Starts a term. The fixture writes all records in epoch 1.
+fn start_term(simulation: &mut Simulation, id: u128, log: u128) {
+    let term = Term {
+        id: Uuid::from_u128(id),
+        log: Uuid::from_u128(log),
+        start: Position {
+            epoch: ControllerEpoch(2),
+            offset: simulation.next_offset,
+        },
+    };
+    simulation.apply(Decision::atomic(simulation.image.term_records(term), ()));
+}
+
+fn cluster() -> Simulation {
+    let mut simulation = Simulation::with_brokers(3);
+    start_term(&mut simulation, 1, 0);
+    simulation.create_topic("t", &[1, 2, 3], 2);
+    simulation
+}
+
+/// Returns the stamp of a broker after `change`, which a new [`cluster`] lacks.
+fn stamp_after(change: impl FnOnce(&mut Simulation)) -> HistoryStamp {
+    let mut simulation = cluster();
+    change(&mut simulation);
+    let stamp = simulation.image.stamp().expect("a term");
+    assert_eq!(HistoryStamp::parse(&stamp.to_string()), Some(stamp));
+    stamp
+}
+
+fn restart_with(simulation: &mut Simulation, broker: i32, stamp: HistoryStamp) {
+    let mut request = simulation.request(broker);
+    request.previous_broker_epoch = Some(simulation.epoch(broker));
+    request.stamp = Some(stamp);
+    simulation.register(&request);
+    simulation.unfence(broker);
+}
+
+#[test]
+fn stamp_is_contained_unless_its_record_or_term_is_lost() {
+    let mut restored = cluster();
+    start_term(&mut restored, 2, 0);
+    let check = |stamp| restored.image.check_stamp(stamp);
+    assert_eq!(check(stamp_after(|_| ())), StampCheck::Contained);
+    for lost in [
+        stamp_after(|it| it.alter_isr("t", &[1, 2])),
+        stamp_after(|it| start_term(it, 3, 0)),
+        stamp_after(|it| (3..9).for_each(|id| start_term(it, id, 0))),
+        HistoryStamp::declared_restore(None, WALL),
+    ] {
+        assert_eq!(check(lost), StampCheck::NewRollback, "{lost}");
+    }
+}
+
+#[test]
+fn stamp_of_another_log_or_forgotten_term_is_accepted() {
+    let stamp = stamp_after(|it| it.alter_isr("t", &[1, 2]));
+    for (terms, log) in [(1, 7), (150, 0)] {
+        let mut simulation = cluster();
+        (0..terms).for_each(|it| start_term(&mut simulation, 2 + it, log));
+        assert_eq!(simulation.image.check_stamp(stamp), StampCheck::Contained);
+    }
+}
+
+#[test]
+fn malformed_stamp_is_ignored() {
+    for text in ["", "0", "-1 restored", "2147483647 restored", "0 a b c d e"] {
+        assert_eq!(HistoryStamp::parse(text), None, "{text}");
+    }
+}
+
+#[test]
+fn rollback_raises_epochs_once_and_requires_comparison() {
+    let stamp = stamp_after(|it| start_term(it, 3, 0));
+    let mut simulation = cluster();
+    simulation.fence(&[1, 2, 3]);
+    restart_with(&mut simulation, 1, stamp);
+    let epoch = simulation.partition("t").leader_epoch;
+    assert_eq!(epoch, LeaderEpoch(365 * 86_400));
+    restart_with(&mut simulation, 2, stamp);
+    simulation.restart_cleanly(3);
+    assert!(simulation.partition("t").has_no_complete_replica());
+    assert_eq!(simulation.partition("t").leader_epoch, epoch);
+}
+
+#[test]
+fn running_leader_stays_after_late_rollback() {
+    let mut simulation = cluster();
+    restart_with(&mut simulation, 3, stamp_after(|it| start_term(it, 3, 0)));
+    assert_eq!(
+        simulation.partition_state("t"),
+        "leader 1 in sync [1,2] eligible []"
+    );
+    assert_eq!(
+        simulation.partition("t").leader_epoch,
+        simulation.image.last_rollback()
+    );
+}
+
+#[test]
+fn second_restore_skips_epochs_of_first_even_if_clock_stands_still() {
+    let declared = HistoryStamp::declared_restore(None, WALL);
+    let first = stamp_after(|it| restart_with(it, 1, declared));
+    let mut simulation = cluster();
+    restart_with(&mut simulation, 1, first);
+    assert!(simulation.partition("t").leader_epoch.0 >= first.rollback.0 + 1_000);
+}

@@ -1,0 +1,229 @@
+//! The history of the metadata, with which a controller detects that its metadata is older than
+//! what a broker has applied.
+//!
+//! Each controller starts a *term* with a random ID. Epochs and offsets repeat after a restore, but
+//! these IDs do not. A broker stores a [`HistoryStamp`], and presents it when it registers.
+//!
+//! The history is stored in the settings of [`ConfigResource::internal`].
+
+use std::fmt;
+use std::ops::Bound;
+
+use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp, Uuid};
+
+use crate::rollback::leader_epoch_floor;
+use crate::{ConfigResource, Image, Position, Record};
+
+/// The ID of the first term.
+const ORIGIN_KEY: &str = "highwater.history.origin";
+/// The number of the latest rollback.
+pub(crate) const ROLLBACK_KEY: &str = "highwater.history.rollback";
+const TERM_KEY_PREFIX: &str = "highwater.history.term.";
+const TERMS_KEPT: u32 = 100;
+
+/// The time for which one controller was active. It includes that of successors that record no
+/// terms, such as Kafka's.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Term {
+    pub id: Uuid,
+    /// Identifies the metadata log. Positions in different logs cannot be compared.
+    pub log: Uuid,
+    /// The controller's epoch, and an offset above all those of earlier epochs.
+    pub start: Position,
+}
+
+/// The latest metadata that a broker has applied to its logs. Newer stamps compare as greater.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct HistoryStamp {
+    /// The number of the latest rollback that the broker knows, or 0.
+    pub rollback: LeaderEpoch,
+    /// `None` if the operator has declared a restore.
+    applied: Option<AppliedMetadata>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct AppliedMetadata {
+    term_number: u32,
+    position: Position,
+    term_id: Uuid,
+    origin: Uuid,
+}
+
+/// How the metadata relates to a broker's stamp.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StampCheck {
+    /// The metadata is not known to lack anything that the broker has applied.
+    Contained,
+    /// The metadata lacks changes that the broker has applied, or a restore was declared.
+    NewRollback,
+    /// Like `NewRollback`, but the metadata has recorded a rollback since.
+    RecordedRollback,
+    /// The metadata was started from scratch. The fields are the IDs of the first terms.
+    OtherOrigin { expected: Uuid, found: Uuid },
+}
+
+impl HistoryStamp {
+    /// Returns a stamp that makes the controller record a rollback. `previous` is the stamp that it
+    /// replaces.
+    #[must_use]
+    pub fn declared_restore(previous: Option<Self>, now: Timestamp) -> Self {
+        let known = previous.map_or(LeaderEpoch(0), |it| it.rollback);
+        Self {
+            rollback: known.max(leader_epoch_floor(now)),
+            applied: None,
+        }
+    }
+
+    /// Parses the output of `Display`. Returns `None` if the text is malformed.
+    #[must_use]
+    pub fn parse(text: &str) -> Option<Self> {
+        let fields = Vec::from_iter(text.split(' '));
+        let (rollback, fields) = fields.split_first()?;
+        let applied = match fields {
+            ["restored"] => None,
+            [origin, number, id, epoch, offset, ..] => Some(AppliedMetadata {
+                term_number: number.parse().ok()?,
+                position: parse_position(epoch, offset)?,
+                term_id: id.parse().ok()?,
+                origin: origin.parse().ok()?,
+            }),
+            _ => return None,
+        };
+        let rollback = parse_rollback(rollback)?;
+        Some(Self { rollback, applied })
+    }
+}
+
+impl fmt::Display for HistoryStamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let rollback = self.rollback;
+        let Some(applied) = self.applied else {
+            return write!(f, "{rollback} restored");
+        };
+        let (origin, number, id) = (applied.origin, applied.term_number, applied.term_id);
+        let Position { epoch, offset } = applied.position;
+        write!(f, "{rollback} {origin} {number} {id} {epoch} {offset}")
+    }
+}
+
+impl Image {
+    /// Returns the records that start `term`, and remove the oldest one that is kept.
+    #[must_use]
+    pub fn term_records(&self, term: Term) -> Vec<Record> {
+        let (Term { id, log, start }, resource) = (term, ConfigResource::internal());
+        let mut records = Vec::new();
+        if self.origin().is_none() {
+            records.push(resource.record(ORIGIN_KEY, Some(id.to_string())));
+        }
+        let number = self.last_term_number().map_or(0, |it| it.saturating_add(1));
+        let value = format!("{id} {log} {} {}", start.epoch, start.offset);
+        records.push(resource.record(&term_key(number), Some(value)));
+        if let Some(oldest) = number.checked_sub(TERMS_KEPT) {
+            records.push(resource.record(&term_key(oldest), None));
+        }
+        records
+    }
+
+    /// Returns the stamp of a broker that has applied this image, or `None` if no controller has
+    /// recorded a term.
+    #[must_use]
+    pub fn stamp(&self) -> Option<HistoryStamp> {
+        let term_number = self.last_term_number()?;
+        Some(HistoryStamp {
+            rollback: self.last_rollback(),
+            applied: Some(AppliedMetadata {
+                term_number,
+                position: self.position(),
+                term_id: self.term(term_number)?.id,
+                origin: self.origin()?,
+            }),
+        })
+    }
+
+    /// Compares a stamp with this image, which must have all committed records that precede the
+    /// stamp.
+    #[must_use]
+    pub fn check_stamp(&self, stamp: HistoryStamp) -> StampCheck {
+        match (stamp.applied, self.origin()) {
+            (Some(_), None) => StampCheck::Contained,
+            (Some(applied), Some(found)) if applied.origin != found => StampCheck::OtherOrigin {
+                expected: applied.origin,
+                found,
+            },
+            _ if stamp.rollback > self.last_rollback() => StampCheck::NewRollback,
+            (Some(applied), _) if self.may_contain(applied) => StampCheck::Contained,
+            _ if stamp.rollback < self.last_rollback() => StampCheck::RecordedRollback,
+            _ => StampCheck::NewRollback,
+        }
+    }
+
+    /// Returns the number of the latest rollback, or 0. It raised all leader epochs to at least
+    /// this value.
+    #[must_use]
+    pub fn last_rollback(&self) -> LeaderEpoch {
+        let value = self.internal_value(ROLLBACK_KEY);
+        value.and_then(parse_rollback).unwrap_or(LeaderEpoch(0))
+    }
+
+    fn may_contain(&self, applied: AppliedMetadata) -> bool {
+        let (number, position) = (applied.term_number, applied.position);
+        let Some(term) = self.term(number) else {
+            // Nothing is known of a term that is no longer kept.
+            return Some(number) < self.last_term_number();
+        };
+        let is_past_end = self.term(number.saturating_add(1)).is_some_and(|next| {
+            next.log == term.log
+                && position.epoch < next.start.epoch
+                && position.offset >= next.start.offset
+        });
+        term.id == applied.term_id && !is_past_end
+    }
+
+    fn origin(&self) -> Option<Uuid> {
+        self.internal_value(ORIGIN_KEY)?.parse().ok()
+    }
+
+    fn term(&self, number: u32) -> Option<Term> {
+        let mut fields = self.internal_value(&term_key(number))?.split(' ');
+        Some(Term {
+            id: fields.next()?.parse().ok()?,
+            log: fields.next()?.parse().ok()?,
+            start: parse_position(fields.next()?, fields.next()?)?,
+        })
+    }
+
+    fn last_term_number(&self) -> Option<u32> {
+        let last_key = term_key(u32::MAX);
+        let keys = (
+            Bound::Included(TERM_KEY_PREFIX),
+            Bound::Included(&*last_key),
+        );
+        let config = self.config(&ConfigResource::internal())?;
+        let (key, _) = config.range::<str, _>(keys).next_back()?;
+        key.strip_prefix(TERM_KEY_PREFIX)?.parse().ok()
+    }
+
+    fn internal_value(&self, key: &str) -> Option<&str> {
+        Some(&**self.config(&ConfigResource::internal())?.get(key)?)
+    }
+}
+
+/// Pads the number, so that the keys sort by it.
+fn term_key(number: u32) -> String {
+    format!("{TERM_KEY_PREFIX}{number:010}")
+}
+
+fn parse_position(epoch: &str, offset: &str) -> Option<Position> {
+    Some(Position {
+        epoch: ControllerEpoch(epoch.parse().ok()?),
+        offset: Offset(offset.parse().ok()?),
+    })
+}
+
+/// Rejects a corrupt number that would use up the leader epochs.
+fn parse_rollback(text: &str) -> Option<LeaderEpoch> {
+    let number = text.parse().ok()?;
+    (0..3 << 29)
+        .contains(&number)
+        .then_some(LeaderEpoch(number))
+}

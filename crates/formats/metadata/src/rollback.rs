@@ -1,0 +1,112 @@
+//! Keeps leader epochs and producer IDs from repeating after the metadata has lost changes.
+//!
+//! The lost changes are unknown, so both numbers continue from the clock, which is ahead of any
+//! count. A fixed gap would repeat them if one backup were restored twice.
+
+use types::{BrokerId, LeaderEpoch, ProducerId, Timestamp};
+
+use crate::history::ROLLBACK_KEY;
+use crate::records::ProducerIdsRecord;
+use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, Record};
+
+/// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
+pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
+
+/// The start of 2025 in Unix seconds.
+const EPOCH_CLOCK_START: i64 = 1_735_689_600;
+/// The number of leader epochs that are skipped even if the clock is behind.
+const EPOCH_GAP_MIN: i32 = 1_000;
+
+/// Returns the seconds since 2025. The cap leaves half of the epochs if the clock is wrong.
+pub(crate) fn leader_epoch_floor(now: Timestamp) -> LeaderEpoch {
+    let seconds = (now.0 / 1_000 - EPOCH_CLOCK_START).clamp(0, 1 << 30);
+    LeaderEpoch(i32::try_from(seconds).expect("the value is clamped"))
+}
+
+/// Returns a leader epoch above those that lost changes may have used after `known`.
+#[must_use]
+pub fn unused_leader_epoch(known: LeaderEpoch, now: Timestamp) -> LeaderEpoch {
+    leader_epoch_floor(now).max(LeaderEpoch(known.0.saturating_add(EPOCH_GAP_MIN)))
+}
+
+/// A rollback that is about to be recorded.
+#[derive(Clone, Copy, Debug)]
+pub struct Rollback {
+    number: LeaderEpoch,
+    time: Timestamp,
+}
+
+impl Rollback {
+    /// Creates the successor of the rollback with the number `latest`.
+    #[must_use]
+    pub fn after(latest: LeaderEpoch, now: Timestamp) -> Self {
+        Self {
+            number: unused_leader_epoch(latest, now),
+            time: now,
+        }
+    }
+
+    /// Returns the epoch with which a partition continues.
+    #[must_use]
+    pub fn next_leader_epoch(self, current: LeaderEpoch) -> LeaderEpoch {
+        unused_leader_epoch(current, self.time).max(self.number)
+    }
+
+    /// Returns the records that complete the rollback. They must follow those of the partitions,
+    /// so that the rollback is detected again if only some were committed.
+    #[must_use]
+    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 3] {
+        // The next controller may be one that does not use the clock.
+        let producer_ids = ProducerIdsRecord {
+            broker_id: broker.0,
+            next_producer_id: image.unused_producer_id(self.time).0.saturating_add(1),
+            ..ProducerIdsRecord::default()
+        };
+        [
+            producer_ids.into(),
+            ConfigResource::all_brokers()
+                .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
+            ConfigResource::internal().record(ROLLBACK_KEY, Some(self.number.to_string())),
+        ]
+    }
+}
+
+impl Image {
+    /// Returns the first ID of the next block, which is at least the Unix time in microseconds. The
+    /// cap keeps IDs exact in JSON and JavaScript if the clock is wrong.
+    #[must_use]
+    pub fn unused_producer_id(&self, now: Timestamp) -> ProducerId {
+        let floor = now.0.saturating_mul(1_000).min(1 << 52);
+        self.next_producer_id().max(ProducerId(floor))
+    }
+}
+
+impl PartitionRegistration {
+    /// Removes the leader, and keeps all complete replicas as candidates. The caller must raise the
+    /// epochs.
+    pub fn remove_leader(&mut self, is_elr_enabled: bool) {
+        if self.has_leader() && is_elr_enabled {
+            self.last_known_eligible_leaders = vec![self.leader];
+            self.eligible_leaders.append(&mut self.in_sync);
+        }
+        self.leader = BrokerId::NONE;
+    }
+
+    /// Changes the partition to [have no complete replica](Self::has_no_complete_replica), unless
+    /// it has only one. The caller must raise the epochs.
+    pub fn require_log_comparison(&mut self, is_elr_enabled: bool) {
+        if self.replicas.len() < 2 || self.has_no_complete_replica() {
+            return;
+        }
+        let last_leader = Vec::from_iter(self.last_leader());
+        self.leader = BrokerId::NONE;
+        self.eligible_leaders.clear();
+        if is_elr_enabled {
+            self.in_sync.clear();
+            self.last_known_eligible_leaders = last_leader;
+        } else {
+            self.in_sync = last_leader;
+            self.leader_recovery_state = LeaderRecoveryState::Recovering;
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! `highwater cluster declare-restore` and `accept-history`: the operator's steps after a restore.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{ChangeMode, Cluster, ConfigChange, Resource};
+use environment::Write;
+use environment_os::OsDisk;
+use metadata::UNACCEPTED_ROLLBACK;
+use partition_log::LogDirectory;
+use serde_json::json;
+use settings::BrokerConfig;
+
+use crate::cli::arguments::DeclareRestoreCommand;
+use crate::cli::failure::FAILED;
+use crate::cli::output::Output;
+use crate::cli::zookeeper_client::ZookeeperClient;
+use crate::cli::{Failure, humanize, server};
+use crate::server::wiring::offline_environment;
+
+const EPOCH_ZNODE: &str = "/controller_epoch";
+const ZOOKEEPER_TIMEOUT: Duration = Duration::from_secs(15);
+
+pub(crate) fn declare_restore(
+    command: &DeclareRestoreCommand,
+    output: &Output,
+) -> Result<(), Failure> {
+    let config = server::read_config(&command.file)?;
+    if command.zookeeper_only {
+        return continue_with_zookeeper(&config, output);
+    }
+    if !config.roles.broker {
+        let text = "a controller needs no declaration: run the command on every broker";
+        return output.print_result(text, &json!({"directories": []}));
+    }
+    let now = offline_environment(Arc::new(OsDisk)).now.wall;
+    let changed = node::declare_restore(&OsDisk, &config.log_dirs, now);
+    let changed = changed.map_err(|error| Failure::new(FAILED, error.to_string(), ""))?;
+    if changed.is_empty() {
+        return Err(Failure::new(
+            FAILED,
+            "no directory of log.dirs has a readable meta.properties",
+            "Restore the broker's directories first, and run the command as its user.",
+        ));
+    }
+    let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
+    let text = format!("declared the restore in {}", paths.join(", "));
+    output.print_result(&text, &json!({"directories": paths}))
+}
+
+/// Raises the controller epoch in ZooKeeper to the highest that this broker has seen.
+fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(), Failure> {
+    let Some(zookeeper) = &config.zookeeper else {
+        return Err(Failure::usage("the file does not set zookeeper.connect"));
+    };
+    let paths = config.log_dirs.iter();
+    let epochs = paths.map(|path| LogDirectory::controller_epoch_at(&OsDisk, path).0);
+    let seen = epochs.max().unwrap_or(-1);
+    let failed = |reason| Failure::new(FAILED, reason, "Check ZooKeeper and zookeeper.connect.");
+    let mut client = ZookeeperClient::connect(zookeeper, ZOOKEEPER_TIMEOUT).map_err(failed)?;
+    let znode = client.read_znode(EPOCH_ZNODE).map_err(failed)?.pop_first();
+    let stored = znode.and_then(|(_, (data, stat))| {
+        let epoch: i32 = std::str::from_utf8(&data).ok()?.trim().parse().ok()?;
+        Some((epoch, stat.version))
+    });
+    let (stored, version) =
+        stored.ok_or_else(|| failed(format!("{EPOCH_ZNODE} is missing or not a number")))?;
+    if stored >= seen {
+        return Err(Failure::new(
+            FAILED,
+            format!("{EPOCH_ZNODE} is {stored}, and this broker has seen no later epoch"),
+            "Run the command on a broker whose log asks for it.",
+        ));
+    }
+    let write = Write::Set {
+        path: EPOCH_ZNODE.to_owned(),
+        data: seen.to_string().into(),
+        version: Some(version),
+    };
+    client.write(vec![write]).map_err(failed)?;
+    client.close();
+    let text = format!("raised {EPOCH_ZNODE} from {stored} to {seen}");
+    output.print_result(&text, &json!({"controller_epoch": seen}))
+}
+
+pub(super) fn accept(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+    let mut settings = cluster.describe_configs(&Resource::AllBrokers)?.into_iter();
+    let Some(setting) = settings.find(|it| it.name == UNACCEPTED_ROLLBACK) else {
+        return output.print_result(
+            "there is no rollback to accept",
+            &json!({"accepted": false}),
+        );
+    };
+    let change = [ConfigChange::Delete(setting.name)];
+    cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
+    // Kafka hides the value of a setting that it does not know.
+    let text = match setting.value.and_then(|it| it.parse().ok()) {
+        Some(time) => format!("accepted the rollback of {}", humanize::timestamp(time)),
+        None => "accepted the rollback".to_owned(),
+    };
+    output.print_result(&text, &json!({"accepted": true}))
+}

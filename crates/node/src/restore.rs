@@ -1,0 +1,26 @@
+//! Declares that a stopped broker belongs to a cluster that was restored from backups.
+
+use std::path::PathBuf;
+
+use environment::Disk;
+use metadata::HistoryStamp;
+use partition_log::{LogDirectory, LogError};
+use types::Timestamp;
+
+/// Makes the broker's next registration record a rollback of the metadata. Returns the directories
+/// that were changed, which are the formatted ones.
+pub fn declare_restore<'a>(
+    disk: &dyn Disk,
+    log_dirs: &'a [PathBuf],
+    now: Timestamp,
+) -> Result<Vec<&'a PathBuf>, LogError> {
+    let is_formatted = |path: &&PathBuf| LogDirectory::cluster_id_at(disk, path).is_some();
+    let formatted = Vec::from_iter(log_dirs.iter().filter(is_formatted));
+    for path in &formatted {
+        LogDirectory::reset_history(disk, path, |previous| {
+            let previous = previous.as_deref().and_then(HistoryStamp::parse);
+            HistoryStamp::declared_restore(previous, now).to_string()
+        })?;
+    }
+    Ok(formatted)
+}

@@ -1,0 +1,87 @@
+//! The `.highwater-history` file, which identifies the latest metadata that was applied to the logs
+//! of a directory. The caller encodes this *stamp*.
+
+use std::path::Path;
+
+use environment::Disk;
+use fail_stop::Mutex;
+
+use super::controller_epoch::CONTROLLER_EPOCH_FILE;
+use super::{DirectoryHandle, LOCK_FILE, LogDirectory, lock_error, read_if_present};
+use crate::environment::DirectoryState;
+use crate::error::{IoContext, LogError};
+use crate::files::allow_missing;
+use crate::text_files::{find_property, write_properties};
+
+pub(super) const HISTORY_FILE: &str = ".highwater-history";
+
+#[derive(Debug, Default)]
+pub(crate) struct StampFile {
+    /// A leaf lock.
+    latest: Mutex<Option<String>>,
+    /// The stamp in the file. The lock is held while the file is written.
+    stored: Mutex<Option<String>>,
+}
+
+impl StampFile {
+    pub(super) fn load(disk: &dyn Disk, directory: &Path) -> Result<Self, LogError> {
+        let stamp = read_stamp(disk, directory)?;
+        Ok(Self {
+            latest: Mutex::new(stamp.clone()),
+            stored: Mutex::new(stamp),
+        })
+    }
+}
+
+impl DirectoryState {
+    /// Writes the latest stamp if it has changed (blocking).
+    pub(crate) fn write_stamp(&self) -> Result<(), LogError> {
+        let mut stored = self.stamp.stored.lock();
+        let latest = self.stamp.latest.lock().clone();
+        if let Some(stamp) = latest.filter(|it| Some(it) != stored.as_ref()) {
+            write_stamp(&**self.file_cache.disk(), &self.path, &stamp)?;
+            *stored = Some(stamp);
+        }
+        Ok(())
+    }
+}
+
+impl DirectoryHandle {
+    #[must_use]
+    pub fn history_stamp(&self) -> Option<String> {
+        self.environment.stamp.latest.lock().clone()
+    }
+
+    /// Sets the stamp that the next checkpoint or clean shutdown writes.
+    pub fn set_history_stamp(&self, stamp: String) {
+        *self.environment.stamp.latest.lock() = Some(stamp);
+    }
+}
+
+impl LogDirectory {
+    /// Replaces the stamp in a directory that was restored, and lets its broker follow older
+    /// controllers. Fails if a process is using the directory.
+    pub fn reset_history(
+        disk: &dyn Disk,
+        path: &Path,
+        replace_stamp: impl FnOnce(Option<String>) -> String,
+    ) -> Result<(), LogError> {
+        let lock = disk.lock(&path.join(LOCK_FILE));
+        let _lock = lock.map_err(|error| lock_error(path, error))?;
+        write_stamp(disk, path, &replace_stamp(read_stamp(disk, path)?))?;
+        let epoch = path.join(CONTROLLER_EPOCH_FILE);
+        let removed = allow_missing(disk.remove_file(&epoch)).and_then(|()| disk.sync_dir(path));
+        removed.context(|| format!("deleting {}", epoch.display()))
+    }
+}
+
+fn read_stamp(disk: &dyn Disk, directory: &Path) -> Result<Option<String>, LogError> {
+    let content = read_if_present(disk, &directory.join(HISTORY_FILE))?.unwrap_or_default();
+    Ok(find_property(&String::from_utf8_lossy(&content), "stamp").map(str::to_owned))
+}
+
+fn write_stamp(disk: &dyn Disk, directory: &Path, stamp: &str) -> Result<(), LogError> {
+    let path = directory.join(HISTORY_FILE);
+    let content = write_properties(&[("version", "1"), ("stamp", stamp)]);
+    (disk.write_atomically(&path, &content)).context(|| format!("writing {}", path.display()))
+}

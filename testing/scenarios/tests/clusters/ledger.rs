@@ -1,0 +1,117 @@
+//! A single partition with numbered records, for tests of an operator's mistakes.
+
+use bytes::Bytes;
+use protocol::messages::elect_leaders::ElectLeadersRequest;
+use records::Batch;
+use scenarios::{
+    Fixture, Layout, SAFE_DOWNGRADE, TOPIC, broker_id, member_index, produce_request,
+    update_feature_request,
+};
+
+/// The members that have the replicas. Member 0 is the controller, and has none.
+pub(crate) const REPLICAS: [usize; 3] = [1, 2, 3];
+
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Setup {
+    pub(crate) layout: Layout,
+    pub(crate) has_elr: bool,
+}
+
+/// Returns both metadata stores, with and without the ELR feature. The quorum comes first.
+pub(crate) fn setups() -> impl Iterator<Item = Setup> {
+    let layouts = [Layout::Separate(3), Layout::Zookeeper(4)].into_iter();
+    layouts.flat_map(|layout| [true, false].map(|has_elr| Setup { layout, has_elr }))
+}
+
+/// Starts a cluster, and writes the record 0 to all replicas.
+pub(crate) fn start_ledger(seed: u64, setup: Setup, properties: &str) -> Fixture {
+    println!("seed {seed}: {setup:?}");
+    let mut fixture = Fixture::with_seed(seed, setup.layout, properties);
+    fixture.start_node(0);
+    fixture.run_for_secs(3);
+    fixture.start();
+    if !setup.has_elr {
+        let request = update_feature_request("eligible.leader.replicas.version", 0, SAFE_DOWNGRADE);
+        assert_eq!(fixture.send(1, &request).error_code, 0);
+    }
+    let configs = [("min.insync.replicas", "1"), ("flush.messages", "1")];
+    fixture.create_assigned_topic(TOPIC, &[&REPLICAS.map(|it| broker_id(it).0)], &configs);
+    write(&mut fixture, 0);
+    fixture
+}
+
+/// Returns the member that leads and knows it.
+pub(crate) fn leader(fixture: &Fixture) -> Option<usize> {
+    let partition = fixture
+        .find_partition(TOPIC, 0)
+        .filter(|it| it.has_leader())?;
+    let member = member_index(partition.leader);
+    let replicas = fixture.cluster.broker(member)?.replica_views();
+    let mut replicas = replicas.iter().filter(|it| it.name.topic.as_str() == TOPIC);
+    replicas
+        .any(|it| it.isr_if_leader.is_some() && it.leader_epoch == partition.leader_epoch)
+        .then_some(member)
+}
+
+/// Returns whether the record was acknowledged.
+pub(crate) fn try_write(fixture: &mut Fixture, number: u8) -> bool {
+    let mut request = produce_request(TOPIC, 0, fixture.batch(None, Some(&[number])));
+    request.timeout_ms = 5_000;
+    leader(fixture).is_some_and(|member| fixture.produce_to(member, &request).error_code == 0)
+}
+
+#[track_caller]
+pub(crate) fn write(fixture: &mut Fixture, number: u8) {
+    fixture.wait_until("a leader", |it| leader(it).is_some());
+    assert!(try_write(fixture, number), "record {number}");
+}
+
+/// Returns the numbers on a member's disk.
+pub(crate) fn stored(fixture: &Fixture, member: usize) -> Vec<u8> {
+    let mut numbers = Vec::new();
+    let log: Bytes = fixture.log(member, TOPIC, 0).unwrap_or_default();
+    for batch in Batch::split_lenient(log).map_while(Result::ok) {
+        let records = batch.records(1 << 20).into_iter().flatten().flatten();
+        numbers.extend(records.filter_map(|it| it.value?.first().copied()));
+    }
+    numbers
+}
+
+/// Starts all nodes, and waits until all replicas are in sync.
+#[track_caller]
+pub(crate) fn recover(fixture: &mut Fixture) {
+    fixture.start_nodes();
+    fixture.wait_until("a full ISR", |it| {
+        let is_current = |member: &usize| {
+            let mut replicas = it.broker(*member).replica_views().into_iter();
+            replicas.any(|replica| replica.name.topic.as_str() == TOPIC)
+        };
+        leader(it).is_some()
+            && REPLICAS.iter().all(is_current)
+            && it.partition(TOPIC, 0).in_sync.len() == REPLICAS.len()
+    });
+}
+
+#[track_caller]
+pub(crate) fn assert_recovers_with(fixture: &mut Fixture, numbers: &[u8]) {
+    recover(fixture);
+    for member in REPLICAS {
+        assert_eq!(stored(fixture, member), numbers, "member {member}");
+    }
+}
+
+#[track_caller]
+pub(crate) fn elect_uncleanly(fixture: &mut Fixture, via: usize) {
+    let request = ElectLeadersRequest {
+        election_type: 1,
+        topic_partitions: None,
+        timeout_ms: 10_000,
+    };
+    let results = fixture.send_to(via, 2, &request).replica_election_results;
+    assert_eq!(results[0].partition_result[0].error_code, 0);
+}
+
+pub(crate) fn declare_restore(fixture: &Fixture, member: usize) {
+    let (directories, now) = (["/data".into()], fixture.cluster.simulation.wall());
+    node::declare_restore(&fixture.disk(member), &directories, now).expect("a stopped broker");
+}

@@ -1,0 +1,97 @@
+//! An empty or short log never replaces a better one, in whichever order the brokers return.
+
+use environment_sim::Crash;
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, broker_id};
+
+use crate::ledger::{
+    REPLICAS, assert_recovers_with, elect_uncleanly, leader, setups, start_ledger, write,
+};
+
+const SHORT_WAIT: &str = "highwater.recovery.wait.ms=20000";
+
+/// Stops members 1 and 2, so that member N has N records and member 3 leads.
+fn stop_two_in_turn(fixture: &mut Fixture) {
+    for member in [1, 2] {
+        fixture.stop_node(member.into());
+        write(fixture, member);
+    }
+}
+
+#[test]
+fn empty_last_leader_waits_for_all_replicas() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, SHORT_WAIT);
+        stop_two_in_turn(fixture);
+        fixture.stop_node(3);
+        fixture.disk(3).wipe();
+        // After the restart, the empty directory is no longer new.
+        fixture.start_node(3);
+        fixture.run_for_secs(30);
+        fixture.stop_node(3);
+        for member in [3, 1] {
+            fixture.start_node(member);
+            fixture.run_for_secs(30);
+            assert_eq!(leader(fixture), None);
+        }
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn intact_last_leader_leads_after_wait() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "highwater.recovery.wait.ms=40000");
+        stop_two_in_turn(fixture);
+        fixture.cluster.crash(3, Crash::Machine);
+        fixture.start_node(3);
+        fixture.run_for_secs(39);
+        assert_eq!(leader(fixture), None);
+        write(fixture, 3);
+        assert_recovers_with(fixture, &[0, 1, 2, 3]);
+    }
+}
+
+#[test]
+fn survivors_of_cold_start_lead_without_lost_machine() {
+    for (setup, lost) in setups().flat_map(|it| [(it, 1), (it, 3)]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        for member in 0..4 {
+            fixture.cluster.crash(member, Crash::Process);
+        }
+        fixture.disk(lost).wipe();
+        fixture.disconnect(0, lost);
+        fixture.run_for_secs(30);
+        for member in (0..4).filter(|it| *it != lost) {
+            fixture.start_node(member);
+        }
+        write(fixture, 1);
+        fixture.heal();
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn unclean_election_takes_longest_live_log() {
+    for (setup, is_by_command) in setups().flat_map(|it| [(it, true), (it, false)]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        stop_two_in_turn(fixture);
+        fixture.stop_node(3);
+        for member in &REPLICAS[..2] {
+            fixture.start_node(*member);
+            fixture.wait_until("an active broker", |it| {
+                it.image().is_active(broker_id(*member))
+            });
+        }
+        if is_by_command {
+            elect_uncleanly(fixture, 1);
+        } else {
+            fixture.alter_config(
+                (TOPIC_RESOURCE, TOPIC),
+                "unclean.leader.election.enable",
+                "true",
+            );
+        }
+        write(fixture, 9);
+        assert_recovers_with(fixture, &[0, 1, 9]);
+    }
+}

@@ -1,0 +1,189 @@
+//! The metadata is restored from a backup that is older than some of the logs.
+
+use environment::Disk;
+use environment_sim::{Crash, DiskCopy};
+use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
+use protocol::messages::init_producer_id::InitProducerIdRequest;
+use scenarios::{BROKER_RESOURCE, Fixture, TOPIC, alter_configs_request, broker_id};
+
+use crate::ledger::{
+    REPLICAS, Setup, assert_recovers_with, declare_restore, elect_uncleanly, leader, recover,
+    setups, start_ledger, stored, write,
+};
+
+fn quorum_setups() -> impl Iterator<Item = Setup> {
+    setups().take(2)
+}
+
+fn back_up(fixture: &mut Fixture, member: usize) -> DiskCopy {
+    fixture.stop_node(member);
+    let copy = fixture.disk(member).copy();
+    recover(fixture);
+    fixture.run_for_secs(2);
+    copy
+}
+
+/// Kills all nodes after their next checkpoint, and restores the first ones.
+fn restore(fixture: &mut Fixture, backups: &[DiskCopy]) {
+    fixture.run_for_secs(6);
+    for member in 0..fixture.cluster.len() {
+        fixture.cluster.crash(member, Crash::Process);
+    }
+    for (member, backup) in backups.iter().enumerate() {
+        fixture.disk(member).restore(backup);
+    }
+}
+
+fn has_unaccepted_rollback(fixture: &Fixture) -> bool {
+    let image = fixture.image();
+    (image.config(&ConfigResource::all_brokers()))
+        .is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
+}
+
+fn new_producer_id(fixture: &mut Fixture) -> i64 {
+    let request = InitProducerIdRequest {
+        transactional_id: None,
+        ..InitProducerIdRequest::default()
+    };
+    let mut id = -1;
+    fixture.wait_until("a producer ID", |it| {
+        id = it.send(1, &request).producer_id;
+        id >= 0
+    });
+    id
+}
+
+#[test]
+fn ordinary_restarts_are_no_rollback() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let old_broker = back_up(fixture, 1);
+        back_up(fixture, 0);
+        restore(fixture, &[]);
+        fixture.disk(1).restore(&old_broker);
+        assert_recovers_with(fixture, &[0]);
+        assert!(!has_unaccepted_rollback(fixture));
+        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 10);
+    }
+}
+
+#[test]
+fn restored_controller_does_not_elect_replica_that_had_left_isr() {
+    for setup in quorum_setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let backup = back_up(fixture, 0);
+        fixture.stop_node(1);
+        write(fixture, 1);
+        restore(fixture, &[backup]);
+        fixture.start_node(1);
+        fixture.start_node(0);
+        fixture.run_for_secs(60);
+        assert_eq!(leader(fixture), None);
+        assert!(has_unaccepted_rollback(fixture));
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn newer_replica_that_returns_late_adopts_new_records() {
+    for setup in quorum_setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let backups = [0, 1].map(|member| fixture.disk(member).copy());
+        for member in [1, 2] {
+            fixture.stop_node(member);
+        }
+        write(fixture, 1);
+        restore(fixture, &backups);
+        for member in REPLICAS {
+            declare_restore(fixture, member);
+        }
+        fixture.start_node(0);
+        fixture.start_node(1);
+        fixture.run_for_secs(10);
+        elect_uncleanly(fixture, 1);
+        write(fixture, 2);
+        assert_recovers_with(fixture, &[0, 2]);
+    }
+}
+
+#[test]
+fn numbers_do_not_repeat_when_one_backup_is_restored_twice() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let backups = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
+    let numbers = |it: &mut Fixture| (new_producer_id(it), it.partition(TOPIC, 0).leader_epoch);
+    for _ in 0..2 {
+        let before = numbers(fixture);
+        restore(fixture, &backups);
+        for member in REPLICAS {
+            declare_restore(fixture, member);
+        }
+        assert_recovers_with(fixture, &[0]);
+        let after = numbers(fixture);
+        assert!(
+            after.0 > before.0 && after.1 > before.1,
+            "{before:?}, {after:?}"
+        );
+    }
+}
+
+#[test]
+fn accepted_rollback_stays_accepted() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        restore(fixture, &[]);
+        for member in REPLICAS {
+            declare_restore(fixture, member);
+        }
+        recover(fixture);
+        assert!(has_unaccepted_rollback(fixture));
+        let change = [("highwater.unaccepted.rollback", None)];
+        let request = alter_configs_request((BROKER_RESOURCE, ""), &change);
+        assert_eq!(fixture.send_to(1, 1, &request).responses[0].error_code, 0);
+        restore(fixture, &[]);
+        assert_recovers_with(fixture, &[0]);
+        assert!(!has_unaccepted_rollback(fixture));
+    }
+}
+
+#[test]
+fn log_of_lost_move_never_expires() {
+    let properties = "highwater.stray.retention.ms=1000\nlog.retention.check.interval.ms=1000\n";
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(70);
+    let backup = fixture.disk(0).copy();
+    fixture.reassign(TOPIC, &[3]);
+    restore(fixture, &[backup]);
+    assert_eq!(stored(fixture, 2), [0]);
+    for _ in 0..2 {
+        fixture.start_nodes();
+        fixture.run_for_secs(70);
+        assert!(has_unaccepted_rollback(fixture));
+        restore(fixture, &[]);
+    }
+    let files = fixture.disk(2).files_below("/data".as_ref());
+    assert!(
+        files
+            .iter()
+            .any(|it| it.contains("-stray") && it.ends_with(".log")),
+        "{files:?}"
+    );
+}
+
+#[test]
+fn broker_rejects_new_metadata_until_restore_is_declared() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    restore(fixture, &[]);
+    let metadata_log = "/data/__cluster_metadata-0".as_ref();
+    fixture.disk(0).remove_dir_all(metadata_log).unwrap();
+    fixture.start_node(0);
+    fixture.start_node(1);
+    fixture.wait_until("the broker to exit", |it| it.exit_reason(1).is_some());
+    let reason = fixture.cluster.reap_exited_node(1).unwrap();
+    assert!(reason.contains("cluster declare-restore"), "{reason}");
+    declare_restore(fixture, 1);
+    fixture.start_node(1);
+    fixture.wait_until("an active broker", |it| it.image().is_active(broker_id(1)));
+    assert!(has_unaccepted_rollback(fixture));
+    assert_eq!(stored(fixture, 1), [0]);
+}
