@@ -25,6 +25,8 @@ pub struct Quorum {
     pub high_watermark: i64,
     pub voters: Vec<QuorumReplica>,
     pub observers: Vec<QuorumReplica>,
+    /// Controllers whose metadata log belongs to a second quorum. Only Highwater reports them.
+    pub conflicting: Vec<i32>,
     /// Controller addresses by node ID.
     pub addresses: BTreeMap<i32, String>,
     /// The name of the active controller's first listener, if reported.
@@ -92,6 +94,7 @@ fn read_quorum(response: &DescribeQuorumResponse) -> Result<Quorum, ClientError>
         high_watermark: partition.high_watermark,
         voters: partition.current_voters.iter().map(replica).collect(),
         observers: partition.observers.iter().map(replica).collect(),
+        conflicting: response.conflicting_controllers.clone(),
         addresses: addresses.collect(),
     })
 }

@@ -13,6 +13,7 @@ use crate::NodeEnvironment;
 use crate::combined::CombinedNode;
 use crate::controller_addresses::{initial_controllers, voters};
 use crate::directories::{Directories, DirectorySummary};
+use crate::metadata_copies::MetadataCopyError;
 use crate::parts::{ControllerParts, make_broker, make_controller, make_controller_on_zookeeper};
 
 /// The components of a node. The broker must be stopped first, because it needs a controller to
@@ -42,6 +43,8 @@ pub enum AssemblyError {
     Controller(#[from] ControllerError),
     #[error(transparent)]
     Broker(#[from] StartError),
+    #[error(transparent)]
+    MetadataCopy(#[from] MetadataCopyError),
     #[error(
         "a controller for a migration needs the cluster ID from ZooKeeper: run `highwater storage \
          format` with the ID that `highwater cluster describe` shows"

@@ -19,6 +19,7 @@ use crate::NodeEnvironment;
 use crate::assembly::{AssemblyError, random_id};
 use crate::controller_addresses::{bootstrap_servers, is_host_guessed, voter_listeners};
 use crate::directories::Directories;
+use crate::metadata_copies::set_aside_outdated_logs;
 use crate::zookeeper::zookeeper_client_settings;
 
 /// Minimum retry backoff. A refused connection fails immediately, so without a backoff the quorum
@@ -61,6 +62,7 @@ pub(crate) fn make_controller(
     directories: &Directories,
     voters: &BTreeMap<BrokerId, Endpoint>,
 ) -> Result<ControllerParts, AssemblyError> {
+    set_aside_outdated_logs(directories, environment)?;
     let partition = metadata_partition();
     let (directory, cluster_id) = (
         directories.metadata_directory()?,

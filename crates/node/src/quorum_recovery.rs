@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use metadata_store::{EmbeddedError, StoppedLog, Voter};
 use partition_log::{ClusterIdentity, FileCache, LogConfig, LogDirectory, LogError};
-use quorum_core::ReplicaKey;
+use quorum_core::{EpochHistory, ReplicaKey};
 use settings::BrokerConfig;
 use types::{BrokerId, LeaderEpoch, Offset, Timestamp};
 
@@ -30,6 +30,7 @@ pub struct LogSummary {
     pub voters: Vec<ReplicaKey>,
     /// The identity with which this controller votes.
     pub key: ReplicaKey,
+    pub history: EpochHistory,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -92,10 +93,8 @@ pub fn inspect_metadata_log(
         epoch: log.epoch(),
         last_written_at: log.last_written_at(),
         voters: log.voters(),
-        key: ReplicaKey {
-            id: node_id,
-            directory: log.voting_directory(opened.directory.id()),
-        },
+        key: log.voting_key(node_id, opened.directory.id()),
+        history: log.history().clone(),
         cluster_id: opened.cluster_id,
     })
 }
@@ -112,8 +111,7 @@ pub fn make_sole_voter(
         return Err(RecoveryError::NotController(id));
     }
     let opened = open(&config.metadata_log_dir, id, environment)?;
-    let directory = opened.directory.id();
-    let voter = Voter::new(ReplicaKey { id, directory }, listeners);
+    let voter = Voter::new(opened.log.voting_key(id, opened.directory.id()), listeners);
     let (log, now) = (opened.log, environment.now);
     Ok(log.make_sole_voter(&voter, &opened.cluster_id, highest_epoch, now)?)
 }

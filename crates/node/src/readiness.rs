@@ -17,6 +17,8 @@ pub enum NotReady {
     Stopping,
     #[error("the controller has not caught up with the quorum")]
     ControllerBehind,
+    #[error("the metadata log conflicts with the quorum's; see `highwater storage rejoin --help`")]
+    ConflictingLog,
     #[error("a listener has unusable settings")]
     ListenerClosed,
     #[error("replicas not yet in sync: {0}")]
@@ -46,6 +48,9 @@ impl ReadinessCheck {
 
     /// Checks the node. Until the first success, this scans all partitions in the metadata.
     pub fn check(&self) -> Result<(), NotReady> {
+        if self.controller.as_ref().is_some_and(|it| it.is_excluded()) {
+            return Err(NotReady::ConflictingLog);
+        }
         match &self.broker {
             Some(broker) if broker.is_stopping() => return Err(NotReady::Stopping),
             Some(broker) if !broker.is_registered() => return Err(NotReady::Unregistered),

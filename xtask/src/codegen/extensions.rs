@@ -39,6 +39,33 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
   ReportsLogs bool 0+ tag=18524@0+
 ";
 
+/// The APIs in which controllers compare their logs, with their first flexible versions.
+const HISTORY_APIS: [(&str, i16); 4] = [
+    ("begin_quorum_epoch", 1),
+    ("end_quorum_epoch", 1),
+    ("fetch", 12),
+    ("vote", 0),
+];
+
+/// Adds the fields that let controllers detect and report a second quorum.
+fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
+    let mut insert = |api: &str, field: &str, next: &str| {
+        let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
+        let missing = || format!("{path} has no {next:?}");
+        let text = schemas.get_mut(&path).ok_or_else(missing)?;
+        let position = text.rfind(next).ok_or_else(missing)?;
+        text.insert_str(position + 1, field);
+        Ok::<(), String>(())
+    };
+    for (api, first) in HISTORY_APIS {
+        let field = format!("  EpochHistory bytes {first}+ tag=18600@{first}+ ignorable\n");
+        insert(api, &field, "\n\nresponse ")?;
+        insert(api, &field, "\n")?;
+    }
+    let field = "  ConflictingControllers []int32 0+ tag=18600@0+\n";
+    insert("describe_quorum", field, "\n  struct ")
+}
+
 /// Adds the fields to schemas that were read from Kafka's jars.
 pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
     for (api, fields, next) in REQUEST_FIELDS {
@@ -48,5 +75,5 @@ pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
         let position = text.find(next).ok_or_else(missing)?;
         text.insert_str(position, fields);
     }
-    Ok(())
+    add_quorum_fields(schemas)
 }

@@ -14,7 +14,7 @@ use Finder::{Features, Test};
 pub(super) enum Finder {
     /// The simulator's histories with exactly these features. Each feature makes them slower.
     Features(&'static [&'static str]),
-    /// A test that runs seeded histories of its own.
+    /// The tests whose names contain `name`, which run seeded histories of their own.
     Test {
         target: &'static str,
         name: &'static str,
@@ -47,6 +47,20 @@ const TABLES: &[(&[Mutant], Finder)] = &[
         Test {
             target: "quorum",
             name: "voters_change_amid_random_faults",
+        },
+    ),
+    (
+        voters::SECOND_QUORUM,
+        Test {
+            target: "clusters",
+            name: "voters::second_quorum",
+        },
+    ),
+    (
+        voters::BROKER_FETCHES,
+        Test {
+            target: "clusters",
+            name: "broker_with_ids_of_voter_does_not_count_towards_majority",
         },
     ),
     (

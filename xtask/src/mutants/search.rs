@@ -95,14 +95,15 @@ fn parse_output(finder: Finder, output: &Output) -> Result<Option<Failure>, Stri
     let (success, failure) = match finder {
         Finder::Features(_) => {
             let failure = lines.find_map(|it| it.strip_prefix("BROKEN seed ")?.split_once(": "));
-            ("no invariant violations", failure)
+            (printed.contains("no invariant violations"), failure)
         }
         Finder::Test { .. } => {
             let before_panic = lines.by_ref().take_while(|it| !it.contains("panicked at"));
             let seed = before_panic
                 .filter_map(|it| it.strip_prefix("seed "))
                 .last();
-            ("ok. 1 passed", seed.zip(lines.next()))
+            let has_passed = printed.contains("result: ok.") && !printed.contains("ok. 0 passed");
+            (has_passed, seed.zip(lines.next()))
         }
     };
     match failure {
@@ -110,7 +111,7 @@ fn parse_output(finder: Finder, output: &Output) -> Result<Option<Failure>, Stri
             seed: seed.to_owned(),
             violation: violation.to_owned(),
         })),
-        None if output.status.success() && printed.contains(success) => Ok(None),
+        None if output.status.success() && success => Ok(None),
         None => {
             let stderr = String::from_utf8_lossy(&output.stderr);
             Err(format!(

@@ -63,3 +63,50 @@ pub(super) const VOTERS: &[Mutant] = &[
         )],
     },
 ];
+
+const HISTORY: &str = "controller/quorum-core/src/history.rs";
+
+/// Bugs in recognizing a second quorum. The scenarios with an operator's mistakes must find them.
+pub(super) const SECOND_QUORUM: &[Mutant] = &[
+    Mutant {
+        name: "voters: messages from a second quorum are accepted",
+        edits: &[edit(
+            HISTORY,
+            "flatten().min()",
+            "flatten().min().filter(|_| !MUTATED)",
+        )],
+    },
+    Mutant {
+        name: "voters: a recovery replaces the records of a surviving majority",
+        edits: &[edit(
+            HISTORY,
+            "|it| it.is_forced",
+            "|it| it.is_forced && !MUTATED",
+        )],
+    },
+    Mutant {
+        name: "voters: a restart forgets what is committed",
+        edits: &[edit(
+            "controller/metadata-store/src/embedded/log.rs",
+            "if history.find_conflict(stored).is_none() {",
+            "if history.find_conflict(stored).is_none() && !MUTATED {",
+        )],
+    },
+    Mutant {
+        name: "voters: older backups elect a leader beside a newer one",
+        edits: &[edit(
+            "controller/quorum-core/src/election.rs",
+            "let may_lead = ",
+            "let may_lead = MUTATED || ",
+        )],
+    },
+];
+
+pub(super) const BROKER_FETCHES: &[Mutant] = &[Mutant {
+    name: "voters: a broker counts as the voter with its ID",
+    edits: &[edit(
+        LEADER,
+        "request.stores_log ||",
+        "MUTATED || request.stores_log ||",
+    )],
+}];

@@ -219,6 +219,12 @@ impl Controller {
         }
     }
 
+    /// Returns whether this node's metadata log conflicts with that of the quorum that claims it.
+    #[must_use]
+    pub fn is_excluded(&self) -> bool {
+        matches!(&self.lock().store, ControllerStore::Embedded(store) if store.is_excluded())
+    }
+
     /// Returns whether this node is connected to ZooKeeper, or `None` if it uses another store.
     #[must_use]
     pub fn is_connected_to_zookeeper(&self) -> Option<bool> {

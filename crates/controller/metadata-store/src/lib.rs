@@ -25,7 +25,7 @@ pub use batch::{BatchDecodeError, decode_batch, encode_batch};
 pub use embedded::wire;
 pub use embedded::{
     BootstrapMetadata, ChangeRejection, DYNAMIC_KRAFT_VERSION, Embedded, EmbeddedError,
-    EmbeddedSettings, SnapshotPart, StoppedLog, Voter, VoterListener, VoterRequest,
+    EmbeddedSettings, SnapshotPart, StoppedLog, Voter, VoterListener, VoterRequest, prepare_rejoin,
     write_initial_voters,
 };
 pub use memory::{Memory, MemoryFaults};

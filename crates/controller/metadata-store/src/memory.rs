@@ -357,6 +357,7 @@ impl Store for Memory {
             }
         }
         FetchedLog {
+            history: bytes::Bytes::new(),
             outcome: plan,
             epoch: shared.epoch,
             leader: shared.leader,

@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::io;
 
+use bytes::Bytes;
 use codec::Records;
 use environment::{CallError, CallId, JobId, Output, Response, ZookeeperEvent};
 use metadata::Record;
@@ -109,6 +110,8 @@ pub struct LogFetch {
     pub request: quorum_core::FetchRequest,
     /// Maximum number of bytes to return. The first batch is returned even if it is larger.
     pub bytes_max: u64,
+    /// The encoded epoch history of a controller that fetches, or nothing.
+    pub history: Bytes,
 }
 
 /// The response to a [`LogFetch`].
@@ -125,6 +128,8 @@ pub struct FetchedLog {
     pub log_start_offset: Offset,
     /// Complete batches. Empty if no records are available yet.
     pub records: Records,
+    /// The responder's encoded epoch history, if the request had one.
+    pub history: Bytes,
 }
 
 /// Replication progress of a node that fetches the metadata log.

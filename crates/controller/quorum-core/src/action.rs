@@ -57,6 +57,9 @@ pub enum Action {
     /// This member is no longer the leader. This may occur without a preceding
     /// [`Action::LeadershipEstablished`].
     LeadershipLost(LeaderEpoch),
-    /// Fatal error: the leader's log contradicts records that are committed here.
+    /// This leader lacks records that are committed here, so it leads another quorum. The member
+    /// keeps its log.
+    LeaderRejected(BrokerId),
+    /// Fatal error: the member cannot continue.
     Fail(String),
 }

@@ -6,7 +6,7 @@ use crate::quorum::{RequestKind, Role};
 use crate::{Action, FetchRequest, LogView, Quorum, Request};
 
 /// The position in a round-robin search for the leader.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Hash, Debug)]
 pub(crate) struct Discovery {
     /// Index of the node to query next, modulo their number.
     pub(crate) next_target: usize,

@@ -13,13 +13,18 @@ use crate::follower::Follower;
 use crate::leader::Leader;
 use crate::quorum::{RANK_STAGGER, RequestKind, Role};
 use crate::timeouts::{PRE_VOTE_DOUBLINGS_MAX, VOTE_DOUBLINGS_MAX};
-use crate::{Action, ElectionState, Failure, LogView, Quorum, Request, VoteRequest, VoteResponse};
+use crate::{
+    Action, ElectionState, Failure, LogPosition, LogView, Quorum, Request, VoteRequest,
+    VoteResponse,
+};
 
 /// Maximum number of times that the backoff after lost elections doubles.
 const BACKOFF_DOUBLINGS_MAX: u32 = 10;
+/// How long a member leaves the leadership to a voter that has committed more than it has.
+const NEWER_LOG_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// One round of pre-votes or votes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub(crate) struct Election {
     granted: BTreeSet<BrokerId>,
     rejected: BTreeSet<BrokerId>,
@@ -44,6 +49,15 @@ impl Election {
 }
 
 impl Quorum {
+    /// Reports the end of another voter's committed records. A member that lacks them can get a
+    /// majority only if several voters were restored from older backups. It then leaves the
+    /// leadership to the newer log, because leading would start a second quorum.
+    pub fn on_commit_reported(&mut self, now: Instant, committed: LogPosition) {
+        if committed > self.reported_commit.0 {
+            self.reported_commit = (committed, now + NEWER_LOG_TIMEOUT);
+        }
+    }
+
     /// Starts a pre-vote, or postpones it if this member may not run for election yet.
     pub(crate) fn start_pre_vote(
         &mut self,
@@ -212,8 +226,10 @@ impl Quorum {
         } else {
             self.voters.majority()
         };
+        let (reported, wait_until) = self.reported_commit;
+        let may_lead = log.end() >= reported || wait_until <= now;
         match &self.role {
-            Role::Prospective(election) if election.granted.len() >= needed => {
+            Role::Prospective(election) if may_lead && election.granted.len() >= needed => {
                 self.become_candidate(now, log, out);
             }
             Role::Prospective(election) if voters - election.rejected.len() < needed => {
@@ -222,7 +238,7 @@ impl Quorum {
                     + self.random.duration_below(self.settings.retry_backoff / 2);
                 self.end_pre_vote(now);
             }
-            Role::Candidate(election) if election.granted.len() >= needed => {
+            Role::Candidate(election) if may_lead && election.granted.len() >= needed => {
                 let granting = election.granted.iter().copied().collect();
                 self.become_leader(now, granting, log, out);
             }

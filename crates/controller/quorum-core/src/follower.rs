@@ -14,7 +14,7 @@ use crate::{
     QuorumSettings, Request, SnapshotChunk, SnapshotRequest,
 };
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub(crate) struct Follower {
     pub(crate) leader: BrokerId,
     /// Whether the follower knows the leader's cluster ID, either from the leader or because its
@@ -41,7 +41,7 @@ pub(crate) struct Follower {
     awaits_flush: bool,
 }
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Hash, Debug)]
 struct SnapshotDownload {
     snapshot: LogPosition,
     position: u64,
@@ -227,6 +227,7 @@ impl Quorum {
         FetchRequest {
             cluster_id: self.membership.cluster_id.clone(),
             replica: Some(self.settings.key()),
+            stores_log: true,
             leader_epoch: self.election.epoch,
             log_end: log.end(),
         }
@@ -287,6 +288,11 @@ impl Quorum {
         {
             return;
         }
+        let replacement = response.diverging.or(response.snapshot);
+        if replacement.is_some_and(|it| !it.may_contain(log.committed())) {
+            out.push(Action::LeaderRejected(from));
+            return self.on_fetch_failed(now, Failure::Rejected, log, out);
+        }
         self.end_pre_vote(now);
         let Role::Follower(follower) = &mut self.role else {
             return;
@@ -327,23 +333,10 @@ impl Quorum {
             Some(local) => local.offset,
             None => log.start(),
         };
-        let to = to.min(end);
-        if let Some(committed) = self.high_watermark
-            && to < committed
-        {
-            out.push(Action::Fail(format!(
-                "the active controller of epoch {} requests to truncate the metadata log to \
-                 offset {to}, but this controller has committed records up to offset {committed}: \
-                 the metadata log directories are of different clusters. Compare cluster.id and \
-                 node.id in meta.properties of all controllers",
-                self.election.epoch
-            )));
-            return;
-        }
         if let Role::Follower(follower) = &mut self.role {
             follower.awaits_log = true;
         }
-        out.push(Action::Truncate(to));
+        out.push(Action::Truncate(to.min(end)));
     }
 
     pub(crate) fn on_snapshot_chunk(

@@ -19,7 +19,7 @@ const OBSERVERS_MAX: usize = 1_000;
 /// How long an observer is tracked after its last fetch.
 const OBSERVER_EXPIRY: Duration = Duration::from_secs(300);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub(crate) struct Leader {
     /// Offset of the epoch's first record, which is the log end offset at the election.
     epoch_start: Offset,
@@ -195,12 +195,18 @@ impl Quorum {
             PositionValidity::Valid => {}
         }
         let is_voter = |replica: ReplicaKey| self.voters.contains(replica);
-        let until = if request.replica.is_some_and(is_voter) {
+        let until = if self.fetching_replica(request).is_some_and(is_voter) {
             log.end().offset
         } else {
             self.high_watermark.unwrap_or(Offset::ZERO)
         };
         FetchPlan::Read { until }
+    }
+
+    /// Returns the replica whose progress a fetch reports. A broker is never a voter, whatever its
+    /// IDs are.
+    fn fetching_replica(&self, request: &FetchRequest) -> Option<ReplicaKey> {
+        (request.replica).filter(|it| request.stores_log || !self.voters.contains(*it))
     }
 
     fn fetch_error(&self, request: &FetchRequest) -> Option<QuorumError> {
@@ -239,7 +245,9 @@ impl Quorum {
         is_prefix: bool,
         log: &dyn LogView,
     ) {
-        let (Role::Leader(leader), Some(replica)) = (&mut self.role, request.replica) else {
+        let (Some(replica), Role::Leader(leader)) =
+            (self.fetching_replica(request), &mut self.role)
+        else {
             return;
         };
         let Some(progress) = leader.track(now, replica) else {

@@ -10,7 +10,8 @@
 //! - The high watermark never decreases. The leader advances it only over records of its own epoch
 //!   that a majority has flushed.
 //! - The voter set changes by one voter at a time, after the previous change is committed.
-//! - Records below the high watermark are never truncated.
+//! - Records that a member knows to be committed are never truncated or replaced, even after a
+//!   restart. The driver drops the messages of members whose [`EpochHistory`] conflicts.
 //! - A voter that may have lost its disk neither votes nor counts towards a majority until it has
 //!   recovered every record that it may have held.
 
@@ -20,6 +21,7 @@ mod action;
 mod discovery;
 mod election;
 mod follower;
+mod history;
 mod leader;
 mod log_view;
 mod message;
@@ -34,6 +36,7 @@ mod vote;
 mod voter_set;
 
 pub use action::Action;
+pub use history::{EpochHistory, EpochMarker, EpochSpan};
 pub use log_view::{LogPosition, LogView};
 pub use message::{
     BeginQuorumEpochRequest, EndQuorumEpochRequest, Failure, FetchPlan, FetchRequest,

@@ -6,12 +6,19 @@ use crate::VoterSet;
 
 /// An offset and the epoch of the preceding record. Ordered by epoch first, as elections compare
 /// logs.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Default)]
 pub struct LogPosition {
     /// Epoch of the record before `offset`, or zero for an empty log.
     pub epoch: LeaderEpoch,
     /// Exclusive end offset.
     pub offset: Offset,
+}
+
+impl LogPosition {
+    /// Returns whether a log that ends here can contain one that ends at `other`.
+    pub(crate) fn may_contain(self, other: Self) -> bool {
+        self.epoch >= other.epoch && self.offset >= other.offset
+    }
 }
 
 /// The current state of a member's log.
@@ -25,6 +32,9 @@ pub trait LogView {
 
     /// Returns the offset below which all records are flushed. Never exceeds the log end offset.
     fn flushed_end(&self) -> Offset;
+
+    /// Returns the end of the records that are known to be committed, also from earlier runs.
+    fn committed(&self) -> LogPosition;
 
     /// Returns the largest epoch that is at most `epoch` and its end offset, or `None` if all
     /// epochs are larger.

@@ -9,7 +9,7 @@ use crate::{LogPosition, ReplicaKey};
 pub struct RequestTag(pub u64);
 
 /// A request from one member to another.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Request {
     Vote(VoteRequest),
     BeginQuorumEpoch(BeginQuorumEpochRequest),
@@ -20,7 +20,7 @@ pub enum Request {
     ClusterId,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub enum Response {
     Vote(VoteResponse),
     /// The response to BeginQuorumEpoch or EndQuorumEpoch.
@@ -28,6 +28,19 @@ pub enum Response {
     Fetch(FetchResponse),
     Snapshot(SnapshotChunk),
     ClusterId(String),
+}
+
+impl Response {
+    /// Returns whether the responder is not the voter that the request was for.
+    pub(crate) fn is_from_other_replica(&self) -> bool {
+        match self {
+            Self::Vote(VoteResponse { error, .. })
+            | Self::Epoch(QuorumEpochResponse { error, .. }) => {
+                *error == Some(QuorumError::VoterKey)
+            }
+            Self::Fetch(_) | Self::Snapshot(_) | Self::ClusterId(_) => false,
+        }
+    }
 }
 
 /// The reason why a request got no usable response.
@@ -45,7 +58,7 @@ pub enum Failure {
 }
 
 /// A request for a vote or pre-vote.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct VoteRequest {
     /// Set only if the candidate's cluster ID is committed.
     pub cluster_id: Option<String>,
@@ -60,7 +73,7 @@ pub struct VoteRequest {
     pub pre_vote: bool,
 }
 
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct VoteResponse {
     /// The voter's epoch.
     pub epoch: LeaderEpoch,
@@ -72,7 +85,7 @@ pub struct VoteResponse {
 }
 
 /// Announces a newly elected leader.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct BeginQuorumEpochRequest {
     pub cluster_id: Option<String>,
     /// The receiver's directory ID in the leader's voter set. Zero if that set is static.
@@ -82,7 +95,7 @@ pub struct BeginQuorumEpochRequest {
 }
 
 /// Announces that a leader has resigned.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct EndQuorumEpochRequest {
     pub cluster_id: Option<String>,
     pub leader: BrokerId,
@@ -92,7 +105,7 @@ pub struct EndQuorumEpochRequest {
 }
 
 /// The reason why a quorum request was rejected.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum QuorumError {
     /// The request's epoch is older than the receiver's.
     Fenced,
@@ -115,7 +128,7 @@ pub enum QuorumError {
 }
 
 /// The response to BeginQuorumEpoch or EndQuorumEpoch.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub struct QuorumEpochResponse {
     /// The receiver's epoch.
     pub epoch: LeaderEpoch,
@@ -125,12 +138,14 @@ pub struct QuorumEpochResponse {
 }
 
 /// A request for the records that follow a replica's flushed log.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct FetchRequest {
     /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
     /// `None` for a reader without a node ID.
     pub replica: Option<ReplicaKey>,
+    /// Whether the sender stores the log. A broker only replays it.
+    pub stores_log: bool,
     pub leader_epoch: LeaderEpoch,
     /// The end of the sender's log.
     pub log_end: LogPosition,
@@ -153,7 +168,7 @@ pub enum FetchPlan {
 }
 
 /// A fetch response without its record data.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct FetchResponse {
     /// The responder's epoch.
     pub epoch: LeaderEpoch,
@@ -170,7 +185,7 @@ pub struct FetchResponse {
 }
 
 /// A request for part of a snapshot.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SnapshotRequest {
     /// `None` if the sender does not know the cluster ID.
     pub cluster_id: Option<String>,
@@ -182,7 +197,7 @@ pub struct SnapshotRequest {
 }
 
 /// The response to a [`SnapshotRequest`], without the snapshot bytes.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct SnapshotChunk {
     /// The responder's epoch.
     pub epoch: LeaderEpoch,

@@ -4,7 +4,7 @@ use types::{Instant, Offset};
 
 use crate::{ReplicaKey, ReplicaProgress};
 
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Hash, Debug)]
 pub(crate) struct Progress {
     pub(crate) position: Option<Offset>,
     /// The replica's position counts towards commits only once it reaches this offset. A voter that

@@ -12,8 +12,8 @@ use crate::leader::Leader;
 use crate::random::Random;
 use crate::timeouts::Backoff;
 use crate::{
-    Action, ElectionState, Failure, LogView, Membership, QuorumSettings, Request, RequestTag,
-    Response, VoterSet,
+    Action, ElectionState, Failure, LogPosition, LogView, Membership, QuorumSettings, Request,
+    RequestTag, Response, VoterSet,
 };
 
 /// Delay before a voter starts an election, multiplied by its rank among the voters to avoid split
@@ -41,7 +41,7 @@ pub enum State {
 }
 
 /// The type of an in-flight request, used to interpret its response.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum RequestKind {
     Vote,
     BeginEpoch,
@@ -59,7 +59,7 @@ impl RequestKind {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub(crate) enum Role {
     /// No leader is known. An election starts at `election_at`.
     Unattached {
@@ -101,7 +101,7 @@ pub struct QuorumDescription {
 }
 
 /// The state machine of one quorum member, either a voter or an observer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Hash, Debug)]
 pub struct Quorum {
     pub(crate) settings: QuorumSettings,
     pub(crate) election: ElectionState,
@@ -119,6 +119,8 @@ pub struct Quorum {
     pub(crate) backoff: Backoff,
     /// Earliest time of the next pre-vote.
     pub(crate) election_not_before: Instant,
+    /// The highest commit that another voter has reported, and the end of the wait for that voter.
+    pub(crate) reported_commit: (LogPosition, Instant),
     next_tag: u64,
     pub(crate) in_flight: BTreeMap<RequestTag, (BrokerId, RequestKind)>,
     pub(crate) discovery: Discovery,
@@ -153,6 +155,7 @@ impl Quorum {
             lost_elections: 0,
             backoff: Backoff::default(),
             election_not_before: now,
+            reported_commit: (LogPosition::default(), now),
             next_tag: 0,
             in_flight: BTreeMap::new(),
             discovery: Discovery {
@@ -174,7 +177,7 @@ impl Quorum {
                 election_at: now + RANK_STAGGER * quorum.rank() + wait,
             },
         };
-        if quorum.voters.len() == 1 && quorum.is_voter() {
+        if quorum.is_sole_voter() {
             quorum.role = Role::Unattached { election_at: now };
         }
         quorum
@@ -360,6 +363,10 @@ impl Quorum {
             return;
         };
         match (request_kind, response) {
+            // Its epoch and leader may be those of another quorum.
+            _ if response.is_from_other_replica() => {
+                self.handle_failure(now, from, request_kind, Failure::Rejected, log, out);
+            }
             (RequestKind::Vote, Response::Vote(response)) => {
                 self.on_vote_response(now, from, response, log, out);
             }

@@ -67,6 +67,11 @@ impl Quorum {
         self.voters.contains(self.settings.key())
     }
 
+    #[must_use]
+    pub fn is_sole_voter(&self) -> bool {
+        self.voters.len() == 1 && self.is_voter()
+    }
+
     /// Returns whether the current voter set is known to be committed.
     #[must_use]
     pub fn are_voters_committed(&self) -> bool {

@@ -7,7 +7,7 @@ use types::{BrokerId, DirectoryId, LeaderEpoch};
 use crate::{ReplicaKey, VoterSet};
 
 /// The voter set and timeouts of a quorum.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug)]
 pub struct QuorumSettings {
     pub node: BrokerId,
     /// Identifies this member's copy of the log.
@@ -47,7 +47,7 @@ impl QuorumSettings {
 }
 
 /// A member's persistent election state, which Kafka stores in `quorum-state`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Default)]
 pub struct ElectionState {
     /// The newest epoch that the member has seen, initially zero.
     pub epoch: LeaderEpoch,
@@ -58,7 +58,7 @@ pub struct ElectionState {
 }
 
 /// A member's persistent cluster identity and voting rights.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct Membership {
     pub cluster_id: Option<String>,
     /// Whether records have been committed under `cluster_id`. If so, no other ID is accepted.

@@ -23,7 +23,7 @@ const BACKOFF_DECAY_INTERVAL: Duration = Duration::from_secs(60);
 const STORE_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// The number of times that the election timeout is currently doubled.
-#[derive(Clone, Copy, Debug, Default)]
+#[derive(Clone, Copy, Hash, Debug, Default)]
 pub(crate) struct Backoff {
     doublings: u32,
     failed_at: Instant,

@@ -26,9 +26,6 @@ impl Quorum {
             self.announce_leader_to_candidate(request.candidate.id, out);
             return self.vote_response(false, Some(rejection));
         }
-        if self.is_second_quorum(request.voter_directory, log) {
-            return self.vote_response(false, Some(QuorumError::VoterSet));
-        }
         if request.epoch > self.election.epoch {
             let start_at = self.next_election_time(now);
             self.become_unattached(now, request.epoch, start_at, out);
@@ -69,13 +66,6 @@ impl Quorum {
         (request.epoch < self.election.epoch).then_some(QuorumError::Fenced)
     }
 
-    /// Returns whether a request comes from a dynamic quorum, although this member has written a
-    /// log as the only voter. Its epochs would pass for those of the other log.
-    fn is_second_quorum(&self, named_directory: DirectoryId, log: &dyn LogView) -> bool {
-        let is_alone = !self.is_dynamic() && self.is_voter() && self.voters.len() == 1;
-        is_alone && named_directory != DirectoryId::ZERO && log.end().offset > Offset::ZERO
-    }
-
     fn is_own_directory(&self, directory: DirectoryId) -> bool {
         let id = self.settings.node;
         self.settings.key().matches(ReplicaKey { id, directory })
@@ -92,7 +82,8 @@ impl Quorum {
     }
 
     /// Returns whether a request's cluster ID conflicts with this member's committed one.
-    pub(crate) fn is_other_cluster(&self, cluster_id: Option<&String>) -> bool {
+    #[must_use]
+    pub fn is_other_cluster(&self, cluster_id: Option<&String>) -> bool {
         match (cluster_id, &self.membership.cluster_id) {
             (Some(remote_id), Some(local_id)) => {
                 self.membership.is_cluster_id_committed && remote_id != local_id
@@ -205,18 +196,6 @@ impl Quorum {
         out: &mut Vec<Action>,
     ) -> QuorumEpochResponse {
         let rejection = self.begin_epoch_error(request);
-        if rejection != Some(QuorumError::ClusterId)
-            && self.is_second_quorum(request.voter_directory, log)
-        {
-            out.push(Action::Fail(format!(
-                "controller {} leads a dynamic quorum with this cluster ID, but this controller \
-                 has started a quorum of its own, because its settings name only itself. Delete \
-                 its metadata log, and list the other controllers in \
-                 controller.quorum.bootstrap.servers",
-                request.leader
-            )));
-            return self.epoch_response(Some(QuorumError::VoterSet));
-        }
         if rejection.is_none() {
             if let Some(cluster_id) = &request.cluster_id {
                 self.adopt_cluster_id(cluster_id, out);

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use types::{BrokerId, DirectoryId};
 
 /// Identifies one copy of the metadata log. A node with a new disk has a new key.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
 pub struct ReplicaKey {
     pub id: BrokerId,
     /// Zero if unknown: in a static voter set, and in the requests of older releases.
@@ -33,7 +33,7 @@ impl ReplicaKey {
 }
 
 /// The replicas that elect a leader and commit records. No two have the same ID.
-#[derive(Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Hash, Debug, Default)]
 pub struct VoterSet(BTreeMap<BrokerId, DirectoryId>);
 
 impl FromIterator<ReplicaKey> for VoterSet {

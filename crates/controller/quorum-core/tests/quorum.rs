@@ -1,7 +1,9 @@
 //! Scenario tests and seeded fault histories for the quorum protocol.
 
+mod exhaustive;
 mod invalid_input;
 mod reconfiguration;
+mod second_quorum;
 mod simulation;
 
 use std::collections::BTreeSet;
@@ -457,6 +459,10 @@ impl LogView for SingleRecordLog {
 
     fn flushed_end(&self) -> Offset {
         Offset(1)
+    }
+
+    fn committed(&self) -> LogPosition {
+        self.end()
     }
 
     fn epoch_end(&self, _: LeaderEpoch) -> Option<LogPosition> {

@@ -1,10 +1,11 @@
 //! `highwater storage`: formats a node's directories without starting it.
 
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::sync::Arc;
 
 use environment_os::{OsDisk, OsEntropy};
-use node::{FormatError, InitialVoters};
+use node::{FormatError, InitialVoters, MetadataCopyError};
 use partition_log::LogDirectory;
 use serde_json::json;
 
@@ -16,6 +17,7 @@ use crate::server::wiring::offline_environment;
 pub(crate) fn run(command: &StorageCommand, output: &Output) -> Result<(), Failure> {
     match command {
         StorageCommand::Format(command) => format(command, output),
+        StorageCommand::Rejoin { config } => rejoin(config, output),
         StorageCommand::RandomUuid => {
             let id = LogDirectory::random_id(&OsEntropy).to_string();
             output.print_result(&id, &json!({"id": id}))
@@ -75,4 +77,27 @@ fn format(command: &FormatCommand, output: &Output) -> Result<(), Failure> {
         false => format!("formatted {}", paths.join(", ")),
     };
     output.print_result(&text, &json!({"formatted": paths}))
+}
+
+fn rejoin(file: &Path, output: &Output) -> Result<(), Failure> {
+    let config = server::read_config(file)?;
+    let changed = node::rejoin_quorum(&config, &offline_environment(Arc::new(OsDisk)));
+    let changed = changed.map_err(|error| {
+        let (code, remedy) = match error {
+            MetadataCopyError::NoLog => (failure::USAGE, "Check process.roles and log.dirs."),
+            MetadataCopyError::NoOtherController => (
+                failure::USAGE,
+                "List all controllers in controller.quorum.bootstrap.servers, or in \
+                 controller.quorum.voters if the quorum is static.",
+            ),
+            _ => (failure::FAILED, ""),
+        };
+        Failure::new(code, error.to_string(), remedy)
+    })?;
+    let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
+    let text = format!(
+        "moved the metadata log to a -stray directory in {}; start the node to join the quorum",
+        paths.join(", ")
+    );
+    output.print_result(&text, &json!({"directories": paths}))
 }

@@ -303,7 +303,7 @@ impl PartitionLog {
 
     /// Creates the partition directory if necessary. The topic ID is made durable first, so that no
     /// record ever exists without one.
-    pub(crate) fn ensure_directory(&mut self) -> Result<(), LogError> {
+    pub fn ensure_directory(&mut self) -> Result<(), LogError> {
         if self.exists {
             return Ok(());
         }

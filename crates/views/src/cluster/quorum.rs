@@ -2,6 +2,8 @@
 
 use client::{BrokerReports, ClientError, Quorum, QuorumReplica, RegisteredBroker};
 
+use crate::humanize;
+
 /// A voter that has not fetched or caught up for this long is not counted toward the majority. A
 /// healthy voter fetches at least every 500 ms.
 const VOTER_TIMEOUT_MS: i64 = 3000;
@@ -119,6 +121,18 @@ pub enum VoterState {
     Silent,
     /// Fetching, but missing committed records.
     Lagging,
+}
+
+/// Describes the controllers that belong to a second quorum, if there are any.
+pub(super) fn conflict_finding(quorum: &Quorum) -> Option<String> {
+    (!quorum.conflicting.is_empty()).then(|| {
+        format!(
+            "second quorum: the metadata of {} conflicts with that of the active controller {}; \
+             stop the side that is wrong, and run `highwater storage rejoin -c FILE` there",
+            humanize::nodes("controller", &quorum.conflicting),
+            quorum.leader
+        )
+    })
 }
 
 /// Returns the IDs of the voters in `state`.

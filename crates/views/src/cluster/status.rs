@@ -12,7 +12,9 @@ use client::{
 
 use super::certificate_expiry;
 use super::partition_counts::PartitionCounts;
-use super::quorum::{QuorumStatus, VoterState, is_controller_unreachable, voters_in};
+use super::quorum::{
+    QuorumStatus, VoterState, conflict_finding, is_controller_unreachable, voters_in,
+};
 use crate::{Failure, humanize};
 
 /// Maximum number of replicas that are listed for each broker and kind of problem.
@@ -195,6 +197,7 @@ impl ClusterStatus {
             }
             QuorumStatus::NotSupported(_) => {}
             QuorumStatus::Active(quorum) => {
+                findings.problems.extend(conflict_finding(quorum));
                 for (state, label) in [
                     (VoterState::Silent, "silent"),
                     (VoterState::Lagging, "lagging"),

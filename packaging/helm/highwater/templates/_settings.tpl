@@ -10,6 +10,10 @@ highwater.metrics.listener=0.0.0.0:9404
 {{- /* It must not depend on replicas, or scaling would restart the pods. */}}
 default.replication.factor={{ min 3 .Values.voters }}
 {{- end }}
+{{- if not (hasKey .Values.config "controller.quorum.auto.join.enable") }}
+{{- /* In a dynamic quorum, a voter with a new volume has to replace its old entry. */}}
+controller.quorum.auto.join.enable=true
+{{- end }}
 {{- if not (hasKey .Values.config "initial.broker.registration.timeout.ms") }}
 {{- /* Voters that exit and back off may never run at the same time, and so never form a quorum. */}}
 initial.broker.registration.timeout.ms=2147483647

@@ -139,7 +139,12 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
         true => describe_nodes(state, &partition.observers),
         false => Vec::new(),
     };
+    let conflicting = state
+        .store
+        .embedded()
+        .map(|it| it.conflicting_controllers());
     to.reply(&DescribeQuorumResponse {
+        conflicting_controllers: conflicting.iter().flatten().map(|it| it.0).collect(),
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],

@@ -56,7 +56,10 @@ impl Embedded {
         if let Err(error) = self.maybe_flush(now, effects) {
             self.fail(&error, effects);
         }
-        if let Some(voters) = self.poll_voter_changes(now).filter(|_| !self.failed) {
+        if let Some(voters) = self
+            .poll_voter_changes(now, effects)
+            .filter(|_| !self.failed)
+        {
             self.write_voters(now, &voters, effects);
         }
     }
@@ -107,7 +110,10 @@ impl Embedded {
                 position,
                 last,
             } => return self.write_snapshot_chunk(now, snapshot, position, last, effects),
-            Action::HighWatermark(high_watermark) => self.report_committed(high_watermark, effects),
+            Action::HighWatermark(high_watermark) => {
+                self.history_writer.schedule(now.instant);
+                self.report_committed(high_watermark, effects);
+            }
             Action::LeaderChanged { epoch, leader } => {
                 let epoch = ControllerEpoch(epoch.0);
                 effects
@@ -120,6 +126,9 @@ impl Embedded {
                 effects.events.push(StoreEvent::Elected { epoch });
             }
             Action::LeadershipLost(_) => self.report_leadership_lost(effects),
+            Action::LeaderRejected(leader) => {
+                self.record_conflict(now, leader, "it leads, but lacks committed records");
+            }
             Action::Fail(reason) => return Err(EmbeddedError::Corrupt(reason)),
         }
         Ok(LogChange::Nothing)
@@ -187,7 +196,8 @@ impl Embedded {
             "the active controller no longer has the next records of the metadata log: loaded its \
              snapshot"
         );
-        let records = self.log.install_snapshot(snapshot, now)?;
+        let history = self.snapshot_history.take();
+        let records = self.log.install_snapshot(snapshot, history.as_ref(), now)?;
         self.update_metadata_version(&records);
         self.cap_in_flight_flush(Offset::ZERO);
         effects.events.push(snapshot_event(snapshot, records));

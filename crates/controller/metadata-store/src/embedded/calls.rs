@@ -7,6 +7,7 @@ use environment::{Call, CallError, CallId, Endpoint, Lane, OutgoingRequest, Outp
 use quorum_core::{Failure, Request, RequestTag};
 use types::{BrokerId, Instant, Now};
 
+use super::conflicts::PeerHistory;
 use super::{Embedded, wire};
 use crate::Effects;
 
@@ -57,6 +58,7 @@ impl Embedded {
             &self.settings,
             listeners,
             self.metadata_version,
+            self.encode_history(),
         )
     }
 
@@ -89,6 +91,29 @@ impl Embedded {
         self.calls.insert(id, PendingRequest { tag, api, to });
     }
 
+    /// Fails if the response is from another quorum.
+    fn check_responder(
+        &mut self,
+        now: Now,
+        decoded: wire::DecodedResponse,
+    ) -> Result<wire::DecodedResponse, Failure> {
+        let history = match self.check_history(now, None, &decoded.history) {
+            PeerHistory::Conflicting => return Err(Failure::Rejected),
+            PeerHistory::Compatible(history) => Some(history),
+            PeerHistory::Unknown => None,
+        };
+        match (&decoded.response, history) {
+            (quorum_core::Response::Vote(_), Some(history)) => {
+                (self.quorum).on_commit_reported(now.instant, history.committed());
+            }
+            (quorum_core::Response::Fetch(fetch), history) if fetch.snapshot.is_some() => {
+                self.snapshot_history = history;
+            }
+            _ => {}
+        }
+        Ok(decoded)
+    }
+
     pub(super) fn handle_response(
         &mut self,
         now: Now,
@@ -111,6 +136,7 @@ impl Embedded {
             Err(CallError::TimedOut) => Err(Failure::TimedOut),
             Err(CallError::Unsupported) => Err(Failure::Unsupported),
         };
+        let decoded = decoded.and_then(|it| self.check_responder(now, it));
         let is_success = decoded.as_ref().is_ok_and(|it| it.error().is_none());
         self.note_call_result(*peer, endpoint, is_success);
         let (tag, mut actions) = (pending.tag, Vec::new());

@@ -15,12 +15,13 @@ use partition_log::{
     ScrubPosition,
 };
 use protocol::records::control::{LeaderChangeMessage, leader_change_message};
-use quorum_core::{LogPosition, LogView, VoterSet};
+use quorum_core::{EpochHistory, LogPosition, LogView, VoterSet};
 use records::{Batch, BatchBuilder, ControlRecordType};
 use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Timestamp};
 
 use super::EmbeddedError;
 use super::checkpoint::{Checkpoints, SnapshotCommit};
+use super::history_file::batch_span;
 use super::voter_records::{ControlRecord, VoterHistory, decode_voters};
 use crate::{CommittedBatch, decode_batch, encode_batch};
 
@@ -37,6 +38,7 @@ pub(crate) struct MetadataLog {
     pub(crate) checkpoints: Checkpoints,
     /// Each leader epoch in the log, with its start offset.
     epochs: Vec<(LeaderEpoch, Offset)>,
+    pub(crate) history: EpochHistory,
     end_offset: Offset,
     /// Batches not yet reported as committed, oldest first.
     uncommitted: VecDeque<CommittedBatch>,
@@ -67,6 +69,10 @@ impl LogView for MetadataLog {
         self.log.flushed_end().min(self.end_offset)
     }
 
+    fn committed(&self) -> LogPosition {
+        self.history.committed()
+    }
+
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {
         let after = self
             .epochs
@@ -92,11 +98,13 @@ impl LogView for MetadataLog {
 }
 
 impl MetadataLog {
-    /// Loads the latest snapshot and the log that follows it.
+    /// Loads the latest snapshot and the log that follows it. `stored` adds what they do not show:
+    /// the epochs before the snapshot, and how much is committed.
     pub(crate) fn load(
         disk: Arc<dyn Disk>,
         mut log: PartitionLog,
         directory: PathBuf,
+        stored: &EpochHistory,
         now: Now,
     ) -> Result<(Self, Option<Snapshot>), EmbeddedError> {
         let checkpoints = Checkpoints::load(&*disk, &directory)?;
@@ -128,7 +136,9 @@ impl MetadataLog {
         log.advance_log_start(snapshot_end, now)?;
         let end = log.log_end_offset();
         let voters = VoterHistory::of_snapshot(checkpoints.voters(&*disk)?);
+        let history = checkpoints.latest().map(|at| stored.up_to_snapshot(at));
         let mut loaded = Self {
+            history: history.unwrap_or_default(),
             disk,
             voters,
             log,
@@ -154,6 +164,12 @@ impl MetadataLog {
         {
             loaded.epochs.insert(0, (at.epoch, at.offset));
         }
+        // Kafka or an earlier release may have replaced the log without updating the history.
+        let mut history = loaded.history.clone();
+        history.commit(stored.committed().offset);
+        if history.find_conflict(stored).is_none() {
+            loaded.history = history;
+        }
         Ok((loaded, snapshot))
     }
 
@@ -172,6 +188,7 @@ impl MetadataLog {
                 let batch = batch.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?;
                 self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
                 if batch.header().base_offset >= snapshot_end {
+                    self.history.append(batch_span(&batch));
                     let voters = decode_voters(&batch);
                     (self.voters)
                         .extend(voters.map_err(|it| EmbeddedError::Corrupt(it.to_string()))?);
@@ -202,11 +219,10 @@ impl MetadataLog {
     }
 
     /// Creates the log's directory, which would otherwise not exist until the first append.
-    pub(crate) fn create_directory(&self, directory: &Path) -> io::Result<()> {
-        self.disk.create_dir_all(directory)?;
-        directory
-            .parent()
-            .map_or(Ok(()), |parent| self.disk.sync_dir(parent))
+    pub(crate) fn create_directory(&mut self, directory: &Path) -> Result<(), EmbeddedError> {
+        self.log.ensure_directory()?;
+        let parent = directory.parent();
+        Ok(parent.map_or(Ok(()), |parent| self.disk.sync_dir(parent))?)
     }
 
     pub(crate) fn has_no_data(&self) -> bool {
@@ -216,6 +232,7 @@ impl MetadataLog {
     fn track_appended_batch(&mut self, batch: &Batch, decoded: CommittedBatch) {
         self.track_epoch(batch.header().leader_epoch, batch.header().base_offset);
         (self.voters).extend(decode_voters(batch).expect("checked before the append"));
+        self.history.append(batch_span(batch));
         self.end_offset = batch.header().next_offset();
         self.bytes_since_snapshot += batch.bytes().len() as u64;
         self.uncommitted.push_back(decoded);
@@ -359,6 +376,7 @@ impl MetadataLog {
         self.removal_due = now.instant;
         self.end_offset = to;
         self.voters.truncate(to);
+        self.history.truncate(to);
         let latest = self.checkpoints.latest();
         self.epochs
             .retain(|(_, start)| *start < to || latest.is_some_and(|at| at.offset == *start));
@@ -371,6 +389,7 @@ impl MetadataLog {
     pub(crate) fn install_snapshot(
         &mut self,
         snapshot: LogPosition,
+        leader_history: Option<&EpochHistory>,
         now: Now,
     ) -> Result<Vec<Record>, EmbeddedError> {
         let disk = Arc::clone(&self.disk);
@@ -381,6 +400,7 @@ impl MetadataLog {
         self.removal_due = now.instant;
         self.end_offset = snapshot.offset;
         self.epochs = vec![(snapshot.epoch, snapshot.offset)];
+        self.history = (leader_history.unwrap_or(&self.history)).up_to_snapshot(snapshot);
         self.uncommitted.clear();
         self.bytes_since_snapshot = 0;
         self.snapshot_is_corrupt = false;
@@ -390,6 +410,7 @@ impl MetadataLog {
 
     /// Removes and returns the unreported batches below the high watermark.
     pub(crate) fn take_committed(&mut self, high_watermark: Offset) -> Vec<CommittedBatch> {
+        self.history.commit(high_watermark);
         let committed = self
             .uncommitted
             .partition_point(|batch| batch.last_offset < high_watermark);

@@ -7,12 +7,15 @@
 //! batch of its epoch is committed.
 
 mod actions;
+mod address_checks;
 mod addresses;
 mod calls;
 mod change_error;
 mod checkpoint;
+mod conflicts;
 mod earlier_release;
 mod error;
+mod history_file;
 mod hung_flush;
 mod log;
 mod missing_voters;
@@ -36,16 +39,19 @@ use std::time::Duration;
 use bytes::Bytes;
 use environment::{CallError, CallId, Endpoint, JobId, Response};
 use metadata::{MetadataVersion, Record};
-use quorum_core::{LogPosition, Quorum, QuorumDescription, State, VoterSet};
+use quorum_core::{EpochHistory, LogPosition, Quorum, QuorumDescription, State, VoterSet};
 use types::{BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
+use address_checks::AddressChecks;
 use addresses::Addresses;
 use calls::PendingRequest;
 pub use change_error::ChangeRejection;
 pub(crate) use checkpoint::snapshot_batches;
 pub use checkpoint::{BootstrapMetadata, write_initial_voters};
+use conflicts::Conflicts;
 pub use error::EmbeddedError;
+use history_file::HistoryWriter;
 use log::MetadataLog;
 use missing_voters::{MissingVoters, QuorumStatus};
 use own_entry::OwnEntry;
@@ -53,6 +59,7 @@ pub use recovery::StoppedLog;
 use scrubbing::ScrubState;
 pub use serve::SnapshotPart;
 use snapshotting::PendingSnapshot;
+pub use state::prepare_rejoin;
 use state::{StateFiles, VoterOverrides};
 use state_writer::StateWriter;
 use voter_changes::VoterChanges;
@@ -118,7 +125,12 @@ pub struct Embedded {
     pub(crate) files: StateFiles,
     overrides: VoterOverrides,
     addresses: Addresses,
+    address_checks: AddressChecks,
     changes: VoterChanges,
+    conflicts: Conflicts,
+    history_writer: HistoryWriter,
+    /// The history of the leader whose snapshot is being downloaded, if it has sent one.
+    snapshot_history: Option<EpochHistory>,
     own_entry: OwnEntry,
     /// In-flight commits, each with the offset of its last record.
     pub(crate) pending_commits: VecDeque<(Ticket, Offset)>,
@@ -203,7 +215,7 @@ impl Embedded {
     /// Logs which voters are unreachable while the quorum has no leader.
     fn log_missing_voters(&mut self, now: Now) {
         let status = QuorumStatus {
-            has_leader: self.quorum.has_leader() || self.failed,
+            has_leader: self.quorum.has_leader() || self.failed || self.is_excluded(),
             is_log_empty: quorum_core::LogView::end(&self.log).offset == Offset::ZERO,
             is_dynamic: self.quorum.is_dynamic(),
             is_voter: self.quorum.is_voter(),
@@ -218,10 +230,12 @@ impl Embedded {
 
     /// Flushes and closes the log. The member no longer participates in the quorum.
     pub fn close(&mut self) -> Result<(), EmbeddedError> {
-        if !std::mem::replace(&mut self.failed, true) {
-            self.store_state_blocking()?;
+        if std::mem::replace(&mut self.failed, true) {
+            return Ok(self.log.close()?);
         }
-        Ok(self.log.close()?)
+        self.store_state_blocking()?;
+        self.log.close()?;
+        Ok(self.store_history_blocking()?)
     }
 }
 
@@ -293,6 +307,9 @@ impl Store for Embedded {
     }
 
     fn fetch(&mut self, now: Now, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
+        if let Some(rejection) = self.reject_conflicting_fetch(now, fetch) {
+            return rejection;
+        }
         if !self.failed {
             let mut actions = Vec::new();
             let quorum = &mut self.quorum;
@@ -340,6 +357,7 @@ impl Store for Embedded {
         let Some((_, up_to)) = self.in_flight_flush.filter(|(pending, _)| *pending == job) else {
             return self.on_state_stored(now, job, result, effects)
                 || self.on_snapshot_flushed(now, job, result)
+                || self.history_writer.on_job_completed(now, job, result)
                 || self.on_scrubbed(now, job, result, effects);
         };
         self.in_flight_flush = None;
@@ -364,7 +382,7 @@ impl Store for Embedded {
         result: &Result<Response, CallError>,
         effects: &mut Effects,
     ) -> bool {
-        if self.on_probe_completed(call, result) {
+        if self.on_probe_completed(now, call, result) {
             self.execute_actions(now, Vec::new(), effects);
             return true;
         }
@@ -385,7 +403,9 @@ impl Store for Embedded {
             return self.fail(&error, effects);
         }
         self.maybe_scrub(now, effects);
-        if self.suspends_timeouts() {
+        self.expire_conflicts(now.instant);
+        self.maybe_store_history(now, effects);
+        if self.suspends_timeouts() || self.yields_to_other_quorum() {
             return;
         }
         let mut actions = Vec::new();
@@ -396,8 +416,10 @@ impl Store for Embedded {
 
     fn next_deadline(&self) -> Instant {
         if self.campaigning && !self.failed {
-            let deadline = self.log.removal_due.min(self.scrubbing.next_slice_at);
-            match self.suspends_timeouts() {
+            let deadline = (self.log.removal_due.min(self.scrubbing.next_slice_at))
+                .min(self.conflicts.next_deadline())
+                .min(self.history_writer.next_deadline());
+            match self.suspends_timeouts() || self.yields_to_other_quorum() {
                 true => deadline,
                 false => {
                     (deadline.min(self.quorum.next_deadline())).min(self.changes.next_deadline())

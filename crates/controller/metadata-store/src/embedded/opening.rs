@@ -5,10 +5,15 @@ use std::sync::Arc;
 
 use environment::Disk;
 use partition_log::PartitionLog;
-use quorum_core::{ElectionState, LogView as _, Membership, Quorum, QuorumSettings, VoterSet};
+use quorum_core::{
+    ElectionState, LogView as _, Membership, Quorum, QuorumSettings, ReplicaKey, VoterSet,
+};
 use types::{DirectoryId, Now};
 
+use super::address_checks::AddressChecks;
 use super::addresses::Addresses;
+use super::conflicts::Conflicts;
+use super::history_file::{HistoryWriter, StoredHistory};
 use super::log::MetadataLog;
 use super::missing_voters::MissingVoters;
 use super::own_entry::OwnEntry;
@@ -34,29 +39,18 @@ impl Embedded {
     ) -> Result<Self, EmbeddedError> {
         let directory = settings.directory.clone();
         let files = StateFiles::new(directory.clone());
-        let election = files.load_election(&*disk)?;
-        let stored = files.load_membership(&*disk)?;
         let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
-        let (mut log, snapshot) = MetadataLog::load(disk, log, directory.clone(), now)?;
-        let may_bootstrap = !log.has_no_data() || settings.existing_partition_dir.is_none();
-        if !may_bootstrap {
-            handle_lost_log(&settings)?;
-        }
-        if election.is_none() {
-            log.create_directory(&directory)?;
-        }
-        let election = recover_election(election.unwrap_or_default(), &log);
-        let overrides = apply_overrides(stored.as_ref(), &settings, &files, &mut log)?;
-        let membership = stored.map(|it| it.membership);
-        let mut membership = recover_membership(membership, &settings, &election, &log)?;
-        membership.has_voting_rights &= may_bootstrap;
-        let directory_id = overrides.directory_id.unwrap_or(settings.directory_id);
-        let quorum_settings = quorum_settings(&settings, directory_id, may_bootstrap);
-        let durable_epoch = election.epoch;
-        let quorum = Quorum::new(quorum_settings, election, membership, &log, now.instant);
+        let stored = StoredHistory::load(&*disk, &directory)?;
+        let (mut log, snapshot) = MetadataLog::load(disk, log, directory, &stored.history, now)?;
+        let (quorum, overrides) = recover_quorum(&settings, &files, &mut log, now)?;
+        let durable_epoch = quorum.epoch();
         let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
         let mut member = Self {
             metadata_version: None,
+            conflicts: Conflicts::new(&settings, stored.is_claimed, now.instant),
+            history_writer: HistoryWriter::default(),
+            snapshot_history: None,
+            address_checks: AddressChecks::default(),
             settings,
             scrubbing,
             quorum,
@@ -88,6 +82,38 @@ impl Embedded {
         }
         Ok(member)
     }
+}
+
+/// Restores the member's state machine from the state files and the log.
+fn recover_quorum(
+    settings: &EmbeddedSettings,
+    files: &StateFiles,
+    log: &mut MetadataLog,
+    now: Now,
+) -> Result<(Quorum, VoterOverrides), EmbeddedError> {
+    let election = files.load_election(&*log.disk)?;
+    let stored = files.load_membership(&*log.disk)?;
+    let may_bootstrap = !log.has_no_data() || settings.existing_partition_dir.is_none();
+    if !may_bootstrap {
+        handle_lost_log(settings)?;
+    }
+    if election.is_none() {
+        log.create_directory(&settings.directory)?;
+    }
+    let election = recover_election(election.unwrap_or_default(), log);
+    let overrides = apply_overrides(stored.as_ref(), settings, log);
+    let is_stored =
+        (stored.as_ref()).map_or(log.has_no_data(), |it| it.overrides == Some(overrides));
+    let membership = stored.map(|it| it.membership);
+    let mut membership = recover_membership(membership, settings, &election, log)?;
+    membership.has_voting_rights &= may_bootstrap;
+    if !is_stored {
+        files.store_membership(&*log.disk, &membership, overrides)?;
+    }
+    let directory_id = overrides.directory_id.unwrap_or(settings.directory_id);
+    let settings = quorum_settings(settings, directory_id, may_bootstrap);
+    let quorum = Quorum::new(settings, election, membership, log, now.instant);
+    Ok((quorum, overrides))
 }
 
 fn quorum_settings(
@@ -182,27 +208,25 @@ fn recover_election(stored: ElectionState, log: &MetadataLog) -> ElectionState {
     }
 }
 
-/// Applies the stored overrides to the log. Derives and stores them first if an earlier release
-/// used the directory last.
+/// Applies the stored overrides to the log, and returns them with the directory ID to vote with.
+/// Derives them first if an earlier release used the directory last.
 fn apply_overrides(
     stored: Option<&VoterState>,
     settings: &EmbeddedSettings,
-    files: &StateFiles,
     log: &mut MetadataLog,
-) -> Result<VoterOverrides, EmbeddedError> {
-    let Some(stored) = stored else {
-        return Ok(VoterOverrides::default());
-    };
-    let overrides = match stored.overrides {
-        Some(overrides) => overrides,
-        None => {
-            let overrides = earlier_release::derive_overrides(settings, log);
-            files.store_membership(&*log.disk, &stored.membership, overrides)?;
-            overrides
-        }
+) -> VoterOverrides {
+    let mut overrides = match stored.map(|it| it.overrides) {
+        Some(Some(overrides)) => overrides,
+        Some(None) => earlier_release::derive_overrides(settings, log),
+        None => VoterOverrides::default(),
     };
     if let Some(start) = overrides.ignores_voters_before {
         log.ignore_voters_before(start);
     }
-    Ok(overrides)
+    let actual = ReplicaKey {
+        id: settings.node,
+        directory: settings.directory_id,
+    };
+    overrides.directory_id = Some(log.voters.voting_directory(actual, overrides.directory_id));
+    overrides
 }

@@ -1,5 +1,5 @@
 //! Keeps a follower's own entry in the voter set current: reports its listeners to the leader, and
-//! joins the quorum if `controller.quorum.auto.join.enable` is set.
+//! joins the quorum if `controller.quorum.auto.join.enable` is set, or after `storage rejoin`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -41,6 +41,7 @@ impl Embedded {
             return;
         };
         self.note_own_membership();
+        self.maybe_store_state(now, effects);
         let is_due = self.own_entry.next_request_at <= now.instant;
         if leader == self.settings.node || self.own_entry.in_flight.is_some() || !is_due {
             return;
@@ -59,6 +60,10 @@ impl Embedded {
         let quorum = &self.quorum;
         self.own_entry.has_been_voter |=
             quorum.is_voter() && quorum.is_dynamic() && quorum.are_voters_committed();
+        if self.overrides.rejoins && (self.own_entry.has_been_voter || !quorum.is_dynamic()) {
+            self.overrides.rejoins = false;
+            self.state_writer.unsaved.membership = Some(quorum.membership().clone());
+        }
     }
 
     fn next_request(&self) -> Option<(VoterApi, Arc<dyn OutgoingRequest>)> {
@@ -72,7 +77,8 @@ impl Embedded {
             let update = || wire::update_voter_request(cluster_id, epoch, &own);
             return (recorded != Some(&own)).then(|| (VoterApi::Update, update()));
         }
-        if !self.settings.joins_automatically || self.own_entry.has_been_voter {
+        let joins = self.settings.joins_automatically || self.overrides.rejoins;
+        if !joins || self.own_entry.has_been_voter {
             return None;
         }
         Some(match recorded {

@@ -7,9 +7,10 @@ use environment::Disk;
 use metadata::records::{AbortTransactionRecord, BrokerRegistrationChangeRecord};
 use metadata::{Image, PartitionRegistration, Position, Record, Rollback, replay};
 use partition_log::PartitionLog;
-use quorum_core::{ElectionState, LogPosition, LogView as _, Membership, ReplicaKey};
+use quorum_core::{ElectionState, EpochHistory, LogPosition, LogView as _, Membership, ReplicaKey};
 use types::{BrokerId, DirectoryId, LeaderEpoch, Now, Timestamp};
 
+use super::history_file::StoredHistory;
 use super::log::{MetadataLog, leader_change_record};
 use super::state::{StateFiles, VoterOverrides};
 use super::voter_records::{version_record, voters_record};
@@ -41,7 +42,8 @@ impl StoppedLog {
         let election = files.load_election(&*disk)?.unwrap_or_default();
         let overrides = files.load_membership(&*disk)?.and_then(|it| it.overrides);
         let overrides = overrides.unwrap_or_default();
-        let (mut log, snapshot) = MetadataLog::load(disk, log, directory, now)?;
+        let history = StoredHistory::load(&*disk, &directory)?.history;
+        let (mut log, snapshot) = MetadataLog::load(disk, log, directory, &history, now)?;
         if let Some(start) = overrides.ignores_voters_before {
             log.ignore_voters_before(start);
         }
@@ -67,6 +69,11 @@ impl StoppedLog {
         self.log.end()
     }
 
+    #[must_use]
+    pub fn history(&self) -> &EpochHistory {
+        &self.log.history
+    }
+
     /// Returns the highest epoch that the controller has seen.
     #[must_use]
     pub fn epoch(&self) -> LeaderEpoch {
@@ -85,10 +92,12 @@ impl StoppedLog {
         Vec::from_iter(self.log.voters.latest().iter().map(|it| it.key))
     }
 
-    /// Returns the directory ID with which the controller votes, given that of its directory.
+    /// Returns the key with which the controller votes, given the ID of its directory.
     #[must_use]
-    pub fn voting_directory(&self, actual: DirectoryId) -> DirectoryId {
-        self.overrides.directory_id.unwrap_or(actual)
+    pub fn voting_key(&self, id: BrokerId, directory: DirectoryId) -> ReplicaKey {
+        let (actual, last_used) = (ReplicaKey { id, directory }, self.overrides.directory_id);
+        let directory = self.log.voters.voting_directory(actual, last_used);
+        ReplicaKey { id, directory }
     }
 
     /// Returns the records of a rollback. They fence all brokers at once, so that every complete
@@ -144,8 +153,9 @@ impl StoppedLog {
             voted: Some(survivor.key),
         };
         self.files.store_election(&*disk, election, None)?;
+        // No voter has granted this epoch, so it must not replace the records of any other log.
         self.log
-            .append_control(epoch, &[leader_change_record(id, &[id], &[id])], now)?;
+            .append_control(epoch, &[leader_change_record(id, &[id], &[])], now)?;
         for batch in self
             .rollback_records(id, now.wall)
             .chunks(RECORDS_PER_BATCH)
@@ -173,7 +183,10 @@ impl StoppedLog {
             is_cluster_id_committed: true,
             has_voting_rights: true,
         };
-        let overrides = VoterOverrides::default();
+        let overrides = VoterOverrides {
+            directory_id: Some(survivor.key.directory),
+            ..VoterOverrides::default()
+        };
         Ok(self
             .files
             .store_membership(&*disk, &membership, overrides)?)

@@ -1,15 +1,27 @@
 //! Handles incoming requests: fetches of the metadata log and its snapshots, votes, and epoch
 //! changes.
 
+use bytes::Bytes;
 use codec::{FileRange, Piece, Records};
 use environment::Endpoint;
 use partition_log::LogError;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch, vote};
-use quorum_core::{FetchPlan, LogPosition, QuorumError, SnapshotRequest};
-use types::{ControllerEpoch, Now};
+use quorum_core::{
+    FetchPlan, LogPosition, QuorumEpochResponse, QuorumError, SnapshotRequest, VoteResponse,
+};
+use types::{ControllerEpoch, LeaderEpoch, Now};
 
+use super::conflicts::PeerHistory;
 use super::{Embedded, wire};
 use crate::{Effects, FetchedLog, LogFetch};
+
+/// The response to a member of another quorum. It reveals no epoch, which Kafka and earlier releases
+/// would adopt.
+const OTHER_QUORUM: QuorumEpochResponse = QuorumEpochResponse {
+    epoch: LeaderEpoch::NONE,
+    leader: None,
+    error: Some(QuorumError::ClusterId),
+};
 
 /// One chunk of a snapshot.
 #[derive(Clone, Debug)]
@@ -29,9 +41,31 @@ impl Embedded {
         replayed.epoch == self.leader().0 && committed.is_some_and(|end| replayed.offset + 1 >= end)
     }
 
+    /// Returns the response to a fetch from another quorum, or `None` for any other fetch.
+    pub(super) fn reject_conflicting_fetch(
+        &mut self,
+        now: Now,
+        fetch: &LogFetch,
+    ) -> Option<FetchedLog> {
+        let peer = self.check_history(now, fetch.request.cluster_id.as_ref(), &fetch.history);
+        matches!(peer, PeerHistory::Conflicting)
+            .then(|| self.reject_fetch(fetch, QuorumError::ClusterId))
+    }
+
+    fn history_for_fetch(&self, fetch: &LogFetch) -> Bytes {
+        let cluster_id = fetch.request.cluster_id.as_ref();
+        match fetch.history.is_empty() || self.quorum.is_other_cluster(cluster_id) {
+            true => Bytes::new(),
+            false => self.encode_history(),
+        }
+    }
+
     pub(crate) fn handle_fetch(&mut self, fetch: &LogFetch, effects: &mut Effects) -> FetchedLog {
+        if self.is_excluded() {
+            return self.reject_fetch(fetch, QuorumError::ClusterId);
+        }
         if self.failed || !self.is_epoch_durable() {
-            return self.not_leader_response();
+            return self.reject_fetch(fetch, QuorumError::NotLeader);
         }
         let plan = self.quorum.plan_fetch_response(&fetch.request, &self.log);
         let from = fetch.request.log_end.offset;
@@ -53,13 +87,14 @@ impl Embedded {
             high_watermark: self.quorum.high_watermark(),
             log_start_offset: quorum_core::LogView::start(&self.log),
             records,
+            history: self.history_for_fetch(fetch),
         }
     }
 
-    /// Returns the fetch response of a member that has failed, or whose epoch is not durable yet.
-    fn not_leader_response(&self) -> FetchedLog {
+    fn reject_fetch(&self, fetch: &LogFetch, error: QuorumError) -> FetchedLog {
         FetchedLog {
-            outcome: FetchPlan::Rejected(QuorumError::NotLeader),
+            history: self.history_for_fetch(fetch),
+            outcome: FetchPlan::Rejected(error),
             epoch: self.leader().0,
             leader: None,
             high_watermark: None,
@@ -131,6 +166,28 @@ impl Embedded {
         else {
             return wire::invalid_vote_response();
         };
+        let peer = self.check_history(now, parsed.cluster_id.as_ref(), &request.epoch_history);
+        let history = self.history_for(&peer);
+        match peer {
+            PeerHistory::Conflicting => {
+                let QuorumEpochResponse {
+                    epoch,
+                    leader,
+                    error,
+                } = OTHER_QUORUM;
+                let response = VoteResponse {
+                    epoch,
+                    leader,
+                    granted: false,
+                    error,
+                };
+                return wire::vote_response(&response, &self.controllers(), history);
+            }
+            PeerHistory::Compatible(it) => {
+                self.quorum.on_commit_reported(now.instant, it.committed())
+            }
+            PeerHistory::Unknown => {}
+        }
         let mut actions = Vec::new();
         let response = self
             .quorum
@@ -140,7 +197,11 @@ impl Embedded {
             // Never grant a vote that could not be persisted.
             return wire::invalid_vote_response();
         }
-        wire::vote_response(&response, &self.controllers())
+        if response.error == Some(QuorumError::VoterKey) && self.quorum.is_sole_voter() {
+            // Kafka and earlier releases would follow this node, although it is not their voter.
+            return wire::invalid_vote_response();
+        }
+        wire::vote_response(&response, &self.controllers(), history)
     }
 
     /// Handles a new leader's announcement. Pass the response to [`Self::respond_when_stored`].
@@ -153,6 +214,12 @@ impl Embedded {
         let Some(parsed) = wire::read_begin_request(request).filter(|_| !self.failed) else {
             return wire::invalid_begin_response();
         };
+        let peer = self.check_leader(now, &parsed, &request.epoch_history);
+        let history = self.history_for(&peer);
+        if matches!(peer, PeerHistory::Conflicting) {
+            self.on_claimed(now, parsed.leader, effects);
+            return wire::begin_response(OTHER_QUORUM, &self.controllers(), history);
+        }
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
         let response = quorum.on_begin_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
@@ -165,7 +232,7 @@ impl Embedded {
             }));
         }
         self.execute_actions(now, actions, effects);
-        wire::begin_response(response, &self.controllers())
+        wire::begin_response(response, &self.controllers(), history)
     }
 
     /// Handles a leader's resignation. Pass the response to [`Self::respond_when_stored`].
@@ -178,10 +245,15 @@ impl Embedded {
         let Some(parsed) = wire::read_end_request(request).filter(|_| !self.failed) else {
             return wire::invalid_end_response();
         };
+        let peer = self.check_history(now, parsed.cluster_id.as_ref(), &request.epoch_history);
+        let history = self.history_for(&peer);
+        if matches!(peer, PeerHistory::Conflicting) {
+            return wire::end_response(OTHER_QUORUM, &self.controllers(), history);
+        }
         let mut actions = Vec::new();
         let quorum = &mut self.quorum;
         let response = quorum.on_end_quorum_epoch(now.instant, &parsed, &self.log, &mut actions);
         self.execute_actions(now, actions, effects);
-        wire::end_response(response, &self.controllers())
+        wire::end_response(response, &self.controllers(), history)
     }
 }

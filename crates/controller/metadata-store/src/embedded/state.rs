@@ -17,12 +17,26 @@ pub(crate) struct StateFiles {
     directory: PathBuf,
 }
 
-/// Exceptions to the voter records of a directory that an earlier release has used.
+/// How this node relates to the voter records of its log.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub(crate) struct VoterOverrides {
-    /// The directory ID to vote with, instead of that in `meta.properties`.
+    /// The directory ID that the node votes with. It moves with the log to another directory.
     pub(crate) directory_id: Option<DirectoryId>,
+    /// Set if an earlier release has ignored outdated voter records.
     pub(crate) ignores_voters_before: Option<Offset>,
+    /// Whether the node adds itself to the voters, because its previous log was set aside.
+    pub(crate) rejoins: bool,
+}
+
+/// Marks an empty log's directory, so that its node makes itself a voter once it has caught up.
+pub fn prepare_rejoin(disk: &dyn Disk, directory: &Path) -> io::Result<()> {
+    let overrides = VoterOverrides {
+        rejoins: true,
+        ..VoterOverrides::default()
+    };
+    let files = StateFiles::new(directory.to_owned());
+    files.store_membership(disk, &Membership::default(), overrides)?;
+    directory.parent().map_or(Ok(()), |it| disk.sync_dir(it))
 }
 
 /// The content of `voter-state`.
@@ -139,6 +153,7 @@ impl StateFiles {
         let overrides = value.get("overrides").map(|it| VoterOverrides {
             directory_id: parse_directory_id(it, "directoryId"),
             ignores_voters_before: it["ignoresVotersBefore"].as_i64().map(Offset),
+            rejoins: it["rejoins"] == true,
         });
         Ok(Some(VoterState {
             membership,
@@ -161,6 +176,7 @@ impl StateFiles {
             "overrides": {
                 "directoryId": overrides.directory_id.map(|it| it.to_string()),
                 "ignoresVotersBefore": overrides.ignores_voters_before.map(|it| it.0),
+                "rejoins": overrides.rejoins,
             },
         });
         disk.write_atomically(

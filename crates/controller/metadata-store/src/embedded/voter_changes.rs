@@ -5,15 +5,15 @@
 //! voter that has just died is not counted.
 
 use std::collections::BTreeMap;
+use std::task::Poll;
 use std::time::Duration;
 
-use environment::{CallError, CallId, Endpoint, Lane, Response};
 use protocol::ErrorCode;
-use quorum_core::{BeginQuorumEpochRequest, ChangeError, ReplicaKey, Request, VoterChange};
+use quorum_core::{ChangeError, ReplicaKey, VoterChange};
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset};
 
 use super::voter_records::{DYNAMIC_KRAFT_VERSION, version_record, voters_record};
-use super::{ChangeRejection, Embedded, Voter, wire};
+use super::{AddressChecks, ChangeRejection, Embedded, Voter};
 use crate::Effects;
 
 /// Time to wait for the voters' next fetches, which is three of their long polls.
@@ -42,8 +42,8 @@ struct PendingChange {
     request: VoterRequest,
     epoch: LeaderEpoch,
     began_at: Instant,
-    /// The call that checks the new voter's address.
-    probe: Option<(CallId, Endpoint)>,
+    /// Whether a new address is being tested.
+    awaits_probe: bool,
     /// The offset of the voter set, once it is appended.
     offset: Option<Offset>,
 }
@@ -58,8 +58,7 @@ pub(super) struct VoterChanges {
 
 impl VoterChanges {
     pub(super) fn next_deadline(&self) -> Instant {
-        let waiting =
-            (self.pending.as_ref()).filter(|it| it.offset.is_none() && it.probe.is_none());
+        let waiting = (self.pending.as_ref()).filter(|it| it.offset.is_none() && !it.awaits_probe);
         waiting.map_or(Instant::NEVER, |it| it.began_at + CONFIRMATION_TIMEOUT)
     }
 }
@@ -88,15 +87,19 @@ impl Embedded {
         if self.changes.pending.is_some() || self.changes.result.is_some() {
             return Err(ChangeRejection::in_progress());
         }
-        let probe = match &request {
-            VoterRequest::Add { voter, .. } => Some(self.probe_new_voter(now, voter, effects)?),
-            VoterRequest::Remove(_) | VoterRequest::MakeDynamic { .. } => None,
-        };
+        if let VoterRequest::Add { voter, .. } = &request {
+            self.check_voter(voter)?;
+            match (self.quorum).check_change(VoterChange::Add(voter.key), now.instant) {
+                Err(it) if !it.awaits_fetches() => return Err(ChangeRejection::of(&it, voter.key)),
+                _ => {}
+            }
+        }
+        self.address_checks = AddressChecks::default();
         self.changes.pending = Some(PendingChange {
             request,
             epoch: self.quorum.epoch(),
             began_at: now.instant,
-            probe,
+            awaits_probe: false,
             offset: None,
         });
         self.execute_actions(now, Vec::new(), effects);
@@ -108,8 +111,8 @@ impl Embedded {
         self.changes.result.take()
     }
 
-    /// Returns the voter's address on this node's controller listener.
-    fn check_voter(&self, voter: &Voter) -> Result<Endpoint, ChangeRejection> {
+    /// Checks that a voter's entry is valid, and includes this node's controller listener.
+    fn check_voter(&self, voter: &Voter) -> Result<(), ChangeRejection> {
         let invalid = |message: String| ChangeRejection::new(ErrorCode::InvalidRequest, message);
         let (id, listeners) = (voter.key.id, &voter.listeners);
         if id < BrokerId(0) || voter.key.directory.is_reserved() {
@@ -135,58 +138,7 @@ impl Embedded {
         }
         let name = &self.settings.listener_name;
         let missing = || invalid(format!("Controller {id} has no listener named {name}."));
-        voter.endpoint(name).cloned().ok_or_else(missing)
-    }
-
-    /// Sends BeginQuorumEpoch to a new voter. Only the replica that it names accepts it.
-    fn probe_new_voter(
-        &mut self,
-        now: Now,
-        voter: &Voter,
-        effects: &mut Effects,
-    ) -> Result<(CallId, Endpoint), ChangeRejection> {
-        let (key, endpoint) = (voter.key, self.check_voter(voter)?);
-        match self.quorum.check_change(VoterChange::Add(key), now.instant) {
-            Err(error) if !error.awaits_fetches() => return Err(ChangeRejection::of(&error, key)),
-            _ => {}
-        }
-        let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
-            cluster_id: self.quorum.membership().cluster_id.clone(),
-            voter_directory: key.directory,
-            leader: self.settings.node,
-            epoch: self.quorum.epoch(),
-        });
-        let request = self.encode_request(&request, key.id);
-        let deadline = now.instant + CONFIRMATION_TIMEOUT;
-        let to = (key.id, endpoint.clone());
-        let call = self.call(to, Lane::Voters, request, deadline, effects);
-        Ok((call, endpoint))
-    }
-
-    /// Handles the completion of a call, and returns whether it was the probe of a new voter.
-    pub(super) fn on_probe_completed(
-        &mut self,
-        call: CallId,
-        result: &Result<Response, CallError>,
-    ) -> bool {
-        let Some(pending) = &mut self.changes.pending else {
-            return false;
-        };
-        let (VoterRequest::Add { voter, .. }, Some((_, endpoint))) =
-            (&pending.request, pending.probe.take_if(|it| it.0 == call))
-        else {
-            return false;
-        };
-        let reason = match result {
-            Ok(response) => match wire::decode_response(wire::Api::BeginQuorumEpoch, response) {
-                Ok(decoded) if decoded.error().is_none() => return true,
-                _ => "is another node, or has another directory ID",
-            },
-            Err(error) => super::missing_voters::describe_failure(error),
-        };
-        let rejection = ChangeRejection::unreachable(voter.key.id, &endpoint, reason);
-        self.complete_change(Err(rejection));
-        true
+        voter.endpoint(name).map(drop).ok_or_else(missing)
     }
 
     fn complete_change(&mut self, result: Result<(), ChangeRejection>) {
@@ -195,9 +147,15 @@ impl Embedded {
     }
 
     /// Completes the pending change if its outcome is known. Returns a voter set to append.
-    pub(super) fn poll_voter_changes(&mut self, now: Now) -> Option<Vec<Voter>> {
+    pub(super) fn poll_voter_changes(
+        &mut self,
+        now: Now,
+        effects: &mut Effects,
+    ) -> Option<Vec<Voter>> {
         let Some(pending) = &self.changes.pending else {
-            return self.voters_with_own_update();
+            let voters = self.voters_with_own_update()?;
+            let is_reachable = self.poll_addresses(now, &voters, effects) == Poll::Ready(Ok(()));
+            return is_reachable.then_some(voters);
         };
         let is_same_epoch = self.quorum.epoch() == pending.epoch;
         let is_committed = |offset| self.quorum.high_watermark() > Some(offset);
@@ -205,21 +163,28 @@ impl Embedded {
             Ok(())
         } else if self.failed || self.quorum.established_epoch() != Some(pending.epoch) {
             Err(ChangeRejection::not_leader())
-        } else if pending.offset.is_some() || pending.probe.is_some() {
+        } else if pending.offset.is_some() {
             return None;
         } else {
-            match self.voters_after(pending) {
-                Ok(_)
-                    if pending.request
-                        == (VoterRequest::MakeDynamic {
-                            validate_only: true,
-                        }) =>
-                {
-                    Ok(())
+            let (request, voters) = (pending.request.clone(), self.voters_after(pending));
+            let untested = match &request {
+                VoterRequest::Add { voter, .. } => std::slice::from_ref(voter),
+                _ => voters.as_deref().unwrap_or_default(),
+            };
+            let probed = self.poll_addresses(now, untested, effects);
+            self.changes.pending.as_mut()?.awaits_probe = probed.is_pending();
+            match (probed, voters, request) {
+                (Poll::Pending, ..) => return None,
+                (Poll::Ready(Err(it)), _, VoterRequest::MakeDynamic { .. }) => Err(
+                    ChangeRejection::new(ErrorCode::InvalidUpdateVersion, it.message),
+                ),
+                (Poll::Ready(Err(rejection)), ..) => Err(rejection),
+                (_, Ok(_), VoterRequest::MakeDynamic { validate_only }) if validate_only => Ok(()),
+                (_, Ok(voters), _) => return Some(voters),
+                (_, Err((_, true)), _) if now.instant < self.changes.next_deadline() => {
+                    return None;
                 }
-                Ok(voters) => return Some(voters),
-                Err((_, true)) if now.instant < self.changes.next_deadline() => return None,
-                Err((rejection, _)) => Err(rejection),
+                (_, Err((rejection, _)), _) => Err(rejection),
             }
         };
         self.complete_change(result);
@@ -355,7 +320,10 @@ impl Embedded {
         if !self.quorum.is_dynamic() {
             self.changes.announced.insert(voter.key.id, (epoch, voter));
         } else if let Some(voters) = self.voters_with_update(&voter) {
-            if self.changes.pending.is_some() || !self.quorum.are_voters_committed() {
+            if self.changes.pending.is_some()
+                || !self.quorum.are_voters_committed()
+                || self.poll_addresses(now, &voters, effects) != Poll::Ready(Ok(()))
+            {
                 return Err(ErrorCode::RequestTimedOut);
             }
             self.write_voters(now, &voters, effects);

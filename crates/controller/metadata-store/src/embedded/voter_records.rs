@@ -7,7 +7,7 @@ use protocol::records::control::voters_record::{self, KRaftVersionFeature};
 use protocol::records::control::{KRaftVersionRecord, VotersRecord};
 use quorum_core::{ReplicaKey, VoterSet};
 use records::{Batch, ControlRecordType};
-use types::{BrokerId, Offset};
+use types::{BrokerId, DirectoryId, Offset};
 
 /// The `kraft.version` of a dynamic quorum.
 pub const DYNAMIC_KRAFT_VERSION: i16 = 1;
@@ -164,6 +164,24 @@ impl VoterHistory {
 
     pub(crate) fn get(&self, id: BrokerId) -> Option<&Voter> {
         self.latest().iter().find(|it| it.key.id == id)
+    }
+
+    /// Returns whether a node is in any of the sets.
+    pub(crate) fn has_included(&self, id: BrokerId) -> bool {
+        self.sets.iter().any(|(_, set)| set.get(id).is_some())
+    }
+
+    /// Returns the directory ID with which the log's node votes: the one that it used last if the
+    /// voters know it by that, and otherwise that of the enclosing directory, which is in `actual`.
+    pub(crate) fn voting_directory(
+        &self,
+        actual: ReplicaKey,
+        last_used: Option<DirectoryId>,
+    ) -> DirectoryId {
+        let entries = self.sets.iter().filter_map(|(_, set)| set.get(actual.id));
+        let is_own = |it: &DirectoryId| *it == actual.directory || Some(*it) == last_used;
+        let recorded = entries.map(|it| it.directory).rfind(is_own);
+        recorded.unwrap_or(actual.directory)
     }
 
     fn count_before(&self, end: Offset) -> usize {

@@ -174,6 +174,7 @@ impl Zookeeper {
         let rejection = self.check_request(request.cluster_id.as_deref(), request.leader_epoch);
         let (epoch, leader) = self.leader();
         let mut fetched = FetchedLog {
+            history: Bytes::new(),
             outcome: FetchPlan::Rejected(rejection.unwrap_or(QuorumError::NotLeader)),
             epoch,
             leader,

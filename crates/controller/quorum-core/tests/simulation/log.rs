@@ -12,6 +12,7 @@ pub(crate) struct Log {
     pub(crate) entries: Vec<Entry>,
     pub(crate) start: usize,
     pub(crate) flushed: usize,
+    pub(crate) committed: usize,
     /// The voter sets among `entries`, after the initial one if the member was formatted with it.
     pub(crate) voter_sets: Vec<(Offset, VoterSet)>,
 }
@@ -27,6 +28,10 @@ impl LogView for Log {
 
     fn flushed_end(&self) -> Offset {
         offset(self.flushed)
+    }
+
+    fn committed(&self) -> LogPosition {
+        position(&self.entries, self.committed.min(self.entries.len()))
     }
 
     fn epoch_end(&self, epoch: LeaderEpoch) -> Option<LogPosition> {

@@ -17,8 +17,8 @@ use quorum_core::{
 };
 use types::{BrokerId, DirectoryId, Instant, LeaderEpoch, Offset};
 
-pub(crate) use log::offset;
-use log::{Entry, Log, index};
+use log::{Entry, Log};
+pub(crate) use log::{index, offset};
 
 pub(crate) const SNAPSHOT_BYTES: u64 = 100;
 const CHUNK_BYTES: u64 = 40;
@@ -496,6 +496,7 @@ impl Simulation {
                     }
                 }
                 Action::HighWatermark(to) => {
+                    member.log.committed = member.log.committed.max(index(to));
                     self.check_committed(id, index(to));
                     // A leader that has just committed its own removal has already resigned.
                     let state = self.members[&id].quorum.as_ref().map(Quorum::state);
@@ -512,6 +513,7 @@ impl Simulation {
                     self.check_committed(id, self.committed.len());
                 }
                 Action::LeadershipLost(_) => member.established_epoch = None,
+                Action::LeaderRejected(leader) => panic!("member {id} rejects leader {leader}"),
                 Action::Fail(reason) => panic!("member {id} failed: {reason}\n{}", self.describe()),
             }
         }

@@ -58,6 +58,17 @@ pub(crate) struct RecoverQuorumCommand {
 pub(crate) enum StorageCommand {
     /// Write the cluster ID, and optionally the first voters, to a node's empty directories.
     Format(FormatCommand),
+    /// Set a stopped controller's metadata log aside, so that it joins the other controllers.
+    #[command(
+        after_help = "Use it on a controller that belongs to a second quorum. The log is renamed, \
+        not deleted.\nAt its next start, the node copies the quorum's log and becomes a voter.\n\n\
+        Examples:\n  highwater storage rejoin -c server.properties"
+    )]
+    Rejoin {
+        /// The node's properties file.
+        #[arg(short, long, value_name = "FILE")]
+        config: PathBuf,
+    },
     /// Print a new cluster ID or directory ID.
     RandomUuid,
 }

@@ -111,6 +111,22 @@ fn choose(survivors: &[Survivor]) -> Result<&Survivor, Failure> {
             "the logs belong to different clusters: {clusters}"
         )));
     }
+    for (one, other) in survivors
+        .iter()
+        .flat_map(|one| survivors.iter().map(move |it| (one, it)))
+    {
+        if let Some(offset) = one.log.history.find_conflict(&other.log.history) {
+            let (one, other) = (one.id, other.id);
+            return Err(Failure::new(
+                failure::REJECTED,
+                format!(
+                    "the logs of nodes {one} and {other} differ at offset {offset}, so they belong \
+                     to different quorums"
+                ),
+                "Specify only the controllers whose metadata you want to keep.",
+            ));
+        }
+    }
     let best = (survivors.iter().rev()).max_by_key(|it| (it.log.end, it.config.is_some()));
     best.ok_or_else(|| Failure::usage("specify at least one controller"))
 }

@@ -21,6 +21,7 @@ fn quorum(fetch_ages: &[i64]) -> Quorum {
     };
     Quorum {
         listener_name: None,
+        conflicting: Vec::new(),
         leader: 1,
         epoch: 5,
         high_watermark: 90,
@@ -180,6 +181,18 @@ fn unsupported_checks_do_not_make_cluster_unhealthy() {
     let reports = BrokerReports::from([(4, Ok(report(Err(unsupported))))]);
     let quorum = QuorumStatus::from_reports(&reports, -1);
     assert!(matches!(quorum, QuorumStatus::NoController));
+}
+
+#[test]
+fn second_quorum_is_unhealthy() {
+    let mut quorum = quorum(&[0]);
+    quorum.conflicting = vec![2, 3];
+    let expected = ["second quorum: the metadata of controllers 2 and 3 conflicts"];
+    assert_findings(
+        &status([Ok(report(Ok(quorum)))]),
+        Verdict::Unhealthy,
+        &expected,
+    );
 }
 
 #[test]

@@ -9,7 +9,8 @@ use crate::{Failure, root, tools};
 const CHART: &str = "packaging/helm/highwater";
 
 /// Valid arguments of `--set`, each with text that the manifests must contain.
-const VALID_VALUES: [(&str, &str); 10] = [
+const VALID_VALUES: [(&str, &str); 11] = [
+    ("replicas=3", "controller.quorum.auto.join.enable=true\n"),
     ("replicas=3", "highwater.balancer.mode=full\n"),
     (
         "replicas=3",

@@ -1,12 +1,14 @@
 //! The voters of a running quorum are added, removed and replaced.
 
+mod addresses;
 mod earlier_release;
+mod moved_log;
+mod second_quorum;
 mod steps;
 
 use environment_sim::Crash;
 use protocol::ErrorCode;
 use protocol::messages::create_topics::CreateTopicsRequest;
-use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
 use scenarios::{Fixture, PendingRequest, broker_id, create_topic_request};
 
 use steps::{
@@ -205,32 +207,6 @@ fn controllers_join_automatically_but_not_after_their_removal() {
     assert_eq!(voter_ids(&fixture), [1, 2]);
 }
 
-#[test]
-fn voter_updates_its_outdated_address() {
-    let mut fixture = start_dynamic(7, 3, 3, "");
-    for member in 0..3 {
-        let listener = format!(
-            "advertised.listeners=PLAINTEXT://n{}:9092,CONTROLLER://moved:1",
-            member + 1
-        );
-        let is_moved = |it: &Fixture, observer: usize| {
-            let voters = it.controller(observer).voters();
-            voters
-                .values()
-                .nth(member)
-                .is_some_and(|it| it.host == "moved")
-        };
-        fixture.stop_node(member);
-        fixture.cluster.configure(member, &listener);
-        fixture.start_node(member);
-        fixture.wait_until("the new address", |it| is_moved(it, (member + 1) % 3));
-    }
-    // All recorded addresses are now wrong, and those in `controller.quorum.voters` take over.
-    let active = wait_for_leader(&mut fixture);
-    fixture.cluster.crash(active, Crash::Process);
-    assert_ne!(wait_for_leader(&mut fixture), active);
-}
-
 /// Requests a topic and a change of the voters from `member`, without waiting. Returns the topic's
 /// request.
 fn request_changes(
@@ -321,12 +297,7 @@ fn voters_change_amid_crashes_and_partitions() {
 #[test]
 fn dynamic_quorum_is_described_in_every_version() {
     let mut fixture = start_dynamic(9, 4, 3, "");
-    let request = protocol::messages::describe_quorum::DescribeQuorumRequest {
-        topics: vec![TopicData {
-            topic_name: "__cluster_metadata".into(),
-            partitions: vec![PartitionData::default()],
-        }],
-    };
+    let request = steps::describe_request();
     for version in 0..=2 {
         let response = fixture.send(version, &request);
         let voters = &response.topics[0].partitions[0].current_voters;
@@ -349,26 +320,19 @@ fn removed_leader_does_not_join_again() {
 }
 
 #[test]
-fn new_disk_that_has_led_its_own_quorum_does_not_follow_the_real_one() {
-    let mut fixture = start_dynamic(11, 3, 1, AUTO_JOIN);
-    fixture.wait_until("all have joined", |it| voter_ids(it) == [1, 2, 3]);
-    fixture.run_for_ms(1_000);
-    let identity = partition_log::ClusterIdentity {
-        cluster_id: fixture.cluster.controller(0).and_then(|it| it.cluster_id()),
-        node_id: types::BrokerId(1),
-    };
-    let process = fixture.cluster.process(0);
-    fixture.cluster.crash(0, Crash::Machine);
-    fixture.cluster.simulation.lose_disk(process);
-    let directory = types::Uuid::from_u128(1_000);
-    partition_log::LogDirectory::format(&fixture.disk(0), "/data".as_ref(), &identity, directory)
-        .expect("an empty disk");
-    fixture.wait_until("another leader", |it| !voter_ids(it).is_empty());
-    // Its file still names it as the only voter.
-    fixture.start_node(0);
-    // Bypass the invariant that no node exits.
-    let simulation = &mut fixture.cluster.simulation;
-    simulation.run_for(std::time::Duration::from_secs(10));
-    let reason = fixture.cluster.reap_exited_node(0).expect("the node exits");
-    assert!(reason.contains("started a quorum of its own"), "{reason}");
+fn broker_with_ids_of_voter_does_not_count_towards_majority() {
+    for (seed, start) in (11..).zip([start_static, start_dynamic]) {
+        println!("seed {seed}");
+        let mut fixture = start(seed, 3, 3, "");
+        let active = wait_for_leader(&mut fixture);
+        let (broker, third) = ((active + 1) % 3, (active + 2) % 3);
+        fixture.stop_node(broker);
+        let listener = format!("listeners=PLAINTEXT://n{}:9092", broker + 1);
+        let properties = joining_properties(broker, 3) + "process.roles=broker\n" + &listener;
+        fixture.cluster.replace_properties(broker, &properties);
+        fixture.start_node(broker);
+        fixture.wait_until("the broker", |it| it.broker(broker).has_started());
+        fixture.cluster.crash(third, Crash::Process);
+        fixture.wait_until("a resignation", |it| it.find_active_controller().is_none());
+    }
 }

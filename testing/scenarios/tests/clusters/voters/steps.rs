@@ -1,16 +1,22 @@
 //! A cluster of combined nodes under load, whose first nodes form a static quorum.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
+use environment::Clock as _;
 use environment_sim::Crash;
+use node::NodeEnvironment;
 use protocol::ErrorCode;
 use protocol::messages::add_raft_voter::{AddRaftVoterRequest, Listener};
+use protocol::messages::describe_quorum::DescribeQuorumRequest;
+use protocol::messages::describe_quorum::request::{PartitionData, TopicData};
 use protocol::messages::remove_raft_voter::RemoveRaftVoterRequest;
 use scenarios::{
     Fixture, Layout, SAFE_DOWNGRADE, UPGRADE, broker_id, stored_directory_id,
     update_feature_request, workload_settings,
 };
+use settings::{BrokerConfig, Properties};
 use simulator::Cluster;
 use types::Uuid;
 
@@ -166,4 +172,41 @@ pub(super) fn add_voter(fixture: &mut Fixture, member: usize) -> Result<(), Reje
 
 pub(super) fn remove_voter(fixture: &mut Fixture, member: usize) -> Result<(), Rejection> {
     send_remove(fixture, &remove_request(fixture, member))
+}
+
+pub(super) fn describe_request() -> DescribeQuorumRequest {
+    DescribeQuorumRequest {
+        topics: vec![TopicData {
+            topic_name: "__cluster_metadata".into(),
+            partitions: vec![PartitionData::default()],
+        }],
+    }
+}
+
+/// Returns the inputs of a command that works on the directories of a stopped node.
+pub(super) fn offline_node(
+    fixture: &mut Fixture,
+    member: usize,
+    properties: &str,
+) -> (BrokerConfig, NodeEnvironment) {
+    let properties = Properties::parse(properties).expect("well formed");
+    let host = format!("n{}", member + 1);
+    let (config, _) = BrokerConfig::from_properties(&properties, &host).expect("valid");
+    let process = fixture.cluster.process(member);
+    let simulated = fixture.cluster.simulation.environment(process);
+    let environment = NodeEnvironment {
+        disk: Arc::new(simulated.disk),
+        entropy: Arc::new(simulated.entropy),
+        now: simulated.clock.now(),
+        clock: Arc::new(simulated.clock),
+        key_servers: Arc::new(node::NoKeyServers),
+        security: Arc::new(broker::NoSecurityPlatform),
+        diagnostics: None,
+    };
+    (config, environment)
+}
+
+pub(super) fn has_topic(fixture: &Fixture, member: usize, name: &str) -> bool {
+    let image = fixture.controller(member).image();
+    image.topics().iter().any(|it| it.name.as_str() == name)
 }

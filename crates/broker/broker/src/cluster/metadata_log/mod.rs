@@ -373,10 +373,11 @@ impl MetadataFetcher {
             let mut state = locked(&self.state);
             is_zookeeper = state.source.is_zookeeper;
             is_new_epoch = ControllerEpoch(leader.leader_epoch) > state.position.leader_epoch;
-            state.position.leader_epoch = state
-                .position
-                .leader_epoch
-                .max(ControllerEpoch(leader.leader_epoch));
+            // Until a leader has sent records, the known epoch may be that of a second quorum.
+            let is_unconfirmed = !is_zookeeper && state.position.next_offset == Offset::ZERO;
+            if is_new_epoch || is_unconfirmed && leader.leader_id == queried.0 {
+                state.position.leader_epoch = ControllerEpoch(leader.leader_epoch);
+            }
         }
         // Only ZooKeeper mode needs this. A KRaft quorum stores the leader epoch in its own logs.
         if is_new_epoch && is_zookeeper {

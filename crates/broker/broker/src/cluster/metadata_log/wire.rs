@@ -53,6 +53,12 @@ fn metadata_replica_id(shared: &Shared) -> i32 {
     }
 }
 
+/// Returns a directory ID that no voter has. This node may have been a voter, and Kafka and earlier
+/// releases would count a fetch with its real ID, although a broker does not store the log.
+fn observer_directory_id(shared: &Shared) -> Uuid {
+    Uuid(shared.directory_id.0.map(|byte| !byte))
+}
+
 pub(super) fn metadata_fetch_request(
     shared: &Shared,
     position: FetchPosition,
@@ -66,7 +72,7 @@ pub(super) fn metadata_fetch_request(
         last_fetched_epoch: position.last_epoch.0.max(0),
         log_start_offset: 0,
         partition_max_bytes: max_bytes,
-        replica_directory_id: shared.directory_id,
+        replica_directory_id: observer_directory_id(shared),
         ..FetchPartition::default()
     };
     let topic = FetchTopic {
@@ -81,6 +87,7 @@ pub(super) fn metadata_fetch_request(
             replica_epoch: -1,
         },
         max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+        // A controller recognizes a broker by this, and never counts it as a voter.
         min_bytes: i32::from(!wait.is_zero()),
         max_bytes,
         topics: vec![topic],

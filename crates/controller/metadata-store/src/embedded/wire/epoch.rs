@@ -1,5 +1,6 @@
 //! Conversions for the BeginQuorumEpoch (53) and EndQuorumEpoch (54) APIs.
 
+use bytes::Bytes;
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::{begin_quorum_epoch, end_quorum_epoch};
@@ -18,6 +19,7 @@ pub(super) fn begin_request(
     request: &BeginQuorumEpochRequest,
     to: BrokerId,
     listeners: &[VoterListener],
+    epoch_history: Bytes,
 ) -> begin_quorum_epoch::BeginQuorumEpochRequest {
     use begin_quorum_epoch::request::{LeaderEndpoint, PartitionData, TopicData};
     let partition = PartitionData {
@@ -39,6 +41,7 @@ pub(super) fn begin_request(
             partitions: vec![partition],
         }],
         leader_endpoints: endpoints.collect(),
+        epoch_history,
     }
 }
 
@@ -71,6 +74,7 @@ pub(crate) fn invalid_begin_response() -> begin_quorum_epoch::BeginQuorumEpochRe
 pub(crate) fn begin_response(
     result: QuorumEpochResponse,
     voters: &Voters,
+    epoch_history: Bytes,
 ) -> begin_quorum_epoch::BeginQuorumEpochResponse {
     use begin_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
     let (error_code, partition_error) = error_codes(result.error);
@@ -98,6 +102,7 @@ pub(crate) fn begin_response(
             Vec::new()
         },
         node_endpoints: endpoint.into_iter().collect(),
+        epoch_history,
     }
 }
 
@@ -130,6 +135,7 @@ pub(super) fn read_epoch_response(
 pub(super) fn end_request(
     request: &EndQuorumEpochRequest,
     listeners: &[VoterListener],
+    epoch_history: Bytes,
 ) -> end_quorum_epoch::EndQuorumEpochRequest {
     use end_quorum_epoch::request::{LeaderEndpoint, PartitionData, ReplicaInfo, TopicData};
     let candidate = |voter: &ReplicaKey| ReplicaInfo {
@@ -155,6 +161,7 @@ pub(super) fn end_request(
             partitions: vec![partition],
         }],
         leader_endpoints: endpoints.collect(),
+        epoch_history,
     }
 }
 
@@ -193,6 +200,7 @@ pub(crate) fn invalid_end_response() -> end_quorum_epoch::EndQuorumEpochResponse
 pub(crate) fn end_response(
     result: QuorumEpochResponse,
     voters: &Voters,
+    epoch_history: Bytes,
 ) -> end_quorum_epoch::EndQuorumEpochResponse {
     use end_quorum_epoch::response::{NodeEndpoint, PartitionData, TopicData};
     let (error_code, partition_error) = error_codes(result.error);
@@ -220,5 +228,6 @@ pub(crate) fn end_response(
             Vec::new()
         },
         node_endpoints: endpoint.into_iter().collect(),
+        epoch_history,
     }
 }

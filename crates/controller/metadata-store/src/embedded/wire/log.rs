@@ -28,6 +28,7 @@ pub(super) fn fetch_request(
     request: &FetchRequest,
     wait: Duration,
     max_bytes: i32,
+    epoch_history: Bytes,
 ) -> fetch::FetchRequest {
     let partition = fetch::request::FetchPartition {
         partition: 0,
@@ -50,10 +51,11 @@ pub(super) fn fetch_request(
             replica_id: encode_node_id(request.replica.map(|it| it.id)),
             replica_epoch: -1,
         },
-        max_wait_ms: i32::try_from(wait.as_millis()).unwrap_or(i32::MAX),
+        max_wait_ms: i32::try_from(wait.as_millis().max(1)).unwrap_or(i32::MAX),
         min_bytes: 0,
         max_bytes,
         topics: vec![topic],
+        epoch_history,
         ..fetch::FetchRequest::default()
     }
 }
@@ -238,6 +240,9 @@ pub fn read_fetch_request(
     let parsed = FetchRequest {
         cluster_id: to_owned_string(&request.cluster_id),
         replica: decode_node_id(replica).map(|id| ReplicaKey { id, directory }),
+        // Controllers and Kafka's nodes always wait without a minimum size. The brokers of all
+        // Highwater releases either set a minimum or do not wait.
+        stores_log: request.min_bytes == 0 && request.max_wait_ms > 0,
         leader_epoch: LeaderEpoch(partition.current_leader_epoch),
         log_end: LogPosition {
             epoch: LeaderEpoch(partition.last_fetched_epoch),
@@ -247,6 +252,7 @@ pub fn read_fetch_request(
     Some(MetadataFetchRequest {
         fetch: LogFetch {
             request: parsed,
+            history: Bytes::copy_from_slice(&request.epoch_history),
             bytes_max: u64::from(bytes.unsigned_abs()),
         },
         max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
@@ -295,6 +301,7 @@ pub fn fetch_response(
             let error_code = to_error_code(error).code();
             return fetch::FetchResponse {
                 error_code,
+                epoch_history: fetched.history,
                 ..fetch::FetchResponse::default()
             };
         }
@@ -315,6 +322,7 @@ pub fn fetch_response(
             partitions: vec![partition],
         }],
         node_endpoints: endpoint.into_iter().collect(),
+        epoch_history: fetched.history,
         ..fetch::FetchResponse::default()
     }
 }

@@ -20,6 +20,7 @@ use types::{BrokerId, LeaderEpoch};
 use super::{EmbeddedSettings, VoterListener};
 
 mod epoch;
+mod history;
 mod log;
 mod vote;
 mod voters;
@@ -28,6 +29,7 @@ pub(crate) use epoch::{
     begin_response, end_response, invalid_begin_response, invalid_end_response, read_begin_request,
     read_end_request,
 };
+pub(crate) use history::{decode_history, encode_history};
 pub use log::{
     MetadataFetchRequest, fetch_response, read_fetch_request, read_snapshot_request,
     snapshot_error_response, snapshot_response,
@@ -92,22 +94,25 @@ pub(crate) fn build_request(
     settings: &EmbeddedSettings,
     own_listeners: impl FnOnce() -> Vec<VoterListener>,
     level: Option<MetadataVersion>,
+    history: Bytes,
 ) -> Arc<dyn OutgoingRequest> {
     let client = CLIENT_ID;
     match request {
         Request::Vote(request) => {
-            peers::negotiated_request(vote::vote_request(request, to), client, level)
+            peers::negotiated_request(vote::vote_request(request, to, history), client, level)
         }
         Request::BeginQuorumEpoch(request) => peers::negotiated_request(
-            epoch::begin_request(request, to, &own_listeners()),
+            epoch::begin_request(request, to, &own_listeners(), history),
             client,
             level,
         ),
-        Request::EndQuorumEpoch(request) => {
-            peers::negotiated_request(epoch::end_request(request, &own_listeners()), client, level)
-        }
+        Request::EndQuorumEpoch(request) => peers::negotiated_request(
+            epoch::end_request(request, &own_listeners(), history),
+            client,
+            level,
+        ),
         Request::Fetch(request) => {
-            let request = log::fetch_request(request, wait, settings.fetch_bytes_max);
+            let request = log::fetch_request(request, wait, settings.fetch_bytes_max, history);
             peers::negotiated_request(request, client, level)
         }
         Request::FetchSnapshot(request) => {
@@ -132,6 +137,8 @@ pub(crate) struct DecodedResponse {
     pub(crate) payload: Option<Bytes>,
     /// The address of the leader that the response names.
     pub(crate) leader: Option<(BrokerId, Endpoint)>,
+    /// The responder's encoded history, or nothing.
+    pub(crate) history: Bytes,
 }
 
 impl DecodedResponse {
@@ -202,22 +209,27 @@ fn try_decode_response(
     api: Api,
     encoded: environment::Response,
 ) -> Result<Option<DecodedResponse>, DecodeError> {
+    let mut history = Bytes::new();
     let (leader, response, payload) = match api {
         Api::Vote => {
             let response = parse_response::<votes::VoteRequest>(encoded)?;
+            history = response.epoch_history.clone();
             let vote = Response::Vote(vote::read_vote_response(&response));
             (reported_leader!(response), vote, None)
         }
         Api::BeginQuorumEpoch => {
             let response = parse_response::<begin_quorum_epoch::BeginQuorumEpochRequest>(encoded)?;
+            history = response.epoch_history.clone();
             (reported_leader!(response), epoch_response!(response), None)
         }
         Api::EndQuorumEpoch => {
             let response = parse_response::<end_quorum_epoch::EndQuorumEpochRequest>(encoded)?;
+            history = response.epoch_history.clone();
             (reported_leader!(response), epoch_response!(response), None)
         }
         Api::Fetch => {
             let response = parse_response::<fetch::FetchRequest>(encoded)?;
+            history = response.epoch_history.clone();
             let leader = reported_leader!(response);
             let (response, records) = log::read_fetch_response(response);
             (leader, Response::Fetch(response), records)
@@ -244,6 +256,7 @@ fn try_decode_response(
         response,
         payload,
         leader,
+        history,
     }))
 }
 

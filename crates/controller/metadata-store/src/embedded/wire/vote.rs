@@ -1,5 +1,6 @@
 //! Conversions for the Vote (52) API.
 
+use bytes::Bytes;
 use metadata::internal_topics::CLUSTER_METADATA;
 use protocol::ErrorCode;
 use protocol::messages::vote;
@@ -11,7 +12,11 @@ use super::{
     to_owned_string, to_text,
 };
 
-pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteRequest {
+pub(super) fn vote_request(
+    request: &VoteRequest,
+    to: BrokerId,
+    epoch_history: Bytes,
+) -> vote::VoteRequest {
     let partition = vote::request::PartitionData {
         partition_index: 0,
         replica_epoch: request.epoch.0,
@@ -29,6 +34,7 @@ pub(super) fn vote_request(request: &VoteRequest, to: BrokerId) -> vote::VoteReq
     vote::VoteRequest {
         cluster_id: to_text(&request.cluster_id),
         voter_id: to.0,
+        epoch_history,
         topics: vec![topic],
     }
 }
@@ -77,7 +83,11 @@ pub(crate) fn invalid_vote_response() -> vote::VoteResponse {
     }
 }
 
-pub(crate) fn vote_response(result: &VoteResponse, voters: &Voters) -> vote::VoteResponse {
+pub(crate) fn vote_response(
+    result: &VoteResponse,
+    voters: &Voters,
+    epoch_history: Bytes,
+) -> vote::VoteResponse {
     let (error_code, partition_error) = error_codes(result.error);
     let partition = vote::response::PartitionData {
         partition_index: 0,
@@ -104,6 +114,7 @@ pub(crate) fn vote_response(result: &VoteResponse, voters: &Voters) -> vote::Vot
             Vec::new()
         },
         node_endpoints: endpoints.into_iter().collect(),
+        epoch_history,
     }
 }
 
@@ -148,8 +159,9 @@ mod tests {
             },
             pre_vote: false,
         };
-        let is_accepted =
-            |to| read_vote_request(&vote_request(&request, to), BrokerId(2)).is_some();
+        let is_accepted = |to| {
+            read_vote_request(&vote_request(&request, to, Bytes::new()), BrokerId(2)).is_some()
+        };
         assert!(is_accepted(BrokerId(2)));
         assert!(is_accepted(BrokerId::NONE), "version 0 has no voter id");
         assert!(!is_accepted(BrokerId(3)));

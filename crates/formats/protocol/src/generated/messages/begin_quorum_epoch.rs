@@ -17,6 +17,8 @@ pub mod request {
         pub topics: Vec<TopicData>,
         /// `LeaderEndpoints`, array of LeaderEndpoint, versions 1+, ignorable.
         pub leader_endpoints: Vec<LeaderEndpoint>,
+        /// `EpochHistory`, bytes, versions 1+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Default for BeginQuorumEpochRequest {
@@ -26,6 +28,7 @@ pub mod request {
                 voter_id: -1,
                 topics: Default::default(),
                 leader_endpoints: Default::default(),
+                epoch_history: Default::default(),
             }
         }
     }
@@ -49,7 +52,18 @@ pub mod request {
                     version,
                 )?;
             }
-            reader.skip_tags_if(flexible, "BeginQuorumEpochRequest")?;
+            if flexible {
+                let mut tags = reader.tags("BeginQuorumEpochRequest")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18600 => {
+                            value.epoch_history =
+                                reader.bytes("BeginQuorumEpochRequest.EpochHistory", true)?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -77,7 +91,18 @@ pub mod request {
                     version,
                 )?;
             }
-            writer.empty_tags_if(flexible);
+            if flexible {
+                let count = writer.begin_tags();
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes(
+                        "BeginQuorumEpochRequest.EpochHistory",
+                        true,
+                        &self.epoch_history,
+                    )?;
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }
@@ -195,6 +220,8 @@ pub mod response {
         pub topics: Vec<TopicData>,
         /// `NodeEndpoints`, array of NodeEndpoint, versions 1+, tag 0.
         pub node_endpoints: Vec<NodeEndpoint>,
+        /// `EpochHistory`, bytes, versions 1+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Struct for BeginQuorumEpochResponse {
@@ -215,6 +242,10 @@ pub mod response {
                                 8,
                                 version,
                             )?
+                        }
+                        18600 => {
+                            value.epoch_history =
+                                reader.bytes("BeginQuorumEpochResponse.EpochHistory", true)?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -244,6 +275,15 @@ pub mod response {
                         true,
                         &self.node_endpoints,
                         version,
+                    )?;
+                    writer.end_tag(start);
+                }
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes(
+                        "BeginQuorumEpochResponse.EpochHistory",
+                        true,
+                        &self.epoch_history,
                     )?;
                     writer.end_tag(start);
                 }

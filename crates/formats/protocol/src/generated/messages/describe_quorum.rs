@@ -93,6 +93,8 @@ pub mod response {
         pub topics: Vec<TopicData>,
         /// `Nodes`, array of Node, versions 2+.
         pub nodes: Vec<Node>,
+        /// `ConflictingControllers`, array of int32, versions 0+, tag 18600.
+        pub conflicting_controllers: Vec<i32>,
     }
 
     impl Default for DescribeQuorumResponse {
@@ -102,6 +104,7 @@ pub mod response {
                 error_message: Some(Default::default()),
                 topics: Default::default(),
                 nodes: Default::default(),
+                conflicting_controllers: Default::default(),
             }
         }
     }
@@ -118,7 +121,16 @@ pub mod response {
             if version >= 2 {
                 value.nodes = reader.structs("DescribeQuorumResponse.Nodes", true, 6, version)?;
             }
-            reader.skip_tags("DescribeQuorumResponse")?;
+            let mut tags = reader.tags("DescribeQuorumResponse")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18600 => {
+                        value.conflicting_controllers =
+                            reader.values("DescribeQuorumResponse.ConflictingControllers", true)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -137,7 +149,17 @@ pub mod response {
             } else if !self.nodes.is_empty() {
                 return not_in_version("DescribeQuorumResponse.Nodes", version);
             }
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.conflicting_controllers.is_empty() {
+                let start = writer.begin_tag(&count, 18600);
+                writer.values(
+                    "DescribeQuorumResponse.ConflictingControllers",
+                    true,
+                    &self.conflicting_controllers,
+                )?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }

@@ -15,6 +15,8 @@ pub mod request {
         pub topics: Vec<TopicData>,
         /// `LeaderEndpoints`, array of LeaderEndpoint, versions 1+, ignorable.
         pub leader_endpoints: Vec<LeaderEndpoint>,
+        /// `EpochHistory`, bytes, versions 1+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Struct for EndQuorumEpochRequest {
@@ -31,7 +33,18 @@ pub mod request {
                     version,
                 )?;
             }
-            reader.skip_tags_if(flexible, "EndQuorumEpochRequest")?;
+            if flexible {
+                let mut tags = reader.tags("EndQuorumEpochRequest")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18600 => {
+                            value.epoch_history =
+                                reader.bytes("EndQuorumEpochRequest.EpochHistory", true)?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -56,7 +69,18 @@ pub mod request {
                     version,
                 )?;
             }
-            writer.empty_tags_if(flexible);
+            if flexible {
+                let count = writer.begin_tags();
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes(
+                        "EndQuorumEpochRequest.EpochHistory",
+                        true,
+                        &self.epoch_history,
+                    )?;
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }
@@ -219,6 +243,8 @@ pub mod response {
         pub topics: Vec<TopicData>,
         /// `NodeEndpoints`, array of NodeEndpoint, versions 1+, tag 0.
         pub node_endpoints: Vec<NodeEndpoint>,
+        /// `EpochHistory`, bytes, versions 1+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Struct for EndQuorumEpochResponse {
@@ -238,6 +264,10 @@ pub mod response {
                                 8,
                                 version,
                             )?
+                        }
+                        18600 => {
+                            value.epoch_history =
+                                reader.bytes("EndQuorumEpochResponse.EpochHistory", true)?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -267,6 +297,15 @@ pub mod response {
                         true,
                         &self.node_endpoints,
                         version,
+                    )?;
+                    writer.end_tag(start);
+                }
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes(
+                        "EndQuorumEpochResponse.EpochHistory",
+                        true,
+                        &self.epoch_history,
                     )?;
                     writer.end_tag(start);
                 }

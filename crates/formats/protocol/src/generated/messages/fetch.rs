@@ -36,6 +36,8 @@ pub mod request {
         pub forgotten_topics_data: Vec<ForgottenTopic>,
         /// `RackId`, string, versions 11+, ignorable.
         pub rack_id: Text,
+        /// `EpochHistory`, bytes, versions 12+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Default for FetchRequest {
@@ -53,6 +55,7 @@ pub mod request {
                 topics: Default::default(),
                 forgotten_topics_data: Default::default(),
                 rack_id: Default::default(),
+                epoch_history: Default::default(),
             }
         }
     }
@@ -90,6 +93,9 @@ pub mod request {
                         }
                         1 if version >= 15 => {
                             value.replica_state = ReplicaState::read(reader, version)?
+                        }
+                        18600 => {
+                            value.epoch_history = reader.bytes("FetchRequest.EpochHistory", true)?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -144,6 +150,11 @@ pub mod request {
                 if version >= 15 && self.replica_state != ReplicaState::default() {
                     let start = writer.begin_tag(&count, 1);
                     self.replica_state.write(writer, version)?;
+                    writer.end_tag(start);
+                }
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes("FetchRequest.EpochHistory", true, &self.epoch_history)?;
                     writer.end_tag(start);
                 }
             }
@@ -388,6 +399,8 @@ pub mod response {
         pub responses: Vec<FetchableTopicResponse>,
         /// `NodeEndpoints`, array of NodeEndpoint, versions 16+, tag 0.
         pub node_endpoints: Vec<NodeEndpoint>,
+        /// `EpochHistory`, bytes, versions 12+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Struct for FetchResponse {
@@ -407,6 +420,10 @@ pub mod response {
                         0 if version >= 16 => {
                             value.node_endpoints =
                                 reader.structs("FetchResponse.NodeEndpoints", true, 11, version)?
+                        }
+                        18600 => {
+                            value.epoch_history =
+                                reader.bytes("FetchResponse.EpochHistory", true)?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -443,6 +460,11 @@ pub mod response {
                         &self.node_endpoints,
                         version,
                     )?;
+                    writer.end_tag(start);
+                }
+                if !self.epoch_history.is_empty() {
+                    let start = writer.begin_tag(&count, 18600);
+                    writer.bytes("FetchResponse.EpochHistory", true, &self.epoch_history)?;
                     writer.end_tag(start);
                 }
             }

@@ -15,6 +15,8 @@ pub mod request {
         pub voter_id: i32,
         /// `Topics`, array of TopicData, versions 0+.
         pub topics: Vec<TopicData>,
+        /// `EpochHistory`, bytes, versions 0+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Default for VoteRequest {
@@ -23,6 +25,7 @@ pub mod request {
                 cluster_id: None,
                 voter_id: -1,
                 topics: Default::default(),
+                epoch_history: Default::default(),
             }
         }
     }
@@ -35,7 +38,15 @@ pub mod request {
                 value.voter_id = reader.i32("VoteRequest.VoterId")?;
             }
             value.topics = reader.structs("VoteRequest.Topics", true, 3, version)?;
-            reader.skip_tags("VoteRequest")?;
+            let mut tags = reader.tags("VoteRequest")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18600 => {
+                        value.epoch_history = reader.bytes("VoteRequest.EpochHistory", true)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
@@ -45,7 +56,13 @@ pub mod request {
                 writer.i32(self.voter_id);
             }
             writer.structs("VoteRequest.Topics", true, &self.topics, version)?;
-            writer.empty_tags();
+            let count = writer.begin_tags();
+            if !self.epoch_history.is_empty() {
+                let start = writer.begin_tag(&count, 18600);
+                writer.bytes("VoteRequest.EpochHistory", true, &self.epoch_history)?;
+                writer.end_tag(start);
+            }
+
             Ok(())
         }
     }
@@ -151,6 +168,8 @@ pub mod response {
         pub topics: Vec<TopicData>,
         /// `NodeEndpoints`, array of NodeEndpoint, versions 1+, tag 0.
         pub node_endpoints: Vec<NodeEndpoint>,
+        /// `EpochHistory`, bytes, versions 0+, tag 18600, ignorable.
+        pub epoch_history: Bytes,
     }
 
     impl Struct for VoteResponse {
@@ -164,6 +183,9 @@ pub mod response {
                     0 if version >= 1 => {
                         value.node_endpoints =
                             reader.structs("VoteResponse.NodeEndpoints", true, 8, version)?
+                    }
+                    18600 => {
+                        value.epoch_history = reader.bytes("VoteResponse.EpochHistory", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -186,6 +208,11 @@ pub mod response {
                     &self.node_endpoints,
                     version,
                 )?;
+                writer.end_tag(start);
+            }
+            if !self.epoch_history.is_empty() {
+                let start = writer.begin_tag(&count, 18600);
+                writer.bytes("VoteResponse.EpochHistory", true, &self.epoch_history)?;
                 writer.end_tag(start);
             }
 

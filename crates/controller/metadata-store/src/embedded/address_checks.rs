@@ -1,0 +1,134 @@
+//! Tests a controller's address before it enters the voter set.
+//!
+//! The leader sends BeginQuorumEpoch to the address, which only the replica that it names accepts.
+
+use std::collections::BTreeMap;
+use std::net::IpAddr;
+use std::task::Poll;
+use std::time::Duration;
+
+use environment::{CallError, CallId, Endpoint, Lane, Response};
+use quorum_core::{BeginQuorumEpochRequest, QuorumError, ReplicaKey, Request};
+use types::{BrokerId, Instant, Now};
+
+use super::missing_voters::describe_failure;
+use super::{ChangeRejection, Embedded, Voter, wire};
+use crate::Effects;
+
+const PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
+/// How long a result is used. A voter that reports a new address retries within this time.
+const RESULT_EXPIRY: Duration = Duration::from_secs(10);
+
+#[derive(Debug)]
+struct Probe {
+    target: (ReplicaKey, Endpoint),
+    call: CallId,
+    result: Poll<Result<(), ChangeRejection>>,
+    expires_at: Instant,
+}
+
+/// The latest probe of each node.
+#[derive(Debug, Default)]
+pub(super) struct AddressChecks(BTreeMap<BrokerId, Probe>);
+
+fn is_loopback(endpoint: &Endpoint) -> bool {
+    let address = endpoint.host.parse::<IpAddr>();
+    endpoint.host == "localhost" || address.is_ok_and(|it| it.is_loopback())
+}
+
+impl Embedded {
+    /// Tests the addresses in `voters` that the voter set does not have yet. Call it again when a
+    /// probe has completed.
+    pub(super) fn poll_addresses(
+        &mut self,
+        now: Now,
+        voters: &[Voter],
+        effects: &mut Effects,
+    ) -> Poll<Result<(), ChangeRejection>> {
+        let mut result = Poll::Ready(Ok(()));
+        for voter in voters {
+            if self.poll_address(now, voter, effects)?.is_pending() {
+                result = Poll::Pending;
+            }
+        }
+        result
+    }
+
+    fn poll_address(
+        &mut self,
+        now: Now,
+        voter: &Voter,
+        effects: &mut Effects,
+    ) -> Poll<Result<(), ChangeRejection>> {
+        let (id, listener) = (voter.key.id, &self.settings.listener_name);
+        let recorded = self.log.voters.get(id).and_then(|it| it.endpoint(listener));
+        let Some(endpoint) = voter.endpoint(listener).filter(|it| Some(*it) != recorded) else {
+            return Poll::Ready(Ok(()));
+        };
+        if id == self.settings.node {
+            // Some networks do not let a node reach its own public address.
+            if self.quorum.is_sole_voter() || self.settings.voters.get(&id) == Some(endpoint) {
+                return Poll::Ready(Ok(()));
+            }
+            if is_loopback(endpoint) && !self.voters().values().any(is_loopback) {
+                let reason = "is a loopback address, which the other voters cannot use";
+                return Poll::Ready(Err(ChangeRejection::unreachable(id, endpoint, reason)));
+            }
+        }
+        let target = (voter.key, endpoint.clone());
+        let is_current = |it: &&Probe| it.target == target && now.instant < it.expires_at;
+        if let Some(probe) = self.address_checks.0.get(&id).filter(is_current) {
+            return probe.result.clone();
+        }
+        let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
+            cluster_id: self.quorum.membership().cluster_id.clone(),
+            voter_directory: voter.key.directory,
+            leader: self.settings.node,
+            epoch: self.quorum.epoch(),
+        });
+        let (to, request) = ((id, endpoint.clone()), self.encode_request(&request, id));
+        let probe = Probe {
+            target,
+            call: self.call(
+                to,
+                Lane::Voters,
+                request,
+                now.instant + PROBE_TIMEOUT,
+                effects,
+            ),
+            result: Poll::Pending,
+            expires_at: Instant::NEVER,
+        };
+        self.address_checks.0.insert(id, probe);
+        Poll::Pending
+    }
+
+    /// Handles the completion of a call, and returns whether it was a probe.
+    pub(super) fn on_probe_completed(
+        &mut self,
+        now: Now,
+        call: CallId,
+        result: &Result<Response, CallError>,
+    ) -> bool {
+        let mut probes = self.address_checks.0.iter_mut();
+        let Some((&id, probe)) = probes.find(|(_, it)| it.call == call) else {
+            return false;
+        };
+        // A leader rejects its own announcement.
+        let expected = (id == self.settings.node).then_some(QuorumError::Invalid);
+        let failure = match result {
+            Ok(response) => match wire::decode_response(wire::Api::BeginQuorumEpoch, response) {
+                Ok(decoded) if decoded.error() == expected => None,
+                _ => Some("is another node, or has another directory ID or metadata log"),
+            },
+            Err(error) => Some(describe_failure(error)),
+        };
+        let rejection = failure.map(|it| ChangeRejection::unreachable(id, &probe.target.1, it));
+        if let Some(reason) = &rejection {
+            tracing::warn!(%reason, "not recording the address of a controller");
+        }
+        probe.result = Poll::Ready(rejection.map_or(Ok(()), Err));
+        probe.expires_at = now.instant + RESULT_EXPIRY;
+        true
+    }
+}

@@ -1,0 +1,176 @@
+//! Stores the log's [`EpochHistory`], so that a restarted member knows what it has committed.
+//!
+//! Nothing waits for this file. It is written shortly after a commit, and at shutdown. An outdated
+//! or missing file only makes the member recognize fewer conflicts.
+
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use codec::Message as _;
+use environment::{Disk, File, Job, JobId, Output};
+use fail_stop::Mutex;
+use protocol::records::control::LeaderChangeMessage;
+use quorum_core::{EpochHistory, EpochMarker, EpochSpan};
+use records::{Batch, ControlRecordType};
+use types::{Instant, Now};
+
+use super::{Embedded, wire};
+use crate::Effects;
+
+const FILE_NAME: &str = "epoch-history";
+/// Delay between a change and the write, which keeps the write out of the commits of a failover.
+const WRITE_DELAY: Duration = Duration::from_secs(1);
+
+/// The content of the file.
+#[derive(Debug, Default)]
+pub(crate) struct StoredHistory {
+    pub(super) history: EpochHistory,
+    /// Whether the leader of another quorum was claiming this member.
+    pub(super) is_claimed: bool,
+}
+
+impl StoredHistory {
+    pub(super) fn load(disk: &dyn Disk, directory: &Path) -> io::Result<Self> {
+        let path = directory.join(FILE_NAME);
+        match disk.read(&path) {
+            Ok(content) => Ok(Self::decode(&content).unwrap_or_else(|| {
+                tracing::warn!("{} is corrupt: rebuilding it from the log", path.display());
+                Self::default()
+            })),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Self::default()),
+            Err(error) => Err(error),
+        }
+    }
+
+    fn decode(content: &[u8]) -> Option<Self> {
+        let (body, checksum) = content.split_last_chunk()?;
+        let (is_claimed, history) = body.split_last()?;
+        let stored = Self {
+            history: wire::decode_history(history)?.1,
+            is_claimed: *is_claimed != 0,
+        };
+        (crc32c::crc32c(body) == u32::from_be_bytes(*checksum)).then_some(stored)
+    }
+}
+
+/// Returns the history entry for a batch of the log.
+pub(super) fn batch_span(batch: &Batch) -> EpochSpan {
+    let header = batch.header();
+    EpochSpan {
+        epoch: header.leader_epoch,
+        start: header.base_offset,
+        end: header.next_offset(),
+        marker: decode_leader_change(batch).map(|it| EpochMarker {
+            checksum: header.crc,
+            is_forced: it.granting_voters.is_empty(),
+        }),
+    }
+}
+
+fn decode_leader_change(batch: &Batch) -> Option<LeaderChangeMessage> {
+    if !batch.header().is_control() {
+        return None;
+    }
+    let record = batch.records(0).ok()?.next()?.ok()?;
+    let kind = ControlRecordType::from_key(record.key.as_deref()?)?;
+    let value = (record.value).filter(|_| kind == ControlRecordType::LeaderChange)?;
+    let version = i16::from_be_bytes(*value.first_chunk()?);
+    LeaderChangeMessage::from_bytes(value, version).ok()
+}
+
+#[derive(Debug)]
+struct HistoryWrite {
+    disk: Arc<dyn Disk>,
+    path: PathBuf,
+    /// Locked during the write. `None` once the write is cancelled.
+    content: Mutex<Option<Vec<u8>>>,
+}
+
+impl Job for HistoryWrite {
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        None
+    }
+
+    fn run(&self) -> io::Result<()> {
+        match &*self.content.lock() {
+            Some(content) => self.disk.write_atomically(&self.path, content),
+            None => Ok(()),
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct HistoryWriter {
+    due_at: Option<Instant>,
+    in_flight: Option<(JobId, Arc<HistoryWrite>)>,
+    has_failed: bool,
+}
+
+impl HistoryWriter {
+    pub(super) fn schedule(&mut self, now: Instant) {
+        self.due_at.get_or_insert(now + WRITE_DELAY);
+    }
+
+    pub(super) fn next_deadline(&self) -> Instant {
+        let due_at = self.due_at.filter(|_| self.in_flight.is_none());
+        due_at.unwrap_or(Instant::NEVER)
+    }
+
+    /// Handles the completion of a job, and returns whether it was the write.
+    pub(super) fn on_job_completed(
+        &mut self,
+        now: Now,
+        job: JobId,
+        result: &io::Result<()>,
+    ) -> bool {
+        let Some((_, write)) = self.in_flight.take_if(|it| it.0 == job) else {
+            return false;
+        };
+        if let Err(error) = result {
+            if !self.has_failed {
+                tracing::warn!(
+                    "cannot write {}: {error}. Trying again",
+                    write.path.display()
+                );
+            }
+            self.schedule(now.instant);
+        }
+        self.has_failed = result.is_err();
+        true
+    }
+}
+
+impl Embedded {
+    fn history_write(&self) -> HistoryWrite {
+        let history = wire::encode_history(self.settings.node, &self.log.history, usize::MAX);
+        let mut content = Vec::from(history);
+        content.push(self.conflicts.is_claimed().into());
+        content.extend(crc32c::crc32c(&content).to_be_bytes());
+        HistoryWrite {
+            disk: Arc::clone(&self.log.disk),
+            path: self.settings.directory.join(FILE_NAME),
+            content: Mutex::new(Some(content)),
+        }
+    }
+
+    pub(super) fn maybe_store_history(&mut self, now: Now, effects: &mut Effects) {
+        if self.history_writer.next_deadline() <= now.instant {
+            let (job, write) = (self.next_job_id(), Arc::new(self.history_write()));
+            effects.outputs.push(Output::Run(job, write.clone()));
+            self.history_writer.due_at = None;
+            self.history_writer.in_flight = Some((job, write));
+        }
+    }
+
+    /// Writes pending changes on the calling thread.
+    pub(super) fn store_history_blocking(&self) -> io::Result<()> {
+        match &self.history_writer.in_flight {
+            Some((_, write)) => *write.content.lock() = None,
+            None if self.history_writer.due_at.is_none() => return Ok(()),
+            None => {}
+        }
+        self.history_write().run()
+    }
+}

@@ -1,0 +1,90 @@
+//! Only addresses that lead to their controller enter the voter set.
+
+use environment::Endpoint;
+use environment_sim::Crash;
+use node::{InitialController, InitialVoters};
+use protocol::ErrorCode;
+use scenarios::{Fixture, Layout, broker_id};
+use types::Uuid;
+
+use super::assert_rejected;
+use super::steps::{
+    joining_properties, offline_node, set_kraft_version, start_dynamic, start_static,
+    wait_for_leader,
+};
+
+fn advertise(fixture: &mut Fixture, member: usize, address: &str) {
+    let host = format!("n{}", member + 1);
+    let listeners = format!("advertised.listeners=PLAINTEXT://{host}:9092,CONTROLLER://{address}");
+    fixture.stop_node(member);
+    fixture.cluster.configure(member, &listeners);
+    fixture.start_node(member);
+    fixture.run_for_secs(3);
+}
+
+/// Restarts active controllers until `member` is elected.
+fn elect(fixture: &mut Fixture, member: usize) {
+    fixture.wait_until("the wanted leader", |fixture| {
+        let active = wait_for_leader(fixture);
+        if active != member {
+            fixture.cluster.crash(active, Crash::Process);
+            wait_for_leader(fixture);
+            fixture.start_node(active);
+            fixture.run_for_secs(3);
+        }
+        active == member
+    });
+}
+
+#[test]
+fn quorum_with_unusable_address_stays_static() {
+    let mut fixture = start_static(1, 3, 3, "");
+    for address in ["n1:1", "n2:9093", "n3:9093", "localhost:9093"] {
+        advertise(&mut fixture, 0, address);
+        for leader in [1, 0] {
+            elect(&mut fixture, leader);
+            let result = set_kraft_version(&mut fixture, 1);
+            let text = format!("controller 1: {address}");
+            assert_rejected(result, ErrorCode::InvalidUpdateVersion, &text);
+        }
+    }
+    advertise(&mut fixture, 0, "n1:9093");
+    assert_eq!(set_kraft_version(&mut fixture, 1), Ok(()));
+}
+
+#[test]
+fn unusable_address_does_not_replace_recorded_one() {
+    let mut fixture = start_dynamic(7, 3, 3, "");
+    let recorded = fixture.controller(1).voters();
+    advertise(&mut fixture, 0, "n1:1");
+    for leader in [1, 0] {
+        elect(&mut fixture, leader);
+        assert_eq!(fixture.controller(1).voters(), recorded);
+    }
+}
+
+#[test]
+fn voters_update_their_outdated_addresses() {
+    let mut fixture = Fixture::new(Layout::Combined(3), "");
+    let controller = |member: usize| InitialController {
+        id: broker_id(member),
+        endpoint: Endpoint {
+            host: format!("n{}", member + 1),
+            port: 1,
+        },
+        directory: Uuid::from_u128(1_000 + member as u128),
+    };
+    let voters = InitialVoters::Listed((0..3).map(controller).collect());
+    for member in 0..3 {
+        let (config, environment) =
+            offline_node(&mut fixture, member, &joining_properties(member, 3));
+        let cluster_id = Uuid::from_u128(2_000).to_string();
+        node::format_storage(&config, &environment, &cluster_id, &voters, false)
+            .expect("formatted");
+    }
+    // All recorded addresses are wrong, and those in `controller.quorum.voters` take over.
+    fixture.start_nodes();
+    fixture.wait_until("the new addresses", |it| {
+        it.controller(0).voters().values().all(|it| it.port == 9093)
+    });
+}

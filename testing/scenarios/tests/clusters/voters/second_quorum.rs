@@ -1,0 +1,300 @@
+//! An operator's mistake starts a second quorum with the same cluster ID. No voter loses metadata.
+
+use environment_sim::{Crash, DiskCopy};
+use node::{InitialVoters, NotReady, ReadinessCheck};
+use scenarios::{Fixture, Layout, create_topic_request, seeds};
+use types::LeaderEpoch;
+
+use super::SNAPSHOTS;
+use super::steps::{
+    describe_request, has_topic, joining_properties, offline_node, set_kraft_version,
+};
+
+const BROKER: usize = 3;
+
+#[derive(Clone, Copy, PartialEq, Debug)]
+enum Mistake {
+    ListsOnlyItself,
+    Standalone,
+    Recovery,
+}
+
+/// Three dedicated controllers and a broker.
+struct Quorums {
+    fixture: Fixture,
+    cluster_id: String,
+    is_dynamic: bool,
+}
+
+impl Quorums {
+    /// The seed also selects whether the quorum is dynamic, and whether it takes snapshots.
+    fn start(seed: u64) -> Self {
+        println!("seed {seed}");
+        let properties = if seed & 2 == 0 { "" } else { SNAPSHOTS };
+        let mut fixture = Fixture::with_seed(
+            seed,
+            Layout::Mixed {
+                nodes: 4,
+                voters: 3,
+            },
+            properties,
+        );
+        fixture.start();
+        let is_dynamic = seed & 1 == 0;
+        if is_dynamic {
+            assert_eq!(set_kraft_version(&mut fixture, 1), Ok(()));
+        }
+        fixture.run_for_secs(2);
+        let cluster_id = fixture.controller(0).cluster_id().expect("an ID");
+        let mut quorums = Self {
+            fixture,
+            cluster_id,
+            is_dynamic,
+        };
+        for member in 0..3 {
+            quorums.fixture.stop_node(member);
+            quorums.start_with(member, &quorums.properties(member));
+            quorums.fixture.run_for_secs(2);
+        }
+        quorums
+    }
+
+    fn properties(&self, member: usize) -> String {
+        let voters = match self.is_dynamic {
+            true => "",
+            false => "controller.quorum.voters=1@n1:9093,2@n2:9093,3@n3:9093\n",
+        };
+        self.properties_without_voters(member) + voters
+    }
+
+    fn properties_without_voters(&self, member: usize) -> String {
+        let base =
+            joining_properties(member, 3).replace("inter.broker.listener.name=PLAINTEXT", "");
+        let (id, extra) = (member + 1, &self.fixture.properties);
+        format!("{base}process.roles=controller\nlisteners=CONTROLLER://n{id}:9093\n{extra}")
+    }
+
+    fn start_with(&mut self, member: usize, properties: &str) {
+        self.fixture.cluster.replace_properties(member, properties);
+        self.fixture.start_node(member);
+    }
+
+    fn crash(&mut self, members: &[usize]) {
+        for member in members {
+            self.fixture.cluster.crash(*member, Crash::Machine);
+        }
+    }
+
+    fn create_topic(&mut self, name: &str) {
+        let request = create_topic_request(name, 1, 1);
+        self.fixture.wait_until("a new topic", |it| {
+            it.broker(BROKER).has_started()
+                && it.send_to(BROKER, 7, &request).topics[0].error_code == 0
+        });
+    }
+
+    fn lose_disk(&mut self, member: usize) {
+        let process = self.fixture.cluster.process(member);
+        self.fixture.cluster.simulation.lose_disk(process);
+    }
+
+    /// Makes the stopped controller 3 a quorum of its own, and starts it `starts` times.
+    fn commit_mistake(&mut self, mistake: Mistake, starts: usize) {
+        let mut properties = self.properties_without_voters(2);
+        if mistake == Mistake::ListsOnlyItself {
+            properties += "controller.quorum.bootstrap.servers=n3:9093\n";
+        }
+        if mistake != Mistake::Recovery {
+            self.lose_disk(2);
+        }
+        let (config, environment) = offline_node(&mut self.fixture, 2, &properties);
+        let format = |voters| {
+            node::format_storage(&config, &environment, &self.cluster_id, &voters, false)
+                .expect("formatted");
+        };
+        match mistake {
+            Mistake::ListsOnlyItself => format(InitialVoters::None),
+            Mistake::Standalone => format(InitialVoters::Standalone),
+            Mistake::Recovery => {
+                node::make_sole_voter(&config, &environment, LeaderEpoch(9)).expect("recovered")
+            }
+        }
+        for start in 0..starts {
+            if start > 0 {
+                self.crash(&[2]);
+            }
+            self.start_with(2, &properties);
+            self.fixture.run_for_ms(300);
+        }
+    }
+
+    fn wait_for_topic(&mut self, members: &[usize], name: &str) {
+        self.fixture.wait_until(name, |it| {
+            members.iter().all(|member| has_topic(it, *member, name))
+        });
+    }
+
+    fn wait_for_conflicts(&mut self, expected: &[i32]) {
+        self.fixture.wait_until("the reported conflicts", |it| {
+            it.find_active_controller().is_some_and(|active| {
+                it.send_to((active, 9093), 2, &describe_request())
+                    .conflicting_controllers
+                    == expected
+            })
+        });
+    }
+
+    fn assert_excluded(&self, member: usize) {
+        let controller = self.fixture.controller(member).clone();
+        assert!(!controller.is_active());
+        assert_eq!(
+            ReadinessCheck::new(None, Some(controller)).check(),
+            Err(NotReady::ConflictingLog)
+        );
+    }
+
+    /// Runs `storage rejoin`, and checks that the controller then makes a majority with one other.
+    fn rejoin(&mut self, member: usize) {
+        self.fixture.stop_node(member);
+        let properties = self.properties(member);
+        let (config, environment) = offline_node(&mut self.fixture, member, &properties);
+        node::rejoin_quorum(&config, &environment).expect("set aside");
+        let files = self.fixture.disk(member).files_below("/data".as_ref());
+        assert!(
+            files
+                .iter()
+                .any(|it| it.contains("-stray/") && it.ends_with(".log"))
+        );
+        self.start_with(member, &properties);
+        self.wait_for_conflicts(&[]);
+        self.fixture.run_for_secs(5);
+        self.crash(&[member, (member + 1) % 3]);
+        self.fixture.start_node(member);
+        self.create_topic("rejoined");
+        self.wait_for_topic(&[member], "rejoined");
+    }
+
+    /// Backs up the controllers in `order`, with a topic before each, and restores all of them.
+    fn restore_backups(&mut self, order: [usize; 3]) {
+        let mut backups: Vec<(usize, DiskCopy)> = Vec::new();
+        for (member, topic) in order.into_iter().zip(["oldest", "older", "newest"]) {
+            self.create_topic(topic);
+            self.wait_for_topic(&order, topic);
+            self.fixture.stop_node(member);
+            backups.push((member, self.fixture.disk(member).copy()));
+            self.fixture.start_node(member);
+        }
+        self.crash(&[0, 1, 2, BROKER]);
+        self.lose_disk(BROKER);
+        for (member, copy) in &backups {
+            self.fixture.disk(*member).restore(copy);
+        }
+    }
+}
+
+#[test]
+fn intact_voters_ignore_sole_voter_until_it_rejoins() {
+    let mistakes = [
+        (Mistake::ListsOnlyItself, 9),
+        (Mistake::Standalone, 1),
+        (Mistake::Standalone, 9),
+        (Mistake::Recovery, 1),
+    ];
+    for (seed, (mistake, starts)) in (0..4).flat_map(|seed| mistakes.map(|it| (seed, it))) {
+        let mut quorums = Quorums::start(seed);
+        println!("{mistake:?}, {starts} starts");
+        quorums.crash(&[2]);
+        quorums.create_topic("precious");
+        quorums.crash(&[0, 1, BROKER]);
+        quorums.commit_mistake(mistake, starts);
+        for member in [0, 1] {
+            quorums.fixture.start_node(member);
+            quorums.fixture.run_for_secs(4);
+        }
+        quorums.wait_for_topic(&[0, 1], "precious");
+        quorums.wait_for_conflicts(&[3]);
+        quorums.assert_excluded(2);
+        quorums.crash(&[2]);
+        quorums.fixture.start_nodes();
+        quorums.assert_excluded(2);
+        quorums.create_topic("later");
+        quorums.rejoin(2);
+        quorums.wait_for_topic(&[2], "precious");
+    }
+}
+
+#[test]
+fn recovered_voter_resumes_when_old_majority_stops() {
+    let mut quorums = Quorums::start(0);
+    quorums.crash(&[2]);
+    quorums.create_topic("precious");
+    quorums.commit_mistake(Mistake::Recovery, 1);
+    quorums.fixture.run_for_secs(20);
+    quorums.assert_excluded(2);
+    quorums.create_topic("later");
+    quorums.crash(&[0, BROKER]);
+    quorums
+        .fixture
+        .wait_until("the recovered voter", |it| it.controller(2).is_active());
+    quorums.wait_for_conflicts(&[2]);
+    quorums.crash(&[1]);
+    quorums.wait_for_conflicts(&[]);
+}
+
+#[test]
+fn last_intact_voter_ignores_quorum_of_two_new_disks() {
+    for seed in 0..4 {
+        let mut quorums = Quorums::start(seed);
+        quorums.create_topic("precious");
+        quorums.wait_for_topic(&[0], "precious");
+        quorums.crash(&[0, 1, 2, BROKER]);
+        quorums.commit_mistake(Mistake::Standalone, 9);
+        quorums.lose_disk(1);
+        quorums.start_with(
+            1,
+            &(quorums.properties_without_voters(1) + super::AUTO_JOIN),
+        );
+        quorums
+            .fixture
+            .wait_until("two voters", |it| it.controller(2).voters().len() == 2);
+        quorums.fixture.start_node(0);
+        quorums.fixture.run_for_secs(5);
+        quorums.wait_for_conflicts(&[1]);
+        quorums.crash(&[0, 1, 2]);
+        let properties = quorums.properties(0);
+        let (config, environment) = offline_node(&mut quorums.fixture, 0, &properties);
+        node::make_sole_voter(&config, &environment, LeaderEpoch(9)).expect("recovered");
+        quorums.fixture.start_node(0);
+        quorums.wait_for_topic(&[0], "precious");
+    }
+}
+
+#[test]
+fn newest_backup_leads_if_it_starts_with_older_ones() {
+    for seed in seeds(8) {
+        let mut quorums = Quorums::start(seed);
+        quorums.restore_backups([1, 0, 2]);
+        quorums.fixture.start_nodes();
+        quorums.wait_for_topic(&[0, 1, 2], "newest");
+    }
+}
+
+#[test]
+fn newest_backup_that_starts_late_keeps_its_log_until_it_rejoins() {
+    for seed in 0..4 {
+        let mut quorums = Quorums::start(seed);
+        quorums.restore_backups([1, 2, 0]);
+        for member in [1, 2, BROKER] {
+            quorums.fixture.start_node(member);
+        }
+        quorums.create_topic("restored");
+        quorums.crash(&[BROKER]);
+        quorums.fixture.start_nodes();
+        quorums.fixture.run_for_secs(3);
+        quorums.wait_for_conflicts(&[1]);
+        quorums.assert_excluded(0);
+        quorums.create_topic("later");
+        quorums.rejoin(0);
+        quorums.wait_for_topic(&[0], "restored");
+    }
+}
