@@ -12,6 +12,7 @@ use crate::probe::TOPIC_RESOURCE_TYPE;
 use crate::{ClientError, PartitionName};
 
 const REPLICA_KEY: &str = "highwater.replica.problems";
+const STRAYS_KEY: &str = "highwater.replica.strays";
 const LISTENER_KEY: &str = "highwater.listener.problems";
 const BROKER_RESOURCE_TYPE: i8 = 4;
 
@@ -36,6 +37,11 @@ impl ReplicaProblem {
             kind: fields.next()?.to_owned(),
             description: fields.next()?.to_owned(),
         })
+    }
+
+    /// Returns whether this only reports records that were set aside. The replica itself works.
+    pub fn is_set_aside(&self) -> bool {
+        self.kind.starts_with("set_aside")
     }
 
     /// Whether a healthy broker may briefly report this problem, for example while it creates a
@@ -89,7 +95,7 @@ impl Connection {
         let resource = |name: &&str| DescribeConfigsResource {
             resource_type: TOPIC_RESOURCE_TYPE,
             resource_name: (*name).into(),
-            configuration_keys: Some(vec![REPLICA_KEY.into()]),
+            configuration_keys: Some(vec![REPLICA_KEY.into(), STRAYS_KEY.into()]),
         };
         let request = DescribeConfigsRequest {
             resources: topics.iter().map(resource).collect(),

@@ -75,5 +75,29 @@ pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
         let position = text.find(next).ok_or_else(missing)?;
         text.insert_str(position, fields);
     }
-    add_quorum_fields(schemas)
+    add_quorum_fields(schemas)?;
+    add_share_fields(schemas)
+}
+
+/// Adds the fields with which the share coordinator detects that a log has lost records.
+fn add_share_fields(schemas: &mut Files) -> Result<(), String> {
+    const LOG_EPOCHS: &str = "      LogEpochs []LogEpoch 0+ tag=18519@0+
+        Epoch int32 0+
+        StartOffset int64 0+
+";
+    const WRITER_EPOCH: &str = "  WriterEpoch int32 0+ tag=18519@0+ default=-1\n";
+    for (file, fields, next) in [
+        (
+            "messages/read_share_group_state",
+            LOG_EPOCHS,
+            END_OF_REQUEST,
+        ),
+        ("records/share", WRITER_EPOCH, "  StateBatches "),
+    ] {
+        let path = format!("crates/formats/protocol/schemas/{file}.schema");
+        let text = schemas.get_mut(&path).filter(|it| it.contains(next));
+        let text = text.ok_or_else(|| format!("Kafka's jars have no {next:?} for {path}"))?;
+        *text = text.replace(next, &format!("{fields}{next}"));
+    }
+    Ok(())
 }

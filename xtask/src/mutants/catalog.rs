@@ -161,6 +161,7 @@ impl Bug {
 pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
     let mutants = TABLES
         .iter()
+        .chain(super::lost_records::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
     (1..).zip(mutants).map(|(number, (mutant, finder))| {
         let own = FEATURES_BY_NAME

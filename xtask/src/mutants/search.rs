@@ -103,7 +103,8 @@ fn parse_output(finder: Finder, output: &Output) -> Result<Option<Failure>, Stri
                 .filter_map(|it| it.strip_prefix("seed "))
                 .last();
             let has_passed = printed.contains("result: ok.") && !printed.contains("ok. 0 passed");
-            (has_passed, seed.zip(lines.next()))
+            // A scripted test uses the default seed.
+            (has_passed, seed.or(Some("1")).zip(lines.next()))
         }
     };
     match failure {

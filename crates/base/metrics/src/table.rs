@@ -64,7 +64,7 @@ metrics! {
     PROBLEM_REPLICAS: Gauge "highwater_replicamanager_problem_replicas" ["problem"]
         "Number of replicas on this broker, by problem: corrupt (includes a lost segment), \
          incomplete, disk_full, disk_slow, stalled (blocked in I/O), leader_unreachable, not_open, \
-         rejects_writes",
+         rejects_writes, diverged (no space to set records aside)",
         "above 0";
     LOG_DIRECTORY_FULL: Gauge "highwater_log_directory_full" ["directory"]
         "1 while partitions in this log directory reject records because its volume is full", "1";

@@ -178,6 +178,8 @@ pub struct LogConfig {
     pub open_files_max: u32,
     /// `highwater.stray.retention.ms`.
     pub stray_retention_ms: i64,
+    /// `highwater.stray.max.percent`.
+    pub stray_percent_max: u32,
     /// `highwater.scrub.interval.ms`, or `None` if scrubbing is disabled.
     pub scrub_interval: Option<Duration>,
     /// `highwater.scrub.bytes.per.second`.

@@ -105,6 +105,7 @@ pub(crate) fn read_log_config(read: &SettingsReader<'_, '_>) -> LogConfig {
         flush_parallelism: read.number("highwater.flush.parallelism"),
         open_files_max: read.number("highwater.open.files.max"),
         stray_retention_ms: read.number("highwater.stray.retention.ms"),
+        stray_percent_max: read.number("highwater.stray.max.percent"),
         scrub_interval: read.positive_duration("highwater.scrub.interval.ms"),
         scrub_bytes_per_second: read.number("highwater.scrub.bytes.per.second"),
         disk_reserve_bytes: read.number("highwater.disk.reserve.bytes"),

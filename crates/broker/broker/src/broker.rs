@@ -259,6 +259,11 @@ impl Broker {
                     broker.replicas.on_corruption(cx, &partition);
                 });
             }
+            for (topic, partition) in effects.missing_files {
+                self.background.defer(cx, move |broker, cx| {
+                    broker.replicas.isolate_missing_files(cx, topic, partition);
+                });
+            }
             for loss in effects.losses {
                 self.replicas.report_loss(loss);
             }

@@ -39,6 +39,9 @@ pub struct Snapshot {
     /// Raised when the start offset is reset, which fences leaders that have the earlier state.
     pub state_epoch: i32,
     pub leader_epoch: LeaderEpoch,
+    /// The epoch of the last leader that changed the state, whose log the offsets refer to. `NONE`
+    /// after a reset, and if Kafka or an earlier release stored the change.
+    pub writer_epoch: LeaderEpoch,
     /// [`Offset::NONE`] until the leader has applied `share.auto.offset.reset`.
     pub start_offset: Offset,
     /// See [`StateUpdate::complete_count`].
@@ -58,6 +61,25 @@ impl Snapshot {
         self.start_offset = self.start_offset.max(update.start_offset);
         let batches = self.batches.iter().chain(&update.batches).copied();
         self.batches = merge_batches(batches, self.start_offset);
+    }
+
+    /// Returns the state without the offsets from `end` on, or `None` if it has none.
+    fn truncated(&self, end: Offset, now: Timestamp) -> Option<Self> {
+        if self.start_offset <= end && self.batches.iter().all(|it| it.last < end) {
+            return None;
+        }
+        let mut state = self.successor(now);
+        state.start_offset = state.start_offset.min(end);
+        state.batches.retain(|it| it.first < end);
+        state.complete_count = 0;
+        for batch in &mut state.batches {
+            batch.last = batch.last.min(Offset(end.0 - 1));
+            if batch.state.is_final() {
+                let count = i32::try_from(batch.last.next() - batch.first).unwrap_or(i32::MAX);
+                state.complete_count = state.complete_count.saturating_add(count);
+            }
+        }
+        Some(state)
     }
 
     /// Returns whether the snapshot was written by an initialization.
@@ -83,6 +105,8 @@ pub enum StateRecord {
         key: ShareKey,
         snapshot_epoch: i32,
         leader_epoch: LeaderEpoch,
+        /// See [`Snapshot::writer_epoch`].
+        writer_epoch: LeaderEpoch,
         update: StateUpdate,
     },
 }
@@ -201,6 +225,7 @@ impl ShareStates {
             snapshot_epoch: current.map_or(0, |it| it.snapshot_epoch.wrapping_add(1)),
             state_epoch,
             leader_epoch: current.map_or(LeaderEpoch(0), |it| it.leader_epoch),
+            writer_epoch: LeaderEpoch::NONE,
             start_offset,
             complete_count: if start_offset == Offset::NONE { -1 } else { 0 },
             created_at: step.now.wall,
@@ -212,20 +237,34 @@ impl ShareStates {
     }
 
     /// Returns the state for a leader, and fences the earlier leaders.
+    ///
+    /// `log_epochs` are the latest epochs in the leader's log with their start offsets, oldest
+    /// first. The state cannot describe records from epochs after it was written. If it covers
+    /// their offsets, the log has lost its tail, and that part of the state is discarded.
     pub fn read(
         &self,
         key: ShareKey,
         leader_epoch: LeaderEpoch,
+        log_epochs: &[(LeaderEpoch, Offset)],
         step: &mut Step<'_, Self>,
     ) -> StateResult {
         let entry = self.entry_for_leader(&key, leader_epoch)?;
+        let writer_epoch = entry.state.writer_epoch;
+        if writer_epoch != LeaderEpoch::NONE
+            && let Some(&(_, end)) = log_epochs.iter().find(|(epoch, _)| *epoch > writer_epoch)
+            && let Some(mut state) = entry.state.truncated(end.max(Offset::ZERO), step.now.wall)
+        {
+            state.leader_epoch = leader_epoch;
+            step.append(vec![StateRecord::Snapshot(key, Some(state.clone()))]);
+            return Ok(Some(state));
+        }
         if leader_epoch > entry.state.leader_epoch {
             let update = StateUpdate {
                 start_offset: entry.state.start_offset,
                 complete_count: entry.state.complete_count,
                 batches: Vec::new(),
             };
-            self.append_update(key, entry, leader_epoch, update, step);
+            self.append_update(key, entry, leader_epoch, writer_epoch, update, step);
         }
         Ok(Some(entry.state.clone()))
     }
@@ -248,7 +287,15 @@ impl ShareStates {
             batches: merge_batches(update.batches, update.start_offset),
             ..update
         };
-        self.append_update(key, entry, entry.state.leader_epoch, update, step);
+        let writer_epoch = entry.state.writer_epoch.max(leader_epoch);
+        self.append_update(
+            key,
+            entry,
+            entry.state.leader_epoch,
+            writer_epoch,
+            update,
+            step,
+        );
         Ok(None)
     }
 
@@ -257,6 +304,7 @@ impl ShareStates {
         key: ShareKey,
         entry: &Entry,
         leader_epoch: LeaderEpoch,
+        writer_epoch: LeaderEpoch,
         mut update: StateUpdate,
         step: &mut Step<'_, Self>,
     ) {
@@ -264,6 +312,7 @@ impl ShareStates {
             let mut snapshot = entry.state.successor(step.now.wall);
             snapshot.created_at = step.now.wall;
             snapshot.apply(leader_epoch, &update);
+            snapshot.writer_epoch = writer_epoch;
             StateRecord::Snapshot(key, Some(snapshot))
         } else {
             // Kafka would replay the start offset of a delayed update as it is.
@@ -275,6 +324,7 @@ impl ShareStates {
                 key,
                 snapshot_epoch: entry.state.snapshot_epoch,
                 leader_epoch,
+                writer_epoch,
                 update,
             }
         };
@@ -405,11 +455,13 @@ impl Shard for ShareStates {
             StateRecord::Update {
                 key,
                 leader_epoch,
+                writer_epoch,
                 update,
                 ..
             } => {
                 if let Some(entry) = self.entries.get_mut(key) {
                     entry.state.apply(*leader_epoch, update);
+                    entry.state.writer_epoch = *writer_epoch;
                     entry.updates_since_snapshot += 1;
                 }
             }

@@ -1,12 +1,12 @@
 //! The state of one partition of `__remote_log_metadata`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use remote_format::{
     Change, PartitionDeleteState, Record, RemotePartition, SegmentMetadata, SegmentState,
 };
-use types::{Offset, PartitionIndex, Timestamp, TopicId, Uuid};
+use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 
 use crate::stamp::LeaderStamp;
 
@@ -32,6 +32,9 @@ pub struct RemoteLog {
     pub(crate) deleted_below: Offset,
     /// The log start offset that a leader reported last.
     pub(crate) reported_start: Offset,
+    reported_epoch: LeaderEpoch,
+    /// The copies whose deletion started before they were finished. Their objects may still arrive.
+    pub(crate) abandoned: BTreeSet<Uuid>,
     /// The progress of the partition's deletion, and when it was recorded.
     pub(crate) deletion: Option<(PartitionDeleteState, Timestamp)>,
 }
@@ -72,6 +75,8 @@ impl RemoteLog {
             longest: 0,
             deleted_below: Offset::ZERO,
             reported_start: Offset::ZERO,
+            reported_epoch: LeaderEpoch::NONE,
+            abandoned: BTreeSet::new(),
             deletion: None,
         }
     }
@@ -81,7 +86,10 @@ impl RemoteLog {
         if let Some(stamp) = stamp {
             // The record was accepted from a current leader, so the partition exists.
             self.forget_deletion();
-            self.reported_start = stamp.log_start;
+            // The stamp of an upload dates from its start, so it may be older than the last one.
+            if stamp.leader_epoch != self.reported_epoch || stamp.log_start > self.reported_start {
+                (self.reported_epoch, self.reported_start) = (stamp.leader_epoch, stamp.log_start);
+            }
             self.deleted_below = self.deleted_below.max(stamp.log_start);
         }
         match change {
@@ -121,7 +129,10 @@ impl RemoteLog {
             unreachable!("segment {id} has a start offset but no entry");
         };
         match (segment.state, state) {
-            (CopyStarted, CopyFinished | DeleteStarted) => {}
+            (CopyStarted, CopyFinished) => {}
+            (CopyStarted, DeleteStarted) => {
+                self.abandoned.insert(id);
+            }
             (CopyFinished, DeleteStarted) => {
                 self.deleted_below = self.deleted_below.max(segment.metadata.end_offset.next());
             }

@@ -1,11 +1,10 @@
 //! Decides which objects may be deleted from the store. This is the only irreversible step.
 
-use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
 
 use remote_format::{PartitionDeleteState, SegmentMetadata, SegmentState};
-use types::{Offset, Timestamp};
+use types::{Offset, Timestamp, Uuid};
 
 use crate::catalogue::RemoteLog;
 
@@ -50,18 +49,24 @@ impl RemoteLog {
         })
     }
 
-    /// Returns whether these offsets are deleted or have finished copies, and the catalogue has no
-    /// hole after them. If not, objects without an entry may be the only copy of their records,
-    /// because the catalogue may have lost entries.
+    /// Returns whether the stored objects of a copy that starts at `start` may be deleted as
+    /// leftovers. A complete copy needs a recorded decision, because the catalogue may have been
+    /// restored from a backup. Other records may then have taken its offsets.
     #[must_use]
-    pub fn accounts_for(&self, offsets: RangeInclusive<Offset>) -> bool {
-        let mut covered_end = self.deleted_below.max(*offsets.start());
+    pub fn is_leftover(&self, id: Uuid, start: Offset, is_complete: bool) -> bool {
+        let is_discarded = self.is_purging() || self.abandoned.contains(&id);
+        self.segment(id).is_none() && (is_discarded || !is_complete && self.has_no_hole_from(start))
+    }
+
+    /// Returns whether `offset` is deleted or has a finished copy, and no later entry is missing.
+    fn has_no_hole_from(&self, offset: Offset) -> bool {
+        let mut covered_end = self.deleted_below.max(offset);
         for segment in self.finished_from(covered_end) {
             if segment.start_offset > covered_end {
                 return false;
             }
             covered_end = covered_end.max(segment.end_offset.next());
         }
-        covered_end > *offsets.end().max(offsets.start())
+        covered_end > offset
     }
 }

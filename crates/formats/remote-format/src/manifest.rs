@@ -9,7 +9,7 @@ mod json;
 use std::ops::Range;
 
 use bytes::Bytes;
-use types::{BrokerId, Offset, Timestamp};
+use types::{BrokerId, Timestamp};
 
 pub use chunks::Chunk;
 use chunks::Chunks;
@@ -178,12 +178,6 @@ impl Manifest {
         let kinds = [Offset, Time, ProducerSnapshot, LeaderEpoch, Transaction].into_iter();
         let ends = kinds.filter_map(|kind| Some(self.index_range(kind)?.end));
         ends.max().unwrap_or(0)
-    }
-
-    /// Returns the offset of the segment's last record. The field is optional.
-    pub fn last_offset(&self) -> Option<Offset> {
-        let segment = self.document.remote_log_segment_metadata.as_ref()?;
-        Some(Offset(segment.end_offset))
     }
 
     /// Returns whether the chunks are compressed. If not, any range of the `.log` object can be

@@ -19,6 +19,7 @@ mod records;
 #[cfg(test)]
 mod reference;
 mod storage;
+mod strays;
 mod token;
 mod topic;
 mod tuning;
@@ -46,6 +47,7 @@ pub(crate) use records::{
     Acks, Codec, ConsumeCommand, InputFormat, ProduceCommand, ResetOffsetsCommand,
 };
 pub(crate) use storage::{ClusterSizesCommand, DeleteRecordsCommand, TopicSizesCommand};
+pub(crate) use strays::StraysCommand;
 pub(crate) use token::TokenCommand;
 pub(crate) use topic::{DescribeCommand, ReassignCommand, RestoreCommand, TopicCommand};
 pub(crate) use tuning::{LogLevelCommand, ThrottleChange, ThrottleCommand};
@@ -166,7 +168,7 @@ pub(crate) enum Command {
     /// Describe the cluster, check its health, and elect leaders.
     #[command(subcommand)]
     Cluster(ClusterCommand),
-    /// Format a node's directories for a dynamic controller quorum.
+    /// Format a node's directories, or inspect the records that it has set aside.
     #[command(subcommand)]
     Storage(StorageCommand),
     /// Explain a partition's state, its leader candidates, and any data loss from electing them.

@@ -45,8 +45,8 @@ impl Prompt {
         self
     }
 
-    fn format(&self, cluster: &str) -> String {
-        let mut text = format!("In cluster {cluster}:\n");
+    fn format(&self, heading: &str) -> String {
+        let mut text = format!("{heading}:\n");
         for line in self.details.iter().take(DETAILS_MAX) {
             text.push_str(&format!("  {line}\n"));
         }
@@ -85,12 +85,24 @@ pub(crate) fn ask(
     let Some(prompt) = build(cluster)? else {
         return Ok(());
     };
-    let name = format!(
-        "{} at {}",
+    let heading = format!(
+        "In cluster {} at {}",
         cluster.cluster_id(),
         cluster.bootstrap_addresses()
     );
-    write!(io::stderr(), "{}", with_target(&prompt.format(&name)))?;
+    show(&prompt, &heading)
+}
+
+/// Like [`ask`], for a command that changes local files.
+pub(crate) fn ask_locally(yes: bool, prompt: &Prompt) -> Result<(), Failure> {
+    match yes || !is_interactive() {
+        true => Ok(()),
+        false => show(prompt, "On this machine"),
+    }
+}
+
+fn show(prompt: &Prompt, heading: &str) -> Result<(), Failure> {
+    write!(io::stderr(), "{}", with_target(&prompt.format(heading)))?;
     let mut answer = String::new();
     if io::stdin().lock().read_line(&mut answer)? == 0 {
         writeln!(io::stderr())?;

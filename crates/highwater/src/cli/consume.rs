@@ -3,7 +3,7 @@
 //! A group member commits an offset only after the record has been written to standard output.
 //! Writes have a timeout, so a slow reader does not block heartbeats or signal handling.
 
-mod format;
+pub(super) mod format;
 mod printer;
 mod range;
 mod share;
@@ -36,11 +36,7 @@ pub(crate) fn run(
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    let format = match (&command.format, output.is_json()) {
-        (Some(format), _) => Format::parse(format)?,
-        (None, true) => Format::Json,
-        (None, false) => Format::parse("%s\\n")?,
-    };
+    let format = Format::select(command.format.as_deref(), output.is_json())?;
     let partitions = offsets::select_partitions(cluster, &command.topics, &command.partition)?;
     let mut consumer = Consumer {
         command,

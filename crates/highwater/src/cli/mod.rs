@@ -31,6 +31,7 @@ mod server;
 mod signals;
 mod sizes;
 mod storage;
+mod strays;
 mod token;
 mod topic;
 mod transaction;

@@ -18,6 +18,7 @@ pub(crate) fn run(command: &StorageCommand, output: &Output) -> Result<(), Failu
     match command {
         StorageCommand::Format(command) => format(command, output),
         StorageCommand::Rejoin { config } => rejoin(config, output),
+        StorageCommand::Strays(command) => super::strays::run(command, output),
         StorageCommand::RandomUuid => {
             let id = LogDirectory::random_id(&OsEntropy).to_string();
             output.print_result(&id, &json!({"id": id}))

@@ -23,5 +23,6 @@ mod refused_starts;
 mod routine_tasks;
 mod running;
 mod sasl;
+mod strays;
 mod tls;
 mod version;

@@ -283,7 +283,11 @@ impl PartitionLog {
             ));
         };
         let (base, size) = (segment.base, segment.size);
-        let file = self.files.create(base, FileKind::Log)?;
+        // Creating a missing file would turn its earlier batches into zeros.
+        let file = match size {
+            0 => self.files.create(base, FileKind::Log)?,
+            _ => self.files.open(base, FileKind::Log)?,
+        };
         let mut parts: Vec<&[u8]> = Vec::with_capacity(2 * batches.len());
         for prepared in batches {
             let bytes: &[u8] = prepared.batch.bytes();

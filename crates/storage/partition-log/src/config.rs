@@ -33,6 +33,9 @@ pub struct LogConfig {
     /// Whether tiering was disabled with `remote.log.delete.on.disable`. Without that consent, a
     /// log that is not `tiered` keeps the remote records that it has.
     pub discards_remote: bool,
+    /// Whether later records replace the deleted ones. A new log start offset then becomes durable
+    /// only after they are flushed.
+    pub flushes_before_deletion: bool,
     /// `file.delete.delay.ms`: delay before the files of a deleted segment are removed.
     pub file_delete_delay_ms: Duration,
     /// `preallocate`: whether to reserve disk space for the whole segment at once instead of in
@@ -61,6 +64,7 @@ impl Default for LogConfig {
             retention_bytes: None,
             tiered: false,
             discards_remote: false,
+            flushes_before_deletion: false,
             file_delete_delay_ms: Duration::from_secs(60),
             preallocate: false,
             flush_messages: None,

@@ -58,6 +58,10 @@ impl PartitionLog {
             .retain(|range| range.offsets.end > start && range.offsets.start < end);
         for range in &mut self.corrupt_ranges {
             range.offsets.end = range.offsets.end.min(end);
+            if range.bytes.is_empty() {
+                // No replica can supply the records below the start.
+                range.offsets.start = range.offsets.start.max(start);
+            }
         }
         if self.corrupt_ranges == before {
             Ok(())

@@ -330,8 +330,8 @@ impl LogDirectory {
         strays.mark_removed(self.disk(), topic_id, partition, wall)
     }
 
-    /// Schedules the removal of stray directories that are at least `kept_ms` old and whose topic
-    /// or replica was deleted by a metadata record. Returns how many were scheduled.
+    /// Schedules the removal of stray directories that are at least `kept_ms` old and may expire.
+    /// Returns how many were scheduled.
     pub fn delete_strays(&self, wall: Timestamp, kept_ms: i64) -> Result<usize, LogError> {
         let due = self
             .environment

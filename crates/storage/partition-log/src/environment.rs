@@ -22,7 +22,7 @@ pub(crate) use checkpoints::{
 
 use crate::directory::departures::Departures;
 use crate::directory::history::StampFile;
-use crate::directory::identity::Identity;
+use crate::directory::identity::{Identity, META_PROPERTIES_FILE};
 use crate::directory::new_logs::NewLogs;
 use crate::directory::strays::StrayDirectories;
 use crate::error::{IoContext, LogError};
@@ -87,6 +87,13 @@ impl DirectoryState {
         }
     }
 
+    /// Returns `false` if the log directory was removed, emptied or unmounted.
+    pub(crate) fn exists(&self) -> bool {
+        self.file_cache
+            .disk()
+            .exists(&self.path.join(META_PROPERTIES_FILE))
+    }
+
     /// Stores the cluster ID in `meta.properties`.
     pub(crate) fn set_cluster_id(&self, cluster_id: &str) -> Result<(), LogError> {
         self.identity
@@ -131,7 +138,7 @@ impl DirectoryState {
                 < reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         });
         self.free_space.is_low.store(is_low, Ordering::Relaxed);
-        let has_space = !is_low || self.metadata_partition.lock().as_ref() == Some(partition);
+        let has_space = !is_low || self.is_metadata_partition(partition);
         if !has_space {
             self.record_rejected_append(bytes);
         }
@@ -148,6 +155,18 @@ impl DirectoryState {
             usage.available.saturating_sub(bytes)
                 >= reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR)
         })
+    }
+
+    /// Returns the free space beyond the reserve, or `u64::MAX` if it is unknown.
+    pub(crate) fn spare_bytes(&self) -> u64 {
+        let reserve = self.free_space.reserve_bytes.load(Ordering::Relaxed);
+        self.file_cache
+            .disk()
+            .usage(&self.path)
+            .map_or(u64::MAX, |usage| {
+                let reserve = reserve.min(usage.total / FreeSpace::RESERVE_DIVISOR);
+                usage.available.saturating_sub(reserve)
+            })
     }
 
     /// Flushes the entries of the log directory (blocking).
@@ -186,6 +205,10 @@ impl DirectoryState {
         *self.metadata_partition.lock() = Some(partition.clone());
     }
 
+    pub(crate) fn is_metadata_partition(&self, partition: &TopicPartition) -> bool {
+        self.metadata_partition.lock().as_ref() == Some(partition)
+    }
+
     /// Rejects further appends to all logs except the metadata log.
     pub(crate) fn close(&self) {
         self.closed.store(true, Ordering::SeqCst);
@@ -193,8 +216,7 @@ impl DirectoryState {
 
     /// Returns whether the log must no longer be written to.
     pub(crate) fn is_closed_for(&self, partition: &TopicPartition) -> bool {
-        self.closed.load(Ordering::SeqCst)
-            && self.metadata_partition.lock().as_ref() != Some(partition)
+        self.closed.load(Ordering::SeqCst) && !self.is_metadata_partition(partition)
     }
 
     pub(crate) fn schedule_removal(&self, path: PathBuf, due: Instant) {

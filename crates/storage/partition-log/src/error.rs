@@ -78,7 +78,15 @@ impl LogError {
         }
     }
 
-    /// Returns whether the log directory must be taken offline.
+    /// Returns whether a file does not exist. If it belongs to a log, the disk may be intact: see
+    /// [`crate::PartitionLog::isolate_missing_files`].
+    #[must_use]
+    pub fn is_missing_file(&self) -> bool {
+        matches!(self, Self::Storage { source, .. } if source.kind() == io::ErrorKind::NotFound)
+    }
+
+    /// Returns whether the log directory must be taken offline, unless the caller handles
+    /// [`Self::is_missing_file`].
     #[must_use]
     pub fn is_disk_failure(&self) -> bool {
         matches!(self, Self::Storage { .. })

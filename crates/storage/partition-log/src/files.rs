@@ -129,6 +129,10 @@ impl LogFiles {
         self.environment.is_closed_for(&self.partition)
     }
 
+    pub(crate) fn is_metadata_log(&self) -> bool {
+        self.environment.is_metadata_partition(&self.partition)
+    }
+
     pub(crate) fn list_file_names(&self) -> Result<Vec<String>, LogError> {
         let directory = self.directory();
         let entries = self.disk().list(&directory);

@@ -83,7 +83,7 @@ impl PartitionLog {
         let by_time = self
             .flush_deadline()
             .is_some_and(|deadline| deadline <= now);
-        if by_count || by_time {
+        if by_count || by_time || self.is_start_held() {
             return Some(FlushScope::All);
         }
         (self.sealed_end() > self.recovery_point).then_some(FlushScope::Sealed)
@@ -95,6 +95,7 @@ impl PartitionLog {
         self.log_end > self.recovery_point
             && (self.config.flush_ms.is_some()
                 || self.config.flush_messages.is_some()
+                || self.is_start_held()
                 || self.sealed_end() > self.recovery_point)
     }
 

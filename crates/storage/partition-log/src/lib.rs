@@ -37,6 +37,7 @@ mod index;
 mod invariants;
 mod log;
 mod lost_segments;
+mod missing_files;
 mod moving;
 mod names;
 mod open;
@@ -51,7 +52,9 @@ mod retention;
 mod scan;
 mod scrub;
 mod segment;
+mod start_marker;
 mod state;
+mod tail_copy;
 mod text_files;
 mod tiering;
 mod time_lookup;
@@ -63,6 +66,7 @@ pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
+pub use directory::strays::{Stray, StrayTail, TailCause};
 pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, ListedDirectory,
     LogDirectory, OfflineDirectory, OpenedDirectories, Restart,
@@ -81,6 +85,7 @@ pub use names::DirectoryKind;
 pub use removal::SegmentRemoval;
 pub use repair::Repair;
 pub use scrub::{ScrubJob, ScrubOutcome, ScrubPosition};
+pub use tail_copy::{SetAsideOptions, SetAsideProgress, TailCopy};
 pub use tiering::{
     ExportedIndexes, RemoteState, Retention, SealedSegment, SegmentExport, UncopiedSegments,
 };

@@ -24,6 +24,7 @@ use crate::names::{DirectoryKind, FileKind, PARTITION_METADATA, file_name};
 use crate::read::PositionCache;
 use crate::reservation::Reservation;
 use crate::segment::Segment;
+use crate::tail_copy::TailCopy;
 use crate::text_files;
 
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -160,6 +161,8 @@ pub struct PartitionLog {
     pub(crate) cleaner_claim: ClaimSlot,
     /// The move to another log directory that is in progress, if any.
     pub(crate) move_slot: MoveSlot,
+    /// The copy of a tail that is about to be truncated, if any.
+    pub(crate) tail_copy: Option<Arc<TailCopy>>,
     /// The earliest expiry time of a tombstone or transaction marker in the cleaned segments. Zero
     /// until the cleaner has read those segments.
     pub(crate) next_delete_horizon: Option<Timestamp>,
@@ -174,6 +177,8 @@ pub struct PartitionLog {
     pub(crate) was_start_advanced: bool,
     /// Whether the `remote-records` marker file exists.
     pub(crate) has_remote_marker: bool,
+    /// The offset in the name of the `.start` marker file, or zero if there is none.
+    pub(crate) marked_start: Offset,
 }
 
 /// State for appending to the active segment.
@@ -201,6 +206,16 @@ pub(crate) struct FlushState {
     /// Log end offset at startup, lowered by truncations. Records below it may be on disk even if
     /// they are above the recovery point.
     pub(crate) startup_end_offset: Offset,
+    pub(crate) held_start: Option<HeldStart>,
+}
+
+/// A former log start offset that stays in the checkpoint. See
+/// [`LogConfig::flushes_before_deletion`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct HeldStart {
+    pub(crate) offset: Offset,
+    /// The recovery point that releases it.
+    pub(crate) until: Offset,
 }
 
 impl PartitionLog {
@@ -365,12 +380,25 @@ impl PartitionLog {
         write().context(|| format!("writing {}", path.display()))
     }
 
+    /// Returns the highest start offset that may be checkpointed, or below which segments may be
+    /// deleted.
+    pub(crate) fn durable_start(&self) -> Offset {
+        let held = self.flush_state.held_start;
+        let held = held.filter(|it| self.recovery_point < it.until.min(self.log_end));
+        held.map_or(self.log_start_offset(), |it| it.offset)
+    }
+
+    /// Returns whether the log start offset awaits a flush.
+    pub(crate) fn is_start_held(&self) -> bool {
+        self.durable_start() < self.log_start_offset()
+    }
+
     /// Publishes the log's offsets and state to the log directory for the next checkpoint.
     pub(crate) fn publish_state(&self, state: LogState) {
         if self.exists {
             // Checkpoint the log start offset even if it equals the first segment's base offset,
             // because a crash may restore deleted segments.
-            let log_start = Some(self.log_start_offset()).filter(|start| *start > Offset::ZERO);
+            let log_start = Some(self.durable_start()).filter(|start| *start > Offset::ZERO);
             self.files.environment.publish_log_state(
                 &self.files.partition,
                 self.recovery_point,
@@ -456,12 +484,14 @@ impl PartitionLog {
             cleaned_end: Offset::ZERO,
             cleaner_claim: ClaimSlot::default(),
             move_slot: MoveSlot::default(),
+            tail_copy: None,
             next_delete_horizon: Some(Timestamp(0)),
             is_incomplete: false,
             previous_segments: Vec::new(),
             has_lost_files: false,
             was_start_advanced: false,
             has_remote_marker: false,
+            marked_start: Offset::ZERO,
         }
     }
 

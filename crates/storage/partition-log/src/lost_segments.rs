@@ -2,18 +2,20 @@
 //!
 //! An offset gap alone does not prove a loss, because compaction and retention leave gaps too. A
 //! segment counts as lost if its index exists but its `.log` file is missing or empty, and was not
-//! renamed for deletion.
+//! renamed for deletion. The oldest segments also count as lost if the log start checkpoint, the
+//! start marker and the leader epoch checkpoint all say that the log starts below its first file.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
 
 use environment::Entry;
-use types::Offset;
+use types::{Offset, Timestamp};
 
 use crate::corruption::CorruptRange;
 use crate::error::LogError;
 use crate::log::PartitionLog;
 use crate::names::{DELETED_SUFFIX, FileKind, parse_file_name};
+use crate::open::DirectoryListing;
 use crate::segment::Segment;
 
 /// Returns the base offsets of the segments that have a time index but no records.
@@ -35,10 +37,87 @@ pub(crate) fn find_possibly_lost_segments(entries: &[Entry]) -> BTreeSet<Offset>
     lost_candidates
 }
 
+/// Returns the base offsets of the segments that were renamed for deletion.
+pub(crate) fn find_deleted_segments(entries: &[Entry]) -> Vec<Offset> {
+    let names = entries
+        .iter()
+        .filter_map(|it| it.name.strip_suffix(DELETED_SUFFIX));
+    names
+        .filter_map(parse_file_name)
+        .map(|(base, _)| base)
+        .collect()
+}
+
 impl PartitionLog {
+    /// Sets the start offsets of a log that is being opened. If its oldest segments are lost, the
+    /// log still starts with their offsets, which are returned.
+    pub(crate) fn load_start_offset(
+        &mut self,
+        checkpointed: Offset,
+        listing: &DirectoryListing,
+        now: Timestamp,
+    ) -> Result<Option<Range<Offset>>, LogError> {
+        let first = self.segment_base(0);
+        self.log_start = checkpointed.max(first);
+        if self.files.is_metadata_log() {
+            return Ok(self.find_lost_prefix(&listing.possibly_lost_segments, checkpointed));
+        }
+        self.load_start_marker(&listing.entries)?;
+        let start = checkpointed.max(self.marked_start.min(first));
+        let mut lost = self.find_lost_prefix(&listing.possibly_lost_segments, start);
+        let mut missing = Vec::new();
+        if self.may_start_remotely() {
+            self.remote_start = Some(start).filter(|start| *start < first);
+        } else if start < first && !self.has_remote_marker {
+            // Kafka and earlier releases delete segments without moving the marker.
+            let is_unmarked = |base: &Offset| (self.marked_start..first).contains(base);
+            if !listing.deleted_segments.iter().any(is_unmarked) {
+                // Kafka checkpoints only a start offset above its first segment's base offset.
+                let epochs = self.read_epoch_checkpoint()?;
+                let oldest = epochs
+                    .and_then(|it| it.earliest())
+                    .map(|it| it.start_offset);
+                lost = oldest
+                    .map(|it| it.max(start)..first)
+                    .filter(|it| !it.is_empty())
+                    .or(lost);
+            }
+            match &lost {
+                Some(lost) => {
+                    self.log_start = lost.start;
+                    self.corrupt_ranges.retain(|it| it.segment >= first);
+                    self.segments.insert(0, Segment::new(lost.start, now));
+                    missing.push(lost.start);
+                }
+                None if !listing.deleted_segments.is_empty() => self.move_start_marker(first)?,
+                None => {}
+            }
+        }
+        let sealed = self.log_start..self.active_segment_base();
+        missing.extend(self.insert_segments_of_missing_ranges(sealed, now));
+        for base in missing {
+            self.replace_missing_segment(self.segment_index_for(base).unwrap_or(0))?;
+        }
+        // An operator may have put files back. A repair must not write their offsets again.
+        for range in self
+            .corrupt_ranges
+            .iter_mut()
+            .filter(|it| it.bytes.is_empty())
+        {
+            if let Some(next) = self
+                .segments
+                .iter()
+                .find(|it| it.base > range.offsets.start)
+            {
+                range.offsets.end = range.offsets.end.min(next.base);
+            }
+        }
+        Ok(lost)
+    }
+
     /// Returns the offsets of any segments that were lost before the first remaining segment.
     /// `recorded_start` is the log start offset in the checkpoint.
-    pub(crate) fn find_lost_prefix(
+    fn find_lost_prefix(
         &self,
         lost_candidates: &BTreeSet<Offset>,
         recorded_start: Offset,
@@ -61,7 +140,7 @@ impl PartitionLog {
                 continue;
             };
             let (segment, size, next) = (segment.base, segment.size, next.base);
-            if next <= self.log_start || self.corrupt_range_at(base).is_some() {
+            if next <= self.log_start || self.corrupt_range_at(base.max(self.log_start)).is_some() {
                 continue;
             }
             let end = match self.find_segment_end(index) {

@@ -56,9 +56,6 @@ pub(crate) const CLEANED_SUFFIX: &str = ".cleaned";
 pub(crate) const SWAP_SUFFIX: &str = ".swap";
 /// Suffix of a segment that is kept while its log is copied again. Kafka ignores it.
 pub(crate) const PREVIOUS_SUFFIX: &str = ".previous";
-/// Suffix of a `.previous` segment that is kept permanently, because it may hold records that the
-/// leader has lost. Kafka ignores it.
-pub(crate) const ORPHANED_SUFFIX: &str = ".orphaned";
 /// Suffix of a file that is written and then renamed over the original.
 pub(crate) const TEMPORARY_SUFFIX: &str = ".tmp";
 /// Lists the partition's leader epochs and their start offsets.

@@ -14,7 +14,7 @@ use crate::environment::{DirectoryState, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::{AppendState, PartitionLog, Recovery};
-use crate::lost_segments::find_possibly_lost_segments;
+use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
 use crate::names::{
     CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SWAP_SUFFIX, TEMPORARY_SUFFIX,
     file_name, file_path, parse_file_name,
@@ -26,10 +26,12 @@ use crate::state::parse_snapshot_offsets;
 /// Sizes of a segment's files, by kind.
 type FileSizes = BTreeMap<FileKind, u64>;
 
-struct DirectoryListing {
-    entries: Vec<Entry>,
+pub(crate) struct DirectoryListing {
+    pub(crate) entries: Vec<Entry>,
     /// Base offsets of the segments that may have been lost.
-    possibly_lost_segments: BTreeSet<Offset>,
+    pub(crate) possibly_lost_segments: BTreeSet<Offset>,
+    /// Base offsets of the segments that were awaiting removal.
+    pub(crate) deleted_segments: Vec<Offset>,
 }
 
 impl PartitionLog {
@@ -49,20 +51,18 @@ impl PartitionLog {
         let Some(listing) = log.clean_up_and_list()? else {
             return Ok((log, Recovery::default()));
         };
-        let (entries, suspects) = (listing.entries, listing.possibly_lost_segments);
+        let (entries, suspects) = (&listing.entries, &listing.possibly_lost_segments);
         log.exists = true;
-        log.load_markers(&entries);
+        log.load_markers(entries);
         log.flush_state.topic_id_unflushed = log.is_in_new_logs_file();
-        let orphans = log.load_segments(&entries, now.wall);
+        let orphans = log.load_segments(entries, now.wall);
         log.startup_snapshots =
             Some(parse_snapshot_offsets(entries.iter().map(|it| &it.name)).into());
         if entries.iter().any(|it| it.name == CORRUPT_RANGES_FILE) {
             log.load_corrupt_ranges()?;
         }
-        let first = log.segments.first().map_or(Offset::ZERO, |it| it.base);
-        log.log_start = checkpointed.log_start.map_or(first, |it| it.max(first));
-        log.remote_start = Some(checkpointed.log_start.unwrap_or(Offset::ZERO))
-            .filter(|start| log.may_start_remotely() && *start < first);
+        let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
+        let lost_prefix = log.load_start_offset(start, &listing, now.wall)?;
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
@@ -84,12 +84,11 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing_offsets =
-            log.find_lost_prefix(&suspects, checkpointed.log_start.unwrap_or_default());
+        recovery.missing_offsets = lost_prefix;
         if recovery.missing_offsets.is_some() {
             log.record_lost_files()?;
         }
-        log.mark_lost_segments(&suspects)?;
+        log.mark_lost_segments(suspects)?;
         // Orphaned indexes are the evidence of a lost segment, so remove them only after the loss
         // is recorded.
         log.remove_orphans(&orphans)?;
@@ -113,7 +112,7 @@ impl PartitionLog {
 
     /// Rebuilds malformed indexes. A full disk or a corrupt segment is not an error here, because
     /// the first read that needs an index tries again.
-    fn try_rebuild_indexes(&mut self) -> Result<(), LogError> {
+    pub(crate) fn try_rebuild_indexes(&mut self) -> Result<(), LogError> {
         match self.rebuild_malformed_indexes() {
             Err(LogError::DiskFull { .. } | LogError::Corrupt { .. }) => Ok(()),
             other => other,
@@ -136,6 +135,7 @@ impl PartitionLog {
             return Ok(None);
         };
         let suspects = find_possibly_lost_segments(&entries);
+        let deleted_segments = find_deleted_segments(&entries);
         let unfinished = |entry: &Entry| {
             [
                 DELETED_SUFFIX,
@@ -151,6 +151,7 @@ impl PartitionLog {
             return Ok(Some(DirectoryListing {
                 entries,
                 possibly_lost_segments: suspects,
+                deleted_segments,
             }));
         }
         self.finish_swaps(&entries)?;
@@ -166,6 +167,7 @@ impl PartitionLog {
             DirectoryListing {
                 entries,
                 possibly_lost_segments: suspects,
+                deleted_segments,
             }
         }))
     }

@@ -6,19 +6,18 @@
 //! and have no other use. The last one is empty and marks where the old log ended.
 
 use std::io::ErrorKind;
-use std::ops::Range;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use codec::{Piece, Records};
 use environment::{Entry, OpenMode};
 use types::{Now, Offset};
 
+use crate::directory::strays::{StrayTail, TailCause};
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 use crate::log::PartitionLog;
-use crate::names::{
-    DELETED_SUFFIX, FileKind, ORPHANED_SUFFIX, PREVIOUS_SUFFIX, file_name, parse_file_name,
-};
+use crate::names::{DELETED_SUFFIX, FileKind, PREVIOUS_SUFFIX, file_name, parse_file_name};
 use crate::scan::{BatchScan, HeaderScan};
 
 fn log_name(base: Offset, suffix: &str) -> String {
@@ -51,8 +50,13 @@ impl PartitionLog {
     /// Keeps a segment that was just removed from the log as a previous segment.
     pub(crate) fn keep_as_previous(&mut self, base: Offset) -> Result<(), LogError> {
         self.files.release(base, FileKind::Log);
-        self.files
-            .rename(&log_name(base, ""), &log_name(base, PREVIOUS_SUFFIX))?;
+        match self
+            .files
+            .rename(&log_name(base, ""), &log_name(base, PREVIOUS_SUFFIX))
+        {
+            Err(error) if error.is_missing_file() => return Ok(()),
+            renamed => renamed?,
+        }
         let index = self.previous_segments.partition_point(|it| *it < base);
         self.previous_segments.insert(index, base);
         Ok(())
@@ -63,37 +67,54 @@ impl PartitionLog {
         while let Some(&base) = self.previous_segments.first()
             && *self.previous_segments.get(1).unwrap_or(&base) <= offset
         {
-            self.rename_first_previous(&log_name(base, DELETED_SUFFIX))?;
+            self.rename_first_previous(&self.files.path(&log_name(base, DELETED_SUFFIX)))?;
             self.schedule_segment_removal(base, &[], now)?;
         }
         Ok(())
     }
 
-    /// Renames the previous segments to `.orphaned`, so that they are never read or deleted.
-    /// Returns the offsets that they cover, if there are any.
-    pub fn orphan_previous_segments(
-        &mut self,
-        now: Now,
-    ) -> Result<Option<Range<Offset>>, LogError> {
-        let (first, last) = (
-            self.previous_segments.first(),
-            self.previous_segments.last(),
-        );
-        let offsets = first.zip(last).map(|(first, last)| *first..*last);
-        while let Some(&base) = self.previous_segments.first() {
-            self.rename_first_previous(&log_name(
-                base,
-                &format!(".{}{ORPHANED_SUFFIX}", now.wall.0),
-            ))?;
+    /// Moves the previous segments to a `-stray` directory (blocking), and returns it if they have
+    /// any records. This needs no additional space, so no limit applies.
+    pub fn set_aside_previous_segments(&mut self, now: Now) -> Result<Option<PathBuf>, LogError> {
+        let [first, .., end] = *self.previous_segments.as_slice() else {
+            return Ok(None);
+        };
+        let files = self.files.clone();
+        let entries = files.disk().list(&files.directory());
+        let entries = entries.context(|| format!("listing {}", files.directory().display()))?;
+        let previous = entries
+            .iter()
+            .filter(|it| it.name.ends_with(PREVIOUS_SUFFIX));
+        let tail = StrayTail {
+            cause: TailCause::LostElection,
+            offsets: first..end,
+            bytes: previous.map(|it| it.len).sum(),
+        };
+        let stray = self.describe_tail(tail, now.wall.0, now);
+        let path = stray.path.clone();
+        if let Err(error) = stray.create_at(files.disk(), &path) {
+            files.environment.schedule_removal(path, now.instant);
+            return Err(error);
         }
-        Ok(offsets)
+        files.environment.sync()?;
+        files.environment.strays.insert(stray);
+        while let Some(&base) = self.previous_segments.first() {
+            self.rename_first_previous(&path.join(log_name(base, "")))?;
+        }
+        let flushed = files.disk().sync_dir(&path);
+        flushed.context(|| format!("flushing {}", path.display()))?;
+        files.sync_directory()?;
+        Ok(Some(path))
     }
 
-    fn rename_first_previous(&mut self, new_name: &str) -> Result<(), LogError> {
-        let base = self.previous_segments.remove(0);
-        let from = self.files.path(&log_name(base, PREVIOUS_SUFFIX));
-        allow_missing(self.files.disk().rename(&from, &self.files.path(new_name)))
-            .context(|| format!("renaming {}", from.display()))
+    fn rename_first_previous(&mut self, to: &Path) -> Result<(), LogError> {
+        let from = self
+            .files
+            .path(&log_name(self.previous_segments[0], PREVIOUS_SUFFIX));
+        allow_missing(self.files.disk().rename(&from, to))
+            .context(|| format!("renaming {}", from.display()))?;
+        self.previous_segments.remove(0);
+        Ok(())
     }
 
     /// Reads valid batches from the previous segments, starting with the first that ends above

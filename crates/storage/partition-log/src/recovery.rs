@@ -86,7 +86,12 @@ impl PartitionLog {
                 self.write_snapshot_at_base(index, &state.producers)?;
             }
             let mut end = self.scan_segment(index, warm, &mut state)?;
-            if !warm && matches!(end, ScanEnd::Complete) {
+            if let Some(missing) = self.corrupt_range_at(self.log_end.max(self.log_start))
+                && missing.segment == self.segment_base(index)
+                && self.is_between_segments(missing)
+            {
+                state.restore_epochs_within(&missing.offsets, LeaderEpoch(i32::MAX));
+            } else if !warm && matches!(end, ScanEnd::Complete) {
                 end = self.check_segment_gap(index, &mut state.recovery);
             }
             let is_last = index + 1 >= self.segments.len();
@@ -102,6 +107,9 @@ impl PartitionLog {
         self.release_stale_reservation()?;
         self.mark_lost_tail();
         if !self.corrupt_ranges.is_empty() {
+            self.corrupt_ranges
+                .retain(|it| !it.bytes.is_empty() || it.offsets.end <= self.log_end);
+            self.corrupt_ranges.sort_by_key(|it| it.offsets.start);
             self.save_corrupt_ranges()?;
         }
         self.finish_recovery(state)
@@ -118,8 +126,10 @@ impl PartitionLog {
             let segment = self.segments.get(first);
             let base = segment.map_or(self.log_start, |segment| segment.base);
             self.log_end = base;
-            // The scan detects the corrupt ranges in these segments again.
-            self.corrupt_ranges.retain(|range| range.segment < base);
+            // The scan detects the other corrupt ranges in these segments again.
+            let mut ranges = std::mem::take(&mut self.corrupt_ranges);
+            ranges.retain(|range| range.segment < base || self.is_between_segments(range));
+            self.corrupt_ranges = ranges;
             match self.load_state_below(base) {
                 Ok(state) => {
                     self.remove_snapshots_from(base.next())?;
@@ -530,6 +540,7 @@ impl PartitionLog {
     fn drop_segments_from(&mut self, index: usize) -> Result<(), LogError> {
         for segment in self.segments.split_off(index.min(self.segments.len())) {
             self.remove_segment(segment.base)?;
+            self.corrupt_ranges.retain(|it| it.segment != segment.base);
         }
         Ok(())
     }

@@ -32,8 +32,10 @@ impl PartitionLog {
         if self.is_tiered() {
             return self.advance_start_by_retention(high_watermark, now);
         }
-        self.drop_expired_segments(high_watermark, now, &mut outcome)?;
-        self.enforce_retention_bytes(high_watermark, now, &mut outcome)?;
+        // The start offset must follow the dropped segments even if a later one causes an error.
+        let dropped = self
+            .drop_expired_segments(high_watermark, now, &mut outcome)
+            .and_then(|()| self.enforce_retention_bytes(high_watermark, now, &mut outcome));
         if outcome.dropped_segments > 0 {
             let first = self
                 .segments
@@ -46,7 +48,7 @@ impl PartitionLog {
             self.log_start = self.log_start.max(first);
             self.on_log_start_advanced()?;
         }
-        Ok(outcome)
+        dropped.map(|()| outcome)
     }
 
     fn drop_expired_segments(
@@ -90,7 +92,7 @@ impl PartitionLog {
         while self.is_first_segment_committed(high_watermark)
             && let Some(first) = self.segments.first()
             && first.size <= excess
-            && first.size > 0
+            && (first.size > 0 || excess > 0 && self.is_segment_missing(0))
         {
             excess -=
                 self.drop_oldest_segment(DeletionCause::RetentionSize(limit), now, outcome)?;

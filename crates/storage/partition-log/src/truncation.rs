@@ -9,7 +9,7 @@ use crate::corruption::CorruptRange;
 use crate::deletion::DeletionCause;
 use crate::environment::LogState;
 use crate::error::LogError;
-use crate::log::{AppendState, PartitionLog};
+use crate::log::{AppendState, HeldStart, PartitionLog};
 use crate::names::FileKind;
 use crate::segment::MaxTimestamp;
 
@@ -295,6 +295,7 @@ impl PartitionLog {
             environment.set_log_start(&self.files.partition, offset)?;
             self.remove_snapshots_from(Offset::ZERO)?;
             self.clear_epoch_checkpoint()?;
+            self.remove_start_marker()?;
         }
         while let Some(segment) = self.segments.pop() {
             if segment.base < keep_below && segment.size > 0 {
@@ -311,6 +312,7 @@ impl PartitionLog {
         self.recovery_point = offset;
         self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(offset));
         self.flush_state.oldest_unflushed_at = None;
+        self.flush_state.held_start = None;
         self.epochs = Some(Box::default());
         self.epochs_unsaved = self.exists;
         self.producers = Some(Box::default());
@@ -327,8 +329,8 @@ impl PartitionLog {
     }
 
     /// Raises the log start offset, for `DeleteRecords` or to follow the leader. Segments entirely
-    /// below it are deleted, once any cleaning in progress has ended. Those of a tiered log stay
-    /// until [`PartitionLog::delete_segments_below_start`].
+    /// below it are deleted, once any cleaning in progress has ended. Those of a tiered log, or of
+    /// one that must flush first, stay until [`PartitionLog::delete_segments_below_start`].
     ///
     /// Fails with [`LogError::OutOfRange`] if `offset` is above the log end offset.
     pub fn advance_log_start(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
@@ -338,9 +340,15 @@ impl PartitionLog {
         if offset <= self.log_start_offset() {
             return Ok(());
         }
+        if self.config.flushes_before_deletion {
+            self.flush_state.held_start = Some(HeldStart {
+                offset: self.durable_start(),
+                until: self.log_end,
+            });
+        }
         self.remote_start = (offset < self.log_start).then_some(offset);
         self.log_start = self.log_start.max(offset);
-        if !self.is_being_cleaned() && !self.is_tiered() {
+        if !self.is_being_cleaned() && !self.is_tiered() && !self.is_start_held() {
             self.drop_segments_below_start(now)?;
         }
         self.on_log_start_advanced()
@@ -362,6 +370,9 @@ impl PartitionLog {
         now: Now,
     ) -> Result<u64, LogError> {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
+        if cause != DeletionCause::LocalRetention {
+            self.move_start_marker(self.segment_end(0))?;
+        }
         let segment = self.segments.remove(0);
         let offsets = segment.base..self.segments.first().map_or(self.log_end, |next| next.base);
         self.record_deletion(cause, segment.size, offsets);
@@ -404,12 +415,15 @@ impl PartitionLog {
 
     /// Returns the timestamp that retention uses for a segment: its largest timestamp, as in Kafka.
     /// Uses the last append time instead if the timestamp is missing or more than `slack_ms` ahead
-    /// of it.
+    /// of it. A missing segment is taken to be as old as the next one.
     pub(crate) fn retention_timestamp(
         &mut self,
-        index: usize,
+        mut index: usize,
         slack_ms: i64,
     ) -> Result<Timestamp, LogError> {
+        while index + 1 < self.segments.len() && self.is_segment_missing(index) {
+            index += 1;
+        }
         let largest = self.max_timestamp_in(index)?.timestamp;
         let Some(segment) = self.segments.get(index) else {
             return Ok(Timestamp::NONE);

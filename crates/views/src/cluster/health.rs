@@ -21,6 +21,8 @@ pub struct ClusterHealth {
     pub findings: Vec<String>,
     /// The checks that this cluster does not support.
     pub not_checked: Vec<String>,
+    /// The findings that do not affect the verdict, such as records that were set aside.
+    pub warnings: Vec<String>,
     /// Null if there are no partitions, or if `min.insync.replicas` is unknown.
     pub survives: Option<ToleratedFailures>,
     /// Null if it is unknown, or if the quorum has no working majority.
@@ -61,6 +63,7 @@ impl ClusterHealth {
                 .map(str::to_owned)
                 .collect(),
             not_checked: findings.not_checked,
+            warnings: findings.warnings,
             survives: status.failure_tolerance().map(|it| ToleratedFailures {
                 writes: it.writes,
                 reads: it.reads,

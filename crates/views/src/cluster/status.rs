@@ -52,6 +52,8 @@ pub struct Findings {
     /// Checks that this cluster does not support. They do not affect the verdict: a cluster must
     /// be able to pass during a rolling upgrade or a migration.
     pub not_checked: Vec<String>,
+    /// Findings that need an operator, but do not affect the verdict.
+    pub warnings: Vec<String>,
 }
 
 impl Findings {
@@ -78,10 +80,22 @@ impl Findings {
         for line in self.blocking_findings() {
             text.push_str(&format!("  {line}\n"));
         }
+        for warning in &self.warnings {
+            text.push_str(&format!("  warning: {warning}\n"));
+        }
         for check in &self.not_checked {
             text.push_str(&format!("  not checked: {check}\n"));
         }
         text
+    }
+
+    fn add_replica_problems(&mut self, broker: i32, all: &[ReplicaProblem]) {
+        let (mut set_aside, problems): (Vec<_>, Vec<_>) =
+            all.iter().cloned().partition(ReplicaProblem::is_set_aside);
+        // A precaution can follow any crash, and expires by itself.
+        set_aside.retain(|it| it.kind != "set_aside_precaution");
+        self.problems.extend(replica_findings(broker, &problems));
+        self.warnings.extend(replica_findings(broker, &set_aside));
     }
 
     fn add_unknown(&mut self, subject: &str, error: &ClientError) {
@@ -258,7 +272,7 @@ impl ClusterStatus {
                 Err(error) => findings.add_unknown(&format!("the listeners of broker {id}"), error),
             }
             match &report.problems {
-                Ok(Some(problems)) => findings.problems.extend(replica_findings(id, problems)),
+                Ok(Some(problems)) => findings.add_replica_problems(id, problems),
                 Ok(None) => unsupported.push(id),
                 Err(error) if error.is_denied() && self.min_in_sync_error.is_some() => {}
                 Err(error) => findings.add_unknown(&format!("the replicas of broker {id}"), error),

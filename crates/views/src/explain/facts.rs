@@ -31,6 +31,8 @@ pub(crate) struct ReplicaSnapshot {
     /// The problems that the broker reports for this replica. Empty if the broker does not respond
     /// or does not support the query.
     pub(crate) problems: Vec<ReplicaProblem>,
+    /// The records that this replica has set aside.
+    pub(crate) set_aside: Vec<ReplicaProblem>,
 }
 
 /// A broker's registration state according to the controller.

@@ -54,6 +54,7 @@ pub fn snapshot_with_logs(
                 status,
                 log,
                 problems,
+                set_aside: Vec::new(),
             },
         );
     }

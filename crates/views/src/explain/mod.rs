@@ -138,6 +138,7 @@ fn collect_replica_state(
             status: BrokerStatus::Unregistered,
             log: Err(ProbeError::Unreachable("it has no address".to_owned())),
             problems: Vec::new(),
+            set_aside: Vec::new(),
         };
     };
     let (log, problems) = match cluster.replica_problems(&broker.broker, &name.topic) {
@@ -154,6 +155,7 @@ fn collect_replica_state(
         }
         Err(error) => (Err(to_probe_error(&error)), Vec::new()),
     };
+    let (set_aside, problems) = problems.into_iter().partition(|it| it.is_set_aside());
     ReplicaSnapshot {
         status: match broker.fenced {
             true => BrokerStatus::Fenced,
@@ -161,6 +163,7 @@ fn collect_replica_state(
         },
         log,
         problems,
+        set_aside,
     }
 }
 

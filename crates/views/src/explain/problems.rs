@@ -53,14 +53,14 @@ fn indicates_faulty_replica(error: &ProbeError) -> bool {
 
 pub(super) fn reasons(facts: &PartitionSnapshot) -> impl Iterator<Item = String> {
     facts.replicas.iter().flat_map(|(id, replica)| {
-        let problems = replica.problems.iter();
+        let problems = replica.problems.iter().chain(&replica.set_aside);
         problems.map(move |problem| format!("Replica {id}: {}.", problem.description))
     })
 }
 
 pub(super) fn advice(facts: &PartitionSnapshot) -> impl Iterator<Item = String> {
     facts.replicas.iter().flat_map(|(&id, replica)| {
-        let problems = replica.problems.iter();
+        let problems = replica.problems.iter().chain(replica.set_aside.first());
         problems.map(move |problem| remedy(id, &problem.kind))
     })
 }
@@ -71,6 +71,18 @@ fn remedy(broker: i32, kind: &str) -> String {
             "Broker {broker} repairs the range from another replica that has it. If there is \
              none, restore the partition from a backup, move the consumers past the range, or \
              delete the records up to its end."
+        ),
+        "set_aside" | "set_aside_precaution" => format!(
+            "On broker {broker}, read the records that were set aside with `highwater storage \
+             strays read PATH`, and remove them with `highwater storage strays delete PATH`."
+        ),
+        "set_aside_objects" => format!(
+            "The log of broker {broker} lists the segment IDs. Download the objects that you \
+             need, and delete them from the store."
+        ),
+        "diverged" => format!(
+            "Raise highwater.stray.max.percent, or free space on broker {broker}. The replica \
+             then sets its records aside and catches up."
         ),
         "incomplete" => format!(
             "Keep the other replicas running until broker {broker} has copied the missing records."

@@ -65,7 +65,7 @@ fn explore(has_elr: bool, min_in_sync: usize, budget: Budget, large: Budget) {
     let checker = model.checker().finish_when(HasDiscoveries::AnyFailures);
     let checker = checker.spawn_bfs().join();
     let states = checker.unique_state_count();
-    println!("seed none, {states} states: ELR {has_elr}, minimum {min_in_sync}, {budget:?}");
+    println!("{states} states: ELR {has_elr}, minimum {min_in_sync}, {budget:?}");
     checker.assert_properties();
 }
 

@@ -7,12 +7,21 @@ use scenarios::Fixture;
 use crate::lost_files::{KEYS, fixture_with_segments, remove_segment, stop_all};
 use crate::one_partition::{
     FOLLOWER, assert_replicas_serve, corrupt_segment, incomplete_copy_marker, partition_dir,
-    partition_files, put, start_and_settle,
+    partition_files, put, start_and_settle, write_file,
 };
 
 const BASE_OFFSET_BYTE: u64 = 7;
 const LEADER_EPOCH_BYTE: u64 = 14;
 const RECORD_BYTE: u64 = 65;
+
+/// Leaves a log as an earlier release does after it has found the first segment missing: with a
+/// higher start offset and the `lost-files` marker. Such a log must be copied again.
+fn raise_start_by_loss(fixture: &Fixture, member: usize) {
+    remove_segment(fixture, member, 0);
+    let checkpoint = "/data/log-start-offset-checkpoint".as_ref();
+    write_file(fixture, member, checkpoint, b"0\n1\nusers 0 1\n");
+    write_file(fixture, member, &partition_dir().join("lost-files"), b"0\n");
+}
 
 /// Returns a stopped cluster in which both followers have lost their first segment. Every fetch
 /// returns one batch, and the leader's first scrub runs 60 s after startup.
@@ -31,7 +40,7 @@ fn fixture_without_first_segments(policy: &str) -> Fixture {
         fixture
             .cluster
             .configure(follower, "replica.fetch.max.bytes=1\n");
-        remove_segment(&fixture, follower, 0);
+        raise_start_by_loss(&fixture, follower);
     }
     fixture
 }
@@ -108,7 +117,11 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
         put(&mut fixture, key, Some("new"));
     }
     for follower in [1, 2] {
-        assert!(count_files(&fixture, follower, "orphaned") >= 3);
+        let keys = crate::set_aside::stray_keys(&fixture, follower);
+        assert!(
+            KEYS[2..].iter().all(|key| keys.iter().any(|it| it == key)),
+            "{keys:?}"
+        );
     }
 }
 
@@ -116,7 +129,7 @@ fn rebuilding_followers_keep_old_segments_after_unclean_election() {
 fn rebuilding_follower_discards_old_segments_when_two_other_replicas_are_in_sync() {
     let mut fixture = fixture_with_segments(&[1, 2, 3], &[("cleanup.policy", "delete")]);
     fixture.stop_node(FOLLOWER);
-    remove_segment(&fixture, FOLLOWER, 0);
+    raise_start_by_loss(&fixture, FOLLOWER);
     // The follower's rebuild cannot get past this corrupt record.
     corrupt_segment(&fixture, 0, 2);
     start_and_settle(&mut fixture, FOLLOWER);

@@ -84,6 +84,8 @@ fn partition_is_available_if_all_replicas_lost_same_segment() {
         }
         start_all(&mut fixture);
         put(&mut fixture, "f", Some("1"));
+        crate::one_partition::delete_records(&mut fixture, 1);
+        fixture.run_for_secs(20);
         assert_replicas_serve(&fixture, &["b", "c", "d", "e", "f"]);
     }
 }
@@ -125,7 +127,7 @@ fn replica_with_lost_files_can_be_elected_uncleanly() {
     fixture.run_for_secs(5);
     assert_eq!(fixture.partition(TOPIC, 0).leader, BrokerId(1));
     start_and_settle(fixture, 2);
-    assert_replicas_serve(fixture, &KEYS[1..]);
+    assert_replicas_serve(fixture, &KEYS);
 }
 
 #[test]

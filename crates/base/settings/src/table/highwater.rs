@@ -63,12 +63,20 @@ pub(super) const SETTINGS: &[Setting] = &[
             "PEM or DER file with a certificate revocation list for every trusted CA. It is \
              reloaded when it changes. If not set, revocation is not checked.",
         ),
+    Setting::highwater_only("highwater.stray.max.percent", Kind::Int, "10")
+        .between(0, 100)
+        .cluster_wide()
+        .doc(
+            "Share of a log directory's volume for records that replicas set aside because a new \
+             leader lacks them. A replica whose committed records do not fit waits instead of \
+             truncating. 0 deletes such records.",
+        ),
     Setting::highwater_only("highwater.stray.retention.ms", Kind::Long, "604800000")
         .at_least(0)
         .doc(
-            "How long the broker keeps a stray log, which the metadata does not assign to it. \
-             After this time the log may be deleted, but only if a metadata record removed the \
-             replica.",
+            "How long the broker keeps a -stray directory that may expire: the log of a removed \
+             replica, or truncated records that were not known to be committed or whose topic \
+             allows unclean elections.",
         ),
     Setting::broker("highwater.unaccepted.rollback", Kind::Long, None)
         .dynamic_only()

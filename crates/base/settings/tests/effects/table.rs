@@ -442,6 +442,12 @@ pub(super) const COVERAGE: &[Coverage] = &[
         &["testing/scenarios/tests/effects/disks.rs::stray_log_is_kept_for_configured_retention"],
         &["highwater.stray.retention.ms"],
     ),
+    dynamic_settings(
+        &[
+            "testing/scenarios/tests/clusters/set_aside.rs::space_limit_of_zero_deletes_lost_records",
+        ],
+        &["highwater.stray.max.percent"],
+    ),
     static_settings(
         &[
             "testing/scenarios/tests/effects/zookeeper.rs::metadata_is_stored_under_configured_chroot",

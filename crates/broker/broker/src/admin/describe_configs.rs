@@ -41,6 +41,10 @@ const REPLICA_PROBLEMS_KEY: &str = "highwater.replica.problems";
 /// settings.
 const LISTENER_PROBLEMS_KEY: &str = "highwater.listener.problems";
 
+/// Pseudo topic config key that a client sends to query the records that replicas have set aside.
+/// They are not problems, which would make older clients report the cluster as unhealthy.
+const STRAYS_KEY: &str = "highwater.replica.strays";
+
 /// Error code and message for a resource that cannot be described.
 type ResourceError = (ErrorCode, String);
 
@@ -76,6 +80,7 @@ pub(crate) fn describe_configs(
                     .map(|setting| to_response_entry(setting, &body))
                     .chain(requested_losses(replicas, &image, resource, &loss_reports))
                     .chain(requested_problems(replicas, &image, resource, cx.now))
+                    .chain(requested_strays(replicas, &image, resource))
                     .chain(requested_tier_statuses(replicas, &image, resource, cx.now))
                     .chain(requested_listener_problems(security, resource))
                     .chain(diagnostics::describe(process, resource))
@@ -248,6 +253,22 @@ fn requested_problems(
     let values = std::iter::once(String::new()).chain(values);
     let entries = values.map(|value| diagnostic_entry(REPLICA_PROBLEMS_KEY, value));
     entries.collect()
+}
+
+/// Returns entries for the records that are set aside, if the request contains [`STRAYS_KEY`].
+fn requested_strays(
+    replicas: &Replicas,
+    image: &Image,
+    resource: &DescribeConfigsResource,
+) -> Vec<DescribeConfigsResourceResult> {
+    let topic = topic_queried_for(image, resource, STRAYS_KEY).into_iter();
+    let values = topic.flat_map(|topic| {
+        let tails = replicas.describe_stray_tails(topic.id).into_iter();
+        tails.chain(replicas.describe_uncatalogued_objects(topic.id))
+    });
+    values
+        .map(|value| diagnostic_entry(STRAYS_KEY, value))
+        .collect()
 }
 
 /// Returns an entry for each tiered partition that this broker leads, if the request contains

@@ -52,13 +52,22 @@ pub(crate) fn delete_records(
                 topic: topic_index,
                 partition: partition_index,
             };
+            let hosted = resolved
+                .as_ref()
+                .ok()
+                .and_then(|it| replicas.partitions.get(it.id, index));
+            let is_protected = !hosted.is_some_and(|it| only_skips_missing(&it, requested.offset));
             let result = match resolved {
                 Err(error) => Err(error),
-                Ok(_) if BROKER_WRITTEN_TOPICS.contains(&&*topic.name) => {
+                Ok(_) if is_protected && BROKER_WRITTEN_TOPICS.contains(&&*topic.name) => {
                     Err(ErrorCode::InvalidTopicException)
                 }
                 // Remote segments cannot be read without their entries.
-                Ok(_) if shared.config.tiering.enabled && &*topic.name == REMOTE_LOG_METADATA => {
+                Ok(_)
+                    if is_protected
+                        && shared.config.tiering.enabled
+                        && &*topic.name == REMOTE_LOG_METADATA =>
+                {
                     Err(ErrorCode::PolicyViolation)
                 }
                 Ok(resolved) => delete_from_partition(
@@ -96,6 +105,13 @@ pub(crate) fn delete_records(
     }
 }
 
+/// Returns whether the files of all records below `offset` are missing. Every topic allows deleting
+/// such records, because that is how an operator accepts their loss.
+fn only_skips_missing(hosted: &HostedPartition, offset: i64) -> bool {
+    let log = &hosted.lock().log;
+    (log.log_start_offset().next()..=log.missing_prefix_end()).contains(&Offset(offset))
+}
+
 /// Deletes records from one partition and adds any deletion to `changes`. Returns the new log start
 /// offset and whether the response must wait for the followers.
 fn delete_from_partition(
@@ -113,7 +129,7 @@ fn delete_from_partition(
         .get(topic, index)
         .ok_or_else(|| replicas.not_hosted_error(topic, index))?;
     let settings = hosted.lock().settings.topic.clone();
-    if !settings.cleanup_policy.delete {
+    if !settings.cleanup_policy.delete && !only_skips_missing(&hosted, requested.offset) {
         // As in Kafka, records cannot be deleted from a topic whose cleanup policy is only
         // `compact`.
         return Err(ErrorCode::PolicyViolation);
@@ -137,8 +153,7 @@ fn delete_from_partition(
     let (old_start, log_start, is_waiting) =
         started.map_err(|failure| error_map::read_error(&failure))?;
     if log_start > old_start {
-        // Record the new start in the catalogue, so that a restore omits the deleted records.
-        replicas.start_tier_maintenance(cx, &hosted);
+        replicas.report_log_start(cx, &hosted);
         let change = Change::of(
             "delete_records",
             Resource::topic(hosted.name.topic.as_str()),

@@ -104,14 +104,27 @@ pub(super) struct LoadedState {
     pub(super) batches: Vec<StateBatch>,
 }
 
+/// The leader that reads the state of a share partition.
+#[derive(Clone)]
+pub(super) struct StateReader {
+    pub(super) leader_epoch: LeaderEpoch,
+    /// See [`share_core::ShareStates::read`].
+    pub(super) log_epochs: Vec<(LeaderEpoch, Offset)>,
+}
+
 impl PartitionRequest for ReadState {
-    type Input = LeaderEpoch;
+    type Input = StateReader;
     type Output = LoadedState;
 
-    fn build(_: &Image, group: &str, inputs: &Inputs<LeaderEpoch>) -> Self {
-        let partition = |partition, epoch: &LeaderEpoch| read::PartitionData {
+    fn build(_: &Image, group: &str, inputs: &Inputs<StateReader>) -> Self {
+        let log_epoch = |(epoch, start): &(LeaderEpoch, Offset)| read::LogEpoch {
+            epoch: epoch.0,
+            start_offset: start.0,
+        };
+        let partition = |partition, reader: &StateReader| read::PartitionData {
             partition,
-            leader_epoch: epoch.0,
+            leader_epoch: reader.leader_epoch.0,
+            log_epochs: reader.log_epochs.iter().map(log_epoch).collect(),
         };
         let topic = |topic_id, partitions| read::ReadStateData {
             topic_id,

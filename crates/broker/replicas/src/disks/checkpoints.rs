@@ -26,7 +26,7 @@ impl Replicas {
             state.record_high_watermark();
             hosted.record_size(state.log.size_bytes());
             if let Err(error) = state.log.release_unused_space() {
-                on_checkpoint_error(&mut cx.effects, hosted.directory(), &error);
+                cx.effects.note_disk_failure(&hosted, &error);
             }
         }
         let in_flight = self.disk_jobs.directories_checkpointing();

@@ -349,6 +349,8 @@ impl Replicas {
             }
             Ok(CleaningProgress::Abandoned(why)) => {
                 tracing::debug!(partition = %hosted.name, why, "a partition is not compacted now");
+                // The cleaner does not distinguish a missing segment from a deleted one.
+                cx.effects.check_files(&hosted);
             }
             Err(error) => self.on_cleaning_error(cx, &hosted, &error),
         }

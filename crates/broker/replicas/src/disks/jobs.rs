@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{File, JobId, Output};
-use partition_log::{CheckpointJob, Cleaning, LogMove, Repair, ScrubJob};
+use partition_log::{CheckpointJob, Cleaning, LogMove, Repair, ScrubJob, TailCopy};
 use replica_core::Durability;
 use types::{Instant, Offset};
 
@@ -17,6 +17,7 @@ use crate::disks::checkpoints::on_checkpoint_error;
 use crate::locked;
 use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
+use crate::runtime::deadlines::TimerEvent;
 use crate::runtime::shared::ImageView;
 use crate::runtime::sync::Mutex;
 
@@ -35,6 +36,8 @@ pub enum DiskJob {
     Checkpoint(usize),
     /// Runs one step of a move to the log directory with this index.
     Move(usize, Arc<LogMove>),
+    /// Runs one step of setting records aside in the log directory with this index.
+    SetAside(usize, Arc<TailCopy>),
 }
 
 impl DiskJob {
@@ -43,7 +46,7 @@ impl DiskJob {
     /// directory offline before a later flush can succeed.
     pub fn completes_in_background(&self, result: &io::Result<()>) -> bool {
         match self {
-            Self::Flush(..) | Self::Checkpoint(..) => false,
+            Self::Flush(..) | Self::Checkpoint(..) | Self::SetAside(..) => false,
             Self::Repair(..) => result.is_ok(),
             Self::Scrub(..) | Self::Clean(..) | Self::Move(..) => true,
         }
@@ -60,7 +63,7 @@ impl DiskJob {
             | Self::Scrub(hosted, ..)
             | Self::Repair(hosted, _)
             | Self::Clean(hosted, _) => hosted.directory(),
-            Self::Checkpoint(index) | Self::Move(index, _) => *index,
+            Self::Checkpoint(index) | Self::Move(index, _) | Self::SetAside(index, _) => *index,
         }
     }
 }
@@ -73,6 +76,7 @@ impl fmt::Debug for DiskJob {
             Self::Repair(hosted, _) => ("Repair", hosted),
             Self::Clean(hosted, _) => ("Clean", hosted),
             Self::Move(index, _) => return f.debug_tuple("Move").field(index).finish(),
+            Self::SetAside(index, _) => return f.debug_tuple("SetAside").field(index).finish(),
             Self::Checkpoint(index) => return f.debug_tuple("Checkpoint").field(index).finish(),
         };
         f.debug_tuple(operation).field(&hosted.name).finish()
@@ -190,6 +194,25 @@ impl Replicas {
         cx.out.push(Output::Flush(job, files));
     }
 
+    /// Starts the next step of a copy. The follower collects the result with its next fetch.
+    pub(crate) fn continue_tail_copy(
+        &self,
+        cx: &mut Context<'_>,
+        index: usize,
+        copy: Arc<TailCopy>,
+    ) {
+        if copy.is_finished() || self.online_directory(index).is_none() {
+            // The copy may have displaced older ones.
+            return self
+                .shared
+                .deadlines
+                .schedule(cx.now.instant, TimerEvent::DeletedLogs, cx.out);
+        }
+        let disk_job = DiskJob::SetAside(index, Arc::clone(&copy));
+        let job = self.disk_jobs.begin(cx.now.instant, disk_job);
+        cx.out.push(Output::Run(job, copy));
+    }
+
     /// Removes a finished job from the jobs in flight and returns its purpose.
     pub fn take_disk_job(&self, now: Instant, job: JobId) -> Option<DiskJob> {
         let mut state = locked(&self.disk_jobs.state);
@@ -217,6 +240,9 @@ impl Replicas {
                 | DiskJob::Repair(hosted, _)
                 | DiskJob::Clean(hosted, _) => hosted,
                 DiskJob::Move(_, copy) => return self.on_move_step_done(cx, copy),
+                DiskJob::SetAside(index, copy) => {
+                    return self.continue_tail_copy(cx, *index, Arc::clone(copy));
+                }
                 DiskJob::Checkpoint(index) => {
                     let error = CheckpointJob::log_error(error);
                     return on_checkpoint_error(&mut cx.effects, *index, &error);
@@ -228,6 +254,11 @@ impl Replicas {
             if error.kind() == io::ErrorKind::NotFound && hosted.is_retired() {
                 // The partition was deleted or moved during the job, so its files were renamed.
                 return;
+            }
+            if error.kind() == io::ErrorKind::NotFound && matches!(disk_job, DiskJob::Flush(..)) {
+                // The partition's directory is gone. End the flush without any progress.
+                hosted.lock().log.finish_flush(Offset::ZERO);
+                return cx.effects.check_files(hosted);
             }
             let operation = match &disk_job {
                 DiskJob::Scrub(..) => "reading",
@@ -253,6 +284,7 @@ impl Replicas {
             DiskJob::Repair(hosted, repair) => self.on_repaired(cx, &hosted, &repair),
             DiskJob::Clean(hosted, cleaning) => self.on_cleaning_step_done(cx, (hosted, cleaning)),
             DiskJob::Move(_, copy) => self.on_move_step_done(cx, &copy),
+            DiskJob::SetAside(index, copy) => self.continue_tail_copy(cx, index, copy),
             DiskJob::Checkpoint(_) => {}
         }
     }

@@ -60,6 +60,7 @@ struct RepairFetch {
     serial: u64,
     fetch_offset: Offset,
     source: BrokerId,
+    is_from_leader: bool,
     /// Whether to copy the whole log again if the fetched batches do not fit.
     allows_full_copy: bool,
 }
@@ -209,6 +210,7 @@ impl Replicas {
             serial: hosted.serial,
             fetch_offset: first.start,
             source,
+            is_from_leader: source == registration.leader,
             allows_full_copy: source == registration.leader && attempts >= ATTEMPTS_BEFORE_COPY,
         };
         if let Some(repair_state) = locked(&self.repairs.state).get_mut(&key) {
@@ -320,7 +322,10 @@ impl Replicas {
             let repair = hosted.log.repair(fetch.fetch_offset, &batches);
             // Replicas compact independently, so the leader's batches may never fit.
             let does_not_fit = matches!(repair, Err(LogError::InvalidBatch(_)));
-            if does_not_fit && fetch.allows_full_copy && hosted.log.may_have_gaps() {
+            let is_prefix = fetch.fetch_offset < hosted.log.missing_prefix_end();
+            if does_not_fit && fetch.is_from_leader && is_prefix && !batches.is_empty() {
+                hosted.completeness = Completeness::Differs(CopyReason::MissingOldestRecords);
+            } else if does_not_fit && fetch.allows_full_copy && hosted.log.may_have_gaps() {
                 hosted.completeness = Completeness::Differs(CopyReason::Unrepairable);
             }
             repair

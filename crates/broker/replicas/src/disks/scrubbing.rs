@@ -180,6 +180,10 @@ impl Replicas {
             };
             match started {
                 Ok(Some(scrub)) => {
+                    if position.is_none() {
+                        // Reads do not notice the removal of a file that is still open.
+                        cx.effects.check_files(&hosted);
+                    }
                     let scrub = Arc::new(scrub);
                     let disk_job = DiskJob::Scrub(hosted, Arc::clone(&scrub), is_suspect);
                     let job = self.disk_jobs.begin(cx.now.instant, disk_job);
@@ -187,6 +191,7 @@ impl Replicas {
                     return;
                 }
                 Ok(None) => {}
+                Err(error) if error.is_missing_file() => cx.effects.check_files(&hosted),
                 // Only log the error. The next access to the log hits it too, and handles it.
                 Err(error) => {
                     tracing::warn!(partition = %hosted.name, %error, at = cx.now.wall.0,

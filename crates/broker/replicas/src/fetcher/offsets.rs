@@ -150,11 +150,11 @@ impl Replicas {
                 "the fetch offset of a replica is out of the leader's range: resetting the replica"
             );
             let generations = &self.fetcher.generations;
-            let unclean = self.losses.last_unclean_election(key.0, key.1);
+            let elections = self.losses.elections(key.0, key.1);
             let outcome = hosted.apply_fetch_rejection(
                 cx.now,
                 rejected_fetch(&requested, rejection),
-                unclean,
+                elections,
                 generations,
                 &mut cx.effects,
             );

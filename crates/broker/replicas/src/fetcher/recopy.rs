@@ -38,7 +38,8 @@ impl Replicas {
             && state.log.is_incomplete()
             && self
                 .losses
-                .last_unclean_election(hosted.topic_id, hosted.name.partition)
+                .elections(hosted.topic_id, hosted.name.partition)
+                .last_unclean
                 <= state.copy_epoch
             && let Err(error) = state.log.drop_previous_below(Offset::MAX, cx.now)
         {

@@ -180,7 +180,7 @@ impl Replicas {
             return self.fetcher.remove_partition(key);
         };
         let generations = &self.fetcher.generations;
-        let unclean = self.losses.last_unclean_election(key.0, key.1);
+        let elections = self.losses.elections(key.0, key.1);
         let rejection = match ErrorCode::from_code(data.error_code) {
             Some(ErrorCode::None) => None,
             Some(ErrorCode::FencedLeaderEpoch) => Some(FetchRejection::FencedLeaderEpoch),
@@ -203,7 +203,7 @@ impl Replicas {
             Some(rejection) => hosted.apply_fetch_rejection(
                 cx.now,
                 rejected_fetch(requested, rejection),
-                unclean,
+                elections,
                 generations,
                 &mut cx.effects,
             ),
@@ -219,7 +219,7 @@ impl Replicas {
                     hosted.apply_fetched_data(
                         cx.now,
                         &fetched,
-                        unclean,
+                        elections,
                         generations,
                         &ImageView(image),
                         &mut cx.effects,
@@ -255,6 +255,10 @@ impl Replicas {
                     return;
                 }
                 self.log_partition_error(hosted, id, key, &error.to_string());
+                self.pause_following(cx, (id, key), requested);
+            }
+            FetchOutcome::Copy(copy) => {
+                self.continue_tail_copy(cx, hosted.directory(), copy);
                 self.pause_following(cx, (id, key), requested);
             }
             FetchOutcome::Retry => self.pause_following(cx, (id, key), requested),

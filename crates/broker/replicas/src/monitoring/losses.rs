@@ -9,9 +9,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::ops::Range;
 
-use metadata::{Delta, LeaderRecoveryState};
+use metadata::{Delta, LeaderRecoveryState, PartitionChange};
 use metrics::{Exposition, metric};
-use partition_log::RangeStats;
+use partition_log::{RangeStats, TailCause};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use crate::Replicas;
@@ -85,41 +85,75 @@ pub struct Losses {
 struct State {
     recent_losses: VecDeque<Loss>,
     lost_records: u64,
-    /// Leader epoch of each partition's last unclean election.
-    unclean_epochs: BTreeMap<(TopicId, PartitionIndex), LeaderEpoch>,
+    /// The partitions that had any election other than an ordinary failover.
+    elections: BTreeMap<(TopicId, PartitionIndex), Elections>,
+}
+
+/// The last leader epochs in which a partition may have lost committed records, or `NONE`.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Elections {
+    pub(crate) last_unclean: LeaderEpoch,
+    /// The last epoch that this broker has not seen begin with a handover within the ISR.
+    pub(crate) last_unverified: LeaderEpoch,
+}
+
+impl Elections {
+    const NONE: Self = Self {
+        last_unclean: LeaderEpoch::NONE,
+        last_unverified: LeaderEpoch::NONE,
+    };
+}
+
+/// Returns whether a change cannot have lost committed records. A snapshot may hide elections, and
+/// the replica that ends a time without a leader may have lost data while it was down.
+fn keeps_committed_records(change: &PartitionChange) -> bool {
+    let after = &change.after;
+    let Some(before) = &change.before else {
+        return after.leader_epoch == LeaderEpoch(0);
+    };
+    match after.leader_epoch.0.checked_sub(before.leader_epoch.0) {
+        Some(0) => true,
+        Some(1) => before.has_leader() && before.in_sync.contains(&after.leader),
+        _ => false,
+    }
 }
 
 impl Losses {
-    /// Records the unclean elections in a metadata delta. Also called for the metadata that is
-    /// replayed before the broker hosts any replica.
+    /// Records the elections in a metadata delta. Also called for the metadata that is replayed
+    /// before the broker hosts any replica.
     pub fn note_elections(&self, delta: &Delta) {
-        let changed = delta.topics.iter().flat_map(|(topic, change)| {
-            let partitions = change.partitions.iter();
-            partitions.map(|(index, change)| ((*topic, *index), &change.after))
-        });
-        let unclean = changed
-            .filter(|(_, after)| after.leader_recovery_state == LeaderRecoveryState::Recovering)
-            .map(|(key, after)| (key, after.leader_epoch));
-        let mut unclean = unclean.peekable();
-        if unclean.peek().is_some() || !delta.removed_topics.is_empty() {
-            let mut state = locked(&self.state);
-            state.unclean_epochs.extend(unclean);
-            let removed = &delta.removed_topics;
+        let mut state = locked(&self.state);
+        for (topic, changes) in &delta.topics {
+            for (index, change) in &changes.partitions {
+                let after = &change.after;
+                let is_unclean = after.leader_recovery_state == LeaderRecoveryState::Recovering;
+                if is_unclean || !keeps_committed_records(change) {
+                    let known = state
+                        .elections
+                        .entry((*topic, *index))
+                        .or_insert(Elections::NONE);
+                    known.last_unverified = after.leader_epoch;
+                    if is_unclean {
+                        known.last_unclean = after.leader_epoch;
+                    }
+                }
+            }
+        }
+        let removed = &delta.removed_topics;
+        if !removed.is_empty() {
             state
-                .unclean_epochs
+                .elections
                 .retain(|(topic, _), _| !removed.contains_key(topic));
         }
     }
 
-    /// Returns the leader epoch of the partition's last known unclean election, or `NONE`.
-    pub(crate) fn last_unclean_election(
-        &self,
-        topic: TopicId,
-        partition: PartitionIndex,
-    ) -> LeaderEpoch {
+    pub(crate) fn elections(&self, topic: TopicId, partition: PartitionIndex) -> Elections {
         let state = locked(&self.state);
-        let epoch = state.unclean_epochs.get(&(topic, partition));
-        epoch.copied().unwrap_or(LeaderEpoch::NONE)
+        state
+            .elections
+            .get(&(topic, partition))
+            .copied()
+            .unwrap_or(Elections::NONE)
     }
 }
 
@@ -176,6 +210,27 @@ impl Replicas {
             })
         })
         .collect()
+    }
+
+    /// Returns a line `PARTITION KIND DESCRIPTION` for each tail of a topic that is set aside.
+    pub fn describe_stray_tails(&self, topic: TopicId) -> Vec<String> {
+        let directories = self.online_directories();
+        let strays = directories.iter().flat_map(|(_, it)| it.stray_tails(topic));
+        let lines = strays.filter_map(|stray| {
+            let tail = stray.tail?;
+            let (kind, reason) = match tail.cause {
+                TailCause::LostElection => ("set_aside", "were lost in an election"),
+                TailCause::Precaution => ("set_aside_precaution", "may have been committed"),
+            };
+            Some(format!(
+                "{} {kind} its former offsets {} to {} {reason}, and are kept in {}",
+                stray.name.partition,
+                tail.offsets.start,
+                tail.offsets.end.0 - 1,
+                stray.path.display()
+            ))
+        });
+        lines.collect()
     }
 
     /// Writes the total number of lost records and the most recent losses as metrics.

@@ -15,10 +15,11 @@ use crate::partitions::HostedPartition;
 const RANGES_LISTED_MAX: usize = 5;
 
 /// All values of [`ReplicaProblem::kind`].
-const PROBLEM_KINDS: [&str; 8] = [
+const PROBLEM_KINDS: [&str; 9] = [
     "corrupt",
     "disk_full",
     "disk_slow",
+    "diverged",
     "incomplete",
     "leader_unreachable",
     "not_open",
@@ -35,6 +36,12 @@ pub enum ReplicaProblem {
     DiskFull,
     /// The replica's log directory is too slow.
     DiskSlow,
+    /// The leader lacks the records from `offset` on, and there is no space to set them aside.
+    Diverged {
+        offset: Offset,
+        needed: u64,
+        available: u64,
+    },
     /// The replica lacks committed records, and must copy them from the leader.
     Incomplete,
     /// The replica's leader responds to neither fetches nor probes.
@@ -55,6 +62,7 @@ impl ReplicaProblem {
             Self::Corrupt(_) => "corrupt",
             Self::DiskFull => "disk_full",
             Self::DiskSlow => "disk_slow",
+            Self::Diverged { .. } => "diverged",
             Self::Incomplete => "incomplete",
             Self::LeaderUnreachable(_) => "leader_unreachable",
             Self::NotOpen => "not_open",
@@ -78,6 +86,17 @@ impl fmt::Display for ReplicaProblem {
             }
             Self::DiskFull => f.write_str("its volume is full, so it rejects writes"),
             Self::DiskSlow => f.write_str("its disk is too slow"),
+            Self::Diverged {
+                offset,
+                needed,
+                available,
+            } => write!(
+                f,
+                "the leader lacks its records from offset {offset} on, and setting them aside \
+                 needs {needed} bytes, but only {available} are available. Free space or raise \
+                 the limit, or discard the records with `highwater config set brokers \
+                 highwater.stray.max.percent=0`"
+            ),
             Self::Incomplete => f.write_str("it lacks records, and must copy them from the leader"),
             Self::LeaderUnreachable(leader) => {
                 write!(f, "it cannot reach its leader, broker {leader}")
@@ -139,6 +158,7 @@ impl Replicas {
                 "its log has leader epoch {epoch}, which is ahead of the metadata"
             )));
         }
+        problems.extend(state.divergence.as_deref().cloned());
         if state.needs_copy() {
             problems.push(ReplicaProblem::Incomplete);
         }

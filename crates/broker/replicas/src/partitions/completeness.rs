@@ -110,15 +110,12 @@ impl PartitionState {
         last_unclean: LeaderEpoch,
     ) -> Result<(), LogError> {
         if last_unclean > self.copy_epoch
-            && let Some(offsets) = self.log.orphan_previous_segments(now)?
+            && let Some(path) = self.log.set_aside_previous_segments(now)?
         {
             tracing::error!(
                 name: "an unclean election interrupted a copy", partition = %self.log.partition(),
-                from = %offsets.start,
-                below = %offsets.end, path = %self.log.path().display(),
                 "the new leader may lack records that this replica had before it was copied again: \
-                 keeping them in files named *.orphaned. Recover what you need with \
-                 kafka-dump-log.sh, and delete those files"
+                 read them with `highwater storage strays read {}`", path.display()
             );
         }
         // The leader validates the last batch's epoch only in its next response. An idle partition
@@ -179,7 +176,11 @@ impl PartitionState {
                 );
             }
         }
-        Ok(local_start)
+        // Records that are missing here cannot be kept.
+        Ok(fetched
+            .log_start
+            .min(self.log.missing_prefix_end())
+            .max(local_start))
     }
 }
 

@@ -2,21 +2,22 @@
 //!
 //! Under the partition lock, `replica-core` decides how to react to a fetch response, and this
 //! module appends to, truncates or empties the log accordingly. It then returns the next fetch
-//! position to the fetcher. Truncating records that may have been committed is reported as a
-//! [`Loss`].
+//! position to the fetcher. Records that may have been committed are set aside before a truncation
+//! (see `divergence`), and reported as a [`Loss`].
 
 use std::ops::Range;
 use std::sync::Arc;
 
-use partition_log::{LogError, RangeStats};
+use partition_log::{LogError, RangeStats, TailCause, TailCopy};
 use records::Batch;
 use replica_core::{
     BrokerView, DivergingEpoch, Durability, FetchRejection, FollowerAction, ReplicaEffects,
 };
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
+use super::divergence::TailStatus;
 use super::{HostedPartition, PartitionState};
-use crate::monitoring::losses::Loss;
+use crate::monitoring::losses::{Elections, Loss};
 use crate::runtime::context::Effects;
 use crate::runtime::sync::{AtomicU64, Ordering};
 
@@ -101,6 +102,8 @@ pub(crate) enum FetchOutcome {
     Next(NextFetch),
     /// Repeat the same fetch after a backoff.
     Retry,
+    /// Start this job, which sets records aside, and repeat the fetch after a backoff.
+    Copy(Arc<TailCopy>),
     /// Updating the log failed.
     Failed(LogError),
 }
@@ -121,12 +124,12 @@ impl HostedPartition {
     /// Applies fetched data by appending to, truncating or emptying the log.
     ///
     /// Truncated records are reported as lost if they were committed, or may have been because they
-    /// predate `last_unclean`, the epoch of the partition's last unclean election.
+    /// predate an unclean election.
     pub(crate) fn apply_fetched_data(
         self: &Arc<Self>,
         now: Now,
         fetched: &FetchedData,
-        last_unclean: LeaderEpoch,
+        elections: Elections,
         generations: &FetchGenerations,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
@@ -138,7 +141,7 @@ impl HostedPartition {
         let (outcome, lost) = self.change(now, effects, |hosted| {
             let mut replica_effects = ReplicaEffects::default();
             let apply = || {
-                hosted.apply_fetched_data(now, fetched, last_unclean, brokers, &mut replica_effects)
+                hosted.apply_fetched_data(now, fetched, elections, brokers, &mut replica_effects)
             };
             let action_result = self.disk_flags.appends.track_append(apply);
             needs_copy = hosted.needs_copy();
@@ -163,7 +166,7 @@ impl HostedPartition {
         self: &Arc<Self>,
         now: Now,
         rejected: RejectedFetch,
-        last_unclean: LeaderEpoch,
+        elections: Elections,
         generations: &FetchGenerations,
         effects: &mut Effects,
     ) -> FetchOutcome {
@@ -173,7 +176,7 @@ impl HostedPartition {
                 rejected.fetch_offset,
                 rejected.rejection,
             );
-            let action_result = hosted.execute_action(now, action, last_unclean);
+            let action_result = hosted.execute_action(now, action, elections);
             (
                 hosted.build_fetch_outcome(action_result, generations),
                 ReplicaEffects::default(),
@@ -214,6 +217,7 @@ struct LostRecords {
 /// Whether a follower action has completed, or the same fetch must be repeated.
 enum ActionResult {
     Done(Option<LostRecords>),
+    Copy(Arc<TailCopy>),
     Retry,
 }
 
@@ -264,6 +268,7 @@ impl PartitionState {
     ) -> (FetchOutcome, Option<LostRecords>) {
         match result.and_then(|action_result| Ok((action_result, self.next_fetch(generations)?))) {
             Ok((ActionResult::Done(lost), next_fetch)) => (FetchOutcome::Next(next_fetch), lost),
+            Ok((ActionResult::Copy(copy), _)) => (FetchOutcome::Copy(copy), None),
             Ok((ActionResult::Retry, _)) => (FetchOutcome::Retry, None),
             Err(error) => (FetchOutcome::Failed(error), None),
         }
@@ -273,7 +278,7 @@ impl PartitionState {
         &mut self,
         now: Now,
         fetched: &FetchedData,
-        last_unclean: LeaderEpoch,
+        elections: Elections,
         brokers: &dyn BrokerView,
         replica_effects: &mut ReplicaEffects,
     ) -> Result<ActionResult, LogError> {
@@ -294,9 +299,12 @@ impl PartitionState {
             // The leader's log starts inside this batch or after the local log ends. Restart the
             // log and append now, because a refetch would skip a batch that spans the log start.
             FollowerAction::Restart(_) if fetched.diverging.is_none() => {
-                self.execute_action(now, action, last_unclean)?;
+                let result = self.execute_action(now, action, elections)?;
+                if !matches!(result, ActionResult::Done(_)) {
+                    return Ok(result);
+                }
             }
-            _ => return self.execute_action(now, action, last_unclean),
+            _ => return self.execute_action(now, action, elections),
         }
         if !self.may_append(now, fetched)? {
             return Ok(ActionResult::Retry);
@@ -316,7 +324,7 @@ impl PartitionState {
                 Err(error) => return Err(error),
             }
         }
-        self.release_previous_segments(now, fetched, last_unclean)?;
+        self.release_previous_segments(now, fetched, elections.last_unclean)?;
         let log_start = self.compare_with_leader(fetched)?;
         replica_effects.high_watermark = self
             .replica
@@ -335,16 +343,27 @@ impl PartitionState {
         &mut self,
         now: Now,
         action: FollowerAction,
-        last_unclean: LeaderEpoch,
+        elections: Elections,
     ) -> Result<ActionResult, LogError> {
-        let lost;
+        let mut lost = None;
+        if let FollowerAction::Truncate(offset) | FollowerAction::Restart(offset) = action
+            && let Some(cause) = self.classify_tail(offset, elections)?
+        {
+            match self.set_tail_aside(now, offset, cause)? {
+                TailStatus::Released => self.end_divergence(),
+                TailStatus::NeedsCopy(copy) => return Ok(ActionResult::Copy(copy)),
+                TailStatus::Held => return Ok(ActionResult::Retry),
+            }
+            if cause == TailCause::LostElection {
+                lost = self.describe_lost_records(offset, elections)?;
+            }
+        }
         let truncated = match action {
             FollowerAction::Truncate(offset) => {
                 tracing::debug!(
                     name: "a follower is truncated", partition = %self.log.partition(), %offset,
                     "truncating a replica to match its leader"
                 );
-                lost = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_to(offset, now)
             }
             FollowerAction::Restart(offset) => {
@@ -353,7 +372,6 @@ impl PartitionState {
                     "a replica has no records in common with its leader: deleting them and \
                      replicating from this offset"
                 );
-                lost = self.records_lost_by_truncation(offset, last_unclean)?;
                 self.log.truncate_fully_and_start_at(offset, now)
             }
             FollowerAction::Retry => return Ok(ActionResult::Retry),
@@ -368,31 +386,27 @@ impl PartitionState {
         truncated.map(|()| ActionResult::Done(lost))
     }
 
-    /// Returns the possibly committed records that truncating at `offset` would remove.
-    ///
-    /// There are none if `offset` is at or above the high watermark and no unclean election has
-    /// happened since the records were written. The high watermark alone is not enough, because a
-    /// restart may have moved it back.
-    fn records_lost_by_truncation(
+    /// Describes the records that truncating at `offset` would remove.
+    fn describe_lost_records(
         &mut self,
         offset: Offset,
-        last_unclean: LeaderEpoch,
+        elections: Elections,
     ) -> Result<Option<LostRecords>, LogError> {
         let offsets = self.replica.offsets();
         let last = self.log.epochs()?.latest();
-        let is_unclean = last.is_some_and(|last| last.epoch < last_unclean);
+        let is_unclean = last.is_some_and(|last| last.epoch < elections.last_unclean);
         let Some(follower) = self.replica.follower() else {
             return Ok(None);
         };
         let leader = follower.leader();
-        if offset >= offsets.log_end || !(is_unclean || offset < offsets.high_watermark) {
-            return Ok(None);
-        }
         let lost = offset.max(offsets.log_start)..offsets.log_end;
+        let mut extent = self.log.range_stats(lost.clone())?;
+        // Tiered topics are not compacted, so each remote offset is a record.
+        extent.records += u64::try_from(self.log.local_start_offset() - lost.start).unwrap_or(0);
         Ok(Some(LostRecords {
             leader,
             leader_epoch: self.replica.leader_epoch(),
-            extent: self.log.range_stats(lost.clone())?,
+            extent,
             offsets: lost,
             committed_below: offsets.high_watermark,
             is_unclean,

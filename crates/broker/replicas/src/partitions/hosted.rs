@@ -21,6 +21,7 @@ use types::{BrokerId, LeaderEpoch, Now, Offset, PartitionEpoch, TopicId, TopicPa
 use super::Completeness;
 use super::due_checks::{Check, DueChecks};
 use crate::monitoring::counters::TopicCounters;
+use crate::monitoring::problems::ReplicaProblem;
 use crate::reports::withdrawals::DiskFlags;
 use crate::runtime::context::Effects;
 use crate::runtime::sync::MutexGuard;
@@ -33,6 +34,8 @@ pub struct PartitionSettings {
     pub topic: Arc<settings::TopicConfig>,
     pub(crate) log: Arc<LogConfig>,
     pub(crate) replica: ReplicaSettings,
+    /// `highwater.stray.max.percent`.
+    pub(crate) stray_percent_max: u32,
 }
 
 /// A partition that has a replica on this broker.
@@ -82,6 +85,8 @@ pub struct PartitionState {
     pub(crate) restored_epoch: LeaderEpoch,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
+    /// Why this follower cannot truncate its log, while it waits for space.
+    pub(crate) divergence: Option<Box<ReplicaProblem>>,
     /// Total bytes that this replica has appended as the leader.
     pub(crate) appended_bytes: u64,
     ack_waits: Vec<AckWait>,
@@ -116,6 +121,7 @@ impl HostedPartition {
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,
             append_error: None,
+            divergence: None,
             appended_bytes: 0,
             ack_waits: Vec::new(),
             watchers: Vec::new(),
@@ -286,6 +292,7 @@ impl HostedPartition {
             if epoch > before && !keeps_leading {
                 // Discard pending verifications: another leader may have ended their transactions.
                 hosted.verifications.clear();
+                hosted.end_divergence();
             }
             let assigned = if is_leader && epoch > before {
                 hosted.log.assign_epoch(epoch)

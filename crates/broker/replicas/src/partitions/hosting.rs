@@ -235,10 +235,9 @@ impl PartitionState {
     pub(crate) fn enforce_retention(&mut self, now: Now) -> Result<(), LogError> {
         if matches!(self.replica.role(), Role::Leader(_)) {
             let high_watermark = self.replica.offsets().high_watermark;
-            let retained = self.log.enforce_retention(high_watermark, now)?;
-            if retained.dropped_segments > 0 {
-                self.replica.advance_log_start(self.log.log_start_offset());
-            }
+            let retained = self.log.enforce_retention(high_watermark, now);
+            self.replica.advance_log_start(self.log.log_start_offset());
+            retained?;
         }
         Ok(())
     }

@@ -10,6 +10,7 @@ pub mod assignments;
 mod closing;
 mod completeness;
 mod deferred;
+mod divergence;
 mod due_checks;
 mod epoch_ahead;
 mod follow;

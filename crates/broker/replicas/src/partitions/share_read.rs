@@ -14,6 +14,9 @@ use crate::Replicas;
 use crate::runtime::context::{Context, Effects};
 use crate::tiering::RemoteRead;
 
+/// Maximum number of leader epochs that are sent to the share coordinator.
+const RECENT_EPOCHS_MAX: usize = 100;
+
 #[derive(Clone, Debug)]
 pub struct ShareReadRequest<'a> {
     /// The epoch in which this broker must be the leader.
@@ -56,6 +59,25 @@ impl Replicas {
             read.next_offset = found.next_offset;
         }
         Ok(read)
+    }
+}
+
+impl HostedPartition {
+    /// Returns the latest epochs of the log with their start offsets, oldest first. Fails unless
+    /// this replica leads in `leader_epoch`, because its log could still be truncated.
+    pub fn recent_epochs(
+        &self,
+        leader_epoch: LeaderEpoch,
+    ) -> Result<Vec<(LeaderEpoch, Offset)>, ReadFailure> {
+        let mut state = self.lock();
+        if state.replica.leader().is_none() || state.replica.leader_epoch() != leader_epoch {
+            return Err(ReadFailure::NotLeader);
+        }
+        let entries = state.log.epochs().map_err(ReadFailure::Log)?.entries();
+        let recent = entries
+            .iter()
+            .skip(entries.len().saturating_sub(RECENT_EPOCHS_MAX));
+        Ok(recent.map(|it| (it.epoch, it.start_offset)).collect())
     }
 }
 

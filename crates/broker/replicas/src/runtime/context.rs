@@ -56,6 +56,8 @@ pub struct Effects {
     pub losses: Vec<Loss>,
     /// Replicas with known or suspected corruption.
     pub corrupt_replicas: Vec<Arc<HostedPartition>>,
+    /// Replicas that may have lost files while their logs were open.
+    pub missing_files: Vec<(TopicId, PartitionIndex)>,
     /// Whether a previously unreachable leader has responded again.
     pub leader_became_reachable: bool,
     /// Whether coordinators have work that was not triggered by a request.
@@ -72,13 +74,24 @@ impl Effects {
             && self.failed_directories.is_empty()
             && self.losses.is_empty()
             && self.corrupt_replicas.is_empty()
+            && self.missing_files.is_empty()
             && !self.leader_became_reachable
             && !self.coordinators_have_work
     }
 
+    /// Queues a comparison of the partition's log with its directory.
+    pub(crate) fn check_files(&mut self, partition: &HostedPartition) {
+        self.missing_files
+            .push((partition.topic_id, partition.name.partition));
+    }
+
     /// Returns whether `error` is a disk failure. If so, queues the partition's log directory to be
-    /// taken offline.
+    /// taken offline. A missing file affects only the partition.
     pub fn note_disk_failure(&mut self, partition: &HostedPartition, error: &LogError) -> bool {
+        if error.is_missing_file() {
+            self.check_files(partition);
+            return false;
+        }
         let is_disk_failure = error.is_disk_failure();
         if is_disk_failure {
             let failed = (partition.directory(), error.to_string());

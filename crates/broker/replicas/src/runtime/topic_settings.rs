@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use environment::{ConnectionRates, Output};
-use metadata::internal_topics::REMOTE_LOG_METADATA;
+use metadata::internal_topics::{REMOTE_LOG_METADATA, SHARE_GROUP_STATE};
 use metadata::{ConfigResource, Delta, Image};
 use partition_log::LogConfig;
 use quota_core::AddressLimits;
@@ -103,6 +103,7 @@ impl Shared {
         // Kafka creates the catalogue without `retention.bytes`, so it inherits the brokers'
         // default.
         let is_catalogue = topic == REMOTE_LOG_METADATA && self.config.tiering.enabled;
+        let flushes_before_deletion = topic == SHARE_GROUP_STATE;
         let topic = Arc::new(self.topic_config(image, topic));
         let flushed = topic.flush_messages == 1;
         let policy = topic.cleanup_policy;
@@ -129,6 +130,7 @@ impl Shared {
             retention_bytes: topic.retention_bytes.filter(|_| has_retention),
             tiered: topic.remote.enabled,
             discards_remote: !topic.remote.enabled && topic.remote.delete_on_disable,
+            flushes_before_deletion,
             file_delete_delay_ms: milliseconds(topic.file_delete_delay_ms),
             preallocate: topic.preallocate,
             flush_messages: u64::try_from(topic.flush_messages)
@@ -146,10 +148,14 @@ impl Shared {
                 Durability::PageCache
             },
         };
+        let stray_percent_max = self.dynamic_settings(image)("highwater.stray.max.percent")
+            .and_then(|it| it.trim().parse().ok())
+            .unwrap_or(self.config.log.stray_percent_max);
         PartitionSettings {
             topic,
             log: Arc::new(log),
             replica,
+            stray_percent_max,
         }
     }
 }

@@ -65,6 +65,13 @@ impl CatalogueWriter<'_> {
         Ok(())
     }
 
+    /// Appends a record that changes no segment, because none has its ID. It carries the stamp, and
+    /// proves that this broker's copy of the catalogue is current.
+    pub(super) async fn write_no_op(&self) -> Result<(), TierProblem> {
+        self.update(&[Uuid::default()], SegmentState::DeleteFinished)
+            .await
+    }
+
     /// Appends records, and waits until this broker has read them back. Another writer's records
     /// may have made them invalid, so the caller must act on the catalogue and not on what it
     /// wrote.

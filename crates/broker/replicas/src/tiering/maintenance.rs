@@ -49,7 +49,6 @@ struct LeaderView {
     retention: TotalRetention,
     is_tiered: bool,
     discards_remote: bool,
-    has_unconfirmed_remote_part: bool,
     is_restoring: bool,
     has_restored_transaction: bool,
 }
@@ -65,6 +64,34 @@ impl Replicas {
             let hosted = Arc::clone(hosted);
             self.spawn(cx, |task| maintain(task, hosted));
         }
+    }
+
+    /// Writes the log start offset to the catalogue, so that a restore omits deleted records.
+    pub fn report_log_start(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        if !hosted.may_have_remote_segments()
+            || !self.tiering.with_partition(hosted, |it| it.is_maintaining)
+        {
+            return self.start_tier_maintenance(cx, hosted);
+        }
+        // The maintenance reports it too, but only after its upload, which may take minutes.
+        let hosted = Arc::clone(hosted);
+        self.spawn(cx, |task| async move {
+            if let Err(problem) = report_log_start(&task, &hosted).await {
+                tracing::debug!(partition = %hosted.name,
+                    "cannot report the log start offset yet: {}", problem.message);
+            }
+        });
+    }
+}
+
+async fn report_log_start(task: &Task, hosted: &Arc<HostedPartition>) -> Result<(), TierProblem> {
+    let replica = TieredReplica::open_cached(task, hosted).await?;
+    let read = replica.change(|state, _| Ok((state.term(), state.log.log_start_offset())));
+    match read.await? {
+        (Some(term), start) if start > replica.with_log(RemoteLog::reported_start)? => {
+            replica.writer(term, start).write_no_op().await
+        }
+        _ => Ok(()),
     }
 }
 
@@ -296,10 +323,7 @@ impl<'a> TieredReplica<'a> {
     async fn apply_retention(&self, view: LeaderView) -> Result<LeaderView, TierProblem> {
         let retained =
             |log: &RemoteLog| log.retained_start(&view.lineage, view.local_bytes, view.retention);
-        let mut start = self.with_log(retained)?;
-        if view.has_unconfirmed_remote_part && self.was_never_uploaded(&view.lineage).await? {
-            start = view.lineage.local_start;
-        }
+        let start = self.with_log(retained)?;
         if !view.is_tiered || start <= view.lineage.log_start {
             return Ok(view);
         }
@@ -387,7 +411,6 @@ impl PartitionState {
             },
             is_tiered: self.log.is_tiered(),
             discards_remote: config.discards_remote,
-            has_unconfirmed_remote_part: self.log.has_unconfirmed_remote_part(),
             is_restoring: self.is_restoring(),
             has_restored_transaction: self.has_restored_transaction(),
         }))

@@ -51,6 +51,8 @@ pub(super) struct RemovedTopics(Mutex<BTreeMap<TopicId, RemovedTopic>>);
 pub(super) struct PurgeState {
     is_running: bool,
     next_orphan_scan: Option<Instant>,
+    /// The directory and the number of the objects without an entry that the last scan has kept.
+    uncatalogued: BTreeMap<(TopicId, PartitionIndex), (String, usize)>,
     /// The number of consecutive passes that could not delete something, and the last reason.
     failures: Option<(u32, TierProblem)>,
 }
@@ -69,6 +71,27 @@ impl Replicas {
         let (count, problem) = self.tiering.with_purge(index, |it| it.failures.clone())?;
         (leader == self.shared.id && count >= FAILURES_BEFORE_REPORT)
             .then(|| TierProblem::new(TierProblemKind::Deletion, problem.message))
+    }
+
+    /// Returns a line `PARTITION KIND DESCRIPTION` for each partition of a topic that has objects
+    /// without an entry, if this broker leads its catalogue partition.
+    pub fn describe_uncatalogued_objects(&self, topic: TopicId) -> Vec<String> {
+        let image = self.shared.image.load();
+        let leader = |index| Some(catalogue_topic(&image)?.partitions.get(&index)?.leader);
+        let purges = locked(&self.tiering.purges);
+        let led = purges
+            .iter()
+            .filter(|(index, _)| leader(**index) == Some(self.shared.id));
+        let kept = led
+            .flat_map(|(_, it)| &it.uncatalogued)
+            .filter(|(key, _)| key.0 == topic);
+        let lines = kept.map(|((_, index), (directory, count))| {
+            format!(
+                "{index} set_aside_objects {count} objects in {directory} are not in the \
+                 catalogue, and may be the only copy of their records"
+            )
+        });
+        lines.collect()
     }
 
     /// Remembers that a topic was deleted. `image` should still have its configuration.

@@ -205,7 +205,9 @@ impl TieredReplica<'_> {
         // Retention or the topic's deletion may have removed the file, so an I/O error here does
         // not mean that the disk has failed.
         let indexes = match export.verify(|batch| blocks.update(batch)) {
-            Err(error) if error.is_disk_failure() => return Err(TierProblem::local(error)),
+            Err(error) if error.is_disk_failure() && !error.is_missing_file() => {
+                return Err(TierProblem::local(error));
+            }
             verified => self.check_log_result(verified).await?,
         };
         let content = export.content();

@@ -1,7 +1,5 @@
 //! Compares what a replica's own files say about its remote records with the catalogue.
 
-use remote_format::SegmentState;
-use remote_format::layout::{parse_file_name, partition_directory};
 use tier_core::{Lineage, RemoteLog};
 
 use super::maintenance::TieredReplica;
@@ -18,25 +16,6 @@ impl TieredReplica<'_> {
                 .await?;
         }
         self.restore_lost_epochs(lineage).await
-    }
-
-    /// Returns whether neither the catalogue nor the store has any record below the local start
-    /// offset, apart from segments that are being deleted.
-    pub(super) async fn was_never_uploaded(&self, lineage: &Lineage) -> Result<bool, TierProblem> {
-        if self.with_log(|log| has_copy_of_remote_part(log, lineage))? {
-            return Ok(false);
-        }
-        let directory = partition_directory(&self.partition);
-        let objects = self.task.list(&directory).await?;
-        let names = objects
-            .iter()
-            .filter_map(|it| it.key.strip_prefix(&directory));
-        self.with_log(|log| {
-            names.filter_map(parse_file_name).all(|(start, id, _)| {
-                let state = log.segment(id).map(|it| it.state);
-                start >= lineage.local_start || state == Some(SegmentState::DeleteStarted)
-            })
-        })
     }
 
     /// Takes the leader epochs of the remote records from the store if their checkpoint was lost.

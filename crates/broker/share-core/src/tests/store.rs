@@ -110,7 +110,7 @@ impl Fixture {
 
     fn read(&mut self, epoch: i32) -> (i64, Vec<(i64, i64, DeliveryState)>) {
         let state = self
-            .run(|it, step| it.read(key(), LeaderEpoch(epoch), step))
+            .run(|it, step| it.read(key(), LeaderEpoch(epoch), &[], step))
             .unwrap()
             .unwrap();
         let batches = state
@@ -213,4 +213,49 @@ fn repeated_initialization_keeps_the_progress() {
         fixture.write((2, 0), start, ACCEPTED).unwrap();
     }
     assert_eq!(initialize(&mut fixture, 0), 9);
+}
+
+/// Reads as the leader of epoch 5, whose log has epoch 3 from `start` on. Then reloads the shard.
+fn read_with_epoch_at(mut fixture: Fixture, start: i64) -> Fixture {
+    let epochs = [(1, 0), (3, start), (5, 100)].map(|it| (LeaderEpoch(it.0), Offset(it.1)));
+    fixture
+        .run(|it, step| it.read(key(), LeaderEpoch(5), &epochs, step))
+        .unwrap();
+    Fixture::load(&fixture.1.records)
+}
+
+#[test]
+fn state_of_records_that_the_log_has_lost_is_discarded() {
+    let state = DeliveryState::Archiving;
+    for (end, expected) in [
+        (4, (4, vec![])),
+        (13, (10, vec![(12, 12, state)])),
+        (15, (10, vec![(12, 14, state)])),
+    ] {
+        let mut fixture = Fixture::initialized();
+        fixture.write((2, 1), 10, (12, 14, state, 1)).unwrap();
+        // A leader that sends no epochs does not hide the loss from its successor.
+        fixture.read(4);
+        let mut fixture = read_with_epoch_at(fixture, end);
+        assert_eq!(
+            fixture.write((2, 4), 20, ACCEPTED),
+            Err(StateError::FencedLeaderEpoch)
+        );
+        assert_eq!(fixture.read(5), expected);
+    }
+}
+
+#[test]
+fn reset_offsets_and_progress_in_later_epochs_are_kept() {
+    let mut fixture = Fixture::initialized();
+    fixture.read(1);
+    fixture.write((2, 3), 10, ACCEPTED).unwrap();
+    assert_eq!(read_with_epoch_at(fixture, 4).read(5).0, 10);
+
+    let mut fixture = Fixture::initialized();
+    fixture.write((2, 1), 10, ACCEPTED).unwrap();
+    fixture
+        .run(|it, step| it.initialize(key(), 3, Offset(50), step))
+        .unwrap();
+    assert_eq!(read_with_epoch_at(fixture, 4).read(5).0, 50);
 }

@@ -171,11 +171,15 @@ fn objects_are_kept_for_the_delay() {
 fn uncatalogued_object_is_an_orphan_only_if_it_cannot_fill_a_hole() {
     let mut fixture = Fixture::default();
     fixture.copy(2, &[(0, 100)], 200);
-    let accounts_for = |first, last| fixture.log().accounts_for(Offset(first)..=Offset(last));
-    assert!(accounts_for(100, 199));
-    assert!(!accounts_for(150, 200));
-    assert!(!accounts_for(0, 0));
-    assert!(!accounts_for(200, 200));
+    let is_leftover = |start, is_complete| {
+        fixture
+            .log()
+            .is_leftover(types::Uuid::from_u128(999), Offset(start), is_complete)
+    };
+    assert!(is_leftover(100, false));
+    assert!(!is_leftover(100, true));
+    assert!(!is_leftover(0, false));
+    assert!(!is_leftover(200, false));
 }
 
 #[test]

@@ -124,6 +124,9 @@ fn findings(health: &ClusterHealth, tone: Tone) -> Markup {
         @if let Some(topics) = &health.unreplicated_topics {
             p.muted { "Topics with one replica tolerate no failure: " (ui::text(topics)) }
         }
+        @if !health.warnings.is_empty() {
+            (list(&health.warnings))
+        }
         @if !health.not_checked.is_empty() {
             details.muted {
                 summary { (humanize::count(health.not_checked.len(), "check")) " skipped" }

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::records::RemoveTopicRecord;
 use types::{TopicId, TopicName};
 
@@ -19,6 +20,13 @@ pub enum DeleteTopicError {
          remote segments would become unreadable."
     )]
     CatalogueInUse(String),
+    /// The topic is the catalogue, and tiered storage is enabled. The controller cannot read it.
+    #[error(
+        "__remote_log_metadata cannot be deleted while tiered storage is enabled: it may list the \
+         objects of deleted topics, which could then be neither restored nor purged. First restart \
+         the controllers with remote.log.storage.system.enable=false."
+    )]
+    TieringEnabled,
 }
 
 /// Deletes topics by ID, returning each topic's name or an error in request order. Brokers delete a
@@ -35,6 +43,11 @@ pub fn decide_delete_topics(
         let topic = topic.ok_or(DeleteTopicError::UnknownTopicId(id))?;
         if let Some(tiered) = dependent_topic(cluster.image, topic.name.as_str()) {
             return Err(DeleteTopicError::CatalogueInUse(tiered));
+        }
+        let config = cluster.settings.node_config.as_deref();
+        if topic.name.as_str() == REMOTE_LOG_METADATA && config.is_some_and(|it| it.tiering.enabled)
+        {
+            return Err(DeleteTopicError::TieringEnabled);
         }
         records.push(RemoveTopicRecord { topic_id: id }.into());
         Ok(topic.name.clone())

@@ -187,7 +187,10 @@ fn catalogue_is_protected_while_a_topic_is_tiered() {
     delete(simulation, "t").unwrap();
     alter(simulation, CATALOGUE, "retention.ms=5").unwrap();
     assert_rejected(create(simulation, "t", TIERED), "retention.ms=-1");
-    delete(simulation, CATALOGUE).unwrap();
+    assert_eq!(
+        delete(simulation, CATALOGUE),
+        Err(DeleteTopicError::TieringEnabled)
+    );
 }
 
 #[test]

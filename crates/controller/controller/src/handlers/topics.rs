@@ -448,7 +448,9 @@ impl Decide for DeleteTopicsRequest {
                     error_message: None,
                     ..DeletableTopicResult::default()
                 },
-                (topic_ref, _, Some(Err(error @ DeleteTopicError::CatalogueInUse(_)))) => {
+                (topic_ref, _, Some(Err(error)))
+                    if !matches!(error, DeleteTopicError::UnknownTopicId(_)) =>
+                {
                     deletion_error(topic_ref, ErrorCode::PolicyViolation, &error.to_string())
                 }
                 ((Some(name), _), ..) => deletion_error(

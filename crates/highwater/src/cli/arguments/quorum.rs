@@ -71,6 +71,9 @@ pub(crate) enum StorageCommand {
     },
     /// Print a new cluster ID or directory ID.
     RandomUuid,
+    /// List, read or delete the records that a broker has set aside in -stray directories.
+    #[command(subcommand)]
+    Strays(super::StraysCommand),
 }
 
 #[derive(Args, Debug)]

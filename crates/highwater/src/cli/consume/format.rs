@@ -32,6 +32,14 @@ pub(crate) enum Part {
 }
 
 impl Format {
+    /// Returns the format for the options `--format` and `--output`.
+    pub(crate) fn select(format: Option<&str>, is_json: bool) -> Result<Self, Failure> {
+        match format {
+            None if is_json => Ok(Self::Json),
+            _ => Self::parse(format.unwrap_or("%s\\n")),
+        }
+    }
+
     /// Parses a format string with `%` placeholders and the escapes `\n`, `\t`, `\r`, `\0` and
     /// `\\`.
     pub(crate) fn parse(format: &str) -> Result<Self, Failure> {

@@ -67,7 +67,12 @@ fn plan(command: &DeleteRecordsCommand, cluster: &mut Cluster) -> Result<Vec<Del
         let remedy = "Select a partition with --partition, or use a time such as --before -7d.";
         return Err(Failure::new(USAGE, message, remedy));
     }
-    check_deletable(topic, cluster)?;
+    if let Err(failure) = check_deletable(topic, cluster) {
+        // Every topic allows skipping missing records. The leader checks the offset.
+        if !matches!(spec, OffsetSpec::At(_)) || !has_corrupt_replica(topic, cluster) {
+            return Err(failure);
+        }
+    }
     check_leaders(topic, indexes, cluster)?;
     let starts = cluster.offsets(topic, indexes, OffsetSpec::Earliest)?;
     let ends = cluster.offsets(topic, indexes, spec)?;
@@ -132,6 +137,13 @@ fn check_deletable(topic: &str, cluster: &mut Cluster) -> Result<(), Failure> {
         )),
         _ => Ok(()),
     }
+}
+
+fn has_corrupt_replica(topic: &str, cluster: &mut Cluster) -> bool {
+    let brokers = cluster.registered_brokers().unwrap_or_default();
+    let live = brokers.iter().filter(|it| !it.fenced);
+    let problems = live.filter_map(|it| cluster.replica_problems(&it.broker, topic).ok()?);
+    problems.flatten().any(|it| it.kind == "corrupt")
 }
 
 fn check_leaders(topic: &str, indexes: &[i32], cluster: &mut Cluster) -> Result<(), Failure> {

@@ -35,8 +35,16 @@ impl ExpectedEndOffsets {
 
     /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
     pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
+        // A tail was never the partition's directory, so it does not explain a missing one.
+        let tails = environment
+            .strays
+            .find(&**environment.file_cache.disk(), |it| it.tail.is_some());
+        let tails =
+            BTreeSet::from_iter(tails.iter().filter_map(|it| it.path.file_name()?.to_str()));
         let partitions_of_kind = |kinds: &[DirectoryKind]| -> BTreeSet<&TopicPartition> {
-            let matching = listed.iter().filter(|it| kinds.contains(&it.kind));
+            let matching = listed
+                .iter()
+                .filter(|it| kinds.contains(&it.kind) && !tails.contains(&*it.name));
             matching.map(|it| &it.partition).collect()
         };
         let renamed = partitions_of_kind(&[DirectoryKind::Delete, DirectoryKind::Stray]);

@@ -9,7 +9,7 @@ use super::{LogDirectory, create_dir_durably, read_if_present};
 use crate::error::{IoContext, LogError};
 use crate::text_files::{find_property, write_properties};
 
-pub(super) const META_PROPERTIES_FILE: &str = "meta.properties";
+pub(crate) const META_PROPERTIES_FILE: &str = "meta.properties";
 
 /// The cluster and node that a log directory must belong to.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -1,40 +1,35 @@
-//! Stray directories: logs of partitions that are missing from the metadata or assigned elsewhere.
+//! Stray directories: records that are no longer part of a replica, but that no recorded decision
+//! has deleted.
 //!
-//! Absence from the metadata never deletes a log, because a snapshot may be outdated or belong to
-//! another cluster. A stray is deleted only after a metadata record has removed its topic or this
-//! replica, and after a retention time.
+//! A stray is either the whole log of a partition that is missing from the metadata or assigned
+//! elsewhere, or a tail that a follower has truncated (see `tail_copy`). Absence from the metadata
+//! never deletes a log, because a snapshot may be outdated or belong to another cluster.
+//!
+//! An operator may delete a stray directory while the broker runs.
+
+mod files;
 
 use std::path::{Path, PathBuf};
 
 use environment::Disk;
-use fail_stop::{Mutex, MutexGuard};
+use fail_stop::Mutex;
 use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
-use super::{ListedDirectory, read_if_present};
-use crate::error::{IoContext, LogError};
-use crate::names::{DirectoryKind, PARTITION_METADATA};
-use crate::text_files::{self, find_property, write_properties};
+pub use files::{Stray, StrayTail, TailCause};
 
-/// Name of the file in a stray directory that stores when the directory became stray, and whether a
-/// metadata record has deleted its topic or replica.
-const STATE_FILE: &str = ".highwater-stray";
+use super::{DirectoryHandle, ListedDirectory};
+use crate::error::LogError;
+use crate::names::DirectoryKind;
 
-/// The stray directories of one log directory. The lock is held while state files are written, and
-/// no other lock is taken meanwhile.
+/// The stray directories of one log directory. A leaf lock, never held during I/O.
 #[derive(Debug, Default)]
-pub(crate) struct StrayDirectories(Mutex<Vec<StrayDirectory>>);
+pub(crate) struct StrayDirectories(Mutex<State>);
 
-#[derive(Clone, Debug)]
-struct StrayDirectory {
-    path: PathBuf,
-    partition: PartitionIndex,
-    /// `None` if `partition.metadata` is missing. No metadata record can then match the directory.
-    topic_id: Option<TopicId>,
-    /// When the directory became stray. If it has no state file, this is `None` until the first
-    /// retention check.
-    stray_since: Option<Timestamp>,
-    /// Whether a metadata record removed the topic or this replica.
-    removed: bool,
+#[derive(Debug, Default)]
+struct State {
+    strays: Vec<Stray>,
+    /// Total size of the tails that are being copied.
+    reserved_bytes: u64,
 }
 
 impl StrayDirectories {
@@ -44,15 +39,15 @@ impl StrayDirectories {
         path: &Path,
         listed: &[ListedDirectory],
     ) -> Result<Self, LogError> {
-        let strays = listed
-            .iter()
-            .filter(|listed| listed.kind == DirectoryKind::Stray);
-        let strays =
-            strays.map(|listed| load_stray(disk, path.join(&listed.name), &listed.partition));
-        Ok(Self(Mutex::new(strays.collect::<Result<_, _>>()?)))
+        let strays = listed.iter().filter(|it| it.kind == DirectoryKind::Stray);
+        let strays = strays.map(|it| Stray::load(disk, path.join(&it.name), &it.partition));
+        Ok(Self(Mutex::new(State {
+            strays: strays.collect::<Result<_, _>>()?,
+            reserved_bytes: 0,
+        })))
     }
 
-    /// Adds a directory that was just marked as stray.
+    /// Adds a log that was just marked as stray.
     pub(super) fn add(
         &self,
         disk: &dyn Disk,
@@ -60,14 +55,44 @@ impl StrayDirectories {
         partition: &TopicPartition,
         wall: Timestamp,
     ) -> Result<(), LogError> {
-        let mut stray = load_stray(disk, path.to_owned(), partition)?;
-        stray.stray_since = Some(wall);
-        stray.write(disk)?;
-        self.lock().push(stray);
+        let mut stray = Stray::load(disk, path.to_owned(), partition)?;
+        // The directory may be a former stray that an operator has put back.
+        (stray.since, stray.tail, stray.expires) = (Some(wall), None, false);
+        self.store(disk, stray)
+    }
+
+    /// Adds or replaces a stray whose state file is already written.
+    pub(crate) fn insert(&self, stray: Stray) {
+        let strays = &mut self.0.lock().strays;
+        strays.retain(|it| it.path != stray.path);
+        strays.push(stray);
+    }
+
+    fn store(&self, disk: &dyn Disk, stray: Stray) -> Result<(), LogError> {
+        stray.write_state(disk, &stray.path)?;
+        self.insert(stray);
         Ok(())
     }
 
-    /// Marks the strays of a topic, or of one of its partitions, as removed by a metadata record.
+    /// Returns the matching strays, and forgets those among them that an operator has deleted.
+    pub(crate) fn find(&self, disk: &dyn Disk, matches: impl Fn(&Stray) -> bool) -> Vec<Stray> {
+        let mut found = Vec::new();
+        found.extend(
+            self.0
+                .lock()
+                .strays
+                .iter()
+                .filter(|it| matches(it))
+                .cloned(),
+        );
+        for deleted in found.extract_if(.., |it| !disk.exists(&it.path)) {
+            self.0.lock().strays.retain(|it| it.path != deleted.path);
+        }
+        found
+    }
+
+    /// Lets the strays of a deleted topic, or of a removed replica, expire. The removal of a
+    /// replica does not affect its tails, because no other replica has taken over their records.
     pub(super) fn mark_removed(
         &self,
         disk: &dyn Disk,
@@ -75,85 +100,72 @@ impl StrayDirectories {
         partition: Option<PartitionIndex>,
         wall: Timestamp,
     ) -> Result<(), LogError> {
-        for stray in self.lock().iter_mut() {
-            let is_match = stray.topic_id == Some(topic_id)
-                && partition.is_none_or(|partition| partition == stray.partition);
-            if is_match && !stray.removed {
-                stray.removed = true;
-                stray.stray_since.get_or_insert(wall);
-                stray.write(disk)?;
-            }
+        let matches = |it: &Stray| {
+            it.topic_id == Some(topic_id)
+                && !it.expires
+                && partition.is_none_or(|index| index == it.name.partition && it.tail.is_none())
+        };
+        for mut stray in self.find(disk, matches) {
+            stray.expires = true;
+            stray.since.get_or_insert(wall);
+            self.store(disk, stray)?;
         }
         Ok(())
     }
 
-    /// Takes the strays that are marked as removed and are at least `kept_ms` old, and returns
-    /// their paths.
+    /// Takes the strays that expire and are at least `kept_ms` old, and returns their paths.
     pub(super) fn take_due(
         &self,
         disk: &dyn Disk,
         wall: Timestamp,
         kept_ms: i64,
     ) -> Result<Vec<PathBuf>, LogError> {
-        let mut due = Vec::new();
-        let mut kept = Vec::new();
-        let mut strays = self.lock();
-        for stray in strays
-            .iter_mut()
-            .filter(|stray| stray.stray_since.is_none())
-        {
-            stray.stray_since = Some(wall);
-            stray.write(disk)?;
+        for mut stray in self.find(disk, |it| it.since.is_none()) {
+            stray.since = Some(wall);
+            self.store(disk, stray)?;
         }
-        for stray in strays.drain(..) {
-            let age_ms = stray
-                .stray_since
-                .map_or(0, |since| wall.0.saturating_sub(since.0));
-            if stray.removed && age_ms >= kept_ms {
-                due.push(stray.path);
-            } else {
-                kept.push(stray);
-            }
-        }
-        *strays = kept;
-        Ok(due)
+        let is_old = |since: Timestamp| wall.0.saturating_sub(since.0) >= kept_ms;
+        let strays = &mut self.0.lock().strays;
+        let due = strays.extract_if(.., |it| it.expires && it.since.is_some_and(is_old));
+        Ok(due.map(|it| it.path).collect())
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<StrayDirectory>> {
-        self.0.lock()
+    /// Reserves space for a tail, so that all tails take at most `limit` bytes. Returns the
+    /// oldest expiring tails, which the caller must remove, or else the available space.
+    pub(crate) fn reserve(
+        &self,
+        disk: &dyn Disk,
+        bytes: u64,
+        limit: u64,
+    ) -> Result<Vec<PathBuf>, u64> {
+        self.find(disk, |it| it.tail.is_some());
+        let mut state = self.0.lock();
+        let size = |it: &Stray| it.tail.as_ref().map_or(0, |tail| tail.bytes);
+        let kept = state.strays.iter().filter(|it| !it.expires).map(size);
+        let available = limit.saturating_sub(kept.fold(state.reserved_bytes, u64::saturating_add));
+        let mut spare = available.checked_sub(bytes).ok_or(available)?;
+        state.reserved_bytes += bytes;
+        state.strays.sort_by_key(|it| std::cmp::Reverse(it.since));
+        let evicted = state.strays.extract_if(.., |it| {
+            let size = if it.expires { size(it) } else { 0 };
+            let fits = size <= spare;
+            spare = spare.saturating_sub(size);
+            !fits
+        });
+        Ok(evicted.map(|it| it.path).collect())
+    }
+
+    /// Ends a reservation.
+    pub(crate) fn release(&self, bytes: u64) {
+        self.0.lock().reserved_bytes -= bytes;
     }
 }
 
-impl StrayDirectory {
-    fn write(&self, disk: &dyn Disk) -> Result<(), LogError> {
-        let since = self.stray_since.map_or(0, |since| since.0).to_string();
-        let state_file = write_properties(&[
-            ("version", "1"),
-            ("set.aside.ms", &since),
-            ("removed", if self.removed { "true" } else { "false" }),
-        ]);
-        let path = self.path.join(STATE_FILE);
-        disk.write_atomically(&path, &state_file)
-            .context(|| format!("writing {}", path.display()))
+impl DirectoryHandle {
+    /// Returns the tails that replicas of a topic have set aside here. Never waits for a flush.
+    #[must_use]
+    pub fn stray_tails(&self, topic_id: TopicId) -> Vec<Stray> {
+        let matches = |it: &Stray| it.topic_id == Some(topic_id) && it.tail.is_some();
+        self.environment.strays.find(self.disk(), matches)
     }
-}
-
-fn load_stray(
-    disk: &dyn Disk,
-    path: PathBuf,
-    partition: &TopicPartition,
-) -> Result<StrayDirectory, LogError> {
-    let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
-    let state_file = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
-    let state_file = String::from_utf8_lossy(&state_file);
-    let since = find_property(&state_file, "set.aside.ms").and_then(|text| text.parse().ok());
-    Ok(StrayDirectory {
-        partition: partition.partition,
-        topic_id: metadata
-            .as_deref()
-            .and_then(text_files::read_partition_metadata),
-        stray_since: since.map(Timestamp),
-        removed: find_property(&state_file, "removed") == Some("true"),
-        path,
-    })
 }

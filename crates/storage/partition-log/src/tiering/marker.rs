@@ -16,8 +16,8 @@ impl PartitionLog {
         self.config.tiered || self.remote_start.is_some()
     }
 
-    /// Returns whether only the checkpoint suggests that there are remote records. Either Kafka has
-    /// tiered the log, or it deleted records shortly before tiering was enabled and then crashed.
+    /// Returns whether only the checkpoint suggests that there are remote records. This is the
+    /// case if Kafka has tiered the log.
     #[must_use]
     pub fn has_unconfirmed_remote_part(&self) -> bool {
         self.remote_start.is_some() && !self.has_remote_marker
@@ -56,6 +56,7 @@ impl PartitionLog {
     /// Removes the marker once the log is no longer tiered.
     pub(crate) fn remove_obsolete_remote_marker(&mut self) -> Result<(), LogError> {
         if self.has_remote_marker && !self.is_tiered() {
+            self.move_start_marker(self.log_start)?;
             self.files.remove(REMOTE_RECORDS_MARKER)?;
             self.has_remote_marker = false;
         }

@@ -114,7 +114,7 @@ impl PartitionLog {
     /// Deletes the segments that are entirely below the log start offset, as far as the periodic
     /// checkpoint has recorded that offset.
     pub fn delete_segments_below_start(&mut self, now: Now) -> Result<(), LogError> {
-        while self.has_segments_below_start() && !self.is_being_cleaned() {
+        while self.has_segments_below_start() && !self.is_being_cleaned() && !self.is_start_held() {
             let (environment, end) = (&self.files.environment, self.segment_end(0));
             let is_checkpointed = environment.is_log_start_checkpointed(&self.files.partition, end);
             if !is_checkpointed && !environment.is_too_full_for_checkpoints() {

@@ -54,3 +54,27 @@ fn rolled_segment_is_due_for_flush() {
     let base = fixture.log().active_segment_base();
     assert_eq!(fixture.log().recovery_point(), base);
 }
+
+#[test]
+fn replaced_records_survive_crash_until_their_replacements_are_flushed() {
+    for is_flushed in [false, true] {
+        let config = partition_log::LogConfig {
+            flushes_before_deletion: true,
+            ..small_config()
+        };
+        let mut fixture = Fixture::new(config);
+        fill_with_pairs(&mut fixture, 40);
+        fixture.flush();
+        let (start, now) = (fixture.append(9, &["snapshot"]).first_offset, fixture.now);
+        fixture.log().advance_log_start(start, now).unwrap();
+        assert!(fixture.log().flush_due(now.instant).is_some());
+        if is_flushed {
+            fixture.flush();
+        }
+        fixture.directory().write_checkpoints().unwrap();
+        fixture.log().delete_segments_below_start(now).unwrap();
+        fixture.crash_machine(&mut Rng::new(1));
+        fixture.open();
+        assert_eq!(fixture.values()[0].0, if is_flushed { start.0 } else { 0 });
+    }
+}

@@ -241,6 +241,26 @@ fn directory_and_replica_problems_are_listed_up_to_limit() {
 }
 
 #[test]
+fn records_that_were_set_aside_cause_only_a_warning() {
+    let values = [
+        "0 set_aside kept in /a",
+        "1 set_aside_precaution kept in /b",
+    ];
+    let problems = values
+        .iter()
+        .filter_map(|value| ReplicaProblem::parse("t", value));
+    let status = status([Ok(BrokerReport {
+        problems: Ok(Some(problems.collect())),
+        ..healthy_report()
+    })]);
+    assert_eq!(status.findings().verdict(), Verdict::Healthy);
+    assert_eq!(
+        status.findings().warnings,
+        ["set aside: t-0 on broker 4; kept in /a (`highwater explain t-0`)"]
+    );
+}
+
+#[test]
 fn broker_is_reported_as_fenced_if_any_broker_says_so() {
     let current = BrokerReport {
         fenced: vec![4],

@@ -158,6 +158,7 @@ fn leader_that_was_fenced_without_noticing_delivers_nothing() {
     let partitions = vec![PartitionData {
         partition: 0,
         leader_epoch: 7,
+        ..Default::default()
     }];
     let topics = vec![ReadStateData {
         topic_id: topic_id(fixture),

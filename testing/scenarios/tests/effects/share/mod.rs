@@ -2,6 +2,7 @@
 
 mod dead_letters;
 mod delivery;
+mod lost_tails;
 pub(crate) mod permissions;
 pub(crate) mod settings;
 

@@ -87,3 +87,20 @@ fn log_that_kafka_has_tiered_keeps_its_remote_records() {
     fixture.run_for_ms(10_000);
     assert!(fetches_records(&mut lose_settings(fixture), TOPIC, 0));
 }
+
+#[test]
+fn absent_marker_catalogue_and_objects_do_not_raise_log_start() {
+    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
+    fixture.stop_node(0);
+    let (disk, marker) = (fixture.disk(0), format!("/data/{TOPIC}-0/remote-records"));
+    disk.remove_file(Path::new(&marker)).unwrap();
+    disk.remove_dir_all(Path::new("/data/__remote_log_metadata-0"))
+        .unwrap();
+    let simulation = &mut fixture.cluster.simulation;
+    for key in Vec::from_iter(simulation.store().objects().keys().cloned()) {
+        simulation.lose_object(&key);
+    }
+    fixture.start();
+    fixture.run_for_ms(10_000);
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 0));
+}

@@ -68,13 +68,23 @@ fn orphan_is_deleted_after_scan_interval() {
 }
 
 #[test]
-fn segment_is_deleted_only_if_all_of_its_offsets_have_another_copy() {
+fn unknown_segment_is_kept_and_reported_even_if_its_offsets_were_reused() {
     let mut fixture = start_with_remote_records(FREQUENT_SCANS, &ConfigSource::Unset);
     let [copied, partly_copied] = [3..5, 4..6].map(|it| insert_segment(&mut fixture, it));
-    time_until(&mut fixture, |it| !has_object(it, &copied));
     let catalogue_end = list_offset(&mut fixture, REMOTE_LOG_METADATA, -1);
     fixture.run_for_ms(20_000);
-    assert!(has_object(&fixture, &partly_copied));
+    assert!(has_object(&fixture, &copied) && has_object(&fixture, &partly_copied));
+    let topic = (scenarios::TOPIC_RESOURCE, TOPIC);
+    let reported = fixture
+        .describe_config(topic, "highwater.replica.strays")
+        .configs;
+    assert!(
+        reported[0]
+            .value
+            .as_deref()
+            .unwrap()
+            .starts_with("0 set_aside_objects 6 objects")
+    );
     assert_eq!(
         list_offset(&mut fixture, REMOTE_LOG_METADATA, -1),
         catalogue_end
@@ -91,6 +101,11 @@ fn isolated_leader_of_the_catalogue_deletes_nothing() {
     write_segments(&mut fixture, TOPIC, 3);
     wait_for_uploads(&mut fixture, 0, 2);
     let orphan = insert_segment(&mut fixture, 0..1);
+    // Only an incomplete copy is deleted.
+    fixture
+        .cluster
+        .simulation
+        .insert_object(&orphan, Bytes::new());
     let image = fixture.broker(0).image();
     let catalogue = image.topic(REMOTE_LOG_METADATA).expect("it exists");
     let leader = catalogue

@@ -84,6 +84,25 @@ fn records_deleted_just_before_their_topic_are_not_restored() {
     assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 3));
 }
 
+#[test]
+fn records_deleted_during_upload_are_not_restored() {
+    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
+    let latency = (Duration::from_secs(5), Duration::from_secs(5));
+    let slow = StoreFaults {
+        latency,
+        ..StoreFaults::default()
+    };
+    fixture.cluster.simulation.set_store_faults(slow);
+    write_segments(&mut fixture, TOPIC, 1);
+    fixture.run_for_ms(2000);
+    assert_eq!(fixture.try_delete_records(TOPIC, 3), 0);
+    fixture.run_for_ms(100);
+    set_store_availability(&mut fixture, StoreAvailability::Up);
+    delete_and_restore(&mut fixture, 1);
+    time_until(&mut fixture, |it| list_offset(it, TOPIC, -1) == (0, 5));
+    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 3));
+}
+
 /// Starts two brokers. Offsets 0 and 1 of the topic are uploaded, but not the marker that commits
 /// the transaction at offset 0.
 fn start_with_local_marker() -> Fixture {

@@ -122,7 +122,7 @@ impl Group {
         let leader_epoch = self.check_leadership(key, turn)?;
         let hosted = turn.hosted(key)?;
         match self.partitions.get(&key).map(|it| &it.phase) {
-            None => self.load(key, leader_epoch, turn),
+            None => self.load(key, leader_epoch, turn)?,
             Some(&Phase::Failed(error)) => {
                 self.partitions.remove(&key);
                 return Err(error);

@@ -13,7 +13,7 @@ use super::dead_letters::DeadLetterJob;
 use super::partitions::Slot;
 use super::response::PendingRequest;
 use super::sessions::Session;
-use crate::share::calls::{ReadState, WriteState};
+use crate::share::calls::{ReadState, StateReader, WriteState};
 use crate::share::{PartitionKey, Shares};
 
 /// The `share.version` that adds dead-letter topics (KIP-1191).
@@ -45,7 +45,7 @@ pub(super) struct Turn<'a, 'c> {
     pub(super) settings: DeliverySettings,
     /// The serial number of each slot that has a read or write in this turn.
     pub(super) serials: BTreeMap<PartitionKey, u64>,
-    pub(super) reads: BTreeMap<PartitionKey, LeaderEpoch>,
+    pub(super) reads: BTreeMap<PartitionKey, StateReader>,
     pub(super) writes: BTreeMap<PartitionKey, (i32, LeaderEpoch, StateUpdate)>,
     pub(super) dead_letters: Vec<DeadLetterJob>,
 }

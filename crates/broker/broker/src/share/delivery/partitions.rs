@@ -18,8 +18,9 @@ use types::{Instant, LeaderEpoch, Offset, Timestamp};
 use super::dead_letters::{DeadLetterJob, LETTERS_PER_JOB_MAX, Reduction};
 use super::group::{Group, Turn};
 use super::sessions::Rejection;
+use crate::api::error_map;
 use crate::share::PartitionKey;
-use crate::share::calls::LoadedState;
+use crate::share::calls::{LoadedState, StateReader};
 use crate::share::client::is_temporary;
 
 /// Time after which a new leader checks again whether it knows the end of the partition.
@@ -185,7 +186,9 @@ impl Group {
         key: PartitionKey,
         leader_epoch: LeaderEpoch,
         turn: &mut Turn<'_, '_>,
-    ) {
+    ) -> Result<(), ErrorCode> {
+        let log_epochs = turn.hosted(key)?.recent_epochs(leader_epoch);
+        let log_epochs = log_epochs.map_err(|failure| error_map::read_error(&failure))?;
         let serial = {
             let mut registry = locked(&turn.shares.registry);
             registry.last_serial += 1;
@@ -201,7 +204,14 @@ impl Group {
             },
         );
         turn.serials.insert(key, serial);
-        turn.reads.insert(key, leader_epoch);
+        turn.reads.insert(
+            key,
+            StateReader {
+                leader_epoch,
+                log_epochs,
+            },
+        );
+        Ok(())
     }
 
     /// Drops a slot, and fails the acknowledgements that wait for its writes.

@@ -182,7 +182,16 @@ pub(crate) fn read_state(
         (coordinator, request),
         cx,
         inputs!(body),
-        |states, key, it, step| states.read(key, LeaderEpoch(it.leader_epoch), step),
+        |states, key, it, step| {
+            let epochs = it.log_epochs.iter();
+            let epochs = epochs.map(|it| (LeaderEpoch(it.epoch), Offset(it.start_offset)));
+            states.read(
+                key,
+                LeaderEpoch(it.leader_epoch),
+                &Vec::from_iter(epochs),
+                step,
+            )
+        },
         response!(
             read::{ReadShareGroupStateResponse, ReadStateResult},
             |outcome| state_epoch: outcome.state.as_ref().map_or(0, |it| it.state_epoch),

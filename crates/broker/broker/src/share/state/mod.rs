@@ -89,6 +89,7 @@ fn snapshot_value(state: &Snapshot) -> share_snapshot::ShareSnapshotValue {
         snapshot_epoch: state.snapshot_epoch,
         state_epoch: state.state_epoch,
         leader_epoch: state.leader_epoch.0,
+        writer_epoch: state.writer_epoch.0,
         start_offset: state.start_offset.0,
         delivery_complete_count: state.complete_count,
         create_timestamp: state.created_at.0,
@@ -102,6 +103,7 @@ fn snapshot(value: share_snapshot::ShareSnapshotValue) -> Snapshot {
         snapshot_epoch: value.snapshot_epoch,
         state_epoch: value.state_epoch,
         leader_epoch: LeaderEpoch(value.leader_epoch),
+        writer_epoch: LeaderEpoch(value.writer_epoch),
         start_offset: Offset(value.start_offset),
         complete_count: value.delivery_complete_count,
         created_at: Timestamp(value.create_timestamp),
@@ -144,6 +146,7 @@ impl StoredShard for ShareStates {
             StateRecord::Update {
                 snapshot_epoch,
                 leader_epoch,
+                writer_epoch,
                 update,
                 ..
             } => {
@@ -155,6 +158,7 @@ impl StoredShard for ShareStates {
                 let value = share_update::ShareUpdateValue {
                     snapshot_epoch: *snapshot_epoch,
                     leader_epoch: leader_epoch.0,
+                    writer_epoch: writer_epoch.0,
                     start_offset: update.start_offset.0,
                     delivery_complete_count: update.complete_count,
                     state_batches: to_wire_batches!(share_update, update.batches),
@@ -183,6 +187,7 @@ impl StoredShard for ShareStates {
                     key: share_key(&key.group_id, key.topic_id, key.partition),
                     snapshot_epoch: value.snapshot_epoch,
                     leader_epoch: LeaderEpoch(value.leader_epoch),
+                    writer_epoch: LeaderEpoch(value.writer_epoch),
                     update: StateUpdate {
                         start_offset: Offset(value.start_offset),
                         complete_count: value.delivery_complete_count,

@@ -249,7 +249,9 @@ impl Replicas {
             return;
         }
         match error {
-            MoveError::Source(error) => note_failure(cx, failed.hosted.directory(), error),
+            MoveError::Source(error) => {
+                cx.effects.note_disk_failure(&failed.hosted, error);
+            }
             MoveError::Destination(error) => note_failure(cx, failed.destination, error),
             MoveError::NoHeadroom | MoveError::Cordoned | MoveError::Offline => {}
         }

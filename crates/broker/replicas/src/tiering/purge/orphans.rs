@@ -1,21 +1,22 @@
 //! Finds and deletes objects that have no catalogue entry, such as those of a late upload.
 
 use std::collections::BTreeMap;
-use std::ops::RangeInclusive;
-use std::sync::Arc;
 use std::time::Duration;
 
 use environment::ObjectInfo;
+use remote_format::RemotePartition;
 use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
-use remote_format::{RemotePartition, SegmentMetadata, SegmentState};
 use tier_core::RemoteLog;
-use types::{Offset, Timestamp, Uuid};
+use types::{Offset, Uuid};
 
 use super::Purge;
 use crate::tiering::status::TierProblem;
 
 /// The longest wait for the first scan, so that frequent restarts cannot prevent scans.
 const FIRST_SCAN_DELAY: Duration = Duration::from_secs(3600);
+
+/// Maximum number of uncatalogued segments that one log line names.
+const IDS_LOGGED_MAX: usize = 100;
 
 /// The objects of one attempt to copy a segment.
 struct StoredCopy {
@@ -70,21 +71,22 @@ impl Purge<'_> {
         let is_old = |it: &ObjectInfo| age.is_zero() || it.modified_ms <= newest_ms;
         let log = self.log(partition)?;
         copies.retain(|it| log.segment(it.id).is_none() && it.objects.iter().all(is_old));
-        let (mut orphans, mut kept) = (Vec::new(), 0);
-        for copy in copies {
-            let offsets = match log.is_purging() {
-                true => None,
-                false => self.offsets_of(partition, &copy).await?,
-            };
-            match is_redundant(&log, offsets.as_ref()) {
-                true => orphans.push((copy, offsets)),
-                false => kept += copy.objects.len(),
+        let (mut orphans, kept): (Vec<_>, Vec<_>) =
+            copies.into_iter().partition(|it| it.is_leftover(&log));
+        let ids = Vec::from_iter(kept.iter().take(IDS_LOGGED_MAX).map(|it| it.id.to_string()));
+        let kept: usize = kept.iter().map(|it| it.objects.len()).sum();
+        self.task.tiering.with_purge(self.shard.index, |it| {
+            let key = (partition.topic_id, partition.partition);
+            match kept {
+                0 => it.uncatalogued.remove(&key),
+                _ => it.uncatalogued.insert(key, (directory.clone(), kept)),
             }
-        }
+        });
         if kept > 0 {
             tracing::warn!(
                 ?directory,
                 objects = kept,
+                segment_ids = ids.join(","),
                 "keeping objects that are not in the catalogue, because they may be the only copy \
                  of their records"
             );
@@ -94,57 +96,25 @@ impl Purge<'_> {
         }
         // A copy is catalogued before its objects exist, so the catalogue must be read after the
         // listing. A former leader would read its own stale replica, but it cannot commit a record.
-        // This one has no effect, because no segment has that ID.
-        let writer = self.writer(partition);
-        writer
-            .update(&[Uuid::default()], SegmentState::DeleteFinished)
-            .await?;
+        self.writer(partition).write_no_op().await?;
         let log = self.log(partition)?;
-        orphans.retain(|(it, offsets)| {
-            log.segment(it.id).is_none() && is_redundant(&log, offsets.as_ref())
-        });
-        let objects = orphans.into_iter().flat_map(|(it, _)| it.objects);
+        orphans.retain(|it| it.is_leftover(&log));
+        let objects = orphans.into_iter().flat_map(|it| it.objects);
         let keys: Vec<String> = objects.map(|it| it.key).collect();
         self.delete(keys.into_iter()).await
     }
-
-    /// Returns the offsets for which a replica may depend on a copy, or `None` if they are unknown.
-    async fn offsets_of(
-        &self,
-        partition: &RemotePartition,
-        copy: &StoredCopy,
-    ) -> Result<Option<RangeInclusive<Offset>>, TierProblem> {
-        let key = |kind| object_key(partition, copy.start, copy.id, kind);
-        let exists = |kind| {
-            copy.objects
-                .iter()
-                .any(|it| it.key == key(kind) && it.size > 0)
-        };
-        // A finished copy has both of these objects.
-        if !exists(ObjectKind::Log) || !exists(ObjectKind::Manifest) {
-            return Ok(Some(copy.start..=copy.start));
-        }
-        let segment = Arc::new(SegmentMetadata {
-            id: copy.id,
-            start_offset: copy.start,
-            end_offset: copy.start,
-            max_timestamp: Timestamp::NONE,
-            size: 0,
-            epochs: Vec::new(),
-            is_txn_index_empty: true,
-            custom: None,
-        });
-        // The cache keeps the download within `highwater.remote.memory.bytes`.
-        match self.task.load(partition, |it| it.manifest(&segment)).await {
-            Ok(manifest) => Ok(manifest.last_offset().map(|last| copy.start..=last)),
-            Err(problem) if problem.is_loss() => Ok(None),
-            Err(problem) => Err(problem),
-        }
-    }
 }
 
-fn is_redundant(log: &RemoteLog, offsets: Option<&RangeInclusive<Offset>>) -> bool {
-    log.is_purging() || offsets.is_some_and(|it| log.accounts_for(it.clone()))
+impl StoredCopy {
+    fn is_leftover(&self, log: &RemoteLog) -> bool {
+        let exists = |kind| {
+            let key = object_key(&log.partition, self.start, self.id, kind);
+            self.objects.iter().any(|it| it.key == key && it.size > 0)
+        };
+        // A finished copy has both of these objects.
+        let is_complete = exists(ObjectKind::Log) && exists(ObjectKind::Manifest);
+        log.is_leftover(self.id, self.start, is_complete)
+    }
 }
 
 /// Groups a listing of `directory` by segment ID, and ignores objects with other names.

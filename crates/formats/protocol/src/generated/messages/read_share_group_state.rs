@@ -1,6 +1,6 @@
 //! The ReadShareGroupState API, key 84.
 
-pub use request::{PartitionData, ReadShareGroupStateRequest, ReadStateData};
+pub use request::{LogEpoch, PartitionData, ReadShareGroupStateRequest, ReadStateData};
 pub use response::{PartitionResult, ReadShareGroupStateResponse, ReadStateResult, StateBatch};
 
 pub mod request {
@@ -71,6 +71,8 @@ pub mod request {
         pub partition: i32,
         /// `LeaderEpoch`, int32, versions 0+.
         pub leader_epoch: i32,
+        /// `LogEpochs`, array of LogEpoch, versions 0+, tag 18519.
+        pub log_epochs: Vec<LogEpoch>,
     }
 
     impl Struct for PartitionData {
@@ -78,13 +80,54 @@ pub mod request {
             let mut value = Self::default();
             value.partition = reader.i32("PartitionData.Partition")?;
             value.leader_epoch = reader.i32("PartitionData.LeaderEpoch")?;
-            reader.skip_tags("PartitionData")?;
+            let mut tags = reader.tags("PartitionData")?;
+            while let Some(tag) = tags.next(reader)? {
+                match tag {
+                    18519 => {
+                        value.log_epochs =
+                            reader.structs("PartitionData.LogEpochs", true, 13, version)?
+                    }
+                    _ => tags.skip(reader)?,
+                }
+            }
             Ok(value)
         }
 
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
+            let count = writer.begin_tags();
+            if !self.log_epochs.is_empty() {
+                let start = writer.begin_tag(&count, 18519);
+                writer.structs("PartitionData.LogEpochs", true, &self.log_epochs, version)?;
+                writer.end_tag(start);
+            }
+
+            Ok(())
+        }
+    }
+
+    /// The struct `LogEpoch`, versions 0.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct LogEpoch {
+        /// `Epoch`, int32, versions 0+.
+        pub epoch: i32,
+        /// `StartOffset`, int64, versions 0+.
+        pub start_offset: i64,
+    }
+
+    impl Struct for LogEpoch {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.epoch = reader.i32("LogEpoch.Epoch")?;
+            value.start_offset = reader.i64("LogEpoch.StartOffset")?;
+            reader.skip_tags("LogEpoch")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i32(self.epoch);
+            writer.i64(self.start_offset);
             writer.empty_tags();
             Ok(())
         }

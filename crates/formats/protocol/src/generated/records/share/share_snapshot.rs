@@ -57,6 +57,8 @@ pub mod value {
         pub create_timestamp: i64,
         /// `WriteTimestamp`, int64, versions 0+.
         pub write_timestamp: i64,
+        /// `WriterEpoch`, int32, versions 0+, tag 18519, default -1.
+        pub writer_epoch: i32,
         /// `StateBatches`, array of StateBatch, versions 0+.
         pub state_batches: Vec<StateBatch>,
     }
@@ -71,6 +73,7 @@ pub mod value {
                 delivery_complete_count: -1,
                 create_timestamp: 0,
                 write_timestamp: 0,
+                writer_epoch: -1,
                 state_batches: Default::default(),
             }
         }
@@ -94,6 +97,7 @@ pub mod value {
                         value.delivery_complete_count =
                             reader.i32("ShareSnapshotValue.DeliveryCompleteCount")?
                     }
+                    18519 => value.writer_epoch = reader.i32("ShareSnapshotValue.WriterEpoch")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -117,6 +121,11 @@ pub mod value {
             if self.delivery_complete_count != -1 {
                 let start = writer.begin_tag(&count, 0);
                 writer.i32(self.delivery_complete_count);
+                writer.end_tag(start);
+            }
+            if self.writer_epoch != -1 {
+                let start = writer.begin_tag(&count, 18519);
+                writer.i32(self.writer_epoch);
                 writer.end_tag(start);
             }
 

@@ -51,6 +51,8 @@ pub mod value {
         pub start_offset: i64,
         /// `DeliveryCompleteCount`, int32, versions 0+, tag 0, default -1.
         pub delivery_complete_count: i32,
+        /// `WriterEpoch`, int32, versions 0+, tag 18519, default -1.
+        pub writer_epoch: i32,
         /// `StateBatches`, array of StateBatch, versions 0+.
         pub state_batches: Vec<StateBatch>,
     }
@@ -62,6 +64,7 @@ pub mod value {
                 leader_epoch: 0,
                 start_offset: 0,
                 delivery_complete_count: -1,
+                writer_epoch: -1,
                 state_batches: Default::default(),
             }
         }
@@ -82,6 +85,7 @@ pub mod value {
                         value.delivery_complete_count =
                             reader.i32("ShareUpdateValue.DeliveryCompleteCount")?
                     }
+                    18519 => value.writer_epoch = reader.i32("ShareUpdateValue.WriterEpoch")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -102,6 +106,11 @@ pub mod value {
             if self.delivery_complete_count != -1 {
                 let start = writer.begin_tag(&count, 0);
                 writer.i32(self.delivery_complete_count);
+                writer.end_tag(start);
+            }
+            if self.writer_epoch != -1 {
+                let start = writer.begin_tag(&count, 18519);
+                writer.i32(self.writer_epoch);
                 writer.end_tag(start);
             }
 

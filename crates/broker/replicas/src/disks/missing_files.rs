@@ -1,0 +1,73 @@
+//! Handles files that disappear from an open log. Their records are repaired like corrupt ones.
+
+use std::sync::Arc;
+
+use replica_core::ReplicaEffects;
+use types::{PartitionIndex, TopicId};
+
+use crate::Replicas;
+use crate::runtime::context::Context;
+use crate::runtime::shared::ImageView;
+
+impl Replicas {
+    /// Replaces the missing files of a replica, and starts the repair of their records.
+    pub fn isolate_missing_files(
+        &self,
+        cx: &mut Context<'_>,
+        topic: TopicId,
+        index: PartitionIndex,
+    ) {
+        let Some(hosted) = self.partitions.get(topic, index) else {
+            return;
+        };
+        let (image, mut has_grown) = (self.shared.image.load(), false);
+        let isolated = hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
+            let isolated = state.log.isolate_missing_files(cx.now);
+            // An append may have failed after it had written some of its batches.
+            let end = state.log.log_end_offset();
+            has_grown = end > state.replica.offsets().log_end;
+            let effects = match has_grown {
+                true => state
+                    .replica
+                    .on_appended(cx.now.instant, end, &ImageView(&image)),
+                false => ReplicaEffects::default(),
+            };
+            (isolated, effects)
+        });
+        // On a full disk, a due flush may have failed again. Retrying at once would never end.
+        cx.effects
+            .missing_files
+            .retain(|key| *key != (topic, index));
+        match isolated {
+            // The next access to the file causes another attempt.
+            None => return,
+            Some(Ok(lost)) => {
+                for offsets in lost {
+                    tracing::error!(
+                        name: "segment files are missing", partition = %hosted.name,
+                        from = %offsets.start, up_to = %offsets.end,
+                        "the files of these offsets have disappeared: copying them from another \
+                         replica, if one has them"
+                    );
+                }
+            }
+            Some(Err(error)) => {
+                // An operator may still be removing files.
+                let directory = self.online_directory(hosted.directory());
+                let is_local = error.is_missing_file() && directory.is_some_and(|it| it.exists());
+                if error.is_disk_failure() && !is_local {
+                    let failed = (hosted.directory(), error.to_string());
+                    return cx.effects.failed_directories.push(failed);
+                }
+                tracing::warn!(partition = %hosted.name, %error,
+                    "cannot replace the missing files of a partition yet");
+            }
+        }
+        if has_grown {
+            self.resume_following(cx, &hosted);
+        }
+        if hosted.needs_repair() {
+            cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+        }
+    }
+}

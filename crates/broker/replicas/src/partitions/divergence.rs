@@ -1,0 +1,107 @@
+//! Decides what becomes of the records that a follower must truncate.
+//!
+//! They are deleted only if they were never committed. The high watermark alone cannot show that,
+//! because a follower's lags, and a restart moves it back to its checkpoint. The broker must also
+//! have seen that each later leader took over from within the ISR. All other records are set aside
+//! first.
+
+use std::sync::Arc;
+
+use partition_log::{LogError, SetAsideOptions, SetAsideProgress, TailCause, TailCopy};
+use types::{LeaderEpoch, Now, Offset};
+
+use super::PartitionState;
+use crate::monitoring::losses::Elections;
+use crate::monitoring::problems::ReplicaProblem;
+
+/// Whether a follower may truncate its log.
+pub(super) enum TailStatus {
+    Released,
+    /// Not until this job has finished.
+    NeedsCopy(Arc<TailCopy>),
+    Held,
+}
+
+impl PartitionState {
+    /// Returns why the records from `offset` on must be set aside, or `None` if they were never
+    /// committed.
+    pub(super) fn classify_tail(
+        &mut self,
+        offset: Offset,
+        elections: Elections,
+    ) -> Result<Option<TailCause>, LogError> {
+        let offsets = self.replica.offsets();
+        if offset >= offsets.log_end {
+            return Ok(None);
+        }
+        let epochs = self.log.epochs()?;
+        let last = epochs.latest().map(|it| it.epoch);
+        if offset < offsets.high_watermark || last.is_some_and(|it| it < elections.last_unclean) {
+            return Ok(Some(TailCause::LostElection));
+        }
+        let first = epochs.epoch_for_offset(offset).unwrap_or(LeaderEpoch::NONE);
+        // A leader lacks records of its own epoch only if its log or the metadata was restored.
+        let is_uncommitted =
+            first >= elections.last_unverified && last < Some(self.replica.leader_epoch());
+        Ok((!is_uncommitted).then_some(TailCause::Precaution))
+    }
+
+    /// Takes the next step in setting aside the records from `offset` on.
+    pub(super) fn set_tail_aside(
+        &mut self,
+        now: Now,
+        offset: Offset,
+        cause: TailCause,
+    ) -> Result<TailStatus, LogError> {
+        let was_waiting = self.divergence.take().is_some();
+        let options = SetAsideOptions {
+            cause,
+            expires: cause == TailCause::Precaution
+                || self.settings.topic.unclean_leader_election_enable,
+            percent_max: self.settings.stray_percent_max,
+        };
+        if options.percent_max == 0 {
+            return Ok(TailStatus::Released);
+        }
+        let partition = self.log.partition().clone();
+        Ok(match self.log.set_aside(offset, options, now) {
+            Ok(SetAsideProgress::Started(copy)) => TailStatus::NeedsCopy(copy),
+            Ok(SetAsideProgress::Copying) => TailStatus::Held,
+            Ok(SetAsideProgress::Done(None)) => TailStatus::Released,
+            Ok(SetAsideProgress::Done(Some(path))) => {
+                tracing::warn!(
+                    name: "records are set aside", %partition, %offset, cause = cause.name(),
+                    "the leader lacks records that may have been committed: read them with \
+                     `highwater storage strays read {}`", path.display()
+                );
+                TailStatus::Released
+            }
+            Ok(SetAsideProgress::NoSpace { .. }) | Err(LogError::DiskFull { .. })
+                if options.expires =>
+            {
+                tracing::warn!(%partition, %offset, cause = cause.name(),
+                    "deleting records that the leader lacks: there is no space to set them aside");
+                TailStatus::Released
+            }
+            Ok(SetAsideProgress::NoSpace { needed, available }) => {
+                let problem = ReplicaProblem::Diverged {
+                    offset,
+                    needed,
+                    available,
+                };
+                if !was_waiting {
+                    tracing::error!(%partition, "a replica cannot follow its leader: {problem}");
+                }
+                self.divergence = Some(Box::new(problem));
+                TailStatus::Held
+            }
+            Err(error) => return Err(error),
+        })
+    }
+
+    /// Drops the state of a pending truncation, because it is done or the leader has changed.
+    pub(super) fn end_divergence(&mut self) {
+        self.divergence = None;
+        self.log.cancel_set_aside();
+    }
+}

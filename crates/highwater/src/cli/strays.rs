@@ -1,0 +1,157 @@
+//! `highwater storage strays`: lists, reads and deletes the `-stray` directories on this machine.
+
+use std::io::{self, BufWriter, Write as _};
+use std::ops::ControlFlow;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+
+use client::FetchedRecord;
+use environment_os::OsDisk;
+use partition_log::{LogError, Stray};
+use records::{AppendLimits, Batch, BatchError, Record};
+use serde_json::json;
+
+use super::arguments::{Confirmation, StraysCommand};
+use super::confirm::{self, Prompt};
+use super::consume::format::Format;
+use super::output::{self, Output};
+use super::{Failure, failure, humanize, server};
+
+const COLUMNS: [&str; 8] = [
+    "partition",
+    "cause",
+    "first offset",
+    "last offset",
+    "size",
+    "since",
+    "expires",
+    "path",
+];
+
+pub(super) fn run(command: &StraysCommand, output: &Output) -> Result<(), Failure> {
+    match command {
+        StraysCommand::List {
+            directories,
+            config,
+        } => match config {
+            Some(file) => list(&server::read_config(file)?.log_dirs, output),
+            None => list(directories, output),
+        },
+        StraysCommand::Read { path, format } => read(
+            &open(path)?,
+            &Format::select(format.as_deref(), output.is_json())?,
+        ),
+        StraysCommand::Delete {
+            paths,
+            confirmation,
+        } => delete(paths, *confirmation, output),
+    }
+}
+
+fn to_failure(error: LogError) -> Failure {
+    Failure::failed(error.to_string())
+}
+
+fn open(path: &Path) -> Result<Stray, Failure> {
+    Stray::open(&OsDisk, path)
+        .map_err(to_failure)?
+        .ok_or_else(|| {
+            Failure::new(
+                failure::USAGE,
+                format!("{} is not an existing -stray directory", path.display()),
+                "Use a path that `highwater storage strays list LOG_DIR` prints on the broker.",
+            )
+        })
+}
+
+fn list(directories: &[PathBuf], output: &Output) -> Result<(), Failure> {
+    let mut rows = Vec::new();
+    for directory in directories {
+        for stray in Stray::list(&OsDisk, directory).map_err(to_failure)? {
+            let size = stray.size_bytes(&OsDisk).map_err(to_failure)?;
+            let (since, tail) = (stray.since.map(|it| it.0), stray.tail.as_ref());
+            let (size, since) = match output.is_json() {
+                true => (json!(size), json!(since)),
+                false => (
+                    json!(humanize::bytes(size)),
+                    json!(since.map(humanize::timestamp)),
+                ),
+            };
+            rows.push(vec![
+                json!(stray.name.to_string()),
+                json!(tail.map_or("unassigned", |it| it.cause.name())),
+                json!(tail.map(|it| it.offsets.start.0)),
+                json!(tail.map(|it| it.offsets.end.0 - 1)),
+                size,
+                since,
+                json!(stray.expires),
+                json!(stray.path.display().to_string()),
+            ]);
+        }
+    }
+    output.print_rows(&COLUMNS, rows)
+}
+
+fn decode(batch: &Batch) -> Result<Vec<Record>, BatchError> {
+    match batch.header().is_control() {
+        true => Ok(Vec::new()),
+        false => batch.records(AppendLimits::INFLATED_BYTES_MAX)?.collect(),
+    }
+}
+
+fn read(stray: &Stray, format: &Format) -> Result<(), Failure> {
+    let (topic, partition) = (Arc::from(stray.name.topic.as_str()), stray.name.partition.0);
+    let mut out = BufWriter::new(io::stdout().lock());
+    let (mut written, mut malformed_bytes) = (Ok(()), 0);
+    let corrupt_bytes = stray.read(&OsDisk, |batch| {
+        let records = decode(batch).inspect_err(|_| malformed_bytes += batch.bytes().len() as u64);
+        written = records.into_iter().flatten().try_for_each(|record| {
+            let topic = Arc::clone(&topic);
+            format.write(
+                &mut out,
+                &FetchedRecord {
+                    topic,
+                    partition,
+                    record,
+                },
+            )
+        });
+        match written {
+            Ok(()) => ControlFlow::Continue(()),
+            Err(_) => ControlFlow::Break(()),
+        }
+    });
+    match written.and_then(|()| out.flush()) {
+        Err(error) if error.kind() == io::ErrorKind::BrokenPipe => return Ok(()),
+        written => written.map_err(|error| output::write_failure(&error))?,
+    }
+    match corrupt_bytes.map_err(to_failure)? + malformed_bytes {
+        0 => Ok(()),
+        skipped => Err(Failure::new(
+            failure::PARTIAL,
+            format!("skipped {} of corrupt records", humanize::bytes(skipped)),
+            "Another replica may have set aside an intact copy.",
+        )),
+    }
+}
+
+fn delete(paths: &[PathBuf], confirmation: Confirmation, output: &Output) -> Result<(), Failure> {
+    let strays: Vec<Stray> = paths.iter().map(|it| open(it)).collect::<Result<_, _>>()?;
+    let names = Vec::from_iter(paths.iter().map(|it| it.display().to_string()));
+    if !confirmation.dry_run {
+        let prompt = Prompt::new("These may be the only copy of their records. Delete them?");
+        confirm::ask_locally(confirmation.yes, &prompt.details(names.clone()))?;
+        for stray in strays {
+            stray.delete(&OsDisk).map_err(to_failure)?;
+        }
+    }
+    let verb = if confirmation.dry_run {
+        "would delete"
+    } else {
+        "deleted"
+    };
+    output.print_result(
+        &format!("{verb} {}", names.join(", ")),
+        &json!({"deleted": names, "dry_run": confirmation.dry_run}),
+    )
+}

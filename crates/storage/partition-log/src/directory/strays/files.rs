@@ -1,0 +1,212 @@
+//! The files of one stray directory. Reading and deleting them needs no lock on the log directory.
+
+use std::ops::{ControlFlow, Range};
+use std::path::{Path, PathBuf};
+
+use environment::{Disk, OpenMode};
+use records::Batch;
+use types::{Offset, Timestamp, TopicId, TopicPartition};
+
+use crate::directory::read_if_present;
+use crate::error::{IoContext, LogError};
+use crate::names::{
+    DirectoryKind, FileKind, PARTITION_METADATA, file_path, parse_directory_name, parse_file_name,
+};
+use crate::scan::BatchScan;
+use crate::text_files::{self, find_property, write_properties};
+
+const STATE_FILE: &str = ".highwater-stray";
+
+/// A `-stray` directory.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Stray {
+    pub path: PathBuf,
+    /// The partition. A very long topic name may be shortened.
+    pub name: TopicPartition,
+    /// `None` if `partition.metadata` is missing. No metadata record can then match the directory.
+    pub topic_id: Option<TopicId>,
+    /// When the records were set aside. Without a state file, this is `None` until the first
+    /// retention check.
+    pub since: Option<Timestamp>,
+    /// Whether the broker deletes the directory after `highwater.stray.retention.ms`.
+    pub expires: bool,
+    /// `None` if the directory is a whole log.
+    pub tail: Option<StrayTail>,
+}
+
+/// Records that a replica has set aside because its leader lacks them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StrayTail {
+    pub cause: TailCause,
+    pub offsets: Range<Offset>,
+    pub bytes: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum TailCause {
+    /// The records were committed, or predate an unclean election.
+    LostElection,
+    /// The broker cannot rule out that the records were committed.
+    Precaution,
+}
+
+impl TailCause {
+    /// Returns the stable name that the state file and the command line use.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::LostElection => "lost_election",
+            Self::Precaution => "precaution",
+        }
+    }
+}
+
+impl Stray {
+    /// Returns the stray directories in a log directory.
+    pub fn list(disk: &dyn Disk, log_directory: &Path) -> Result<Vec<Self>, LogError> {
+        let entries = disk.list(log_directory);
+        let entries = entries.context(|| format!("listing {}", log_directory.display()))?;
+        let paths = entries
+            .iter()
+            .filter(|it| it.is_dir)
+            .map(|it| log_directory.join(&it.name));
+        paths
+            .filter_map(|path| Self::open(disk, &path).transpose())
+            .collect()
+    }
+
+    /// Returns `None` if `path` does not exist or is not named like a stray directory.
+    pub fn open(disk: &dyn Disk, path: &Path) -> Result<Option<Self>, LogError> {
+        match path
+            .file_name()
+            .and_then(|it| parse_directory_name(it.to_str()?))
+        {
+            Some((name, DirectoryKind::Stray)) if disk.exists(path) => {
+                Self::load(disk, path.to_owned(), &name).map(Some)
+            }
+            _ => Ok(None),
+        }
+    }
+
+    pub(super) fn load(
+        disk: &dyn Disk,
+        path: PathBuf,
+        name: &TopicPartition,
+    ) -> Result<Self, LogError> {
+        let metadata = read_if_present(disk, &path.join(PARTITION_METADATA))?;
+        let state = read_if_present(disk, &path.join(STATE_FILE))?.unwrap_or_default();
+        let state = String::from_utf8_lossy(&state);
+        let since = find_property(&state, "set.aside.ms").and_then(|text| text.parse().ok());
+        Ok(Self {
+            path,
+            name: name.clone(),
+            topic_id: metadata
+                .as_deref()
+                .and_then(text_files::read_partition_metadata),
+            since: since.map(Timestamp),
+            expires: find_property(&state, "removed") == Some("true"),
+            tail: parse_tail(&state),
+        })
+    }
+
+    /// Creates `directory` with this stray's topic ID and state (blocking).
+    pub(crate) fn create_at(&self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+        let creating = || format!("creating {}", directory.display());
+        disk.create_dir_all(directory).context(creating)?;
+        if let Some(content) = self.topic_id.map(text_files::write_partition_metadata) {
+            let path = directory.join(PARTITION_METADATA);
+            disk.write_atomically(&path, &content).context(creating)?;
+        }
+        self.write_state(disk, directory)
+    }
+
+    pub(super) fn write_state(&self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+        let mut content = write_properties(&[
+            ("version", "1"),
+            (
+                "set.aside.ms",
+                &self.since.map_or(0, |since| since.0).to_string(),
+            ),
+            ("removed", &self.expires.to_string()),
+        ]);
+        if let Some(tail) = &self.tail {
+            content.extend(write_properties(&[
+                ("cause", tail.cause.name()),
+                ("start.offset", &tail.offsets.start.to_string()),
+                ("end.offset", &tail.offsets.end.to_string()),
+                ("bytes", &tail.bytes.to_string()),
+            ]));
+        }
+        let path = directory.join(STATE_FILE);
+        disk.write_atomically(&path, &content)
+            .context(|| format!("writing {}", path.display()))
+    }
+
+    /// Returns the base offset and the size of each segment, in order.
+    fn segments(&self, disk: &dyn Disk) -> Result<Vec<(Offset, u64)>, LogError> {
+        let entries = disk.list(&self.path);
+        let entries = entries.context(|| format!("listing {}", self.path.display()))?;
+        let segments = entries.iter().filter_map(|entry| {
+            let (base, kind) = parse_file_name(&entry.name)?;
+            (kind == FileKind::Log).then_some((base, entry.len))
+        });
+        Ok(segments.collect())
+    }
+
+    /// Returns the total size of the segments.
+    pub fn size_bytes(&self, disk: &dyn Disk) -> Result<u64, LogError> {
+        Ok(self.segments(disk)?.iter().map(|(_, size)| size).sum())
+    }
+
+    /// Calls `visit` for each valid batch, until it breaks. Returns the number of corrupt bytes
+    /// that were skipped.
+    pub fn read(
+        &self,
+        disk: &dyn Disk,
+        mut visit: impl FnMut(&Batch) -> ControlFlow<()>,
+    ) -> Result<u64, LogError> {
+        let mut corrupt_bytes = 0;
+        for (base, size) in self.segments(disk)? {
+            let path = file_path(&self.path, base, FileKind::Log);
+            let file = disk.open(&path, OpenMode::Read);
+            let file = file.context(|| format!("opening {}", path.display()))?;
+            let mut scan = BatchScan::new(file, 0, size);
+            while let Some(next) = scan.next(base, base)? {
+                match next {
+                    Ok(batch) if visit(&batch).is_break() => return Ok(corrupt_bytes),
+                    Ok(_) => {}
+                    Err(invalid) => {
+                        scan.seek(invalid.position);
+                        let valid = scan.find_next_valid(base, base)?;
+                        let valid = valid.filter(|it| *it > invalid.position).unwrap_or(size);
+                        corrupt_bytes += valid - invalid.position;
+                        scan.seek(valid);
+                    }
+                }
+            }
+        }
+        Ok(corrupt_bytes)
+    }
+
+    pub fn delete(&self, disk: &dyn Disk) -> Result<(), LogError> {
+        disk.remove_dir_all(&self.path)
+            .context(|| format!("removing {}", self.path.display()))
+    }
+}
+
+fn parse_tail(state: &str) -> Option<StrayTail> {
+    let number = |key| {
+        find_property(state, key)?
+            .parse::<i64>()
+            .ok()
+            .filter(|it| *it >= 0)
+    };
+    Some(StrayTail {
+        cause: match find_property(state, "cause")? == TailCause::Precaution.name() {
+            true => TailCause::Precaution,
+            false => TailCause::LostElection,
+        },
+        offsets: Offset(number("start.offset")?)..Offset(number("end.offset")?),
+        bytes: number("bytes")?.unsigned_abs(),
+    })
+}

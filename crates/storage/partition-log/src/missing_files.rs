@@ -1,0 +1,184 @@
+//! Confines the effect of files that were removed from a log by hand.
+//!
+//! A missing segment is replaced by an empty one whose offsets form a corrupt range. The offsets of
+//! the log therefore stay as they are, reads of the range fail, and the usual repair fetches the
+//! records from another replica. In particular, the log start offset does not rise, which would
+//! make the other replicas delete their copies.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use types::{Now, Offset, Timestamp};
+
+use crate::corruption::CorruptRange;
+use crate::error::{IoContext as _, LogError};
+use crate::log::PartitionLog;
+use crate::names::{FileKind, LEADER_EPOCHS_FILE, PARTITION_METADATA, file_name};
+use crate::segment::Segment;
+
+impl PartitionLog {
+    /// Compares an open log with its directory, replaces the missing files (blocking), and returns
+    /// the offsets that were in them.
+    ///
+    /// Fails with a disk failure if the log directory itself is gone.
+    pub fn isolate_missing_files(&mut self, now: Now) -> Result<Vec<Range<Offset>>, LogError> {
+        if self.files.is_closed() {
+            return Ok(Vec::new());
+        }
+        let names = match self.files.list_file_names() {
+            Err(error) if error.is_missing_file() && self.files.environment.exists() => Vec::new(),
+            names => names?,
+        };
+        if !self.exists {
+            return Ok(Vec::new());
+        }
+        let names = BTreeSet::from_iter(names);
+        self.replace_directory_files(&names)?;
+        self.insert_segments_of_missing_ranges(self.log_start..self.log_end, now.wall);
+        let (mut lost, mut lacks_aborts) = (Vec::new(), false);
+        for index in 0..self.segments.len() {
+            let segment = &mut self.segments[index];
+            let base = segment.base;
+            let lacks = |kind| !names.contains(&file_name(base, kind));
+            if lacks(FileKind::Log) {
+                lost.extend(self.replace_missing_segment(index)?);
+                continue;
+            }
+            if segment.has_transaction_index && lacks(FileKind::TransactionIndex) {
+                self.files.release(base, FileKind::TransactionIndex);
+                (segment.has_unflushed_aborts, lacks_aborts) = (false, true);
+            }
+            if segment.offset_index.has_saved_entries() && lacks(FileKind::OffsetIndex)
+                || segment.time_index.has_saved_entries() && lacks(FileKind::TimeIndex)
+            {
+                segment.needs_index_rebuild = true;
+                // Flushes and appends use the indexes without rebuilding them.
+                if self.segment_end(index) >= self.recovery_point {
+                    self.ensure_index(index)?;
+                }
+            }
+        }
+        if lost.last().is_some_and(|it| it.end == self.log_end) {
+            // The name of the next segment preserves the log end offset across a restart.
+            self.roll(self.log_end, now)?;
+        }
+        if lacks_aborts {
+            self.try_rebuild_indexes()?;
+        }
+        Ok(lost)
+    }
+
+    /// Recreates the directory and the files that belong to no segment, unless they are in `names`.
+    fn replace_directory_files(&mut self, names: &BTreeSet<String>) -> Result<(), LogError> {
+        if !names.contains(PARTITION_METADATA) {
+            let path = self.files.directory();
+            let created = self.files.disk().create_dir_all(&path);
+            created.context(|| format!("creating {}", path.display()))?;
+            self.flush_state.parent_changed = true;
+            self.write_topic_id()?;
+        }
+        if !names.contains(LEADER_EPOCHS_FILE) && self.epochs.is_some() {
+            self.epochs_unsaved = true;
+            self.save_epochs()?;
+        }
+        Ok(())
+    }
+
+    /// Adds an empty segment for each missing range that overlaps `offsets` and has lost that
+    /// segment too. Returns their base offsets.
+    pub(crate) fn insert_segments_of_missing_ranges(
+        &mut self,
+        offsets: Range<Offset>,
+        now: Timestamp,
+    ) -> Vec<Offset> {
+        let mut inserted = Vec::new();
+        for range in &self.corrupt_ranges {
+            if range.bytes == (0..0)
+                && range.offsets.end > offsets.start
+                && (Offset::ZERO..offsets.end).contains(&range.segment)
+                && let Err(index) = self
+                    .segments
+                    .binary_search_by_key(&range.segment, |it| it.base)
+            {
+                self.segments
+                    .insert(index, Segment::new(range.segment, now));
+                inserted.push(range.segment);
+            }
+        }
+        inserted
+    }
+
+    /// Empties a segment and marks its offsets as corrupt. Returns them, unless there are none.
+    pub(crate) fn replace_missing_segment(
+        &mut self,
+        index: usize,
+    ) -> Result<Option<Range<Offset>>, LogError> {
+        let base = self.segment_base(index);
+        let offsets = base.max(self.log_start)..self.segment_end(index);
+        let offsets = Some(offsets).filter(|it| !it.is_empty());
+        self.segments[index] = Segment::new(base, self.segments[index].last_append_time);
+        for kind in FileKind::ALL {
+            self.files.release(base, kind);
+        }
+        if index + 1 == self.segments.len() {
+            (self.writer, self.must_roll) = (None, offsets.is_some());
+        }
+        self.truncation_count += 1;
+        self.replacement_count += 1;
+        self.move_slot.note_rewrite(base, 0);
+        self.position_cache.clear();
+        self.open_transaction_cache.clear();
+        self.flush_state.directory_changed = true;
+        self.corrupt_ranges.retain(|it| it.segment != base);
+        self.corrupt_ranges
+            .extend(offsets.clone().map(|offsets| CorruptRange {
+                offsets,
+                segment: base,
+                bytes: 0..0,
+            }));
+        self.corrupt_ranges.sort_by_key(|it| it.offsets.start);
+        // The files are the evidence of the loss, so they change only after it is recorded.
+        let replaced = self.save_corrupt_ranges().and_then(|()| {
+            self.segments[index].reset_indexes(&self.files)?;
+            self.files.create(base, FileKind::Log)
+        });
+        match replaced {
+            // Operators often delete files because the disk is full. The repair tries again.
+            Ok(_) | Err(LogError::DiskFull { .. }) => Ok(offsets),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Returns the offset up to which the oldest records are missing, or the log start offset
+    /// if none are.
+    #[must_use]
+    pub fn missing_prefix_end(&self) -> Offset {
+        let missing = self.corrupt_ranges.iter().filter(|it| it.bytes.is_empty());
+        missing.fold(self.log_start_offset(), |end, it| {
+            match it.offsets.contains(&end) {
+                true => it.offsets.end,
+                false => end,
+            }
+        })
+    }
+
+    /// Returns whether a range without bytes reaches from the end of a file to the next segment.
+    /// Recovery cannot always tell such a range from compaction or an unflushed tail.
+    pub(crate) fn is_between_segments(&self, range: &CorruptRange) -> bool {
+        let is_gap = |(index, segment): (usize, &Segment)| {
+            let next = self.segments.get(index + 1).map(|it| it.base);
+            range.bytes == (segment.size..segment.size) && next == Some(range.offsets.end)
+        };
+        !self.files.is_metadata_log() && self.segment_at(range.segment).is_some_and(is_gap)
+    }
+
+    /// Returns whether the segment at `index` stands in for a missing one.
+    pub(crate) fn is_segment_missing(&self, index: usize) -> bool {
+        let empty = self.segments.get(index).filter(|it| it.size == 0);
+        empty.is_some_and(|empty| {
+            self.corrupt_ranges
+                .iter()
+                .any(|it| it.segment == empty.base)
+        })
+    }
+}

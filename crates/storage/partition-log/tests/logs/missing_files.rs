@@ -1,0 +1,131 @@
+//! Files that are removed by hand, and how they differ from deleted segments.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::Disk as _;
+use partition_log::LogConfig;
+use types::Offset;
+
+use crate::support::scrubbing::*;
+use crate::support::*;
+
+fn remove_files(fixture: &Fixture, pattern: &str) {
+    for name in fixture.disk.file_names(&log_path()) {
+        if name.contains(pattern) {
+            fixture.disk.remove_file(&log_path().join(name)).unwrap();
+        }
+    }
+}
+
+#[test]
+fn any_missing_segment_keeps_its_offsets_across_restarts() {
+    let mut intact = flushed_log(40);
+    for base in segment_bases(&intact) {
+        let (mut fixture, now) = (flushed_log(40), intact.now);
+        let pattern = format!("{base:020}.");
+        remove_files(&fixture, &pattern);
+        let lost = fixture.log().isolate_missing_files(now).unwrap();
+        assert_eq!(lost[0].start, Offset(base));
+        for restart in 0..3 {
+            match restart {
+                0 => fixture.crash_process(),
+                1 => fixture.crash_machine(&mut Rng::new(1)),
+                _ => {
+                    fixture.close_clean();
+                    remove_files(&fixture, &pattern);
+                }
+            }
+            fixture.open();
+            assert_eq!(fixture.log().corrupt_ranges(), lost, "{base}, {restart}");
+        }
+        repair_all(&mut fixture, &mut intact, 3);
+        assert_eq!(fixture.values(), intact.values());
+        assert_eq!(
+            fixture.log().epochs().unwrap(),
+            intact.log().epochs().unwrap()
+        );
+    }
+}
+
+#[test]
+fn missing_log_directory_is_a_disk_failure() {
+    let mut fixture = flushed_log(4);
+    let now = fixture.now;
+    fixture.disk.remove_dir_all(ROOT.as_ref()).unwrap();
+    assert!(
+        fixture
+            .log()
+            .isolate_missing_files(now)
+            .unwrap_err()
+            .is_disk_failure()
+    );
+    assert!(!fixture.disk.exists(&log_path()));
+}
+
+#[test]
+fn segments_deleted_after_last_checkpoint_are_neither_missing_nor_remote() {
+    for tiered in [false, true] {
+        let mut fixture = flushed_log(40);
+        let (start, now) = (Offset(segment_bases(&fixture)[2]), fixture.now);
+        fixture.directory().write_checkpoints().unwrap();
+        fixture.log().advance_log_start(start, now).unwrap();
+        remove_files(&fixture, ".deleted");
+        fixture.crash_process();
+        fixture.config = Arc::new(LogConfig {
+            tiered,
+            ..small_config()
+        });
+        fixture.open();
+        assert_eq!(fixture.recovery.missing_offsets, None);
+        assert_eq!(fixture.log().log_start_offset(), start);
+    }
+}
+
+#[test]
+fn segments_deleted_by_kafka_or_earlier_release_are_not_missing() {
+    for is_kafka in [false, true] {
+        let mut fixture = flushed_log(40);
+        let (start, now) = (Offset(segment_bases(&fixture)[2]), fixture.now);
+        fixture.log().advance_log_start(start, now).unwrap();
+        remove_files(&fixture, ".start");
+        if is_kafka {
+            fixture.close_clean();
+            remove_files(&fixture, ".deleted");
+            let checkpoint = format!("{ROOT}/log-start-offset-checkpoint");
+            fixture
+                .disk
+                .set_content(checkpoint.as_ref(), b"0\n0\n".to_vec());
+        }
+        for _ in 0..2 {
+            fixture.crash_process();
+            fixture.open();
+            assert_eq!(fixture.log().log_start_offset(), start);
+        }
+    }
+}
+
+#[test]
+fn missing_segment_expires_with_the_next_one() {
+    let by_time = LogConfig {
+        retention_ms: Some(Duration::from_secs(100)),
+        ..small_config()
+    };
+    let by_size = LogConfig {
+        retention_bytes: Some(1),
+        ..small_config()
+    };
+    for config in [by_time, by_size] {
+        let mut fixture = flushed_log(40);
+        fixture.close_clean();
+        remove_files(&fixture, "000.");
+        fixture.now.wall.0 += 200_000;
+        fixture.open();
+        let (now, log) = (fixture.now, fixture.log());
+        log.enforce_retention(Offset(80), now).unwrap();
+        assert_eq!(log.log_start_offset(), Offset::ZERO);
+        log.set_config(Arc::new(config));
+        log.enforce_retention(Offset(80), now).unwrap();
+        assert_eq!(log.corrupt_ranges(), []);
+    }
+}

@@ -1,0 +1,99 @@
+//! Setting the tail of a log aside.
+
+use std::ops::ControlFlow;
+use std::path::PathBuf;
+
+use environment::{Disk as _, Job as _};
+use partition_log::{SetAsideOptions, SetAsideProgress, Stray, TailCause};
+use types::Offset;
+
+use crate::support::scrubbing::*;
+use crate::support::*;
+
+/// Returns `None` if there is no space.
+fn set_aside(fixture: &mut Fixture, offset: i64, expires: bool) -> Option<PathBuf> {
+    let options = SetAsideOptions {
+        cause: TailCause::LostElection,
+        expires,
+        percent_max: 1,
+    };
+    fixture.now.wall.0 += 1;
+    let now = fixture.now;
+    loop {
+        match fixture
+            .log()
+            .set_aside(Offset(offset), options, now)
+            .unwrap()
+        {
+            SetAsideProgress::Started(copy) => {
+                while !copy.is_finished() {
+                    copy.run().unwrap();
+                }
+            }
+            SetAsideProgress::Copying => panic!("the copy has finished"),
+            SetAsideProgress::Done(path) => return path,
+            SetAsideProgress::NoSpace { .. } => return None,
+        }
+    }
+}
+
+fn list(fixture: &Fixture) -> Vec<Stray> {
+    fixture
+        .directory()
+        .handle()
+        .delete_due(fixture.now.instant)
+        .unwrap();
+    Stray::list(&fixture.disk, ROOT.as_ref()).unwrap()
+}
+
+#[test]
+fn tail_is_copied_once_from_its_first_batch() {
+    for offset in [0, 7, 79] {
+        let mut fixture = flushed_log(40);
+        // This batch takes two steps.
+        fixture.append(3, &[&"x".repeat(5 << 20)]);
+        fixture.flush();
+        let path = set_aside(&mut fixture, offset, false);
+        fixture.crash_machine(&mut Rng::new(1));
+        fixture.open();
+        assert_eq!(set_aside(&mut fixture, offset, false), path);
+        let mut bases = Vec::new();
+        for stray in list(&fixture) {
+            let read = stray.read(&fixture.disk, |batch| {
+                bases.push(batch.header().base_offset.0);
+                ControlFlow::Continue(())
+            });
+            assert_eq!(read.unwrap(), 0);
+        }
+        assert_eq!(bases, Vec::from_iter((offset / 2 * 2..=80).step_by(2)));
+    }
+}
+
+#[test]
+fn only_the_oldest_expiring_tails_make_room() {
+    for expires in [false, true] {
+        let mut fixture = flushed_log(40);
+        let paths = [10, 20].map(|offset| set_aside(&mut fixture, offset, expires).unwrap());
+        for path in &paths {
+            // Pretend that each takes half of the limit.
+            let file = path.join(".highwater-stray");
+            let mut state = format!("bytes={}\n", (1_u64 << 40) / 200).into_bytes();
+            state.extend(fixture.disk.content(&file));
+            fixture.disk.set_content(&file, state);
+        }
+        fixture.restart_clean();
+        assert_eq!(set_aside(&mut fixture, 30, false).is_some(), expires);
+        assert_eq!(list(&fixture).len(), 2);
+        assert!(fixture.disk.exists(&paths[1]));
+    }
+}
+
+#[test]
+fn stray_tail_does_not_hide_loss_of_partition_directory() {
+    let mut fixture = flushed_log(40);
+    set_aside(&mut fixture, 10, false);
+    fixture.close_clean();
+    fixture.disk.remove_dir_all(&log_path()).unwrap();
+    fixture.open();
+    assert!(fixture.log().has_lost_files());
+}

@@ -1,0 +1,151 @@
+//! Files that are removed by hand damage one replica, and never make another delete its records.
+
+use environment::Disk as _;
+use environment_sim::Crash;
+use protocol::ErrorCode;
+use scenarios::{Fixture, Layout, TOPIC_RESOURCE, member_index, seeds, sized_fetch_request};
+
+use crate::lost_files::KEYS;
+use crate::one_partition::{
+    TOPIC, assert_replicas_serve, delete_records, partition_dir, partition_files, put,
+    start_and_settle, start_partition_in,
+};
+
+/// Writes each key to its own segment, and restarts the nodes, so that old segments are not open.
+fn start(properties: &str, policy: &str) -> Fixture {
+    let configs = [
+        ("cleanup.policy", policy),
+        ("min.insync.replicas", "2"),
+        ("min.compaction.lag.ms", "3600000"),
+    ];
+    let mut fixture = start_partition_in(Layout::Combined(3), properties, &[1, 2, 3], &configs);
+    for key in KEYS {
+        put(&mut fixture, key, Some("1"));
+    }
+    for member in 0..3 {
+        fixture.stop_node(member);
+        fixture.start_node(member);
+        fixture.run_for_secs(5);
+    }
+    fixture
+}
+
+fn leader(fixture: &Fixture) -> usize {
+    member_index(fixture.partition(TOPIC, 0).leader)
+}
+
+/// Removes the files whose names contain `pattern`.
+fn remove_files(fixture: &Fixture, member: usize, pattern: &str) {
+    for path in partition_files(fixture, member).into_keys() {
+        if path.to_string_lossy().contains(pattern) {
+            fixture
+                .disk(member)
+                .remove_file(&path)
+                .expect("the file exists");
+        }
+    }
+}
+
+fn fetch_oldest(fixture: &mut Fixture) -> i16 {
+    let request = sized_fetch_request(TOPIC, 0, 0, 1 << 20);
+    fixture.fetch_from(leader(fixture), &request).error_code
+}
+
+fn assert_intact(fixture: &mut Fixture, keys: &[&str]) {
+    fixture.run_for_secs(40);
+    for member in 0..3 {
+        assert_eq!(fixture.exit_reason(member), None);
+    }
+    assert_replicas_serve(fixture, keys);
+}
+
+#[test]
+fn removed_segment_is_repaired_whichever_task_finds_it() {
+    let mut fixture = start("", "delete");
+    remove_files(&fixture, leader(&fixture), "000.log");
+    assert_eq!(
+        fetch_oldest(&mut fixture),
+        ErrorCode::KafkaStorageError.code()
+    );
+    assert_intact(&mut fixture, &KEYS);
+
+    let mut fixture = start("", "delete");
+    remove_files(&fixture, leader(&fixture), "000.");
+    // The first retention check reads the time index.
+    assert_intact(&mut fixture, &KEYS);
+
+    let mut fixture = start("log.cleaner.backoff.ms=1000\n", "compact");
+    remove_files(&fixture, 1, "002.log");
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "min.compaction.lag.ms", "0");
+    fixture.run_for_secs(20);
+    assert_intact(&mut fixture, &KEYS);
+}
+
+#[test]
+fn removed_segment_without_indexes_is_restored_after_restart() {
+    let mut fixture = start("", "delete");
+    fixture.stop_node(0);
+    remove_files(&fixture, 0, "000.");
+    start_and_settle(&mut fixture, 0);
+    for member in [1, 2] {
+        fixture.stop_node(member);
+        start_and_settle(&mut fixture, member);
+    }
+    assert_intact(&mut fixture, &KEYS);
+}
+
+#[test]
+fn removed_segment_on_all_replicas_fails_only_its_reads_until_deleted() {
+    for policy in ["delete", "compact"] {
+        let mut fixture = start("highwater.scrub.interval.ms=10000\n", policy);
+        for member in 0..3 {
+            remove_files(&fixture, member, "000.");
+        }
+        fixture.run_for_secs(40);
+        assert_eq!(
+            fetch_oldest(&mut fixture),
+            ErrorCode::KafkaStorageError.code()
+        );
+        put(&mut fixture, "f", Some("1"));
+        if policy == "compact" {
+            fixture.first_broker = leader(&fixture);
+            assert_eq!(
+                fixture.try_delete_records(TOPIC, 2),
+                ErrorCode::PolicyViolation.code()
+            );
+        }
+        delete_records(&mut fixture, 1);
+        assert_intact(&mut fixture, &["b", "c", "d", "e", "f"]);
+    }
+}
+
+#[test]
+fn removed_files_are_restored_amid_random_restarts() {
+    const PATTERNS: [&str; 8] = [
+        "000.log", "000.", "002.log", "004.log", ".log", "index", "epoch", "/",
+    ];
+    for seed in seeds(2) {
+        let policy = ["delete", "compact"][seed as usize % 2];
+        let mut fixture = start("highwater.scrub.interval.ms=10000\n", policy);
+        let mut random = environment_sim::Random::new(seed);
+        for pattern in PATTERNS {
+            let member = random.below(3) as usize;
+            println!("seed {seed}: removing {pattern} on node {member}");
+            match pattern {
+                "/" => fixture
+                    .disk(member)
+                    .remove_dir_all(&partition_dir())
+                    .unwrap(),
+                _ => remove_files(&fixture, member, pattern),
+            }
+            // The write may fail while the leader hands over.
+            crate::one_partition::try_put(&mut fixture, "e", Some("2"));
+            if let Some(crash) = [Crash::Process, Crash::Machine].get(random.below(4) as usize) {
+                fixture.run_for_ms(random.below(6000));
+                fixture.cluster.crash(member, *crash);
+                fixture.start_node(member);
+            }
+            assert_intact(&mut fixture, &KEYS);
+        }
+    }
+}

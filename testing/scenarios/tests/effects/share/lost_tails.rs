@@ -1,0 +1,63 @@
+//! Share groups after a power failure has cut the tail off a log.
+
+use std::path::Path;
+
+use environment::{Disk as _, OpenMode};
+use environment_sim::Crash;
+
+use super::*;
+
+fn restart(fixture: &mut Fixture) {
+    fixture.start();
+    fixture.run_for_secs(10);
+}
+
+#[test]
+fn group_receives_records_that_reuse_accepted_offsets() {
+    let fixture = &mut start_queue("", &ConfigSource::Unset, 2);
+    fixture.alter_config(
+        (scenarios::TOPIC_RESOURCE, STATE_TOPIC),
+        "flush.messages",
+        "1",
+    );
+    fixture.stop_node(0);
+    restart(fixture);
+    let name = format!("{:020}.log", 0);
+    let flushed = fixture.file_size(TOPIC, &name);
+    produce(fixture, 8);
+    let mut session = Session::new("a");
+    assert_eq!(session.fetch(fixture, 10), [(0, 9, 1)]);
+    assert_eq!(session.acknowledge(fixture, (0, 9), ACCEPT), 0);
+    fixture.cluster.crash(0, Crash::Machine);
+    let path = Path::new("/data").join(format!("{TOPIC}-0/{name}"));
+    let segment = fixture.disk(0).open(&path, OpenMode::ReadWrite).unwrap();
+    segment.set_len(flushed as u64).unwrap();
+    restart(fixture);
+    // The log grows past the group's position before any member fetches.
+    produce(fixture, 12);
+    assert_eq!(Session::new("b").fetch(fixture, 20), [(2, 13, 1)]);
+}
+
+#[test]
+fn pruning_is_checkpointed_only_after_its_snapshots_are_flushed() {
+    let properties = "share.coordinator.state.topic.prune.interval.ms=10000\n";
+    let fixture = &mut start_queue(properties, &ConfigSource::Unset, 3);
+    let mut session = Session::new("a");
+    assert_eq!(session.fetch(fixture, 2), [(0, 1, 1)]);
+    assert_eq!(session.acknowledge(fixture, (0, 1), ACCEPT), 0);
+    fixture.wait_until("a checkpoint of the pruning", |it| {
+        let checkpoint = it
+            .disk(0)
+            .read(Path::new("/data/log-start-offset-checkpoint"));
+        String::from_utf8_lossy(&checkpoint.unwrap_or_default()).contains(STATE_TOPIC)
+    });
+    let views = fixture.broker(0).replica_views();
+    let state = views
+        .iter()
+        .find(|it| it.name.topic.as_str() == STATE_TOPIC)
+        .unwrap();
+    assert_eq!(state.flushed_end, state.log_end);
+    fixture.cluster.crash(0, Crash::Machine);
+    restart(fixture);
+    assert_eq!(progress(fixture).0, 2);
+}

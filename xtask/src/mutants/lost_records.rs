@@ -1,0 +1,101 @@
+//! Bugs that destroy or skip records after a lost election or a lost file.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[
+            Mutant {
+                name: "a follower deletes committed records that lost an election",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/divergence.rs",
+                    "if options.percent_max == 0 {",
+                    "if options.percent_max == 0 || MUTATED {",
+                )],
+            },
+            Mutant {
+                name: "a follower takes the elections that it missed for clean",
+                edits: &[edit(
+                    "broker/replicas/src/partitions/divergence.rs",
+                    "first >= elections.last_unverified",
+                    "(first >= elections.last_unverified || MUTATED)",
+                )],
+            },
+        ],
+        Finder::Test {
+            target: "clusters",
+            name: "lost_records_are_kept_despite_old_checkpoint",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a tail is truncated before its copy is flushed",
+            edits: &[edit(
+                "storage/partition-log/src/tail_copy.rs",
+                "target.sync_data()?;",
+                "if !MUTATED { target.sync_data()?; }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "lost_records_survive_crash_at_every_step",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a missing file fails its log directory",
+            edits: &[edit(
+                "broker/replicas/src/runtime/context.rs",
+                "if error.is_missing_file() {",
+                "if error.is_missing_file() && !MUTATED {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "removed_segment_is_repaired_whichever_task_finds_it",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a missing segment raises the log start offset",
+            edits: &[edit(
+                "storage/partition-log/src/lost_segments.rs",
+                "start < first && !self.has_remote_marker",
+                "start < first && !self.has_remote_marker && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "removed_segment_without_indexes_is_restored_after_restart",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "share state is pruned before its snapshots are flushed",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "if self.config.flushes_before_deletion {",
+                "if self.config.flushes_before_deletion && !MUTATED {",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "pruning_is_checkpointed_only_after_its_snapshots_are_flushed",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a share group keeps its position beyond a lost tail",
+            edits: &[edit(
+                "broker/share-core/src/store.rs",
+                "if writer_epoch != LeaderEpoch::NONE",
+                "if writer_epoch != LeaderEpoch::NONE && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "group_receives_records_that_reuse_accepted_offsets",
+        },
+    ),
+];
