@@ -95,11 +95,25 @@ fn removed_segment_without_indexes_is_restored_after_restart() {
 }
 
 #[test]
+fn removed_segment_on_all_replicas_is_restored_from_open_file() {
+    let mut fixture = start("highwater.scrub.interval.ms=10000\n", "delete");
+    assert_eq!(fetch_oldest(&mut fixture), 0);
+    for member in 0..3 {
+        remove_files(&fixture, member, "000.");
+    }
+    assert_intact(&mut fixture, &KEYS);
+}
+
+#[test]
 fn removed_segment_on_all_replicas_fails_only_its_reads_until_deleted() {
     for policy in ["delete", "compact"] {
         let mut fixture = start("highwater.scrub.interval.ms=10000\n", policy);
         for member in 0..3 {
+            fixture.cluster.crash(member, Crash::Process);
             remove_files(&fixture, member, "000.");
+        }
+        for member in 0..3 {
+            fixture.start_node(member);
         }
         fixture.run_for_secs(40);
         assert_eq!(

@@ -167,7 +167,8 @@ fn step_until(fixture: &mut Fixture, description: &str, condition: impl Fn(&Fixt
 /// disk is then too full to create a new segment.
 #[test]
 fn follower_copies_whole_log_after_truncation_on_full_disk() {
-    let mut fixture = start_cluster(0, "true", "");
+    // Setting the records aside would use up the injected fault.
+    let mut fixture = start_cluster(0, "true", "highwater.stray.max.percent=0\n");
     step_until(&mut fixture, "the topic", |it| {
         it.find_partition(WORKLOAD_TOPIC, 0).is_some()
     });
