@@ -12,6 +12,7 @@ use settings::BrokerConfig;
 use crate::NodeEnvironment;
 use crate::directories::Directories;
 use crate::parts::{metadata_partition, open_metadata_log};
+use crate::restore::declare_restore;
 
 #[derive(Debug, thiserror::Error)]
 pub enum MetadataCopyError {
@@ -127,5 +128,15 @@ pub fn rejoin_quorum(
     }
     open_metadata_log(configured, LogConfig::default(), environment.now)?.ensure_directory()?;
     prepare_rejoin(disk, &log_path(configured)).map_err(EmbeddedError::Io)?;
+    let has_partitions = directories.any_partition().is_some();
+    drop(directories);
+    // The broker may have applied the discarded metadata. That matters only for its partitions.
+    if has_partitions {
+        declare_restore(disk, &config.log_dirs, environment.now.wall)?;
+    } else if config.roles.broker {
+        for path in &config.log_dirs {
+            LogDirectory::reset_history(disk, path, |_| String::new())?;
+        }
+    }
     Ok(changed)
 }

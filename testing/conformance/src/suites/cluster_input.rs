@@ -291,6 +291,7 @@ fn expect_registration_error(
 
 fn vote_with_wrong_cluster_id(fixture: &mut Fixture) -> Result<(), Failure> {
     let request = VoteRequest {
+        epoch_history: Default::default(),
         cluster_id: Some(Text::from("another-cluster-of-theirs")),
         voter_id: FIRST_CONTROLLER_ID,
         topics: vec![vote::TopicData {

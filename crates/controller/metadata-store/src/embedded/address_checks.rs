@@ -25,6 +25,8 @@ struct Probe {
     call: CallId,
     result: Poll<Result<(), ChangeRejection>>,
     expires_at: Instant,
+    /// Whether the previous probe found its connection closed.
+    is_retry: bool,
 }
 
 /// The latest probe of each node.
@@ -87,7 +89,9 @@ impl Embedded {
             epoch: self.quorum.epoch(),
         });
         let (to, request) = ((id, endpoint.clone()), self.encode_request(&request, id));
+        let previous = self.address_checks.0.get(&id);
         let probe = Probe {
+            is_retry: previous.is_some_and(|it| it.result.is_pending()),
             target,
             call: self.call(
                 to,
@@ -114,6 +118,11 @@ impl Embedded {
         let Some((&id, probe)) = probes.find(|(_, it)| it.call == call) else {
             return false;
         };
+        if matches!(result, Err(CallError::Disconnected)) && !probe.is_retry {
+            // The connection may date from before the node's restart.
+            probe.expires_at = now.instant;
+            return true;
+        }
         // A leader rejects its own announcement.
         let expected = (id == self.settings.node).then_some(QuorumError::Invalid);
         let failure = match result {

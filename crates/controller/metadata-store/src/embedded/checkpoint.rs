@@ -337,7 +337,16 @@ pub fn write_initial_voters(
             Ok(())
         },
     )?;
+    let missing = Vec::from_iter(directory.ancestors().take_while(|it| !disk.exists(it)));
     disk.create_dir_all(directory)?;
+    for parent in missing.iter().filter_map(|it| it.parent()) {
+        let is_relative_root = parent.as_os_str().is_empty();
+        disk.sync_dir(if is_relative_root {
+            Path::new(".")
+        } else {
+            parent
+        })?;
+    }
     disk.write_atomically(&directory.join(file_name(first)), &content)
 }
 

@@ -17,7 +17,7 @@ use crate::Effects;
 /// Number of recent epochs in a message. The receiver compares them with all that it knows.
 const SENT_EPOCHS_MAX: usize = 16;
 const CONTROLLERS_MAX: usize = 100;
-/// Minimum time for which a conflict is remembered. It must outlast an election in the other quorum.
+/// Minimum time for which a conflict is remembered. It must outlast the other side's election.
 const EXPIRY_MIN: Duration = Duration::from_secs(10);
 
 /// The controllers of other quorums that were recently in contact with this one.
@@ -25,7 +25,7 @@ const EXPIRY_MIN: Duration = Duration::from_secs(10);
 pub(super) struct Conflicts {
     expiry: Duration,
     expires_at: BTreeMap<BrokerId, Instant>,
-    /// Set while the leader of another quorum treats this node as one of its voters.
+    /// Set while another quorum treats this node as one of its voters.
     claimed_until: Option<Instant>,
 }
 
@@ -69,14 +69,14 @@ impl Embedded {
         self.conflicts.expires_at.keys().copied().collect()
     }
 
-    /// Returns whether another quorum has a leader that claims this member, while its own has none.
-    /// Brokers must not learn this member's epoch then, or they would reject that leader.
+    /// Returns whether another quorum claims this member, while its own has no leader.
+    /// Brokers must not learn this member's epoch then, or they would reject the other leader.
     #[must_use]
     pub fn is_excluded(&self) -> bool {
         self.conflicts.is_claimed() && !self.quorum.has_leader()
     }
 
-    /// Returns whether this member does not elect itself, because several voters disagree with it.
+    /// Returns whether this member does not elect itself, because a larger quorum claims it.
     pub(super) fn yields_to_other_quorum(&self) -> bool {
         self.conflicts.is_claimed() && self.quorum.is_sole_voter()
     }
@@ -116,8 +116,8 @@ impl Embedded {
         PeerHistory::Conflicting
     }
 
-    /// Like [`Self::check_history`], but also recognizes the leader of a dynamic quorum that sends no
-    /// history, if this member has written its log as the only voter.
+    /// Like [`Self::check_history`], but also recognizes the leader of a dynamic quorum that sends
+    /// no history, if this member has written its log as the only voter.
     pub(super) fn check_leader(
         &mut self,
         now: Now,
@@ -154,15 +154,29 @@ impl Embedded {
         }
     }
 
-    /// Handles BeginQuorumEpoch from the leader of another quorum.
-    pub(super) fn on_claimed(&mut self, now: Now, leader: BrokerId, effects: &mut Effects) {
+    /// Handles a vote request from another quorum. A sole voter yields at once, so that it does not
+    /// attract the brokers during that election. After a recovery, an old voter is to be expected.
+    pub(super) fn on_conflicting_candidate(
+        &mut self,
+        now: Now,
+        candidate: BrokerId,
+        effects: &mut Effects,
+    ) {
+        let mut markers = self.log.history.spans().iter().filter_map(|it| it.marker);
+        if self.quorum.is_sole_voter() && !markers.any(|it| it.is_forced) {
+            self.on_claimed(now, candidate, effects);
+        }
+    }
+
+    /// Handles a request that shows that another quorum counts this node as a voter.
+    pub(super) fn on_claimed(&mut self, now: Now, peer: BrokerId, effects: &mut Effects) {
         let until = now.instant + self.conflicts.expiry;
         if self.conflicts.claimed_until.replace(until).is_none() {
             self.history_writer.schedule(now.instant);
         }
         if self.yields_to_other_quorum() && self.quorum.has_leader() {
             tracing::error!(
-                "this controller is its own only voter, but controller {leader} leads a quorum \
+                "this controller is its own only voter, but controller {peer} is in a quorum \
                  that includes it: resigning for as long as that quorum runs"
             );
             let mut actions = Vec::new();

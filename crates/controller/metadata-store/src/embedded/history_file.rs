@@ -1,7 +1,7 @@
 //! Stores the log's [`EpochHistory`], so that a restarted member knows what it has committed.
 //!
-//! Nothing waits for this file. It is written shortly after a commit, and at shutdown. An outdated
-//! or missing file only makes the member recognize fewer conflicts.
+//! No commit or vote waits for this file. It is written shortly after a commit, before a snapshot
+//! and at shutdown. An outdated or missing file only makes the member recognize fewer conflicts.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -27,7 +27,7 @@ const WRITE_DELAY: Duration = Duration::from_secs(1);
 #[derive(Debug, Default)]
 pub(crate) struct StoredHistory {
     pub(super) history: EpochHistory,
-    /// Whether the leader of another quorum was claiming this member.
+    /// Whether another quorum was claiming this member.
     pub(super) is_claimed: bool,
 }
 
@@ -80,12 +80,14 @@ fn decode_leader_change(batch: &Batch) -> Option<LeaderChangeMessage> {
     LeaderChangeMessage::from_bytes(value, version).ok()
 }
 
+/// A job that writes the latest content. Several runs may overlap.
 #[derive(Debug)]
-struct HistoryWrite {
+pub(super) struct HistoryWrite {
     disk: Arc<dyn Disk>,
-    path: PathBuf,
-    /// Locked during the write. `None` once the write is cancelled.
-    content: Mutex<Option<Vec<u8>>>,
+    /// Locked during a write.
+    path: Mutex<PathBuf>,
+    /// A leaf lock.
+    content: Mutex<Vec<u8>>,
 }
 
 impl Job for HistoryWrite {
@@ -94,21 +96,35 @@ impl Job for HistoryWrite {
     }
 
     fn run(&self) -> io::Result<()> {
-        match &*self.content.lock() {
-            Some(content) => self.disk.write_atomically(&self.path, content),
-            None => Ok(()),
-        }
+        let path = self.path.lock();
+        let content = self.content.lock().clone();
+        self.disk.write_atomically(&path, &content)
     }
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct HistoryWriter {
+    write: Arc<HistoryWrite>,
     due_at: Option<Instant>,
-    in_flight: Option<(JobId, Arc<HistoryWrite>)>,
+    in_flight: Option<JobId>,
     has_failed: bool,
 }
 
 impl HistoryWriter {
+    pub(super) fn new(disk: &Arc<dyn Disk>, directory: &Path) -> Self {
+        let write = HistoryWrite {
+            disk: Arc::clone(disk),
+            path: Mutex::new(directory.join(FILE_NAME)),
+            content: Mutex::new(Vec::new()),
+        };
+        Self {
+            write: Arc::new(write),
+            due_at: None,
+            in_flight: None,
+            has_failed: false,
+        }
+    }
+
     pub(super) fn schedule(&mut self, now: Instant) {
         self.due_at.get_or_insert(now + WRITE_DELAY);
     }
@@ -125,14 +141,13 @@ impl HistoryWriter {
         job: JobId,
         result: &io::Result<()>,
     ) -> bool {
-        let Some((_, write)) = self.in_flight.take_if(|it| it.0 == job) else {
+        if self.in_flight.take_if(|it| *it == job).is_none() {
             return false;
-        };
+        }
         if let Err(error) = result {
             if !self.has_failed {
                 tracing::warn!(
-                    "cannot write {}: {error}. Trying again",
-                    write.path.display()
+                    "cannot write the metadata log's {FILE_NAME}: {error}. Trying again"
                 );
             }
             self.schedule(now.instant);
@@ -143,34 +158,30 @@ impl HistoryWriter {
 }
 
 impl Embedded {
-    fn history_write(&self) -> HistoryWrite {
+    /// Returns the job that writes the current history.
+    pub(super) fn history_write(&self) -> Arc<HistoryWrite> {
         let history = wire::encode_history(self.settings.node, &self.log.history, usize::MAX);
         let mut content = Vec::from(history);
         content.push(self.conflicts.is_claimed().into());
         content.extend(crc32c::crc32c(&content).to_be_bytes());
-        HistoryWrite {
-            disk: Arc::clone(&self.log.disk),
-            path: self.settings.directory.join(FILE_NAME),
-            content: Mutex::new(Some(content)),
-        }
+        *self.history_writer.write.content.lock() = content;
+        Arc::clone(&self.history_writer.write)
     }
 
     pub(super) fn maybe_store_history(&mut self, now: Now, effects: &mut Effects) {
         if self.history_writer.next_deadline() <= now.instant {
-            let (job, write) = (self.next_job_id(), Arc::new(self.history_write()));
-            effects.outputs.push(Output::Run(job, write.clone()));
+            let job = self.next_job_id();
+            effects.outputs.push(Output::Run(job, self.history_write()));
             self.history_writer.due_at = None;
-            self.history_writer.in_flight = Some((job, write));
+            self.history_writer.in_flight = Some(job);
         }
     }
 
     /// Writes pending changes on the calling thread.
     pub(super) fn store_history_blocking(&self) -> io::Result<()> {
-        match &self.history_writer.in_flight {
-            Some((_, write)) => *write.content.lock() = None,
-            None if self.history_writer.due_at.is_none() => return Ok(()),
-            None => {}
+        match (self.history_writer.due_at, self.history_writer.in_flight) {
+            (None, None) => Ok(()),
+            _ => self.history_write().run(),
         }
-        self.history_write().run()
     }
 }

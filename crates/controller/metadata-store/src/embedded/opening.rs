@@ -48,7 +48,7 @@ impl Embedded {
         let mut member = Self {
             metadata_version: None,
             conflicts: Conflicts::new(&settings, stored.is_claimed, now.instant),
-            history_writer: HistoryWriter::default(),
+            history_writer: HistoryWriter::new(&log.disk, &settings.directory),
             snapshot_history: None,
             address_checks: AddressChecks::default(),
             settings,

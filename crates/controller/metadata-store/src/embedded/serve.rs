@@ -15,8 +15,8 @@ use super::conflicts::PeerHistory;
 use super::{Embedded, wire};
 use crate::{Effects, FetchedLog, LogFetch};
 
-/// The response to a member of another quorum. It reveals no epoch, which Kafka and earlier releases
-/// would adopt.
+/// The response to a member of another quorum. It reveals no epoch, which Kafka and earlier
+/// releases would adopt.
 const OTHER_QUORUM: QuorumEpochResponse = QuorumEpochResponse {
     epoch: LeaderEpoch::NONE,
     leader: None,
@@ -170,6 +170,7 @@ impl Embedded {
         let history = self.history_for(&peer);
         match peer {
             PeerHistory::Conflicting => {
+                self.on_conflicting_candidate(now, parsed.candidate.id, effects);
                 let QuorumEpochResponse {
                     epoch,
                     leader,

@@ -5,12 +5,14 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::{JobId, Output};
+use environment::{File, Job, JobId, Output};
 use metadata::Record;
 use quorum_core::LogPosition;
 use types::{Now, Timestamp};
 
 use super::Embedded;
+use super::checkpoint::SnapshotCommit;
+use super::history_file::HistoryWrite;
 use crate::Effects;
 
 /// Delay before a failed snapshot is retried. Without it, the failure would trigger the next
@@ -24,6 +26,24 @@ pub(super) struct PendingSnapshot {
     snapshot: LogPosition,
     /// Size of the log that the snapshot replaces.
     bytes: u64,
+}
+
+/// Makes a snapshot durable, after the history of the epochs that it replaces.
+#[derive(Debug)]
+struct SnapshotJob {
+    history: Arc<HistoryWrite>,
+    commit: SnapshotCommit,
+}
+
+impl Job for SnapshotJob {
+    fn file(&self) -> Option<&Arc<dyn File>> {
+        None
+    }
+
+    fn run(&self) -> io::Result<()> {
+        self.history.run()?;
+        self.commit.run()
+    }
 }
 
 impl Embedded {
@@ -46,7 +66,9 @@ impl Embedded {
                 snapshot,
                 bytes: self.log.bytes_since_snapshot,
             });
-            effects.outputs.push(Output::Run(job, Arc::new(commit)));
+            let history = self.history_write();
+            let work = Arc::new(SnapshotJob { history, commit });
+            effects.outputs.push(Output::Run(job, work));
         }
         Ok(())
     }

@@ -193,6 +193,7 @@ impl Quorums {
 }
 
 #[test]
+#[ignore = "slow"]
 fn intact_voters_ignore_sole_voter_until_it_rejoins() {
     let mistakes = [
         (Mistake::ListsOnlyItself, 9),
@@ -210,6 +211,9 @@ fn intact_voters_ignore_sole_voter_until_it_rejoins() {
         for member in [0, 1] {
             quorums.fixture.start_node(member);
             quorums.fixture.run_for_secs(4);
+            if mistake != Mistake::Recovery {
+                quorums.assert_excluded(2);
+            }
         }
         quorums.wait_for_topic(&[0, 1], "precious");
         quorums.wait_for_conflicts(&[3]);

@@ -35,7 +35,7 @@ pub(crate) fn encode_history(
     out.into()
 }
 
-/// Returns the node and its history, or `None` if `bytes` is empty, malformed or of a later version.
+/// Returns the node and its history, or `None` if `bytes` is empty, malformed or too new.
 pub(crate) fn decode_history(mut bytes: &[u8]) -> Option<(BrokerId, EpochHistory)> {
     if bytes.len() > BYTES_MAX || bytes.try_get_u8().ok()? != VERSION {
         return None;
