@@ -64,6 +64,20 @@ const TABLES: &[(&[Mutant], Finder)] = &[
         },
     ),
     (
+        voters::DIRECTORIES_AND_ADDRESSES,
+        Test {
+            target: "clusters",
+            name: "voters::",
+        },
+    ),
+    (
+        voters::MODEL,
+        Test {
+            target: "quorum",
+            name: "quorum_is_safe_in_every_state_within_bounds",
+        },
+    ),
+    (
         migration::MIGRATION,
         Test {
             target: "clusters",

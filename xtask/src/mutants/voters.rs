@@ -110,3 +110,41 @@ pub(super) const BROKER_FETCHES: &[Mutant] = &[Mutant {
         "MUTATED || request.stores_log ||",
     )],
 }];
+
+/// Bugs in moving the metadata log and in recording addresses.
+pub(super) const DIRECTORIES_AND_ADDRESSES: &[Mutant] = &[
+    Mutant {
+        name: "voters: a moved log loses its vote",
+        edits: &[edit(
+            "controller/metadata-store/src/embedded/voter_records.rs",
+            "Some(*it) == last_used",
+            "!MUTATED && Some(*it) == last_used",
+        )],
+    },
+    Mutant {
+        name: "voters: a node starts from an outdated copy of its log",
+        edits: &[edit(
+            "node/src/metadata_copies.rs",
+            "if other_end > end ||",
+            "if !MUTATED && other_end > end ||",
+        )],
+    },
+    Mutant {
+        name: "voters: an untested address is recorded",
+        edits: &[edit(
+            "controller/metadata-store/src/embedded/address_checks.rs",
+            "Some(*it) != recorded",
+            "!MUTATED && Some(*it) != recorded",
+        )],
+    },
+];
+
+/// A bug that the model checker must find.
+pub(super) const MODEL: &[Mutant] = &[Mutant {
+    name: "voters: a restart forgets a vote",
+    edits: &[edit(
+        "controller/quorum-core/src/vote.rs",
+        "self.persist_election(out);",
+        "if !MUTATED { self.persist_election(out); }",
+    )],
+}];

@@ -97,6 +97,11 @@ pub(super) fn long(seed: u64, third_party: Option<&Path>) -> Vec<Step> {
             Alone,
             "env HIGHWATER_ORDERS=10 cargo xtask schedules",
         ),
+        Step::new(
+            "quorum-model",
+            Alone,
+            "env HIGHWATER_LARGE_MODELS=1 cargo xtask test quorum-core --ignored",
+        ),
         task("fresh-seeds", &histories),
         task("fuzz", &format!("fuzz --from {seed}")),
         task("mutants", "mutants"),

@@ -33,10 +33,13 @@ pub(super) struct Cluster {
 
 impl Hash for Cluster {
     fn hash<H: Hasher>(&self, state: &mut H) {
-        self.members
-            .iter()
-            .for_each(|it| it.fingerprint.hash(state));
-        (self.budget, &self.committed, &self.leaders, self.violation).hash(state);
+        self.identity().hash(state);
+    }
+}
+
+impl PartialEq for Cluster {
+    fn eq(&self, other: &Self) -> bool {
+        self.identity() == other.identity()
     }
 }
 
@@ -81,6 +84,18 @@ impl Cluster {
                 .all(|it| it.quorum.high_watermark() == Some(Offset(1)))
         );
         cluster
+    }
+
+    /// Returns everything that distinguishes two states.
+    fn identity(&self) -> impl Hash + PartialEq {
+        let members = Vec::from_iter(self.members.iter().map(|it| it.fingerprint));
+        (
+            members,
+            self.budget,
+            &self.committed,
+            &self.leaders,
+            self.violation,
+        )
     }
 
     fn member_mut(&mut self, member: usize) -> &mut Member {

@@ -14,6 +14,23 @@ use types::Instant;
 use cluster::{Cluster, STEP};
 use member::Message;
 
+/// The members, the initial voters, and the fields of [`Budget`]. `docs/development.md` lists the
+/// number of states for each row.
+const SMALL_BOUNDS: [[u8; 8]; 5] = [
+    [3, 3, 2, 0, 0, 0, 1, 0],
+    [3, 3, 1, 1, 1, 0, 0, 0],
+    [3, 3, 1, 0, 0, 1, 1, 0],
+    [3, 3, 1, 1, 0, 0, 0, 1],
+    [2, 2, 2, 2, 1, 0, 1, 0],
+];
+const LARGE_BOUNDS: [[u8; 8]; 5] = [
+    [3, 2, 1, 2, 0, 0, 0, 0],
+    [3, 3, 2, 1, 0, 0, 0, 0],
+    [3, 3, 3, 0, 0, 0, 0, 0],
+    [3, 3, 1, 2, 1, 0, 0, 0],
+    [4, 3, 1, 1, 0, 0, 0, 0],
+];
+
 const SAFETY: &str = "safety";
 const COVERAGE: &str = "a later leader commits, and the budget is spent";
 
@@ -175,6 +192,8 @@ fn explore(row: [u8; 8]) {
 #[test]
 #[ignore = "slow"]
 fn quorum_is_safe_in_every_state_within_bounds() {
-    let row = std::env::var("ROW").expect("row");
-    explore(std::array::from_fn(|i| row.as_bytes()[i] - b'0'));
+    SMALL_BOUNDS.into_iter().for_each(explore);
+    if std::env::var_os("HIGHWATER_LARGE_MODELS").is_some() {
+        LARGE_BOUNDS.into_iter().for_each(explore);
+    }
 }
