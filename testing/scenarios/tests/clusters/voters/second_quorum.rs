@@ -193,7 +193,6 @@ impl Quorums {
 }
 
 #[test]
-#[ignore = "slow"]
 fn intact_voters_ignore_sole_voter_until_it_rejoins() {
     let mistakes = [
         (Mistake::ListsOnlyItself, 9),

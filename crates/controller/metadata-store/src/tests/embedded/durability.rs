@@ -25,8 +25,8 @@ fn no_leader_is_elected_until_required_vote_is_durable() {
         let mut quorum = TestQuorum::new(3, 5);
         campaign_all(&mut quorum);
         let (old, epoch) = wait_for_leader(&mut quorum);
-        // Let the followers persist the cluster ID first, so that the hung job is the vote.
-        quorum.advance(Duration::from_millis(600));
+        // Let the followers persist the cluster ID and history, so that the hung job is the vote.
+        quorum.advance(Duration::from_secs(2));
         quorum.isolated_until.insert(old, Instant::NEVER);
         let others = [(old + 1) % 3, (old + 2) % 3];
         let hung = quorum.advance_with_hung_jobs((old + distance) % 3, Duration::from_secs(5));
