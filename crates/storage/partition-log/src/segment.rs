@@ -243,7 +243,7 @@ impl Segment {
         files: &LogFiles,
         offset: Offset,
     ) -> Result<Option<OffsetEntry>, LogError> {
-        let relative = self.relative_offset(offset);
+        let relative = self.relative_offset(offset.max(self.base));
         let file = || files.open(self.base, FileKind::OffsetIndex);
         Ok(self
             .offset_index

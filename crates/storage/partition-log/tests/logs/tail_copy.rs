@@ -97,3 +97,12 @@ fn stray_tail_does_not_hide_loss_of_partition_directory() {
     fixture.open();
     assert!(fixture.log().has_lost_files());
 }
+
+#[test]
+fn range_that_starts_below_first_segment_counts_all_local_records() {
+    let mut fixture = flushed_log(40);
+    let (start, now) = (segment_bases(&fixture)[2], fixture.now);
+    fixture.log().advance_log_start(Offset(start), now).unwrap();
+    let stats = fixture.log().range_stats(Offset(0)..Offset(80)).unwrap();
+    assert_eq!(stats.records, (80 - start) as u64);
+}
