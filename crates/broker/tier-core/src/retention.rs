@@ -58,6 +58,11 @@ impl RemoteLog {
         let remote_only = |slice: &Slice| slice.bytes_below(lineage.local_start);
         let mut total = local_bytes + slices.iter().map(remote_only).sum::<u64>();
         for slice in &slices {
+            // The size of local records without a copy is unknown here, so the log's own retention
+            // must remove them first. A crash can bring them back after their copies were deleted.
+            if slice.offsets.start > start.max(lineage.local_start) {
+                total = 0;
+            }
             total = total.saturating_sub(slice.bytes_below(Offset::MAX));
             let is_excess = retention.bytes.is_some_and(|limit| total >= limit);
             if !is_excess && !self.has_expired(&slice.segment, retention) {

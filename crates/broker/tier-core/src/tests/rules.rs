@@ -109,6 +109,16 @@ fn failed_and_overlapping_copies_do_not_count_towards_the_size() {
 }
 
 #[test]
+fn local_records_without_a_copy_do_not_count_towards_the_size_after_them() {
+    let mut fixture = Fixture::default();
+    fixture.copy(1, &[(0, 200)], 300);
+    let lineage = lineage(&[(0, 0)], 0, 400);
+    let limits = retention(None, Some(2000), 0);
+    let start = fixture.log().retained_start(&lineage, 4000, limits);
+    assert_eq!(start, Offset(0));
+}
+
+#[test]
 fn retention_by_time_stops_at_the_first_recent_segment() {
     let mut fixture = Fixture::default();
     fixture.copy(1, &[(0, 0)], 100);
