@@ -62,7 +62,10 @@ impl CatalogueReader {
         let mut records = Vec::new();
         for (node, replica) in catalogue_replicas(view) {
             let progress = self.partitions.entry(replica.name.partition).or_default();
-            progress.epoch = progress.epoch.max(replica.leader_epoch);
+            // A replica that stops bumps its own epoch, which no leader may ever get.
+            if replica.isr_if_leader.is_some() {
+                progress.epoch = progress.epoch.max(replica.leader_epoch);
+            }
             for batch in read_committed_batches(node, replica, &mut progress.next_offset) {
                 decode(&batch, &mut records)
                     .map_err(|error| format!("{} is invalid: {error}", replica.name))?;
