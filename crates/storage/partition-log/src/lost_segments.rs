@@ -130,9 +130,20 @@ impl PartitionLog {
     /// there and the records are repaired from another replica.
     pub(crate) fn mark_lost_segments(
         &mut self,
-        lost_candidates: &BTreeSet<Offset>,
+        listing: &DirectoryListing,
     ) -> Result<(), LogError> {
-        for &base in lost_candidates {
+        let mut lost_candidates = listing.possibly_lost_segments.clone();
+        // Indexes are not flushed, so a machine crash may have emptied that of a lost segment.
+        for entry in listing.entries.iter().filter(|it| it.len == 0) {
+            if let Some((base, FileKind::TimeIndex)) = parse_file_name(&entry.name)
+                && self.segment_at(base).is_none()
+                && !listing.deleted_segments.contains(&base)
+                && !self.files.is_metadata_log()
+            {
+                lost_candidates.insert(base);
+            }
+        }
+        for base in lost_candidates {
             let Some(index) = self.segment_index_for(base) else {
                 continue;
             };

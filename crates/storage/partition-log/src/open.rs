@@ -51,7 +51,7 @@ impl PartitionLog {
         let Some(listing) = log.clean_up_and_list()? else {
             return Ok((log, Recovery::default()));
         };
-        let (entries, suspects) = (&listing.entries, &listing.possibly_lost_segments);
+        let entries = &listing.entries;
         log.exists = true;
         log.load_markers(entries);
         log.flush_state.topic_id_unflushed = log.is_in_new_logs_file();
@@ -88,7 +88,7 @@ impl PartitionLog {
         if recovery.missing_offsets.is_some() {
             log.record_lost_files()?;
         }
-        log.mark_lost_segments(suspects)?;
+        log.mark_lost_segments(&listing)?;
         // Orphaned indexes are the evidence of a lost segment, so remove them only after the loss
         // is recorded.
         log.remove_orphans(&orphans)?;

@@ -138,7 +138,7 @@ fn removed_files_are_restored_amid_random_restarts() {
     const PATTERNS: [&str; 8] = [
         "000.log", "000.", "002.log", "004.log", ".log", "index", "epoch", "/",
     ];
-    for seed in seeds(2) {
+    for seed in seeds(3) {
         let policy = ["delete", "compact"][seed as usize % 2];
         let mut fixture = start("highwater.scrub.interval.ms=10000\n", policy);
         let mut random = environment_sim::Random::new(seed);
