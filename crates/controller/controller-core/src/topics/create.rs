@@ -237,15 +237,7 @@ fn create_one_topic(
     let replication_factor = partitions
         .first()
         .map_or(0, |partition| partition.replicas.len());
-    if replication_factor >= SAFE_MIN_ISR_REPLICATION_FACTOR
-        && !config.contains_key(MIN_IN_SYNC_REPLICAS)
-        && !has_cluster_min_isr(cluster)
-    {
-        config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
-    } else if topic.has_broker_min_isr && is_broker_min_isr_superseded(cluster, &config) {
-        // An override would hide later changes of the cluster-wide value.
-        config.remove(MIN_IN_SYNC_REPLICAS);
-    }
+    choose_min_isr(cluster, topic, replication_factor, &mut config);
     let record = TopicRecord {
         name: name.as_str().into(),
         topic_id: topic.id,
@@ -268,6 +260,30 @@ fn create_one_topic(
         replication_factor,
         config,
     })
+}
+
+/// Sets or removes the `min.insync.replicas` of a new topic, unless the client has specified it.
+fn choose_min_isr(cluster: Cluster<'_>, topic: &NewTopic, replicas: usize, config: &mut Config) {
+    if config.contains_key(MIN_IN_SYNC_REPLICAS) && !topic.has_broker_min_isr {
+        return;
+    }
+    if replicas >= SAFE_MIN_ISR_REPLICATION_FACTOR
+        && !config.contains_key(MIN_IN_SYNC_REPLICAS)
+        && !has_cluster_min_isr(cluster)
+    {
+        config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
+    } else if topic.has_broker_min_isr && is_broker_min_isr_superseded(cluster, config) {
+        // An override would hide later changes of the cluster-wide value.
+        config.remove(MIN_IN_SYNC_REPLICAS);
+    }
+    // A topic setting overrides the dynamic values of the brokers, so it must not be lower.
+    let brokers = cluster.image.brokers().keys();
+    let configs = brokers.filter_map(|id| cluster.image.config(&ConfigResource::broker(*id)));
+    if let Some(highest) = configs.filter_map(min_isr_in).max()
+        && min_isr_in(config).is_some_and(|it| it < highest)
+    {
+        config.insert(MIN_IN_SYNC_REPLICAS.into(), highest.to_string().into());
+    }
 }
 
 /// Returns the only default `min.insync.replicas` that all leaders inherit. The controller's own

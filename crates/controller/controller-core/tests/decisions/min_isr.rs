@@ -162,3 +162,14 @@ fn new_topic_keeps_min_isr_of_broker_only_if_leaders_would_inherit_less() {
         assert_eq!(actual, expected, "{cluster_wide:?}, {of_broker}");
     }
 }
+
+#[test]
+fn default_of_new_topic_is_not_below_dynamic_value_of_any_broker() {
+    let mut simulation = Simulation::with_brokers(3);
+    set_elr_level(&mut simulation, 0);
+    alter_min_isr(&mut simulation, ConfigResource::broker(id(2)), Some("3"));
+    simulation.create_topic_with("default", &[&[1, 2, 3]], &[]);
+    simulation.create_topic("explicit", &[1, 2, 3], 2);
+    let minimum = |name| simulation.min_isr(simulation.image.topic(name).expect("created"));
+    assert_eq!([minimum("default"), minimum("explicit")], [3, 2]);
+}
