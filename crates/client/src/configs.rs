@@ -173,6 +173,24 @@ impl Cluster {
         topics: &[&str],
         key: &str,
     ) -> Result<BTreeMap<String, String>, ClientError> {
+        self.topic_values(topics, key, |_| true)
+    }
+
+    /// Returns the value of config `key` for each topic that does not inherit it.
+    pub fn topic_overrides(
+        &mut self,
+        topics: &[&str],
+        key: &str,
+    ) -> Result<BTreeMap<String, String>, ClientError> {
+        self.topic_values(topics, key, |source| source == TOPIC_SOURCE)
+    }
+
+    fn topic_values(
+        &mut self,
+        topics: &[&str],
+        key: &str,
+        includes_source: fn(&str) -> bool,
+    ) -> Result<BTreeMap<String, String>, ClientError> {
         let resource = |name: &&str| DescribeConfigsResource {
             resource_type: 2,
             resource_name: (*name).into(),
@@ -193,7 +211,8 @@ impl Cluster {
             let value = result
                 .configs
                 .iter()
-                .find(|config| config.name.as_str() == key);
+                .find(|config| config.name.as_str() == key)
+                .filter(|config| includes_source(source_label(config.config_source)));
             if let Some(value) = value.and_then(|config| config.value.as_ref()) {
                 values.insert(result.resource_name.to_string(), value.to_string());
             }

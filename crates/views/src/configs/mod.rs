@@ -73,8 +73,8 @@ pub fn alter(
     Ok(SettingChanges {
         changed: changes.iter().map(describe).collect(),
         dry_run: mode == ChangeMode::ValidateOnly,
-        warning: match (resource, mode) {
-            (Resource::AllBrokers, ChangeMode::Apply) => lower_min_isr_warning(cluster, changes),
+        warning: match resource {
+            Resource::AllBrokers => lower_min_isr_warning(cluster, changes),
             _ => None,
         },
     })
@@ -88,10 +88,12 @@ fn lower_min_isr_warning(cluster: &mut Cluster, changes: &[ConfigChange]) -> Opt
         _ => None,
     })?;
     let values = cluster.topics(None).and_then(|topics| {
-        cluster.min_in_sync(&Vec::from_iter(topics.iter().map(|it| it.name.as_str())))
+        let names = Vec::from_iter(topics.iter().map(|it| it.name.as_str()));
+        cluster.topic_overrides(&names, "min.insync.replicas")
     });
+    let is_lower = |value: &str| value.trim().parse().is_ok_and(|it: usize| it < minimum);
     let lower = match values {
-        Ok(values) => values.into_iter().filter(|(_, it)| *it < minimum),
+        Ok(values) => values.into_iter().filter(|(_, it)| is_lower(it)),
         Err(error) => {
             return Some(format!(
                 "cannot check for topics with a lower value: {error}"

@@ -85,6 +85,9 @@ fn raising_cluster_min_isr_warns_of_lower_overrides() {
     assert_eq!(raise(), "");
     broker.run("topic create orders --config min.insync.replicas=1");
     assert!(raise().contains("still have a lower value: orders. "));
+    let dry_run = "config set brokers min.insync.replicas=3 --dry-run";
+    let (_, warning) = broker.run_successfully(dry_run, "");
+    assert!(warning.contains("lower value: orders. "), "{warning}");
 }
 
 #[test]
