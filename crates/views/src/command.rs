@@ -36,10 +36,13 @@ impl CommandTarget {
         if let Some(file) = command_config {
             // The command may be pasted in another directory.
             let file = path::absolute(file).unwrap_or_else(|_| file.to_owned());
-            prefix = format!(
-                "{prefix} --command-config {}",
-                quote(&file.to_string_lossy())
-            );
+            let descriptors = ["/dev/fd", "/dev/stdin", "/proc/self/fd"];
+            let name = match descriptors.iter().any(|it| file.starts_with(it)) {
+                // The next command does not inherit this one's pipe.
+                true => "FILE".into(),
+                false => file.to_string_lossy(),
+            };
+            prefix = format!("{prefix} --command-config {}", quote(&name));
         }
         Self {
             bootstrap: bootstrap.to_owned(),
@@ -111,6 +114,12 @@ mod tests {
             target.apply_to_message("a`b: `highwater group list`, `highwater group delete -- -a`"),
             format!("a`b: `{prefix} group list`, `{prefix} group delete -- -a`")
         );
+    }
+
+    #[test]
+    fn piped_client_file_becomes_placeholder() {
+        let target = CommandTarget::new("a:1", Some(Path::new("/dev/fd/63")));
+        assert_eq!(target.prefix(), "highwater -b a:1 --command-config FILE");
     }
 
     #[test]
