@@ -4,7 +4,6 @@ use std::fs;
 use std::io::{self, BufRead as _, IsTerminal as _, Write as _};
 
 use client::Cluster;
-use rustix::process::{getpgrp, getpid, getsid};
 
 use super::Failure;
 use super::output::with_target;
@@ -121,7 +120,7 @@ fn is_interactive() -> bool {
         io::stdin().is_terminal() && io::stdout().is_terminal() && io::stderr().is_terminal();
     // An interactive shell creates a process group for each command, and a script does not.
     // `ssh -t` and container engines create a whole session.
-    let is_job = getpgrp() == getpid() && getsid(None).is_ok_and(|leader| leader != getpid());
+    let is_job = fs::read_to_string("/proc/self/stat").is_ok_and(|it| leads_only_its_group(&it));
     // `sudo` and scripts with `set -m` create process groups too.
     let parent = fs::read(format!(
         "/proc/{}/cmdline",
@@ -129,6 +128,16 @@ fn is_interactive() -> bool {
     ));
     let has_script = parent.is_ok_and(|it| has_operand(&String::from_utf8_lossy(&it)));
     has_terminal && is_job && !has_script
+}
+
+/// Returns whether the process with this `/proc/PID/stat` leads its group, but not its session.
+/// A leader outside the PID namespace has the ID 0, which rustix's `getpgrp` does not allow for.
+fn leads_only_its_group(stat: &str) -> bool {
+    let process = stat.split(' ').next();
+    let after_name = stat.rsplit(") ").next().unwrap_or_default();
+    let mut fields = after_name.split(' ').skip(2);
+    let (group, session) = (fields.next(), fields.next());
+    group == process && session != process
 }
 
 /// Returns true if a NUL-separated command line names a script or a command to run.
@@ -143,6 +152,13 @@ fn has_operand(command_line: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn group_and_session_leaders_may_be_outside_pid_namespace() {
+        assert!(leads_only_its_group("7 (a) b) R 1 7 0 34816"));
+        assert!(!leads_only_its_group("7 (highwater) R 1 0 0 34816"));
+        assert!(!leads_only_its_group("7 (highwater) R 1 7 7 34816"));
+    }
 
     #[test]
     fn shell_options_are_not_operands() {
