@@ -58,7 +58,7 @@ const LAYERS: [&[&str]; 12] = [
     &["broker", "controller"],
     &["node"],
     &["highwater", "simulator"],
-    &["conformance", "fuzz", "scenarios"],
+    &["conformance", "fuzz", "replication-model", "scenarios"],
     &["benches"],
     &["xtask"],
 ];

@@ -2,9 +2,10 @@
 
 use devtools::Failure;
 
-const VARIABLES: [&str; 10] = [
+const VARIABLES: [&str; 11] = [
     "BALANCER_SEEDS",
     "HIGHWATER_BINARY",
+    "HIGHWATER_LARGE_MODELS",
     "HIGHWATER_MUTANTS",
     "HIGHWATER_ORDERS",
     "HIGHWATER_SEED",

@@ -102,6 +102,11 @@ pub(super) fn long(seed: u64, third_party: Option<&Path>) -> Vec<Step> {
             Alone,
             "env HIGHWATER_LARGE_MODELS=1 cargo xtask test quorum-core --ignored",
         ),
+        Step::new(
+            "replication-model",
+            Alone,
+            "env HIGHWATER_LARGE_MODELS=1 cargo xtask test replication-model",
+        ),
         task("fresh-seeds", &histories),
         task("fuzz", &format!("fuzz --from {seed}")),
         task("mutants", "mutants"),

@@ -54,9 +54,9 @@ impl Model for Replication {
     }
 }
 
-/// Explores `budget`, or `large` if `HIGHWATER_LARGE_MODELS` is set.
-fn explore(has_elr: bool, min_in_sync: usize, budget: Budget, large: Budget) {
-    let budget = std::env::var_os("HIGHWATER_LARGE_MODELS").map_or(budget, |_| large);
+/// Explores `budget`, with one more record if `HIGHWATER_LARGE_MODELS` is set.
+fn explore(has_elr: bool, min_in_sync: usize, mut budget: Budget) {
+    budget.records += u8::from(std::env::var_os("HIGHWATER_LARGE_MODELS").is_some());
     let model = Replication {
         has_elr,
         min_in_sync,
@@ -84,26 +84,27 @@ fn changed_minimum_loses_no_record() {
         late_brokers: 1,
         ..one_record()
     };
-    explore(
-        true,
-        2,
-        budget,
-        Budget {
-            crashes: 1,
-            ..budget
-        },
-    );
+    explore(true, 2, budget);
 }
 
 #[test]
 fn lost_disks_lose_no_surviving_record() {
-    let crashes = |crashes| Budget {
-        crashes,
+    let budget = Budget {
+        power_failures: 1,
         ..one_record()
     };
     for (has_elr, min_in_sync) in [(false, 1), (true, 1), (true, 2)] {
-        explore(has_elr, min_in_sync, crashes(3), crashes(4));
+        explore(has_elr, min_in_sync, budget);
     }
+}
+
+#[test]
+fn two_crashes_lose_no_surviving_record() {
+    let budget = Budget {
+        crashes: 2,
+        ..one_record()
+    };
+    explore(true, 2, budget);
 }
 
 #[test]
@@ -114,15 +115,7 @@ fn deposed_leader_loses_no_record() {
         late_brokers: 1,
         ..Budget::default()
     };
-    explore(
-        true,
-        2,
-        budget,
-        Budget {
-            crashes: 1,
-            ..budget
-        },
-    );
+    explore(true, 2, budget);
 }
 
 #[test]
@@ -132,13 +125,5 @@ fn reassignment_loses_no_record() {
         crashes: 1,
         ..one_record()
     };
-    explore(
-        true,
-        2,
-        budget,
-        Budget {
-            late_brokers: 1,
-            ..budget
-        },
-    );
+    explore(true, 2, budget);
 }

@@ -15,6 +15,8 @@ pub(crate) struct Budget {
     pub(crate) records: u8,
     /// Crashes that lose nothing, a tail or the whole log.
     pub(crate) crashes: u8,
+    /// Crashes of all machines at once, in which one loses its disk.
+    pub(crate) power_failures: u8,
     /// Sessions of running brokers that expire.
     pub(crate) false_timeouts: u8,
     /// Removals of lagging followers from the ISR.
@@ -42,6 +44,7 @@ pub(crate) enum Action {
     Shrink(usize),
     KillProcess(usize),
     CrashMachine { broker: usize, records_kept: usize },
+    FailPower { lost_disk: usize },
     ExpireSession(usize),
     DelayMetadata(usize),
     SetMinimum { minimum: usize },
@@ -122,6 +125,7 @@ impl State {
                     .then_some(Action::ExpireSession(index)),
             );
             actions.push(Action::KillProcess(index));
+            actions.push(Action::FailPower { lost_disk: index });
             actions.extend(
                 (0..=broker.log.len()).map(|records_kept| Action::CrashMachine {
                     broker: index,
@@ -220,6 +224,12 @@ impl State {
                 (broker.process, broker.has_lost_data) = (None, true);
                 broker.truncate(records_kept);
             }
+            Action::FailPower { lost_disk } => {
+                for broker in self.brokers.iter_mut().map(Arc::make_mut) {
+                    (broker.process, broker.has_lost_data) = (None, true);
+                }
+                self.broker(lost_disk).truncate(0);
+            }
             Action::DelayMetadata(index) => {
                 self.broker(index).process.as_mut()?.late_metadata = Some(Vec::new());
             }
@@ -304,6 +314,7 @@ impl Budget {
             Action::Produce(_) => &mut self.records,
             Action::Shrink(_) => &mut self.shrinks,
             Action::KillProcess(_) | Action::CrashMachine { .. } => &mut self.crashes,
+            Action::FailPower { .. } => &mut self.power_failures,
             Action::ExpireSession(_) => &mut self.false_timeouts,
             Action::DelayMetadata(_) => &mut self.late_brokers,
             Action::SetMinimum { .. } => &mut self.minimum_changes,
