@@ -19,7 +19,7 @@ use crate::consumer_groups::{ConsumerGroupConfig, read_consumer_group_config};
 use crate::delegation_tokens::{DelegationTokensConfig, read_delegation_tokens};
 use crate::derived_defaults::heartbeat_timing;
 use crate::error::{ConfigError, Warning};
-use crate::listeners::{Listener, split_address};
+use crate::listeners::{Listener, read_address};
 use crate::node_listeners::{NodeListeners, node_listeners};
 use crate::object_store::{ObjectStoreConfig, read_object_store};
 use crate::properties::Properties;
@@ -580,23 +580,4 @@ fn read_log_dirs(read: &SettingsReader<'_, '_>, errors: &mut Vec<ConfigError>) -
         ));
     }
     directories
-}
-
-/// Reads an optional `HOST:PORT` setting.
-pub(crate) fn read_address(
-    read: &SettingsReader<'_, '_>,
-    key: &str,
-    example_port: u16,
-    errors: &mut Vec<ConfigError>,
-) -> Option<(String, u16)> {
-    let text = read.static_text(key)?;
-    let split = split_address(text);
-    if split.is_none() {
-        errors.push(
-            ConfigError::new(key, Some(text), "Expected HOST:PORT").remedy(format!(
-                "Write {key}=127.0.0.1:{example_port}, or leave it out"
-            )),
-        );
-    }
-    split.map(|(host, port)| (host.to_owned(), port))
 }

@@ -1,7 +1,7 @@
 //! The settings of the web console.
 
-use crate::broker::read_address;
 use crate::error::ConfigError;
+use crate::listeners::read_address;
 use crate::read::SettingsReader;
 
 /// The `highwater.console.*` settings.

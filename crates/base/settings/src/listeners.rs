@@ -1,6 +1,7 @@
 //! Parses listener definitions and the security protocol map.
 
 use crate::error::ConfigError;
+use crate::read::SettingsReader;
 use crate::setting::list;
 
 /// Kafka's security protocols.
@@ -150,6 +151,25 @@ pub(crate) fn check_duplicates(key: &str, listeners: &[Listener], errors: &mut V
             errors.push(ConfigError::new(key, Some(&text), reason));
         }
     }
+}
+
+/// Reads an optional `HOST:PORT` setting.
+pub(crate) fn read_address(
+    read: &SettingsReader<'_, '_>,
+    key: &str,
+    example_port: u16,
+    errors: &mut Vec<ConfigError>,
+) -> Option<(String, u16)> {
+    let text = read.static_text(key)?;
+    let split = split_address(text);
+    if split.is_none() {
+        errors.push(
+            ConfigError::new(key, Some(text), "Expected HOST:PORT").remedy(format!(
+                "Write {key}=127.0.0.1:{example_port}, or leave it out"
+            )),
+        );
+    }
+    split.map(|(host, port)| (host.to_owned(), port))
 }
 
 #[cfg(test)]
