@@ -23,12 +23,14 @@ const GROUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Allows for two retries, each after the client's backoff of 100 ms.
 const WRITE_LATENCY_MAX: Duration = Duration::from_millis(250);
 /// The errors that Kafka's clients retry after they have refreshed their metadata.
-const RETRIABLE_ERRORS: [&str; 5] = [
+const RETRIABLE_ERRORS: [&str; 6] = [
     "NotLeaderOrFollower",
     "NotCoordinator",
     "CoordinatorLoadInProgress",
     "CoordinatorNotAvailable",
     "ConcurrentTransactions",
+    // As in Kafka, Produce reports with this error that the transaction coordinator has moved.
+    "transactor: NotEnoughReplicas",
 ];
 
 fn image(fixture: &Fixture) -> Image {

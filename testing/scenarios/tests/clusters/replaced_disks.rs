@@ -73,7 +73,7 @@ fn survivors_of_cold_start_lead_without_lost_machine() {
 #[test]
 fn unclean_election_takes_longest_live_log() {
     for (setup, is_by_command) in setups().flat_map(|it| [(it, true), (it, false)]) {
-        let fixture = &mut start_ledger(1, setup, "");
+        let fixture = &mut start_ledger(1, setup, "unclean.leader.election.interval.ms=2000");
         stop_two_in_turn(fixture);
         fixture.stop_node(3);
         for member in &REPLICAS[..2] {

@@ -1,8 +1,6 @@
 //! After all replicas restart uncleanly or from backups, the replica with the most complete log is
 //! elected.
 
-use std::time::Duration;
-
 use environment_sim::{Crash, DiskCopy};
 use scenarios::{Fixture, Store, WORKLOAD_TOPIC, member_index, seeds, workload_settings};
 
@@ -126,18 +124,14 @@ fn unclean_recovery_resumes_after_controller_restart() {
     on_both_stores(|mut fixture| {
         let nodes @ [leader, complete, other] = simulate_power_failure(&mut fixture, 1);
         start_followers(&mut fixture, nodes);
-        let waiting = fixture.partition(WORKLOAD_TOPIC, 0);
-        let is_last_leader = member_index(waiting.last_known_eligible_leaders[0]) == other;
-        let absent = if is_last_leader { leader } else { other };
+        // A new controller lacks the report of the other follower.
+        for node in [other, complete] {
+            fixture.cluster.crash(node, Crash::Process);
+        }
+        fixture.run_for_secs(20);
+        fixture.start_node(complete);
         fixture.start_node(leader);
-        // Use steps shorter than a round trip, to stop the node before it can report its log state.
-        let has_empty_elr = (0..100_000).any(|_| {
-            fixture.run_for(Duration::from_micros(20));
-            let partition = fixture.find_partition(WORKLOAD_TOPIC, 0);
-            partition.is_some_and(|it| it.eligible_leaders.is_empty())
-        });
-        assert!(has_empty_elr, "seed {}", fixture.seed);
-        fixture.cluster.crash(absent, Crash::Process);
+        fixture.wait_for_partition("no complete replica", 0, |it| it.has_no_complete_replica());
         fixture.run_for_secs(2);
         assert!(!fixture.partition(WORKLOAD_TOPIC, 0).has_leader());
         let controller = fixture.active_controller();
@@ -146,7 +140,7 @@ fn unclean_recovery_resumes_after_controller_restart() {
         fixture.wait_for_partition("a leader", 0, |it| it.has_leader());
         let elected = fixture.partition(WORKLOAD_TOPIC, 0).leader;
         assert_eq!(member_index(elected), complete, "seed {}", fixture.seed);
-        fixture.start_node(absent);
+        fixture.start_node(other);
         assert_nothing_lost(fixture);
     });
 }

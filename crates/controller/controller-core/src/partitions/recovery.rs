@@ -51,7 +51,7 @@ impl Recoveries {
     /// Returns whether `record` may start or unblock a recovery. `image` already includes the
     /// record.
     #[must_use]
-    pub fn are_affected_by(&self, record: &Record, image: &Image) -> bool {
+    pub fn are_affected_by(record: &Record, image: &Image) -> bool {
         let is_leaderless = |topic, index| {
             let partition = image.partition(topic, PartitionIndex(index));
             partition.is_some_and(|partition| !partition.has_leader())
@@ -59,7 +59,6 @@ impl Recoveries {
         match record {
             Record::Partition(it) => is_leaderless(it.topic_id, it.partition_id),
             Record::PartitionChange(it) => is_leaderless(it.topic_id, it.partition_id),
-            Record::Config(_) => !self.is_empty(),
             Record::RegisterBroker(_)
             | Record::BrokerRegistrationChange(_)
             | Record::FeatureLevel(_) => true,

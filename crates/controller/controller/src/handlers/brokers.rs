@@ -220,7 +220,7 @@ pub(super) fn heartbeat(state: &mut State, incoming: IncomingRequest<'_>) -> Rep
     };
     if state.is_active() && is_registered {
         let offset = Offset(job.request.current_metadata_offset);
-        state.on_heartbeat(broker);
+        state.on_heartbeat(now, broker);
         state.store_log_reports(now, &job.request);
         let sessions = &mut state.sessions;
         sessions.renew(broker, epoch, offset, connection, now.instant);

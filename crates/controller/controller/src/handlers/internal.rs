@@ -116,26 +116,34 @@ impl Job for Fencing {
     silent!();
 }
 
-/// Fences a broker whose store session has ended, unless it has already registered with a new one.
-///
-/// All others without their session are fenced with it. One by one, they would leave the ISR to
-/// each other, and the partition would wait for the last.
+/// Fences brokers whose store sessions have ended, unless they have registered with new ones.
 #[derive(Debug)]
-pub(crate) struct SessionEnded(pub(crate) BrokerId);
+pub(crate) struct SessionEnded(Vec<BrokerId>);
+
+impl SessionEnded {
+    /// Includes all other brokers without their session. One by one, they would leave the ISR to
+    /// each other, and the partition would wait for the last.
+    pub(crate) fn new(broker: BrokerId, context: &DecisionContext<'_>) -> Self {
+        let unfenced = context.image.brokers().values().filter(|it| !it.fenced);
+        let others = unfenced.filter(|it| it.id != broker && has_lost_session(it, context));
+        Self([broker].into_iter().chain(others.map(|it| it.id)).collect())
+    }
+}
+
+fn has_lost_session(broker: &BrokerRegistration, context: &DecisionContext<'_>) -> bool {
+    context.store.session_epoch(broker.id) != SessionEpoch::Session(broker.epoch)
+}
 
 impl Job for SessionEnded {
     fn trigger(&self, _: &Image) -> Trigger {
-        Trigger::new(Cause::ZookeeperSessionEnded, &[self.0])
+        Trigger::new(Cause::ZookeeperSessionEnded, &self.0)
     }
 
     fn decide(&self, context: &DecisionContext<'_>) -> JobResult {
-        let has_ended = |broker: &&Arc<BrokerRegistration>| {
-            context.store.session_epoch(broker.id) != SessionEpoch::Session(broker.epoch)
-        };
-        let ended = context.image.brokers().values().filter(has_ended);
-        let ended = ended.filter(|it| !it.fenced || it.id == self.0);
+        let brokers = self.0.iter().filter_map(|id| context.image.broker(*id));
+        let ended = brokers.filter(|it| has_lost_session(it, context));
         let ended = Vec::from_iter(ended.map(|it| it.id));
-        if !ended.contains(&self.0) {
+        if ended.is_empty() {
             return JobResult::without_reply(Vec::new(), FollowUp::Nothing);
         }
         Fencing(ended, Cause::ZookeeperSessionEnded).decide(context)
@@ -243,8 +251,8 @@ impl Job for SweepPartitions {
         if self.0 == Sweep::Recoveries && decision.outcome.elected > 0 {
             tracing::warn!(
                 name: "unclean recovery elects leaders", partitions = decision.outcome.elected,
-                "no live replica is known to be complete: electing the most complete logs that were \
-                 reported"
+                "no live replica is known to be complete: electing the most complete logs that \
+                 were reported"
             );
         }
         let after = if decision.outcome.has_more {

@@ -11,7 +11,7 @@ use metadata_store::Effects;
 use protocol::ErrorCode;
 use protocol::messages::broker_heartbeat::BrokerHeartbeatRequest;
 use timeline_core::Cause;
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset};
+use types::{BrokerId, ControllerEpoch, Instant, Now, Offset};
 
 use super::{State, authorizer};
 use crate::handlers::internal::{
@@ -43,9 +43,8 @@ impl State {
         // Probe unfenced brokers now: a dead one has no connection whose close triggers a probe.
         let brokers = self.image.brokers().values();
         let unfenced: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
-        if let Some((broker, epoch)) = self.probes.take_dead_leader() {
-            self.fence_dead_broker(now, broker, epoch);
-        }
+        self.dead_brokers = self.probes.take_dead_leader().into_iter().collect();
+        self.fence_dead_brokers(now);
         for broker in unfenced {
             self.probe_if_disconnected(now, broker);
         }
@@ -60,6 +59,7 @@ impl State {
         tracing::info!("this node is no longer the active controller");
         self.active_epoch = None;
         self.sessions.clear();
+        self.dead_brokers.clear();
         self.isolation.is_fencing_postponed = false;
         self.recoveries = Recoveries::default();
         self.release_elections(now.instant);
@@ -130,6 +130,7 @@ impl State {
             self.next_leaderless_sweep = now.instant + self.settings.leaderless_check_interval;
             self.driver
                 .push(Box::new(SweepPartitions(Sweep::Leaderless)), now.instant);
+            self.next_recovery_check = now.instant;
         }
         self.check_recoveries_if_due(now.instant);
         let (driver, outputs) = (&mut self.driver, &mut effects.outputs);
@@ -239,7 +240,10 @@ impl State {
         }
         match self.probes.on_probe_result(call, result, now.instant) {
             Some((broker, epoch)) if self.active_epoch.is_some() => {
-                self.fence_dead_broker(now, broker, epoch);
+                self.dead_brokers.insert(broker, epoch);
+                if !self.may_all_brokers_have_failed() {
+                    self.fence_dead_brokers(now);
+                }
             }
             Some((broker, epoch)) => {
                 self.probes.save_dead_leader(broker, epoch);
@@ -249,16 +253,31 @@ impl State {
         }
     }
 
-    fn fence_dead_broker(&mut self, now: Now, broker: BrokerId, epoch: BrokerEpoch) {
-        let registered = self.image.broker(broker);
-        let unfenced = registered.is_some_and(|registered| !registered.fenced);
-        if unfenced && self.sessions.mark_dead(broker, epoch) {
-            tracing::warn!(
-                name: "a refused connection proves a death",
-                "broker {broker} is not running: its connection ended and its listener refuses \
-                 connections. Fencing it"
-            );
-            let fencing = Fencing(vec![broker], Cause::ConnectionRefused);
+    /// Returns whether this may be a cold start in which some brokers are not yet known to be dead.
+    /// Fencing the others would leave the ISRs to them, although they may have lost more records.
+    fn may_all_brokers_have_failed(&self) -> bool {
+        let unconfirmed = self.sessions.unconfirmed_brokers(&self.image);
+        let unfenced = self.image.brokers().values().filter(|it| !it.fenced);
+        !self.has_followed
+            && unconfirmed.len() == unfenced.count()
+            && (unconfirmed.iter()).any(|id| !self.dead_brokers.contains_key(id))
+    }
+
+    fn fence_dead_brokers(&mut self, now: Now) {
+        let mut brokers = Vec::new();
+        for (broker, epoch) in std::mem::take(&mut self.dead_brokers) {
+            let is_unfenced = self.image.broker(broker).is_some_and(|it| !it.fenced);
+            if is_unfenced && self.sessions.mark_dead(broker, epoch) {
+                tracing::warn!(
+                    name: "a refused connection proves a death",
+                    "broker {broker} is not running: its connection ended and its listener refuses \
+                     connections. Fencing it"
+                );
+                brokers.push(broker);
+            }
+        }
+        if !brokers.is_empty() {
+            let fencing = Fencing(brokers, Cause::ConnectionRefused);
             self.driver.push(Box::new(fencing), now.instant);
         }
     }
@@ -301,8 +320,10 @@ impl State {
         }
     }
 
-    /// Stops probing a broker that has sent a heartbeat.
-    pub(crate) fn on_heartbeat(&mut self, broker: BrokerId) {
+    /// Stops probing a broker that has sent a heartbeat, and fences those that it has outlived.
+    pub(crate) fn on_heartbeat(&mut self, now: Now, broker: BrokerId) {
         self.probes.cancel(broker);
+        self.dead_brokers.remove(&broker);
+        self.fence_dead_brokers(now);
     }
 }

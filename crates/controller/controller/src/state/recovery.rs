@@ -1,6 +1,6 @@
 //! Collects log reports from heartbeats, and schedules the elections of unclean recovery.
 
-use controller_core::{Cluster, LogReport, REPORT_TIMEOUT};
+use controller_core::{Cluster, LogReport, REPORT_TIMEOUT, Recoveries};
 use environment::Reply;
 use metadata::Record;
 use protocol::ErrorCode;
@@ -36,7 +36,7 @@ impl State {
 
     /// Schedules a check if records that were just replayed may start or unblock a recovery.
     pub(super) fn check_recoveries_after(&mut self, now: Now, records: &[Record]) {
-        let is_relevant = |record| self.recoveries.are_affected_by(record, &self.image);
+        let is_relevant = |record| Recoveries::are_affected_by(record, &self.image);
         if self.active_epoch.is_some() && records.iter().any(is_relevant) {
             self.next_recovery_check = now.instant;
         }

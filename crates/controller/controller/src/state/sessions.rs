@@ -108,8 +108,8 @@ impl State {
     pub(super) fn on_session_changed(&mut self, now: Now, broker: BrokerId, up: bool) {
         if !up && self.active_epoch.is_some() {
             tracing::warn!("the ZooKeeper session of broker {broker} has ended");
-            self.driver
-                .push(Box::new(SessionEnded(broker)), now.instant);
+            let job = SessionEnded::new(broker, &self.context(now));
+            self.driver.push(Box::new(job), now.instant);
         }
     }
 

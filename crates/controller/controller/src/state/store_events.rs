@@ -100,6 +100,7 @@ impl State {
     fn replay(&mut self, now: Now, batch: CommittedBatch, effects: &mut Effects) {
         let expected = self.driver.take_expected_image(&batch);
         let before = self.image.clone();
+        self.has_followed |= self.leader.1.is_some_and(|it| it != self.settings.node_id);
         if batch.epoch != self.epoch_start.epoch {
             let (epoch, offset) = (batch.epoch, batch.base_offset);
             self.epoch_start = Position { epoch, offset };

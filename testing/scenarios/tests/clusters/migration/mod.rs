@@ -57,6 +57,8 @@ fn describe(image: &Image) -> Vec<String> {
             None
         }
         Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
+        // Each controller adds a term.
+        Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
         // ZooKeeper stores no IDs for ACLs.
         Record::AccessControlEntry(mut it) => {
             it.id = types::Uuid::ZERO;

@@ -16,7 +16,9 @@ fn disconnected_broker_keeps_its_id_until_session_expires() {
     let ended = Event::Disconnected(ConnectionId(1));
     fixture.controller.on(fixture.now, ended, &mut fixture.out);
     fixture.process_outputs();
-    fixture.advance(Duration::from_millis(2_999));
+    // A missed wake-up for the write of the epoch history would count as a pause.
+    fixture.advance(Duration::from_secs(1));
+    fixture.advance(Duration::from_millis(1_999));
     assert_eq!(fixture.register(4).error_code, duplicate);
     fixture.advance(Duration::from_millis(1));
     assert_eq!(fixture.register(4).error_code, 0);

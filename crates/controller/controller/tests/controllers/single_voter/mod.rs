@@ -397,7 +397,9 @@ fn broker_with_expired_session_is_fenced_until_next_heartbeat() {
     let epoch = fixture.register(3).broker_epoch;
     fixture.heartbeat(epoch);
     fixture.create_topic("orders");
-    fixture.advance(Duration::from_millis(2_999));
+    // A missed wake-up for the write of the epoch history would count as a pause.
+    fixture.advance(Duration::from_secs(1));
+    fixture.advance(Duration::from_millis(1_999));
     let is_active = |fixture: &Fixture| fixture.controller.image().is_active(BrokerId(1));
     assert!(is_active(&fixture));
     fixture.advance(Duration::from_millis(1));
