@@ -110,6 +110,31 @@ impl PartitionLog {
         Ok(epochs)
     }
 
+    /// Returns the latest leader epoch. If its first batch has a lower one, the checkpoint is
+    /// corrupt, and the epochs from there on are derived from the batches.
+    pub fn verified_latest_epoch(&mut self) -> Result<Option<LeaderEpoch>, LogError> {
+        let mut epochs = self.epochs()?.clone();
+        let Some(latest) = epochs.latest() else {
+            return Ok(None);
+        };
+        epochs.truncate_from_end(latest.start_offset);
+        let mut is_corrupt = false;
+        let start = latest.start_offset.max(self.log_start);
+        self.for_each_header(start, self.log_end, |_, header| {
+            is_corrupt |= (LeaderEpoch(0)..latest.epoch).contains(&header.leader_epoch);
+            if !is_corrupt {
+                return Ok(ControlFlow::Break(()));
+            }
+            update_epochs(&mut epochs, header);
+            Ok(ControlFlow::Continue(()))
+        })?;
+        if is_corrupt {
+            *self.epochs_mut()? = epochs;
+            self.epochs_unsaved = true;
+        }
+        Ok(self.epochs()?.latest().map(|it| it.epoch))
+    }
+
     /// Derives the leader epochs from the batches below `end`.
     fn read_epochs_from_batches(&mut self, end: Offset) -> Result<LeaderEpochs, LogError> {
         let mut epochs = LeaderEpochs::new();

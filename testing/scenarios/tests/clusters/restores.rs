@@ -1,5 +1,7 @@
 //! The metadata is restored from a backup that is older than some of the logs.
 
+use std::path::Path;
+
 use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
 use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
@@ -64,6 +66,31 @@ fn ordinary_restarts_are_no_rollback() {
         assert_recovers_with(fixture, &[0]);
         assert!(!has_unaccepted_rollback(fixture));
         assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 10);
+    }
+}
+
+#[test]
+fn corrupt_stamp_or_epoch_checkpoint_is_no_rollback() {
+    let checkpoint = format!("{TOPIC}-0/leader-epoch-checkpoint");
+    for (name, intact, corrupt) in [
+        (".highwater-history", "stamp=0", "stamp=1"),
+        (&checkpoint, "\n0 0\n", "\n8 0\n"),
+    ] {
+        let fixture = &mut start_ledger(1, setups().next().expect("a setup"), "");
+        for member in REPLICAS.into_iter().rev() {
+            fixture.stop_node(member);
+        }
+        let disk = fixture.disk(1);
+        let files = disk.files_below(Path::new("/data"));
+        let path = Path::new(files.iter().find(|it| it.ends_with(name)).expect("a file"));
+        let text = String::from_utf8(disk.read(path).expect("readable")).expect("text");
+        assert!(text.contains(intact), "{text}");
+        disk.write_atomically(path, text.replace(intact, corrupt).as_bytes())
+            .expect("written");
+        fixture.start_node(1);
+        fixture.run_for_secs(2);
+        assert_recovers_with(fixture, &[0]);
+        assert!(fixture.partition(TOPIC, 0).leader_epoch.0 < 8);
     }
 }
 

@@ -22,7 +22,10 @@ impl HostedPartition {
             return None;
         }
         // A read error is handled when the replica starts to lead.
-        let latest = state.log.epochs().ok()?.latest()?.epoch;
+        let mut latest = state.log.epochs().ok()?.latest()?.epoch;
+        if latest > epoch {
+            latest = state.log.verified_latest_epoch().ok()??;
+        }
         // After catching up, an equal epoch would be used by two different leaders.
         if latest < epoch || (latest == epoch && !was_ahead) {
             return None;

@@ -75,13 +75,26 @@ impl LogDirectory {
     }
 }
 
+fn checksum(stamp: &str) -> String {
+    crc32c::crc32c(stamp.as_bytes()).to_string()
+}
+
+/// Returns `None` if the file is missing or corrupt. A wrong stamp would look like a rollback.
 fn read_stamp(disk: &dyn Disk, directory: &Path) -> Result<Option<String>, LogError> {
     let content = read_if_present(disk, &directory.join(HISTORY_FILE))?.unwrap_or_default();
-    Ok(find_property(&String::from_utf8_lossy(&content), "stamp").map(str::to_owned))
+    let text = String::from_utf8_lossy(&content);
+    let is_intact = |stamp: &&str| find_property(&text, "crc") == Some(&*checksum(stamp));
+    Ok(find_property(&text, "stamp")
+        .filter(is_intact)
+        .map(str::to_owned))
 }
 
 fn write_stamp(disk: &dyn Disk, directory: &Path, stamp: &str) -> Result<(), LogError> {
     let path = directory.join(HISTORY_FILE);
-    let content = write_properties(&[("version", "1"), ("stamp", stamp)]);
+    let content = write_properties(&[
+        ("version", "1"),
+        ("stamp", stamp),
+        ("crc", &checksum(stamp)),
+    ]);
     (disk.write_atomically(&path, &content)).context(|| format!("writing {}", path.display()))
 }
