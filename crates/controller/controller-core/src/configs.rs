@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use metadata::records::ConfigRecord;
-use metadata::{Config, ConfigResource, ConfigResourceType, Image, Record};
+use metadata::{Config, ConfigResource, ConfigResourceType, Image, Record, UNACCEPTED_ROLLBACK};
 use settings::{ConfigError, DynamicScope, Kind, Setting};
 
 use crate::balancer::admission::BalancerRejection;
@@ -204,6 +204,8 @@ pub fn replacing_values(
     keys: &[(String, Option<String>)],
 ) -> Result<NewValues, AlterConfigError> {
     let mut values: NewValues = current.keys().map(|key| (key.to_string(), None)).collect();
+    // Only an explicit deletion accepts a rollback.
+    values.remove(UNACCEPTED_ROLLBACK);
     for (key, value) in keys {
         let value = value
             .clone()

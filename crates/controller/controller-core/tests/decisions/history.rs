@@ -1,7 +1,7 @@
 //! Registrations whose history stamps show that the metadata has lost changes.
 
-use controller_core::Decision;
-use metadata::{HistoryStamp, Position, StampCheck, Term};
+use controller_core::{Decision, replacing_values};
+use metadata::{Config, HistoryStamp, Position, StampCheck, Term, UNACCEPTED_ROLLBACK};
 use types::{ControllerEpoch, LeaderEpoch, Uuid};
 
 use crate::cluster::{Simulation, WALL};
@@ -111,4 +111,11 @@ fn second_restore_skips_epochs_of_first_even_if_clock_stands_still() {
     let mut simulation = cluster();
     restart_with(&mut simulation, 1, first);
     assert!(simulation.partition("t").leader_epoch.0 >= first.rollback.0 + 1_000);
+}
+
+#[test]
+fn replacing_cluster_settings_accepts_no_rollback() {
+    let mut current = Config::default();
+    current.insert(UNACCEPTED_ROLLBACK.into(), "1".into());
+    assert!(replacing_values(&current, &[]).expect("valid").is_empty());
 }
