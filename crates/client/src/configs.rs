@@ -176,13 +176,16 @@ impl Cluster {
         self.topic_values(topics, key, |_| true)
     }
 
-    /// Returns the value of config `key` for each topic that does not inherit it.
+    /// Returns the value of config `key` for each topic on which a cluster-wide value has no
+    /// effect, because the topic or the responding broker overrides it.
     pub fn topic_overrides(
         &mut self,
         topics: &[&str],
         key: &str,
     ) -> Result<BTreeMap<String, String>, ClientError> {
-        self.topic_values(topics, key, |source| source == TOPIC_SOURCE)
+        self.topic_values(topics, key, |it| {
+            [TOPIC_SOURCE, DYNAMIC_BROKER_SOURCE].contains(&it)
+        })
     }
 
     fn topic_values(
