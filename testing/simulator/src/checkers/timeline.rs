@@ -102,7 +102,12 @@ impl TimelineChecker {
             .iter()
             .zip(self.observations.iter().skip(1));
         for ((from, before), (to, after)) in pairs {
-            if from.0 != to.0 || !after.recorder.is_some_and(|it| running.contains(&it)) {
+            // A process that repeats a registration has the incarnation ID of its predecessor.
+            let has_kept_running = |process| {
+                let mut later = self.observations.range(to..);
+                running.contains(&process) && later.all(|(_, it)| it.running.contains(&process))
+            };
+            if from.0 != to.0 || !after.recorder.is_some_and(has_kept_running) {
                 continue;
             }
             let overlaps = |span: LogSpan| span.after < *to && *from < span.through;
