@@ -218,6 +218,15 @@ impl BalancerChecker {
             .iter()
             .filter(repairs)
             .flat_map(Snapshot::partitions);
+        // A new replica of a tiered partition needs the catalogue, which may wait for that broker.
+        let mut all = self.latest.iter().flat_map(Snapshot::partitions);
+        if all.any(|(name, it)| {
+            name.topic.as_str() == metadata::internal_topics::REMOTE_LOG_METADATA
+                && !it.has_leader()
+                && it.eligible_leaders.contains(&dead)
+        }) {
+            return Vec::new();
+        }
         let unrepaired = partitions.filter(|(name, partition)| {
             let is_manual =
                 self.manual_partition.as_ref() == Some(name) && partition.is_reassigning();

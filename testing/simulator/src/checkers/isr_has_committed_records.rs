@@ -65,7 +65,8 @@ fn required_start_offset(
     view: &ClusterView<'_>,
 ) -> i64 {
     let start_if_down = || match view.has_retention(name.topic.as_str()) {
-        true => node.local_start(name),
+        // A crash can bring back some of the segments below the checkpointed start offset.
+        true => (node.local_start(name)).max(node.checkpointed_start(name).unwrap_or(0)),
         false => view
             .deletions
             .highest_requested(name.topic.as_str(), name.partition.0),

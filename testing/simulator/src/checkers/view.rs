@@ -267,7 +267,7 @@ impl NodeView<'_> {
         batches.first().map_or_else(log_end, |first| first.base)
     }
 
-    fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
+    pub(super) fn checkpointed_start(&self, name: &TopicPartition) -> Option<i64> {
         let path = self
             .partition_path(name)
             .with_file_name("log-start-offset-checkpoint");

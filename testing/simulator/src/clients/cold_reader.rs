@@ -19,6 +19,14 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 const FETCHES_PER_PASS: u32 = 6;
 
 impl Clients {
+    /// Records that a local segment was corrupted below `end`. Brokers send local files without
+    /// reading them, so a consumer can detect this before the scrubber does.
+    pub(crate) fn note_local_corruption(&self, partition: PartitionKey, end: i64) {
+        let mut state = self.state();
+        let known = state.shared.corrupt_below.entry(partition).or_default();
+        *known = end.max(*known);
+    }
+
     /// Adds a consumer that keeps returning to the old records of a partition.
     pub fn start_cold_reader(&self, name: &str, partition: PartitionKey) {
         self.add_task(Box::new(ColdReader {
@@ -109,6 +117,8 @@ impl ColdReader {
                 self.rejected_offset = Some(position).filter(|it| *it < self.high_watermark);
                 self.position = None;
             }
+            Failure::Unexpected(_)
+                if context.shared.corrupt_below.get(&self.partition) > Some(&position) => {}
             Failure::Unexpected(reason) => context.shared.report_violation(format!(
                 "reads return no corrupt records: offset {position} of {:?}: {reason}",
                 self.partition

@@ -150,6 +150,8 @@ pub(crate) struct SharedState {
     pub(crate) is_stopping: bool,
     errors: BTreeMap<String, u64>,
     violations: Vec<String>,
+    /// For each partition with injected corruption, the offset below which it may be.
+    corrupt_below: BTreeMap<PartitionKey, i64>,
     acknowledged_count: u64,
     /// Number of fetch responses that named a preferred read replica.
     redirects: u64,

@@ -17,6 +17,7 @@ use records::{BatchHeader, HEADER_LEN};
 
 use super::Run;
 use crate::checkers::is_being_copied;
+use crate::clients::PartitionKey;
 use crate::clients::{TABLE_PARTITIONS, TABLE_TOPIC};
 use crate::histories::fault::TransientDiskFault;
 
@@ -30,6 +31,9 @@ const LEADER_EPOCH_BYTES: Range<u64> = 12..16;
 
 /// The flushed and committed part of a segment.
 struct DurableSegment {
+    partition: PartitionKey,
+    /// The offset below which the log is durable.
+    end_offset: i64,
     path: PathBuf,
     /// The byte range of each batch.
     batches: Vec<Range<u64>>,
@@ -157,7 +161,12 @@ impl Run {
                 let batches = disk.inspect(&path, |bytes| batch_ranges_below(bytes, end));
                 let batches = batches.unwrap_or_default();
                 if !batches.is_empty() {
-                    segments.push(DurableSegment { path, batches });
+                    segments.push(DurableSegment {
+                        partition: (view.name.topic.as_str().into(), view.name.partition.0),
+                        end_offset: end,
+                        path,
+                        batches,
+                    });
                 }
             }
         }
@@ -183,6 +192,8 @@ impl Run {
         let Some(corruption) = corruption else {
             return false;
         };
+        self.clients
+            .note_local_corruption(segment.partition.clone(), segment.end_offset);
         let process = self.cluster.process(member);
         self.note(format!(
             "n{}: {} has {corruption:?}",
