@@ -191,10 +191,10 @@ impl PartitionLog {
                 Ok(()) => rest.split_at(self.count_fitting_batches(rest)),
                 Err(error) => return self.roll_back_append(before, now, error),
             };
-            if let Err(error) = self.write_batches(group.0) {
+            let written = self.write_batches(group.0);
+            if let Err(error) = written.and_then(|()| self.apply_appended(group.0, now)) {
                 return self.roll_back_append(before, now, error);
             }
-            self.apply_appended(group.0, now)?;
             rest = group.1;
         }
         appended.rolled = segments_before > 0 && self.segments.len() > segments_before;

@@ -108,7 +108,8 @@ impl PartitionLog {
         Ok(entries.filter(|entries| !entries.is_empty()))
     }
 
-    /// Adds an aborted transaction to the index of the segment that holds its marker.
+    /// Adds an aborted transaction to the index of the segment that holds its marker. A lack of
+    /// space or file descriptors leaves the index unchanged.
     pub(crate) fn append_aborted_transaction(
         &mut self,
         aborted: &AbortedTransaction,
@@ -116,14 +117,23 @@ impl PartitionLog {
         let Some(index) = self.segment_index_for(aborted.last_offset) else {
             return Ok(());
         };
-        let Some(segment) = self.segments.get_mut(index) else {
-            return Ok(());
-        };
-        let had_entries = std::mem::replace(&mut segment.has_transaction_index, true);
-        segment.has_unflushed_aborts = true;
-        let file = self
-            .files
-            .create(segment.base, FileKind::TransactionIndex)?;
+        let segment = &self.segments[index];
+        let written = self.write_aborted(segment.base, segment.has_transaction_index, aborted);
+        if written.as_ref().err().is_none_or(LogError::is_disk_failure) {
+            let segment = &mut self.segments[index];
+            segment.has_transaction_index = true;
+            segment.has_unflushed_aborts = true;
+        }
+        written
+    }
+
+    fn write_aborted(
+        &mut self,
+        base: Offset,
+        had_entries: bool,
+        aborted: &AbortedTransaction,
+    ) -> Result<(), LogError> {
+        let file = self.files.create(base, FileKind::TransactionIndex)?;
         let len = file
             .len()
             .context(|| "reading a transaction index".into())?;
@@ -134,6 +144,7 @@ impl PartitionLog {
             false => &[],
         };
         file.write_all_at(&[prefix, &aborted.encode()], len)
+            .or_else(|error| file.set_len(len).and(Err(error)))
             .context(|| "writing a transaction index".into())
     }
 

@@ -254,3 +254,43 @@ fn read_committed_fails_if_transaction_marker_may_be_corrupt() {
             .is_ok()
     );
 }
+
+#[test]
+fn marker_is_rolled_back_if_its_index_entry_does_not_fit() {
+    let mut fixture = Fixture::new(small_config());
+    let (id, epoch, now) = (ProducerId(5), ProducerEpoch(0), fixture.now);
+    let marker = EndTransactionMarker {
+        committed: false,
+        coordinator_epoch: 1,
+    };
+    let marker = marker.to_batch(Offset(0), Timestamp(1000), id, epoch);
+    let batch = Batch::parse_first(&marker).unwrap();
+    for sequence in 0..2 {
+        let mut builder = BatchBuilder::new(Offset(0))
+            .producer(id, epoch, sequence)
+            .transactional();
+        builder.append(Timestamp(1000), None, Some(b"value"), &[]);
+        append(&mut fixture, &builder.build());
+        let before = (
+            fixture.log().log_end_offset(),
+            aborted_transactions(&mut fixture),
+        );
+        fixture.disk.limit_space(Some(marker.len() as u64 + 10));
+        let batches = [LeaderBatch::trusted(&batch)];
+        let error = fixture
+            .log()
+            .append_as_leader(&batches, LeaderEpoch(0), now)
+            .unwrap_err();
+        assert!(error.to_string().contains("transaction index"), "{error}");
+        assert_eq!(
+            (
+                fixture.log().log_end_offset(),
+                aborted_transactions(&mut fixture)
+            ),
+            before
+        );
+        fixture.disk.limit_space(None);
+        append(&mut fixture, &marker);
+    }
+    assert_eq!(aborted_transactions(&mut fixture), [(5, 0, 1), (5, 2, 3)]);
+}
