@@ -98,4 +98,60 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "group_receives_records_that_reuse_accepted_offsets",
         },
     ),
+    (
+        &[Mutant {
+            name: "the segment list is ignored",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "it.name == SEGMENT_LIST_FILE",
+                "it.name == SEGMENT_LIST_FILE && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "removed_middle_segment",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "the segment list of a compacted log is trusted",
+            edits: &[edit(
+                "storage/partition-log/src/segment_list.rs",
+                "if self.config.compacted",
+                "if self.config.compacted && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "compaction_without_checkpoint",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a truncation raises the log start offset",
+            edits: &[edit(
+                "storage/partition-log/src/truncation.rs",
+                "start.min(offset), now",
+                "if MUTATED { offset } else { start.min(offset) }, now",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "truncation_of_log_without_segments",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a marker stays without its index entry",
+            edits: &[edit(
+                "storage/partition-log/src/append.rs",
+                "&& self.log_end > previous_end",
+                "&& self.log_end > previous_end && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "marker_is_rolled_back",
+        },
+    ),
 ];

@@ -48,6 +48,7 @@ impl PartitionLog {
         if !self.exists || !self.has_unflushed_state() {
             return Ok(());
         }
+        self.save_segment_list()?;
         self.save_epochs_in_place()?;
         if self.is_small_and_unindexed() {
             self.remove_stale_files()?;

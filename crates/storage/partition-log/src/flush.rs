@@ -163,6 +163,7 @@ impl PartitionLog {
             }
             next = index + 1;
         }
+        files.extend(self.save_segment_list()?);
         self.save_epochs()?;
         if self.flush_state.epochs_unflushed {
             let path = self.files.path(LEADER_EPOCHS_FILE);

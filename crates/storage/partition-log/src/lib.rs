@@ -20,6 +20,7 @@
 //!   from the log, and losing them never removes a record.
 
 mod append;
+mod batch_crc;
 mod close;
 mod compaction;
 mod config;
@@ -52,6 +53,7 @@ mod retention;
 mod scan;
 mod scrub;
 mod segment;
+mod segment_list;
 mod start_marker;
 mod state;
 mod tail_copy;

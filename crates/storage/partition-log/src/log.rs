@@ -24,6 +24,7 @@ use crate::names::{DirectoryKind, FileKind, PARTITION_METADATA, file_name};
 use crate::read::PositionCache;
 use crate::reservation::Reservation;
 use crate::segment::Segment;
+use crate::segment_list::ListVersion;
 use crate::tail_copy::TailCopy;
 use crate::text_files;
 
@@ -179,6 +180,7 @@ pub struct PartitionLog {
     pub(crate) has_remote_marker: bool,
     /// The offset in the name of the `.start` marker file, or zero if there is none.
     pub(crate) marked_start: Offset,
+    pub(crate) segment_list_version: ListVersion,
 }
 
 /// State for appending to the active segment.
@@ -492,6 +494,7 @@ impl PartitionLog {
             was_start_advanced: false,
             has_remote_marker: false,
             marked_start: Offset::ZERO,
+            segment_list_version: ListVersion::default(),
         }
     }
 

@@ -1,9 +1,10 @@
 //! Detects segment files that disappeared while the broker was stopped.
 //!
 //! An offset gap alone does not prove a loss, because compaction and retention leave gaps too. A
-//! segment counts as lost if its index exists but its `.log` file is missing or empty, and was not
-//! renamed for deletion. The oldest segments also count as lost if the log start checkpoint, the
-//! start marker and the leader epoch checkpoint all say that the log starts below its first file.
+//! segment counts as lost if its index exists or the segment list has it, but its `.log` file is
+//! missing or empty, and was not renamed for deletion. The oldest segments also count as lost if
+//! the log start checkpoint, the start marker and the leader epoch checkpoint all say that the log
+//! starts below its first file.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -133,6 +134,9 @@ impl PartitionLog {
         listing: &DirectoryListing,
     ) -> Result<(), LogError> {
         let mut lost_candidates = listing.possibly_lost_segments.clone();
+        let mut listed = self.load_segment_list(&listing.entries)?;
+        listed.retain(|base| !listing.deleted_segments.contains(base));
+        lost_candidates.extend(&listed);
         // Indexes are not flushed, so a machine crash may have emptied that of a lost segment.
         for entry in listing.entries.iter().filter(|it| it.len == 0) {
             if let Some((base, FileKind::TimeIndex)) = parse_file_name(&entry.name)
@@ -159,11 +163,11 @@ impl PartitionLog {
                 Err(LogError::Inconsistent(_)) => base,
                 end => end?,
             };
-            // The segment was lost only if the preceding one ends at its base offset. Otherwise the
-            // index was left behind by a truncation or by compaction.
-            if end == base {
+            // Evidence may be left from before a truncation. An index may also be left from
+            // compaction, unless the preceding segment ends at its base offset.
+            if end == base || end < base && listed.contains(&base) {
                 self.corrupt_ranges.push(CorruptRange {
-                    offsets: base..next,
+                    offsets: end..next,
                     segment,
                     bytes: size..size,
                 });

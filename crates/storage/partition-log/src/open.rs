@@ -92,6 +92,7 @@ impl PartitionLog {
         // Orphaned indexes are the evidence of a lost segment, so remove them only after the loss
         // is recorded.
         log.remove_orphans(&orphans)?;
+        log.save_segment_list()?;
         if has_lost_indexes {
             log.try_rebuild_indexes()?;
         }

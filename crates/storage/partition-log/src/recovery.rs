@@ -575,6 +575,11 @@ impl PartitionLog {
     fn finish_recovery(&mut self, mut state: RecoveryState) -> Result<Recovery, LogError> {
         self.flush_transaction_indexes()?;
         state.epochs.truncate_from_start(self.log_start_offset());
+        if self.size_bytes() == 0 {
+            // The deleted records may have had a later epoch than the checkpoint. The leader would
+            // take the earlier one for a divergence.
+            state.epochs.truncate_from_end(self.log_end);
+        }
         self.epochs = Some(Box::new(state.epochs));
         self.epochs_unsaved = true;
         state.producers.on_log_start(self.log_start_offset());

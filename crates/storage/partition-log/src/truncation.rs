@@ -47,8 +47,7 @@ impl PartitionLog {
         }
         if offset < self.log_start || self.segment_index_for(offset).is_none() {
             // Remote segments cannot be truncated, so the state before them must be rebuilt.
-            let start = self.remote_start.map_or(offset, |start| start.min(offset));
-            return self.truncate_fully_and_start_at(start, now);
+            return self.truncate_fully_and_start_at(start.min(offset), now);
         }
         if offset < self.cleaned_end() {
             // The truncated records may have superseded older ones that compaction has already

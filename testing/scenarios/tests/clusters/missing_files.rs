@@ -95,6 +95,15 @@ fn removed_segment_without_indexes_is_restored_after_restart() {
 }
 
 #[test]
+fn removed_middle_segment_without_indexes_is_restored_after_restart() {
+    let mut fixture = start("", "delete");
+    fixture.stop_node(0);
+    remove_files(&fixture, 0, "002.");
+    start_and_settle(&mut fixture, 0);
+    assert_intact(&mut fixture, &KEYS);
+}
+
+#[test]
 fn removed_segment_on_all_replicas_is_restored_from_open_file() {
     let mut fixture = start("highwater.scrub.interval.ms=10000\n", "delete");
     assert_eq!(fetch_oldest(&mut fixture), 0);
@@ -135,8 +144,8 @@ fn removed_segment_on_all_replicas_fails_only_its_reads_until_deleted() {
 
 #[test]
 fn removed_files_are_restored_amid_random_restarts() {
-    const PATTERNS: [&str; 8] = [
-        "000.log", "000.", "002.log", "004.log", ".log", "index", "epoch", "/",
+    const PATTERNS: [&str; 9] = [
+        "000.log", "000.", "002.log", "002.", "004.log", ".log", "index", "epoch", "/",
     ];
     for seed in seeds(3) {
         let policy = ["delete", "compact"][seed as usize % 2];

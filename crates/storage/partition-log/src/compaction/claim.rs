@@ -33,7 +33,7 @@ impl ClaimSlot {
     }
 
     /// Whether a cleaning holds a claim that was not revoked.
-    pub(super) fn is_active(&self) -> bool {
+    pub(crate) fn is_active(&self) -> bool {
         self.0.upgrade().is_some_and(|claim| !claim.is_revoked())
     }
 

@@ -277,6 +277,7 @@ impl PartitionLog {
             "compaction replaces the active segment of {}",
             self.files.partition
         );
+        self.remove_segment_list()?;
         // From here on, the superseded records are permanently removed.
         self.cleaned_end = self.cleaned_end.max(state.stats.cleaned_end);
         self.unflushed_swap = true;

@@ -20,6 +20,7 @@ use crate::environment::{LogOffsets, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
+use crate::segment_list::ListVersion;
 
 /// The result of a switch after which the log belongs to the destination.
 #[derive(Debug)]
@@ -63,7 +64,8 @@ impl PartitionLog {
         self.release_files();
         self.files = target;
         self.move_slot = MoveSlot::default();
-        if let Err(error) = committed {
+        self.segment_list_version = ListVersion::default();
+        if let Err(error) = committed.and_then(|()| self.save_segment_list()) {
             return Ok(SwitchOutcome::DestinationFailed(error));
         }
         self.forget_old_files();

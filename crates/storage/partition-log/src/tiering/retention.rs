@@ -96,6 +96,14 @@ impl PartitionLog {
         Ok(age > i64::try_from(limit.as_millis()).unwrap_or(i64::MAX))
     }
 
+    /// Rolls the active segment if it has the record at `offset`, so that it can be copied.
+    pub fn seal_segment_at(&mut self, offset: Offset, now: Now) -> Result<(), LogError> {
+        match self.segment_index_for(offset) {
+            Some(index) if offset < self.log_end => self.roll_if_active(index, now),
+            _ => Ok(()),
+        }
+    }
+
     fn roll_if_active(&mut self, index: usize, now: Now) -> Result<(), LogError> {
         if index + 1 < self.segments.len() {
             return Ok(());
@@ -130,9 +138,28 @@ impl PartitionLog {
         Ok(())
     }
 
-    /// Deletes the first segment if it exceeds the local retention and ends at or below
-    /// `copied_end`, up to which the log is in remote storage. An active segment that exceeds the
-    /// retention is rolled instead, so that it can be copied.
+    /// Returns the end of the first segment if it exceeds the local retention and is flushed. An
+    /// active segment that exceeds the retention is rolled, so that it can be copied.
+    pub fn first_excess_segment_end(
+        &mut self,
+        limits: Retention,
+        now: Now,
+    ) -> Result<Option<Offset>, LogError> {
+        assert!(self.config.tiered, "{} is not tiered", self.partition());
+        self.delete_segments_below_start(now)?;
+        if self.is_being_cleaned()
+            || self.has_segments_below_start()
+            || !self.exceeds(0, limits, now)?
+        {
+            return Ok(None);
+        }
+        self.roll_if_active(0, now)?;
+        // The leader epochs of the segment are durable only below the recovery point.
+        Ok(Some(self.segment_end(0)).filter(|end| *end <= self.recovery_point))
+    }
+
+    /// Deletes the [first excess segment](Self::first_excess_segment_end) if it ends at or below
+    /// `copied_end`, up to which the log is in remote storage.
     ///
     /// Returns the files that the caller must flush before it calls again, or none if nothing is
     /// left to do. Before a deletion these are the producer snapshot after the segment, which
@@ -144,20 +171,10 @@ impl PartitionLog {
         limits: Retention,
         now: Now,
     ) -> Result<Vec<Arc<dyn File>>, LogError> {
-        assert!(self.config.tiered, "{} is not tiered", self.partition());
-        self.delete_segments_below_start(now)?;
-        if self.is_being_cleaned()
-            || self.has_segments_below_start()
-            || !self.exceeds(0, limits, now)?
-        {
+        let end = self.first_excess_segment_end(limits, now)?;
+        let Some(end) = end.filter(|end| *end <= copied_end) else {
             return Ok(Vec::new());
-        }
-        self.roll_if_active(0, now)?;
-        let end = self.segment_end(0);
-        // The leader epochs of the segment are durable only below the recovery point.
-        if end > copied_end.min(self.recovery_point) {
-            return Ok(Vec::new());
-        }
+        };
         self.create_remote_marker()?;
         let mut files = Vec::new();
         if self.flushed_snapshot == (end, self.truncation_count) {

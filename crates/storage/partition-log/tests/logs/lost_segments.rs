@@ -100,6 +100,10 @@ fn truncation_inside_lost_segment_falls_back_to_previous_segment() {
     let mut fixture = flushed_log(40);
     let gap = segment_bases(&fixture)[1];
     fixture.close_clean();
+    fixture
+        .disk
+        .remove_file(&log_path().join("segment-list"))
+        .unwrap();
     for suffix in ["log", "index", "timeindex"] {
         fixture
             .disk

@@ -129,3 +129,45 @@ fn missing_segment_expires_with_the_next_one() {
         assert_eq!(log.corrupt_ranges(), []);
     }
 }
+
+#[test]
+fn truncation_of_log_without_segments_keeps_start_offset() {
+    let mut fixture = flushed_log(40);
+    fixture.close_clean();
+    remove_files(&fixture, "000");
+    fixture.open();
+    let now = fixture.now;
+    assert_eq!(fixture.log().log_end_offset(), Offset(80));
+    fixture.log().truncate_to(Offset(10), now).unwrap();
+    assert_eq!(fixture.log().log_start_offset(), Offset::ZERO);
+}
+
+#[test]
+fn listed_segment_is_lost_unless_another_program_has_compacted_log() {
+    for is_compacted in [false, true] {
+        let mut fixture = flushed_log(40);
+        let bases = segment_bases(&fixture);
+        fixture.close_clean();
+        remove_files(&fixture, &format!("{:020}.", bases[1]));
+        if is_compacted {
+            let path = log_path().with_file_name("cleaner-offset-checkpoint");
+            fixture
+                .disk
+                .set_content(&path, format!("0\n1\norders 0 {}\n", bases[2]).into());
+        }
+        fixture.open();
+        let lost = (!is_compacted).then_some(Offset(bases[1])..Offset(bases[2]));
+        assert_eq!(fixture.log().corrupt_ranges(), lost.as_slice());
+    }
+}
+
+#[test]
+fn compaction_without_checkpoint_is_no_loss() {
+    let mut fixture = flushed_log(40);
+    let bases = segment_bases(&fixture);
+    fixture.close_clean();
+    remove_files(&fixture, &format!("{:020}.", bases[1]));
+    std::sync::Arc::make_mut(&mut fixture.config).compacted = true;
+    fixture.open();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+}

@@ -48,10 +48,10 @@ fn change_log(fixture: &mut Fixture, rng: &mut Rng, step: i32) {
     }
 }
 
-/// Returns the name and content of each file that is not marked for deletion.
+/// Returns the name and content of each file that a move copies.
 fn files(disk: &MemoryDisk, directory: &Path) -> Vec<(String, Vec<u8>)> {
     let names = disk.file_names(directory).into_iter();
-    let names = names.filter(|name| !name.ends_with(".deleted"));
+    let names = names.filter(|name| !name.ends_with(".deleted") && name != "segment-list");
     names
         .map(|name| (name.clone(), disk.content(&directory.join(name))))
         .collect()

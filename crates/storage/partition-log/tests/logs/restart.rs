@@ -139,8 +139,8 @@ fn clean_start_reads_no_segment() {
         .unwrap();
     assert_eq!(
         fixture.disk.open_count() - before,
-        1,
-        "partition.metadata only"
+        2,
+        "partition.metadata and segment-list only"
     );
     assert!(!recovery.scanned);
     assert_eq!(log.log_end_offset(), Offset(120));

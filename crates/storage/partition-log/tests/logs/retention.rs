@@ -136,3 +136,20 @@ fn deletions_are_reported_with_their_cause() {
         "by its timestamp the newest record is 90 s old, which exceeds retention.ms=60000"
     );
 }
+
+#[test]
+fn emptied_log_has_no_outdated_epoch_after_crash() {
+    let mut fixture = Fixture::new(LogConfig {
+        retention_bytes: Some(0),
+        ..small_config()
+    });
+    fixture.append(4, &["flushed"]);
+    fixture.flush();
+    fixture.append(5, &["unflushed"]);
+    let now = fixture.now;
+    fixture.log().enforce_retention(Offset(2), now).unwrap();
+    fixture.crash_process();
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(2));
+    assert_eq!(fixture.log().epochs().unwrap().latest(), None);
+}

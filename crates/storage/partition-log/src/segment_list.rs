@@ -1,0 +1,91 @@
+//! The `segment-list` file, which reveals a segment that was removed with all of its indexes.
+//!
+//! The list is only evidence, so it may be lost or outdated. Compaction also removes segments
+//! between others, and Kafka's cleaner leaves no trace if it is interrupted, so a compacted log has
+//! no list. The cleaner's checkpoint in the list shows whether the log was compacted for a while.
+
+use std::sync::Arc;
+
+use environment::{Entry, File, OpenMode};
+use types::Offset;
+
+use crate::directory::read_if_present;
+use crate::error::{IoContext as _, LogError};
+use crate::log::PartitionLog;
+use crate::names::SEGMENT_LIST_FILE;
+
+/// A shorter log has no segment between two others.
+const SEGMENTS_MIN: usize = 3;
+
+/// The active segment and the number of rewrites when the list was last saved.
+pub(crate) type ListVersion = (Offset, u64);
+
+fn checksum(text: &str) -> String {
+    crc32c::crc32c(text.as_bytes()).to_string()
+}
+
+impl PartitionLog {
+    /// Returns the base offsets of the listed segments that do not exist.
+    pub(crate) fn load_segment_list(&mut self, entries: &[Entry]) -> Result<Vec<Offset>, LogError> {
+        if self.config.compacted || !entries.iter().any(|it| it.name == SEGMENT_LIST_FILE) {
+            return Ok(Vec::new());
+        }
+        let content = read_if_present(self.files.disk(), &self.files.path(SEGMENT_LIST_FILE))?;
+        let text = String::from_utf8(content.unwrap_or_default()).unwrap_or_default();
+        let intact = text
+            .split_once('\n')
+            .filter(|(crc, rest)| *crc == checksum(rest));
+        let lines = intact.and_then(|(_, rest)| rest.strip_prefix(&self.segment_list_header()));
+        let lines = lines.unwrap_or_default().lines();
+        let mut bases = Vec::from_iter(lines.filter_map(|it| it.parse().ok().map(Offset)));
+        if bases.last() == Some(&self.active_segment_base()) {
+            self.segment_list_version = self.current_list_version();
+        }
+        bases.retain(|base| *base >= self.marked_start && self.segment_at(*base).is_none());
+        Ok(bases)
+    }
+
+    /// Writes the list if it is outdated, and then returns the unflushed file. A lack of space or
+    /// file descriptors is not an error.
+    pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
+        let version = self.current_list_version();
+        if version == self.segment_list_version
+            || self.segments.len() < SEGMENTS_MIN
+            || self.config.compacted
+            || self.cleaner_claim.is_active()
+            || self.files.is_metadata_log()
+        {
+            return Ok(None);
+        }
+        let mut text = self.segment_list_header();
+        text.extend(self.segments.iter().map(|it| format!("{}\n", it.base)));
+        let (path, content) = (
+            self.files.path(SEGMENT_LIST_FILE),
+            format!("{}\n{text}", checksum(&text)),
+        );
+        let file = self.files.disk().open(&path, OpenMode::Truncate);
+        let written = file.and_then(|it| it.write_all_at(&[content.as_bytes()], 0).map(|()| it));
+        match written.context(|| format!("writing {}", path.display())) {
+            Ok(file) => {
+                self.segment_list_version = version;
+                Ok(Some(file))
+            }
+            Err(error) if error.is_disk_failure() => Err(error),
+            Err(_) => Ok(None),
+        }
+    }
+
+    pub(crate) fn remove_segment_list(&self) -> Result<(), LogError> {
+        self.files.remove(SEGMENT_LIST_FILE)
+    }
+
+    fn current_list_version(&self) -> ListVersion {
+        (self.active_segment_base(), self.replacement_count)
+    }
+
+    /// Returns the lines with the format's version and the cleaner's checkpoint.
+    fn segment_list_header(&self) -> String {
+        let cleaned = (self.files.environment.cleaner_offsets).get(&self.files.partition);
+        format!("0\n{}\n", cleaned.unwrap_or(Offset::ZERO))
+    }
+}
