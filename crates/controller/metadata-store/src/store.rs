@@ -6,7 +6,7 @@ use std::io;
 use bytes::Bytes;
 use codec::Records;
 use environment::{CallError, CallId, JobId, Output, Response, ZookeeperEvent};
-use metadata::Record;
+use metadata::{Position, Record};
 use quorum_core::{FetchPlan, LogPosition};
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
@@ -237,6 +237,11 @@ pub trait Store: Send + Debug {
     /// Returns the source of the epoch that `broker` would get if it registered now.
     fn session_epoch(&self, _broker: BrokerId) -> SessionEpoch {
         SessionEpoch::Offset
+    }
+
+    /// Returns where the log of an earlier controller ended, if each one serves a log of its own.
+    fn previous_log_end(&self) -> Option<Position> {
+        None
     }
 
     /// Runs the timers that have expired.

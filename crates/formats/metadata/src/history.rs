@@ -11,7 +11,7 @@ use std::ops::Bound;
 
 use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp, Uuid};
 
-use crate::rollback::leader_epoch_floor;
+use crate::rollback::{ROLLBACK_MAX, leader_epoch_floor};
 use crate::{ConfigResource, Image, Position, Record};
 
 /// The ID of the first term.
@@ -30,6 +30,8 @@ pub struct Term {
     pub log: Uuid,
     /// The controller's epoch, and an offset above all those of earlier epochs.
     pub start: Position,
+    /// Where the previous log ended, if this term starts another one and the store knows that.
+    pub previous_end: Option<Position>,
 }
 
 /// The latest metadata that a broker has applied to its logs. Newer stamps compare as greater.
@@ -110,13 +112,17 @@ impl Image {
     /// Returns the records that start `term`, and remove the oldest one that is kept.
     #[must_use]
     pub fn term_records(&self, term: Term) -> Vec<Record> {
-        let (Term { id, log, start }, resource) = (term, ConfigResource::internal());
+        let (Term { id, log, start, .. }, resource) = (term, ConfigResource::internal());
         let mut records = Vec::new();
         if self.origin().is_none() {
             records.push(resource.record(ORIGIN_KEY, Some(id.to_string())));
         }
         let number = self.last_term_number().map_or(0, |it| it.saturating_add(1));
-        let value = format!("{id} {log} {} {}", start.epoch, start.offset);
+        let mut value = format!("{id} {log} {} {}", start.epoch, start.offset);
+        value.extend(
+            term.previous_end
+                .map(|it| format!(" {} {}", it.epoch, it.offset)),
+        );
         records.push(resource.record(&term_key(number), Some(value)));
         if let Some(oldest) = number.checked_sub(TERMS_KEPT) {
             records.push(resource.record(&term_key(oldest), None));
@@ -172,9 +178,11 @@ impl Image {
             return Some(number) < self.last_term_number();
         };
         let is_past_end = self.term(number.saturating_add(1)).is_some_and(|next| {
-            next.log == term.log
-                && position.epoch < next.start.epoch
-                && position.offset >= next.start.offset
+            let end = match next.log == term.log {
+                true => Some(next.start).filter(|it| position.epoch < it.epoch),
+                false => next.previous_end.filter(|it| position.epoch == it.epoch),
+            };
+            end.is_some_and(|it| position.offset >= it.offset)
         });
         term.id == applied.term_id && !is_past_end
     }
@@ -189,6 +197,9 @@ impl Image {
             id: fields.next()?.parse().ok()?,
             log: fields.next()?.parse().ok()?,
             start: parse_position(fields.next()?, fields.next()?)?,
+            previous_end: fields
+                .next()
+                .and_then(|epoch| parse_position(epoch, fields.next()?)),
         })
     }
 
@@ -223,7 +234,7 @@ fn parse_position(epoch: &str, offset: &str) -> Option<Position> {
 /// Rejects a corrupt number that would use up the leader epochs.
 fn parse_rollback(text: &str) -> Option<LeaderEpoch> {
     let number = text.parse().ok()?;
-    (0..3 << 29)
+    (0..=ROLLBACK_MAX.0)
         .contains(&number)
         .then_some(LeaderEpoch(number))
 }

@@ -3,7 +3,7 @@
 //! The lost changes are unknown, so both numbers continue from the clock, which is ahead of any
 //! count. A fixed gap would repeat them if one backup were restored twice.
 
-use types::{BrokerId, LeaderEpoch, ProducerId, Timestamp};
+use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
 
 use crate::history::ROLLBACK_KEY;
 use crate::records::ProducerIdsRecord;
@@ -16,6 +16,8 @@ pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
 const EPOCH_CLOCK_START: i64 = 1_735_689_600;
 /// The number of leader epochs that are skipped even if the clock is behind.
 const EPOCH_GAP_MIN: i32 = 1_000;
+/// The highest number of a rollback, which leaves a quarter of the leader epochs.
+pub(crate) const ROLLBACK_MAX: LeaderEpoch = LeaderEpoch(3 << 29);
 
 /// Returns the seconds since 2025. The cap leaves half of the epochs if the clock is wrong.
 pub(crate) fn leader_epoch_floor(now: Timestamp) -> LeaderEpoch {
@@ -41,7 +43,7 @@ impl Rollback {
     #[must_use]
     pub fn after(latest: LeaderEpoch, now: Timestamp) -> Self {
         Self {
-            number: unused_leader_epoch(latest, now),
+            number: unused_leader_epoch(latest, now).min(ROLLBACK_MAX),
             time: now,
         }
     }
@@ -82,6 +84,22 @@ impl Image {
 }
 
 impl PartitionRegistration {
+    /// Returns a record that replaces the partition with the result of `change`. Unlike a change
+    /// record, it can skip leader epochs. Returns `None` if nothing changes, or nothing can.
+    #[must_use]
+    pub fn replacement_record(
+        &self,
+        (topic, index): (TopicId, PartitionIndex),
+        change: impl FnOnce(&mut Self),
+    ) -> Option<Record> {
+        let mut after = Some(self).filter(|it| !it.has_exhausted_epoch())?.clone();
+        change(&mut after);
+        (after != *self).then(|| {
+            after.partition_epoch = self.partition_epoch.next();
+            after.to_record(topic, index).into()
+        })
+    }
+
     /// Removes the leader, and keeps all complete replicas as candidates. The caller must raise the
     /// epochs.
     pub fn remove_leader(&mut self, is_elr_enabled: bool) {

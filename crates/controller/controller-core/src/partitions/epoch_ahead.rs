@@ -41,11 +41,10 @@ impl LogsAhead {
         (self.reports.iter()).filter_map(move |(&(topic, index), report)| {
             let partition = image.partition(topic, index);
             let partition = partition.filter(|it| applies_to(it, report))?;
-            let mut partition = PartitionRegistration::clone(partition);
-            partition.require_log_comparison(image.eligible_leader_replicas_enabled());
-            partition.leader_epoch = unused_leader_epoch(report.last_epoch, now);
-            partition.partition_epoch = partition.partition_epoch.next();
-            Some(partition.to_record(topic, index).into())
+            partition.replacement_record((topic, index), |after| {
+                after.require_log_comparison(image.eligible_leader_replicas_enabled());
+                after.leader_epoch = unused_leader_epoch(report.last_epoch, now);
+            })
         })
     }
 }

@@ -3,7 +3,7 @@
 //! Any ISR may have shrunk in the lost changes, so a partition without a leader compares its logs.
 //! A running leader stays, because it may have acknowledged records since the restore.
 
-use metadata::{PartitionRegistration, Record, Rollback};
+use metadata::{Record, Rollback};
 use types::BrokerId;
 
 use super::change::PartitionChange;
@@ -20,24 +20,20 @@ pub(crate) fn append_rollback_records(
     let image = cluster.image;
     for topic in image.topics().iter() {
         let policy = cluster.topic_policy(topic);
-        let partitions = topic.partitions.iter();
-        for (&index, before) in partitions.filter(|it| !it.1.has_exhausted_epoch()) {
-            let mut change = PartitionChange::new(cluster, policy, topic.id, index, before);
-            change.mark_data_lost(broker);
-            let mut after = match change.build() {
-                Some(record) => before.with_change(&record).expect("a valid change"),
-                None => PartitionRegistration::clone(before),
-            };
-            if !after.has_leader() {
-                after.require_log_comparison(image.eligible_leader_replicas_enabled());
-            }
-            if let Some(rollback) = rollback {
-                after.leader_epoch = rollback.next_leader_epoch(after.leader_epoch);
-            }
-            if after != **before {
-                after.partition_epoch = before.partition_epoch.next();
-                records.push(after.to_record(topic.id, index).into());
-            }
+        for (&index, before) in topic.partitions.iter() {
+            records.extend(before.replacement_record((topic.id, index), |after| {
+                let mut change = PartitionChange::new(cluster, policy, topic.id, index, before);
+                change.mark_data_lost(broker);
+                if let Some(record) = change.build() {
+                    *after = before.with_change(&record).expect("a valid change");
+                }
+                if !after.has_leader() {
+                    after.require_log_comparison(image.eligible_leader_replicas_enabled());
+                }
+                if let Some(rollback) = rollback {
+                    after.leader_epoch = rollback.next_leader_epoch(after.leader_epoch);
+                }
+            }));
         }
     }
     records.extend(

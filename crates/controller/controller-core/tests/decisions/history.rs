@@ -15,6 +15,7 @@ fn start_term(simulation: &mut Simulation, id: u128, log: u128) {
             epoch: ControllerEpoch(2),
             offset: simulation.next_offset,
         },
+        previous_end: None,
     };
     simulation.apply(Decision::atomic(simulation.image.term_records(term), ()));
 }

@@ -61,8 +61,12 @@ fn new_term(context: &DecisionContext<'_>) -> Term {
         // With ZooKeeper, each controller serves a log of its own.
         SessionEpoch::Session(_) | SessionEpoch::None => id,
     };
-    let start = context.epoch_start;
-    Term { id, log, start }
+    Term {
+        id,
+        log,
+        start: context.epoch_start,
+        previous_end: context.store.previous_log_end(),
+    }
 }
 
 /// Registers the active controller itself.

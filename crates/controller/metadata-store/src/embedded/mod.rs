@@ -14,6 +14,7 @@ mod change_error;
 mod checkpoint;
 mod conflicts;
 mod earlier_release;
+mod epoch_repair;
 mod error;
 mod history_file;
 mod hung_flush;

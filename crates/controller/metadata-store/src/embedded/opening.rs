@@ -13,6 +13,7 @@ use types::{DirectoryId, Now};
 use super::address_checks::AddressChecks;
 use super::addresses::Addresses;
 use super::conflicts::Conflicts;
+use super::epoch_repair::repair_last_epoch;
 use super::history_file::{HistoryWriter, StoredHistory};
 use super::log::MetadataLog;
 use super::missing_voters::MissingVoters;
@@ -33,7 +34,7 @@ impl Embedded {
     pub fn open(
         settings: EmbeddedSettings,
         disk: Arc<dyn Disk>,
-        log: PartitionLog,
+        mut log: PartitionLog,
         now: Now,
         effects: &mut Effects,
     ) -> Result<Self, EmbeddedError> {
@@ -41,8 +42,12 @@ impl Embedded {
         let files = StateFiles::new(directory.clone());
         let formatted = checkpoint::read_bootstrap_metadata(&*disk, &directory)?;
         let stored = StoredHistory::load(&*disk, &directory)?;
+        let election = files.load_election(&*disk)?;
+        if let Some(election) = election {
+            repair_last_epoch(&mut log, election.epoch, now)?;
+        }
         let (mut log, snapshot) = MetadataLog::load(disk, log, directory, &stored.history, now)?;
-        let (quorum, overrides) = recover_quorum(&settings, &files, &mut log, now)?;
+        let (quorum, overrides) = recover_quorum(&settings, &files, election, &mut log, now)?;
         let durable_epoch = quorum.epoch();
         let scrubbing = ScrubState::new(settings.scrub_interval, now.instant);
         let mut member = Self {
@@ -88,10 +93,10 @@ impl Embedded {
 fn recover_quorum(
     settings: &EmbeddedSettings,
     files: &StateFiles,
+    election: Option<ElectionState>,
     log: &mut MetadataLog,
     now: Now,
 ) -> Result<(Quorum, VoterOverrides), EmbeddedError> {
-    let election = files.load_election(&*log.disk)?;
     let stored = files.load_membership(&*log.disk)?;
     let may_bootstrap = !log.has_no_data() || settings.existing_partition_dir.is_none();
     if !may_bootstrap {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use environment::Disk;
 use metadata::records::{AbortTransactionRecord, BrokerRegistrationChangeRecord};
-use metadata::{Image, PartitionRegistration, Position, Record, Rollback, replay};
+use metadata::{Image, Position, Record, Rollback, replay};
 use partition_log::PartitionLog;
 use quorum_core::{ElectionState, EpochHistory, LogPosition, LogView as _, Membership, ReplicaKey};
 use types::{BrokerId, DirectoryId, LeaderEpoch, Now, Timestamp};
@@ -29,6 +29,8 @@ pub struct StoppedLog {
     overrides: VoterOverrides,
     /// The result of all records, whether or not they are known to be committed.
     image: Image,
+    /// The metadata before the last batch.
+    previous_image: Image,
 }
 
 impl StoppedLog {
@@ -48,13 +50,16 @@ impl StoppedLog {
             log.ignore_voters_before(start);
         }
         let records = snapshot.into_iter().flat_map(|(_, records)| records);
+        let mut previous_image = Image::empty();
         let image = Image::from_snapshot(Position::default(), records).and_then(|image| {
             log.unreported().try_fold(image, |image, batch| {
+                previous_image = image.clone();
                 Ok(replay(&image, batch.base_offset, batch.epoch, &batch.records)?.0)
             })
         });
         Ok(Self {
             image: image.map_err(|error| EmbeddedError::Corrupt(error.to_string()))?,
+            previous_image,
             overrides,
             log,
             files,
@@ -100,6 +105,16 @@ impl StoppedLog {
         ReplicaKey { id, directory }
     }
 
+    /// Returns the earlier metadata if the log ends with the shutdown of `broker`, and that is not
+    /// known to be committed. An active controller writes it if it is stopped just after the others
+    /// have failed. It would leave all partitions to the lost brokers.
+    fn image_before_failed_shutdown(&self, broker: BrokerId) -> Option<&Image> {
+        let is_shutdown = self.previous_image.is_active(broker)
+            && self.image.broker(broker)?.in_controlled_shutdown;
+        let is_committed = self.log.committed().offset == self.end().offset;
+        (is_shutdown && !is_committed).then_some(&self.previous_image)
+    }
+
     /// Returns the records of a rollback. They fence all brokers at once, so that every complete
     /// replica stays a candidate, whichever brokers were lost.
     fn rollback_records(&self, survivor: BrokerId, now: Timestamp) -> Vec<Record> {
@@ -110,14 +125,21 @@ impl StoppedLog {
             .map(|_| AbortTransactionRecord { reason }.into());
         let mut records = Vec::from_iter(abort);
         let rollback = Rollback::after(self.image.last_rollback(), now);
+        let before_shutdown = self.image_before_failed_shutdown(survivor);
         for topic in self.image.topics().iter() {
-            let partitions = topic.partitions.iter();
-            for (index, partition) in partitions.filter(|it| !it.1.has_exhausted_epoch()) {
-                let mut partition = PartitionRegistration::clone(partition);
-                partition.remove_leader(self.image.eligible_leader_replicas_enabled());
-                partition.leader_epoch = rollback.next_leader_epoch(partition.leader_epoch);
-                partition.partition_epoch = partition.partition_epoch.next();
-                records.push(partition.to_record(topic.id, *index).into());
+            for (&index, partition) in topic.partitions.iter() {
+                let earlier = before_shutdown.and_then(|it| it.partition(topic.id, index));
+                let was_in_sync = earlier.is_some_and(|it| it.in_sync.contains(&survivor));
+                records.extend(partition.replacement_record((topic.id, index), |after| {
+                    let mut candidates = after.in_sync.iter().chain(&after.eligible_leaders);
+                    let is_left_out =
+                        after.replicas.contains(&survivor) && !candidates.any(|id| *id == survivor);
+                    if was_in_sync && is_left_out && after.has_leader() {
+                        after.in_sync.push(survivor);
+                    }
+                    after.remove_leader(self.image.eligible_leader_replicas_enabled());
+                    after.leader_epoch = rollback.next_leader_epoch(after.leader_epoch);
+                }));
             }
         }
         let unfenced = self.image.brokers().values().filter(|it| !it.fenced);

@@ -378,6 +378,8 @@ impl Zookeeper {
             Operation::Sync,
             effects,
         );
+        // Every commit changes this znode, so a standby does not follow it.
+        self.read_into_cache(paths::HIGHWATER_ROOT, effects);
         self.maybe_become_active(now, effects);
     }
 

@@ -8,8 +8,8 @@ use std::collections::BTreeMap;
 use environment::Write;
 use metadata::{ConfigResourceType, Image, PartitionRegistration};
 
+use super::chunks::split_by_size;
 use super::import::{ImportBlocker, ZnodeTree, plan_import};
-use super::leader_state::split_by_size;
 use super::znodes::{content, paths};
 
 /// Kafka's code for the permission type that denies.

@@ -7,25 +7,21 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use environment::{Write, ZookeeperError};
-use metadata::{Image, Record, Topic, replay};
+use metadata::{Image, Position, Record, Topic, replay};
 use types::{ControllerEpoch, Now, Offset, Timestamp, TopicId};
 
+use super::chunks::{Chunk, PlanningState, UNSPLITTABLE_WRITE_BYTES_MAX, split_index};
 use super::notifications::OldNotifications;
 use super::served_log::ServedLog;
 use super::znodes::shared::{
     AclIdGenerator, SharedZnode, SharedZnodes, is_shared, reconcile_znode, rejection_reason,
 };
 use super::znodes::{
-    ExistingPaths, ImageChange, ReadScope, WritePlan, ZnodeCache, content,
-    migrate_legacy_security_znodes, missing_partitions, paths, plan_writes, read_scope,
-    topic_cleanup,
+    ExistingPaths, ReadScope, WritePlan, ZnodeCache, content, migrate_legacy_security_znodes,
+    missing_partitions, paths, read_scope, topic_cleanup,
 };
 use crate::{Effects, StoreEvent, Ticket};
 
-/// Maximum size of a write: half of ZooKeeper's default limit (`jute.maxbuffer`).
-const WRITE_BYTES_MAX: usize = 512 << 10;
-/// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
-const UNSPLITTABLE_WRITE_BYTES_MAX: usize = 1_000_000;
 /// Maximum size of a topic's assignment znode. The limit leaves room for the rest of a write that
 /// changes one partition.
 pub const TOPIC_BYTES_MAX: usize = 990_000;
@@ -33,8 +29,6 @@ const _: () = assert!(TOPIC_BYTES_MAX + 4_096 < UNSPLITTABLE_WRITE_BYTES_MAX);
 /// Maximum length of the ID of a group with a configuration. The ID is the name of a znode, and the
 /// names of all such znodes must fit into one response.
 pub const GROUP_ID_BYTES_MAX: usize = 255;
-/// Estimated size of one znode operation, excluding its path and data.
-const OPERATION_OVERHEAD_BYTES: usize = 48;
 /// Maximum number of records per write.
 const RECORDS_PER_WRITE_MAX: usize = 2_000;
 /// Maximum number of deletions per write when a deleted topic is cleaned up.
@@ -99,6 +93,7 @@ pub(super) struct InFlightWrite {
 pub(super) struct LeaderState {
     pub(super) term: Term,
     pub(super) log: ServedLog,
+    pub(super) previous_log_end: Option<Position>,
     /// The metadata image after all writes sent so far.
     pub(super) image: Image,
     existing_paths: ExistingPaths,
@@ -166,6 +161,8 @@ impl LeaderState {
             external_changes: BTreeMap::new(),
             old_notifications: OldNotifications::new(now.instant),
             log: ServedLog::new(start, term.epoch, now.wall, records),
+            previous_log_end: (cache.get(paths::HIGHWATER_ROOT))
+                .and_then(|(data, _)| content::read_log_end(data)),
             term,
             image,
             existing_paths: existing,
@@ -392,6 +389,11 @@ impl LeaderState {
         let base_offset = self.next_send_offset;
         self.next_send_offset =
             self.next_send_offset + i64::try_from(records.len()).unwrap_or(i64::MAX);
+        writes.push(Write::Set {
+            path: paths::HIGHWATER_ROOT.to_owned(),
+            data: content::encode_log_end(self.term.epoch, self.next_send_offset),
+            version: None,
+        });
         let sent = InFlightWrite {
             sequence,
             base_offset,
@@ -492,102 +494,4 @@ fn topic_paths(topic: &Topic, existing: &ExistingPaths) -> BTreeSet<String> {
 fn split_cleanup(writes: Vec<Write>) -> Vec<WritePlan> {
     let parts = writes.chunks(CLEANUP_DELETIONS_MAX);
     parts.map(|chunk| chunk.to_vec().into()).collect()
-}
-
-/// Records of a commit that go into one write.
-struct Chunk<'a> {
-    records: &'a [Record],
-    remaining: &'a [Record],
-    incomplete_topic: Option<TopicId>,
-    /// Whether the chunk cannot be split further.
-    is_minimal: bool,
-}
-
-/// Returns the index near `limit` at which to split `records`. A topic is never separated from its
-/// configuration.
-fn split_index(records: &[Record], limit: usize) -> usize {
-    let is_config = |record: &&Record| matches!(record, Record::Config(_));
-    let is_topic = |index: usize| matches!(records.get(index), Some(Record::Topic(_)));
-    let configs = records.iter().skip(1).take_while(is_config).count();
-    let min_count = if is_topic(0) { 1 + configs } else { 1 };
-    let before = records.get(..limit).unwrap_or(records);
-    let back = before.iter().rev().take_while(is_config).count();
-    let splits = records.get(limit).as_ref().is_some_and(is_config);
-    match before.len().checked_sub(back + 1) {
-        Some(topic) if splits && is_topic(topic) => topic.max(min_count),
-        _ => before.len().max(min_count),
-    }
-}
-
-/// The state against which a write is planned.
-struct PlanningState<'a> {
-    image: &'a Image,
-    existing_paths: &'a ExistingPaths,
-    shared: &'a SharedZnodes,
-    offset: Offset,
-    epoch: ControllerEpoch,
-}
-
-impl PlanningState<'_> {
-    /// Returns the resulting image and the plan for a chunk. Fails if the chunk does not fit into
-    /// one write.
-    fn plan_chunk(&self, chunk: &Chunk<'_>) -> Result<(Image, WritePlan), String> {
-        let (records, epoch) = (chunk.records, self.epoch);
-        let replayed = replay(self.image, self.offset, epoch, records);
-        let (after, delta) = replayed.map_err(|error| error.to_string())?;
-        let change = ImageChange {
-            before: self.image,
-            after: &after,
-            delta: &delta,
-            records,
-            remaining: chunk.remaining,
-            incomplete_topic: chunk.incomplete_topic,
-            epoch,
-            shared: self.shared,
-        };
-        let planned = plan_writes(&change, self.existing_paths)?;
-        if !planned.marked_for_deletion.is_empty() && records.len() > 1 {
-            return Err("a large topic needs a separate write to be deleted".to_owned());
-        }
-        let bytes: usize = planned.writes.iter().map(estimated_size).sum();
-        let limit = if chunk.is_minimal {
-            UNSPLITTABLE_WRITE_BYTES_MAX
-        } else {
-            WRITE_BYTES_MAX
-        };
-        if bytes > limit {
-            return Err(format!(
-                "{bytes} bytes exceed ZooKeeper's limit of {limit} bytes for one write \
-                 (jute.maxbuffer)"
-            ));
-        }
-        Ok((after, planned))
-    }
-}
-
-/// Splits independent writes into groups that ZooKeeper accepts as one transaction each.
-pub(super) fn split_by_size(writes: Vec<Write>) -> Vec<Vec<Write>> {
-    let (mut groups, mut bytes) = (Vec::<Vec<Write>>::new(), 0);
-    for write in writes {
-        let size = estimated_size(&write);
-        bytes += size;
-        match groups.last_mut() {
-            Some(group) if bytes <= WRITE_BYTES_MAX => group.push(write),
-            _ => {
-                bytes = size;
-                groups.push(vec![write]);
-            }
-        }
-    }
-    groups
-}
-
-fn estimated_size(write: &Write) -> usize {
-    let data = match write {
-        Write::Create { data, .. }
-        | Write::CreateSequential { data, .. }
-        | Write::Set { data, .. } => data.len(),
-        Write::Delete { .. } | Write::Check { .. } => 0,
-    };
-    OPERATION_OVERHEAD_BYTES + write.path().len() + data
 }

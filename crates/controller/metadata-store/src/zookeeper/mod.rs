@@ -9,6 +9,7 @@
 //! log that starts at offset `epoch << 32` with a snapshot of the znodes, followed by the batches
 //! committed since.
 
+mod chunks;
 mod commits;
 mod election;
 mod export;
@@ -32,7 +33,7 @@ use environment::{
     CallError, CallId, OperationId, Output, Response, SessionNumber, ZookeeperClientSettings,
     ZookeeperEvent, ZookeeperRequest,
 };
-use metadata::Record;
+use metadata::{Position, Record};
 use quorum_core::LogPosition;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
 
@@ -367,6 +368,13 @@ impl Store for Zookeeper {
     fn rejection_reason(&self, records: &[Record]) -> Option<String> {
         match &self.role {
             Role::Active(active) => active.rejection_reason(records),
+            _ => None,
+        }
+    }
+
+    fn previous_log_end(&self) -> Option<Position> {
+        match &self.role {
+            Role::Active(active) => active.previous_log_end,
             _ => None,
         }
     }

@@ -34,14 +34,18 @@ impl Zookeeper {
         }
     }
 
+    pub(super) fn read_into_cache(&mut self, path: &str, effects: &mut Effects) {
+        self.pending_reads += 1;
+        self.read_znode(OperationPurpose::Data(path.to_owned()), path, effects);
+    }
+
     fn load_into_cache(&mut self, path: &str, effects: &mut Effects) {
         let scope = read_scope(path);
         if scope == ReadScope::Presence {
             self.cache.entry(path.to_owned()).or_default();
         }
         if matches!(scope, ReadScope::Data | ReadScope::All) {
-            self.pending_reads += 1;
-            self.read_znode(OperationPurpose::Data(path.to_owned()), path, effects);
+            self.read_into_cache(path, effects);
         }
         if matches!(scope, ReadScope::Children | ReadScope::All) {
             self.pending_reads += 1;
@@ -121,8 +125,7 @@ impl Zookeeper {
             Change::Created => self.load_into_cache(path, effects),
             Change::Data => {
                 if matches!(read_scope(path), ReadScope::Data | ReadScope::All) {
-                    self.pending_reads += 1;
-                    self.read_znode(OperationPurpose::Data(path.to_owned()), path, effects);
+                    self.read_into_cache(path, effects);
                 }
             }
             Change::Deleted => {

@@ -273,6 +273,26 @@ fn last_intact_voter_ignores_quorum_of_two_new_disks() {
 }
 
 #[test]
+fn survivor_leads_after_its_shutdown_was_not_committed() {
+    let fixture = &mut Fixture::start_new(Layout::Combined(3), "");
+    fixture.create_topic("orders", 3, &[]);
+    fixture.run_for_secs(2);
+    let survivor = fixture.active_controller();
+    for lost in (0..3).filter(|it| *it != survivor) {
+        fixture.disconnect(survivor, lost);
+        fixture.cluster.crash(lost, Crash::Machine);
+    }
+    fixture.stop_node(survivor);
+    let (config, environment) = offline_node(fixture, survivor, &joining_properties(survivor, 3));
+    node::make_sole_voter(&config, &environment, LeaderEpoch(9)).expect("recovered");
+    fixture.start_node(survivor);
+    fixture.wait_until("a leader", |it| {
+        it.find_partition("orders", 0)
+            .is_some_and(|it| it.has_leader())
+    });
+}
+
+#[test]
 fn newest_backup_leads_if_it_starts_with_older_ones() {
     for seed in seeds(8) {
         let mut quorums = Quorums::start(seed);

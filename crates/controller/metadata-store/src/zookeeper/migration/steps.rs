@@ -7,7 +7,7 @@ use environment::{Operation, Write};
 use metadata::{MigrationState, Record};
 use types::{BrokerId, Now};
 
-use super::super::leader_state::split_by_size;
+use super::super::chunks::split_by_size;
 use super::super::znodes::migration::{
     Migration, MigrationPhase as Phase, QuorumOffer, TargetQuorum,
 };

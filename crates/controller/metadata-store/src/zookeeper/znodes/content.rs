@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use metadata::records::PartitionRecord;
-use metadata::{Config, LeaderRecoveryState, PartitionRegistration, Record, Topic};
+use metadata::{Config, LeaderRecoveryState, PartitionRegistration, Position, Record, Topic};
 use serde_json::{Map, Value, json};
-use types::{BrokerId, ControllerEpoch, LeaderEpoch, TopicId, Uuid};
+use types::{BrokerId, ControllerEpoch, LeaderEpoch, Offset, TopicId, Uuid};
 
 /// A znode with invalid data. The store reports it and changes nothing.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -183,6 +183,20 @@ pub(crate) fn read_controller_epoch(data: &[u8]) -> ParseResult<ControllerEpoch>
 /// Encodes `/feature` for a ZooKeeper-mode cluster that has no finalized features.
 pub(crate) fn encode_empty_features() -> Bytes {
     json_bytes(&json!({"version": 2, "status": 1, "features": {}}))
+}
+
+/// Encodes `/highwater`, which has the end of the served log after the last commit.
+pub(crate) fn encode_log_end(epoch: ControllerEpoch, end: Offset) -> Bytes {
+    json_bytes(&json!({"version": 1, "controller_epoch": epoch.0, "end_offset": end.0}))
+}
+
+/// Returns `None` if the content is invalid, or empty as earlier releases leave it.
+pub(crate) fn read_log_end(data: &[u8]) -> Option<Position> {
+    let object = parse_versioned(data, 1).ok()?;
+    Some(Position {
+        epoch: ControllerEpoch(integer_field(&object, "controller_epoch").ok()?),
+        offset: Offset(integer_field(&object, "end_offset").ok()?),
+    })
 }
 
 /// Encodes `/highwater/commit`.
