@@ -102,7 +102,9 @@ fn parse_output(finder: Finder, output: &Output) -> Result<Option<Failure>, Stri
             let seed = before_panic
                 .filter_map(|it| it.strip_prefix("seed "))
                 .last();
-            let has_passed = printed.contains("result: ok.") && !printed.contains("ok. 0 passed");
+            // Several packages may have a test target of this name.
+            let is_pass = |it: &str| it.contains("result: ok.") && !it.contains("ok. 0 passed");
+            let has_passed = printed.lines().any(is_pass);
             // A scripted test uses the default seed.
             (has_passed, seed.or(Some("1")).zip(lines.next()))
         }
@@ -152,5 +154,9 @@ mod tests {
             Ok(Some("1".into()))
         );
         assert!(parse(test, "test result: ok. 0 passed").is_err());
+        assert_eq!(
+            parse(test, "result: ok. 1 passed\nresult: ok. 0 passed"),
+            Ok(None)
+        );
     }
 }
