@@ -23,6 +23,8 @@ pub enum StoreAvailability {
     KeysExpired,
     /// Requests that would change the store fail with [`StoreError::Denied`].
     ReadOnly,
+    /// Requests reach a private store that starts empty, like the mount point of a missing volume.
+    Unmounted,
 }
 
 /// The behavior of the store. The default is a healthy store. Probabilities apply to each request.
@@ -97,7 +99,6 @@ pub struct StoreDeletion {
 pub struct SimStore {
     pub(crate) objects: BTreeMap<String, StoredObject>,
     deletions: Vec<StoreDeletion>,
-    request_count: u64,
 }
 
 impl SimStore {
@@ -116,12 +117,6 @@ impl SimStore {
     #[must_use]
     pub fn deletions(&self) -> &[StoreDeletion] {
         &self.deletions
-    }
-
-    /// Returns the number of requests that the store has executed.
-    #[must_use]
-    pub fn request_count(&self) -> u64 {
-        self.request_count
     }
 
     pub(crate) fn insert(
@@ -149,7 +144,6 @@ impl SimStore {
         faults: &StoreFaults,
         request: StoreRequest,
     ) -> Result<StoreResponse, StoreError> {
-        self.request_count += 1;
         let find = |key: &str| self.get(key).cloned().ok_or(StoreError::NotFound);
         let (key, bytes) = match request {
             StoreRequest::Put { key, body, .. } => {

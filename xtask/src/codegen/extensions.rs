@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 4] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 5] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -20,6 +20,11 @@ const REQUEST_FIELDS: [(&str, &str, &str); 4] = [
         "create_topics",
         "    HasBrokerMinIsr bool 5+ tag=18519@5+\n",
         "  timeoutMs ",
+    ),
+    (
+        "fetch",
+        "      LastBatchCrc int64 12+ tag=18519@12+ default=-1 ignorable\n",
+        "  ForgottenTopicsData ",
     ),
 ];
 
@@ -37,6 +42,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
   MetadataStalled bool 0+ tag=18522@0+
   YieldsToElr bool 0+ tag=18523@0+
   ReportsLogs bool 0+ tag=18524@0+
+  StaticMinIsr int32 0+ tag=18525@0+
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.

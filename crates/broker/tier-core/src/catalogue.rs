@@ -8,6 +8,7 @@ use remote_format::{
 };
 use types::{LeaderEpoch, Offset, PartitionIndex, Timestamp, TopicId, Uuid};
 
+use crate::claims::Claims;
 use crate::stamp::LeaderStamp;
 
 /// One attempt to copy a segment, whose objects are not known to be deleted.
@@ -44,11 +45,17 @@ pub struct RemoteLog {
 #[derive(Clone, Debug, Default)]
 pub struct Catalogue {
     logs: BTreeMap<(TopicId, PartitionIndex), Arc<RemoteLog>>,
+    claims: Arc<Claims>,
 }
 
 impl Catalogue {
     /// Applies the next record to the log that it concerns.
     pub fn apply(&mut self, record: Record, stamp: Option<LeaderStamp>) {
+        if let Change::Update { id, state, .. } = record.change
+            && record.partition.topic == remote_format::claims::TOPIC
+        {
+            return Arc::make_mut(&mut self.claims).apply(id, state);
+        }
         let key = (record.partition.topic_id, record.partition.partition);
         let log = self.logs.entry(key);
         let log = log.or_insert_with(|| Arc::new(RemoteLog::new(record.partition)));
@@ -58,6 +65,11 @@ impl Catalogue {
     #[must_use]
     pub fn log(&self, topic: TopicId, partition: PartitionIndex) -> Option<&Arc<RemoteLog>> {
         self.logs.get(&(topic, partition))
+    }
+
+    #[must_use]
+    pub fn claims(&self) -> &Arc<Claims> {
+        &self.claims
     }
 
     pub fn logs(&self) -> impl Iterator<Item = &Arc<RemoteLog>> {

@@ -8,6 +8,7 @@
 //! | Module | Purpose |
 //! |---|---|
 //! | `catalogue`, `stamp` | Replays catalogue records, and fences their writers |
+//! | `claims` | Decides whether the cluster owns the store |
 //! | `lineage` | Finds the remote segments that hold a replica's records |
 //! | `retention` | Decides where a log starts, and which segments are obsolete |
 //! | `purge` | Decides which objects may be deleted |
@@ -18,6 +19,7 @@
 
 mod cache;
 mod catalogue;
+mod claims;
 mod cursor;
 mod indexes;
 mod lineage;
@@ -31,6 +33,7 @@ mod trailer;
 
 pub use cache::{Cache, Lookup, Priority, READ_PROTECTION};
 pub use catalogue::{Catalogue, RemoteLog, RemoteSegment};
+pub use claims::{Claimant, Claims, Ownership};
 pub use cursor::{BatchCursor, CursorError};
 pub use indexes::{CorruptObject, IndexContent, SegmentIndexes};
 pub use lineage::{Lineage, Slice};

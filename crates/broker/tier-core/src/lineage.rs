@@ -117,6 +117,19 @@ impl RemoteLog {
         offset
     }
 
+    /// Returns whether an election has discarded records of the newest copy, and the log has newer
+    /// ones. Until they are copied, a restore would choose the discarded lineage.
+    #[must_use]
+    pub fn ends_with_replaced_records(&self, lineage: &Lineage) -> bool {
+        let last_epoch = |it: &SegmentMetadata| it.epochs.last().map(|(epoch, _)| *epoch);
+        let finished = self.finished_from(lineage.log_start);
+        let newest = finished.max_by_key(|it| (last_epoch(it), it.end_offset));
+        let own_epoch = lineage
+            .epochs
+            .epoch_for_offset(Offset(lineage.log_end.0 - 1));
+        newest.is_some_and(|it| !lineage.includes(it) && last_epoch(it) < own_epoch)
+    }
+
     /// Returns the segment whose epoch history most likely precedes the earliest epoch of
     /// `lineage`, if that has lost the epochs of its remote records.
     #[must_use]

@@ -80,16 +80,17 @@ impl RemoteLog {
         let is_obsolete = |segment: &SegmentMetadata, state| match state {
             SegmentState::DeleteStarted | SegmentState::DeleteFinished => false,
             _ if segment.end_offset < lineage.log_start => true,
+            // Another unclean election may bring back the records of a different lineage.
+            _ if lineage.common_end(segment).is_none() && self.has_expired(segment, retention) => {
+                true
+            }
             // Its writer may still finish it, and replicas may then delete their own segments. It
             // is safe to delete only once another copy has all of its records.
             SegmentState::CopyStarted => {
                 let from = segment.start_offset.max(lineage.log_start);
                 self.copied_end(from, lineage) > segment.end_offset
             }
-            // Another unclean election may bring back the records of a different lineage.
-            SegmentState::CopyFinished => {
-                lineage.common_end(segment).is_none() && self.has_expired(segment, retention)
-            }
+            SegmentState::CopyFinished => false,
         };
         let obsolete = self
             .segments()

@@ -33,6 +33,8 @@ pub(crate) struct Session {
     metadata_stalled_since: Option<Instant>,
     /// Whether the broker allows an ELR member to take over its leaderships if it is unreachable.
     yields_to_elr: bool,
+    /// `min.insync.replicas` in the broker's properties file.
+    static_min_isr: Option<i32>,
     /// The heartbeat interval that the broker reported, or else the measured one. Zero if unknown.
     interval: Duration,
     /// Whether the last heartbeat arrived after the session had expired.
@@ -71,6 +73,7 @@ impl Session {
             is_suspected: false,
             metadata_stalled_since: None,
             yields_to_elr: false,
+            static_min_isr: None,
             interval: Duration::ZERO,
             was_late: false,
             metadata_offset: Offset::NONE,
@@ -104,6 +107,7 @@ pub(crate) struct BrokerReport {
     pub(crate) heartbeat_interval: Option<Duration>,
     pub(crate) is_metadata_stalled: bool,
     pub(crate) yields_to_elr: bool,
+    pub(crate) static_min_isr: Option<i32>,
 }
 
 #[derive(Clone, Debug)]
@@ -207,6 +211,7 @@ impl BrokerSessions {
         };
         let since = |id| (id, session.unreachable.get(&id).copied().unwrap_or(now));
         session.unreachable = report.unreachable.iter().copied().map(since).collect();
+        session.static_min_isr = report.static_min_isr;
         // Prefer the reported interval, because broker pauses inflate the measured one.
         session.interval = report.heartbeat_interval.unwrap_or(session.interval);
         let stalled_since = session.metadata_stalled_since.or(Some(now));
@@ -334,6 +339,14 @@ impl BrokerSessions {
         self.sessions
             .get(&broker)
             .is_some_and(|session| session.has_heartbeat)
+    }
+
+    /// Returns the highest `min.insync.replicas` in the properties file of any broker.
+    pub(crate) fn highest_static_min_isr(&self) -> Option<i32> {
+        self.sessions
+            .values()
+            .filter_map(|it| it.static_min_isr)
+            .max()
     }
 
     /// Returns the unfenced brokers that have sent no heartbeat to this controller.

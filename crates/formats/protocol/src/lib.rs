@@ -18,6 +18,7 @@ mod framing;
     clippy::all,
     reason = "all generated messages share one set of imports and arguments"
 )]
+#[allow(clippy::too_many_lines, reason = "generated code")]
 mod generated;
 pub mod offset_timestamps;
 mod principal;

@@ -8,6 +8,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 pub mod catalogue;
+pub mod claims;
 pub mod layout;
 pub mod manifest;
 pub mod status;

@@ -49,6 +49,7 @@ pub(crate) fn run(
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
         ClusterCommand::Controller(command) => controller::run(command, cluster, output),
         ClusterCommand::AcceptHistory => history::accept(cluster, output),
+        ClusterCommand::TakeStore(options) => history::take_store(*options, cluster, output),
         ClusterCommand::DeclareRestore(_)
         | ClusterCommand::ImportZookeeper(_)
         | ClusterCommand::ExportZookeeper(_)

@@ -183,4 +183,10 @@ fn declared_restore_is_reported_until_it_is_accepted() {
     assert!(text.contains("accepted the rollback of"), "{text}");
     run_until_output_contains(&node, "cluster health", "is healthy");
     assert_eq!(run(&node, "produce orders", "x").0, 0);
+    assert_eq!(run(&node, "cluster take-store", "").0, 0);
+    run_until_output_contains(
+        &node,
+        "config describe brokers",
+        "highwater.remote.takeover",
+    );
 }

@@ -98,7 +98,8 @@ fn remedy(broker: i32, kind: &str) -> String {
             format!("Check the network between broker {broker} and the leader.")
         }
         "remote_object_missing" | "remote_object_corrupt" => {
-            "Restore the object from a copy or an earlier version of the bucket. If there is none, \
+            "Restore the object from a copy or an earlier version of the bucket. If a follower \
+             has kept the local segment, make it the leader, which uploads it again. Otherwise \
              move the consumers past its offsets, or delete the records up to its end."
                 .to_owned()
         }
@@ -106,6 +107,11 @@ fn remedy(broker: i32, kind: &str) -> String {
             "Run `highwater config check` on broker {broker} to test the object store. Its disks \
              fill up until uploads resume."
         ),
+        "remote_store_mismatch" | "remote_store_shared" => {
+            "Make sure that all brokers have the same highwater.remote.url, and that no copy of \
+             this cluster is running. If the problem remains, run `highwater cluster take-store`."
+                .to_owned()
+        }
         "remote_catalogue_unavailable" => {
             "Check that all partitions of __remote_log_metadata have a leader and enough in-sync \
              replicas: `highwater topic describe __remote_log_metadata`."

@@ -45,6 +45,8 @@ struct PendingCall {
 
 pub(super) struct StoreState {
     store: SimStore,
+    /// See [`StoreAvailability::Unmounted`].
+    mount_points: BTreeMap<ProcessId, SimStore>,
     /// Separate from the simulation's generator, so that the store affects no other choice.
     random: Random,
     faults: StoreFaults,
@@ -59,6 +61,7 @@ impl StoreState {
     pub(super) fn new(seed: u64) -> Self {
         Self {
             store: SimStore::default(),
+            mount_points: BTreeMap::new(),
             random: Random::new(seed).fork(u64::from_be_bytes(*b"objstore")),
             faults: StoreFaults::default(),
             process_faults: BTreeMap::new(),
@@ -267,6 +270,10 @@ impl Simulation {
             }
             _ if state.random.chance(faults.throttled_per_million) => {
                 Err(StoreError::Failed("SlowDown".into()))
+            }
+            StoreAvailability::Unmounted => {
+                let store = state.mount_points.entry(process).or_default();
+                store.execute(now, process, &faults, transfer.request)
             }
             StoreAvailability::Up | StoreAvailability::ReadOnly => {
                 let request = describe(&transfer.request);

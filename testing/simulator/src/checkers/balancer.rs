@@ -10,7 +10,9 @@ mod writes;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use metadata::internal_topics::REMOTE_LOG_METADATA;
 use metadata::{ConfigResource, Image, PartitionRegistration};
+use remote_format::catalogue::partition_for;
 use settings::{BalancerConfig, BalancerMode};
 use types::{BrokerId, Instant, PartitionIndex, TopicName, TopicPartition};
 
@@ -47,6 +49,15 @@ impl Snapshot {
     fn has_failed_replica(&self, partition: &PartitionRegistration) -> bool {
         let mut replicas = partition.replicas.iter();
         replicas.any(|id| self.image.is_active(*id) && !moves::is_online(self, partition, *id))
+    }
+
+    /// Returns the catalogue partition of a tiered partition.
+    fn catalogue_partition(&self, name: &TopicPartition) -> Option<&PartitionRegistration> {
+        let (image, topic) = (&self.image, name.topic.as_str());
+        image.topic_config(topic)?.get("remote.storage.enable")?;
+        let (id, catalogue) = (image.topic(topic)?.id, image.topic(REMOTE_LOG_METADATA)?);
+        let index = partition_for(id, name.partition, catalogue.partition_count());
+        catalogue.partition(index).map(|it| &**it)
     }
 
     fn is_draining(&self, broker: BrokerId) -> bool {
@@ -213,24 +224,19 @@ impl BalancerChecker {
     pub(crate) fn unrepaired_partitions(&self, dead: BrokerId) -> Vec<String> {
         let repairs =
             |it: &&Snapshot| matches!(it.config.mode, BalancerMode::Repair | BalancerMode::Full);
-        let partitions = self
-            .latest
-            .iter()
-            .filter(repairs)
-            .flat_map(Snapshot::partitions);
-        // A new replica of a tiered partition needs the catalogue, which may wait for that broker.
-        let mut all = self.latest.iter().flat_map(Snapshot::partitions);
-        if all.any(|(name, it)| {
-            name.topic.as_str() == metadata::internal_topics::REMOTE_LOG_METADATA
-                && !it.has_leader()
-                && it.eligible_leaders.contains(&dead)
-        }) {
+        let Some(latest) = self.latest.iter().find(repairs) else {
             return Vec::new();
-        }
-        let unrepaired = partitions.filter(|(name, partition)| {
+        };
+        // A new replica of a tiered partition needs the catalogue, which may wait for that broker.
+        let awaits_catalogue = |name: &TopicPartition| {
+            (latest.catalogue_partition(name))
+                .is_some_and(|it| !it.has_leader() && it.eligible_leaders.contains(&dead))
+        };
+        let unrepaired = latest.partitions().filter(|(name, partition)| {
             let is_manual =
                 self.manual_partition.as_ref() == Some(name) && partition.is_reassigning();
-            partition.replicas.contains(&dead) && partition.has_leader() && !is_manual
+            let is_repairable = partition.has_leader() && !is_manual && !awaits_catalogue(name);
+            partition.replicas.contains(&dead) && is_repairable
         });
         let describe =
             |(name, partition)| format!("{name} is on dead broker {dead}: {partition:?}");

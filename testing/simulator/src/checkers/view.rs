@@ -261,7 +261,7 @@ impl NodeView<'_> {
     }
 
     /// Returns the first offset on disk, or the log end offset if there are no records.
-    pub(super) fn local_start(&self, name: &TopicPartition) -> i64 {
+    pub(crate) fn local_start(&self, name: &TopicPartition) -> i64 {
         let batches = self.batches(name);
         let log_end = || self.log_end_offset(name, &batches);
         batches.first().map_or_else(log_end, |first| first.base)

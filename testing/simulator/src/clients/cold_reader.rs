@@ -1,5 +1,6 @@
 //! Consumers of the old records of a tiered partition.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -7,6 +8,7 @@ use bytes::Bytes;
 use environment::CallError;
 use history::Outcome;
 use protocol::ErrorCode;
+use types::{BrokerId, Instant};
 
 use super::reader::poll_operation;
 use super::{
@@ -18,13 +20,30 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// The maximum number of fetches before a [`ColdReader`] seeks again.
 const FETCHES_PER_PASS: u32 = 6;
 
+/// Injected corruption in a replica's files. Brokers send local files without reading them, so a
+/// consumer can detect it before the scrubber does.
+#[derive(Debug)]
+pub(crate) struct LocalCorruption {
+    pub(crate) broker: BrokerId,
+    pub(crate) partition: PartitionKey,
+    /// The fetch offsets whose responses may contain the corrupt bytes.
+    pub(crate) offsets: Range<i64>,
+    /// When the last such response has arrived.
+    pub(crate) until: Instant,
+}
+
 impl Clients {
-    /// Records that a local segment was corrupted below `end`. Brokers send local files without
-    /// reading them, so a consumer can detect this before the scrubber does.
-    pub(crate) fn note_local_corruption(&self, partition: PartitionKey, end: i64) {
-        let mut state = self.state();
-        let known = state.shared.corrupt_below.entry(partition).or_default();
-        *known = end.max(*known);
+    pub(crate) fn note_local_corruption(&self, corruption: LocalCorruption) {
+        self.state().shared.corruptions.push(corruption);
+    }
+
+    /// Lets the corruption on the brokers that `is_repaired` expire.
+    pub(crate) fn note_repairs(&self, now: Instant, is_repaired: impl Fn(BrokerId) -> bool) {
+        for corruption in &mut self.state().shared.corruptions {
+            if corruption.until == Instant::NEVER && is_repaired(corruption.broker) {
+                corruption.until = now + REQUEST_TIMEOUT;
+            }
+        }
     }
 
     /// Adds a consumer that keeps returning to the old records of a partition.
@@ -112,13 +131,18 @@ impl ColdReader {
     fn on_fetch_failed(&mut self, context: &mut Context<'_>, position: i64, failure: &Failure) {
         let (now, reason) = (context.now.instant, failure.to_string());
         (context.recorder).record_unknown_result(now, &self.name, self.operation_id, reason);
+        let is_cause = |it: &LocalCorruption| {
+            self.leader.is_some_and(|leader| leader.broker == it.broker)
+                && it.partition == self.partition
+                && it.offsets.contains(&position)
+                && now <= it.until
+        };
         match failure {
             Failure::Code(ErrorCode::OffsetOutOfRange) => {
                 self.rejected_offset = Some(position).filter(|it| *it < self.high_watermark);
                 self.position = None;
             }
-            Failure::Unexpected(_)
-                if context.shared.corrupt_below.get(&self.partition) > Some(&position) => {}
+            Failure::Unexpected(_) if context.shared.corruptions.iter().any(is_cause) => {}
             Failure::Unexpected(reason) => context.shared.report_violation(format!(
                 "reads return no corrupt records: offset {position} of {:?}: {reason}",
                 self.partition

@@ -37,6 +37,7 @@ pub use acls::Acl;
 pub(crate) use acls::CLIENT_PRINCIPAL;
 use admin::Admin;
 pub use admin::AdminOperation;
+pub(crate) use cold_reader::LocalCorruption;
 use deleter::Deleter;
 pub use deleter::{Deletion, Deletions};
 pub(crate) use fast_failover::WriteWait;
@@ -150,8 +151,7 @@ pub(crate) struct SharedState {
     pub(crate) is_stopping: bool,
     errors: BTreeMap<String, u64>,
     violations: Vec<String>,
-    /// For each partition with injected corruption, the offset below which it may be.
-    corrupt_below: BTreeMap<PartitionKey, i64>,
+    corruptions: Vec<LocalCorruption>,
     acknowledged_count: u64,
     /// Number of fetch responses that named a preferred read replica.
     redirects: u64,

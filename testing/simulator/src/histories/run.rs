@@ -400,6 +400,7 @@ impl Run {
         self.check_moves();
         self.check_directories();
         self.check_tiering();
+        self.track_repairs();
         self.recreate_during_cleaning();
         self.track_permission();
         self.update_group_topics();

@@ -287,4 +287,10 @@ pub(super) const SETTINGS: &[Setting] = &[
         "How often a leader scans remote storage for objects that belong to no segment. This \
              is also the minimum age at which such an object is deleted.",
     ),
+    Setting::broker("highwater.remote.takeover", Kind::Long, None)
+        .dynamic_only()
+        .doc(
+            "When `highwater cluster take-store` was run, in Unix milliseconds. Within an hour of \
+             that time, the brokers claim the object store once, whoever has used it before.",
+        ),
 ];

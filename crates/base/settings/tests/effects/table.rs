@@ -339,6 +339,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
         levels: &[AllBrokers],
         keys: &["highwater.unaccepted.rollback"],
     },
+    Coverage {
+        tests: &[
+            "testing/scenarios/tests/effects/tiering/ownership.rs::restored_cluster_only_reads_until_takeover",
+        ],
+        levels: &[AllBrokers],
+        keys: &["highwater.remote.takeover"],
+    },
     static_settings(
         &[
             "testing/scenarios/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",

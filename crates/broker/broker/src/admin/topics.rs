@@ -96,6 +96,16 @@ fn local_min_isr(shared: &Shared) -> Option<&str> {
         .then_some(minimum)
 }
 
+/// Returns `min.insync.replicas` from this broker's properties file.
+pub(crate) fn static_min_isr(shared: &Shared) -> Option<i32> {
+    shared
+        .config
+        .static_value(MIN_IN_SYNC_REPLICAS)?
+        .trim()
+        .parse()
+        .ok()
+}
+
 fn cluster_min_isr(image: &Image) -> Option<&str> {
     let all_brokers = image.config(&ConfigResource::all_brokers())?;
     all_brokers.get(MIN_IN_SYNC_REPLICAS).map(|it| &**it)
@@ -104,9 +114,9 @@ fn cluster_min_isr(image: &Image) -> Option<&str> {
 /// Warns if the cluster-wide `min.insync.replicas` is lower than that in this broker's file. A new
 /// cluster stores one, so raising the value in the files later does not change it.
 pub(crate) fn warn_if_min_isr_is_overridden(shared: &Shared, image: &Image) {
-    let number = |text: Option<&str>| text?.trim().parse::<u32>().ok();
-    if let Some(in_file) = number(shared.config.static_value(MIN_IN_SYNC_REPLICAS))
-        && let Some(stored) = number(cluster_min_isr(image)).filter(|it| *it < in_file)
+    if let Some(in_file) = static_min_isr(shared)
+        && let Some(stored) = cluster_min_isr(image).and_then(|it| it.trim().parse::<i32>().ok())
+        && stored < in_file
     {
         tracing::warn!(
             "the cluster-wide {MIN_IN_SYNC_REPLICAS}={stored} overrides the value {in_file} of \

@@ -76,6 +76,7 @@ impl<S: StoredShard> ShardLoader<S> {
             min_one_batch: true,
             current_leader_epoch: LeaderEpoch::NONE,
             last_fetched_epoch: LeaderEpoch::NONE,
+            last_batch_crc: None,
         };
         let image = shared.image.load();
         let view = ImageView(&image);

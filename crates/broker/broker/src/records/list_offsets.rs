@@ -270,7 +270,7 @@ fn find_offset(
     }
     let log_failed = |error| LookupError::Read(ReadFailure::Log(error));
     let isolation = visibility.isolation;
-    if isolation != Isolation::Replica && hosted.is_restoring() {
+    if isolation != Isolation::Replica && hosted.awaits_remote_records() {
         return Err(LookupError::NotAvailable);
     }
     let first_unstable = hosted.first_unstable();

@@ -69,7 +69,7 @@ fn end_of_epoch(
     if let Err(failure) = hosted.check_epoch(LeaderEpoch(requested.current_leader_epoch)) {
         return undefined_end_offset(requested, error_map::read_error(&failure));
     }
-    if !matches!(hosted.replica.role(), Role::Leader(_)) {
+    if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.awaits_remote_records() {
         return undefined_end_offset(requested, ErrorCode::NotLeaderOrFollower);
     }
     match hosted.log.end_of_epoch(LeaderEpoch(requested.leader_epoch)) {

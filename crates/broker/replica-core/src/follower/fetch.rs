@@ -95,6 +95,7 @@ impl Replica {
         fetch_epoch: LeaderEpoch,
         fetch_offset: Offset,
         rejection: FetchRejection,
+        local_epochs: &LeaderEpochs,
     ) -> FollowerAction {
         let current = self.check_epoch(fetch_epoch) == EpochCheck::Current
             && fetch_offset == self.offsets.log_end;
@@ -113,7 +114,11 @@ impl Replica {
                 leader_log_start,
                 leader_log_end,
             } => {
-                if leader_log_end < self.offsets.log_end {
+                // The leader cannot compare an epoch above its own, and has no such records.
+                let mut epochs = local_epochs.entries().iter();
+                if let Some(unknown) = epochs.find(|it| it.epoch > fetch_epoch) {
+                    FollowerAction::Truncate(unknown.start_offset)
+                } else if leader_log_end < self.offsets.log_end {
                     FollowerAction::Truncate(leader_log_end)
                 } else if leader_log_start > self.offsets.log_end {
                     FollowerAction::Restart(leader_log_start)

@@ -135,6 +135,7 @@ fn fenced_follower_waits_for_new_metadata() {
         LeaderEpoch(6),
         Offset(20),
         FetchRejection::FencedLeaderEpoch,
+        &LeaderEpochs::new(),
     );
     assert_eq!(step, FollowerAction::AwaitMetadata);
     assert!(fixture.replica.follower().unwrap().is_awaiting_metadata());
@@ -151,9 +152,12 @@ fn offset_out_of_range_restarts_or_truncates_log() {
             leader_log_start,
             leader_log_end,
         };
-        fixture
-            .replica
-            .decide_on_fetch_rejection(LeaderEpoch(6), Offset(20), rejection)
+        fixture.replica.decide_on_fetch_rejection(
+            LeaderEpoch(6),
+            Offset(20),
+            rejection,
+            &LeaderEpochs::new(),
+        )
     };
     assert_eq!(action(30, 40), FollowerAction::Restart(Offset(30)));
     assert_eq!(action(0, 15), FollowerAction::Truncate(Offset(15)));

@@ -361,6 +361,7 @@ impl Replicas {
                 current_leader_epoch: position.leader_epoch.0,
                 fetch_offset: position.offset.0,
                 last_fetched_epoch: position.last_epoch.0,
+                last_batch_crc: position.last_batch_crc.map_or(-1, i64::from),
                 log_start_offset: position.log_start.0,
                 partition_max_bytes: i32::try_from(replica.fetch_bytes_max).unwrap_or(i32::MAX),
                 high_watermark: position.high_watermark.0,

@@ -360,6 +360,7 @@ mod tests {
             leader_epoch: LeaderEpoch(3),
             offset: Offset(offset),
             last_epoch: LeaderEpoch(3),
+            last_batch_crc: None,
             log_start: Offset::ZERO,
             high_watermark: Offset::ZERO,
             durability: Durability::PageCache,

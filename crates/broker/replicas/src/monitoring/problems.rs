@@ -158,6 +158,14 @@ impl Replicas {
                 "its log has leader epoch {epoch}, which is ahead of the metadata"
             )));
         }
+        if state.needs_remote_recovery {
+            problems.push(ReplicaProblem::RejectsWrites(format!(
+                "its log may lack uploaded records, and it waits for the catalogue and the object \
+                 store. To continue without them, run `highwater config set topic {} \
+                 unclean.leader.election.enable=true`",
+                hosted.name.topic
+            )));
+        }
         problems.extend(state.divergence.as_deref().cloned());
         if state.needs_copy() {
             problems.push(ReplicaProblem::Incomplete);

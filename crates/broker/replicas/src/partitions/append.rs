@@ -206,7 +206,7 @@ impl PartitionState {
         validated: Validated,
         brokers: &dyn BrokerView,
     ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
-        if self.is_restoring() {
+        if self.awaits_remote_records() {
             return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
         }
         let condition = self

@@ -110,10 +110,13 @@ impl Replicas {
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
         let applied =
             hosted.apply_assignment(cx.now, &assignment, &ImageView(image), &mut cx.effects);
-        if let Err(error) = applied {
-            cx.effects
-                .failed_directories
-                .push((hosted.directory(), error.to_string()));
+        match applied {
+            Ok(true) => self.start_remote_recovery(cx, &hosted),
+            Ok(false) => {}
+            Err(error) => {
+                let failure = (hosted.directory(), error.to_string());
+                cx.effects.failed_directories.push(failure);
+            }
         }
         self.log_reports
             .update(self.shared.id, &hosted, after, epoch_ahead);

@@ -14,8 +14,8 @@ use super::PartitionState;
 use crate::monitoring::losses::Elections;
 use crate::monitoring::problems::ReplicaProblem;
 
-/// Whether a follower may truncate its log.
-pub(super) enum TailStatus {
+/// Whether a replica may truncate its log.
+pub(crate) enum TailStatus {
     Released,
     /// Not until this job has finished.
     NeedsCopy(Arc<TailCopy>),
@@ -47,7 +47,7 @@ impl PartitionState {
     }
 
     /// Takes the next step in setting aside the records from `offset` on.
-    pub(super) fn set_tail_aside(
+    pub(crate) fn set_tail_aside(
         &mut self,
         now: Now,
         offset: Offset,
@@ -100,7 +100,7 @@ impl PartitionState {
     }
 
     /// Drops the state of a pending truncation, because it is done or the leader has changed.
-    pub(super) fn end_divergence(&mut self) {
+    pub(crate) fn end_divergence(&mut self) {
         self.divergence = None;
         self.log.cancel_set_aside();
     }

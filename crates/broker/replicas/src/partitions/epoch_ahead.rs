@@ -10,6 +10,7 @@ use super::HostedPartition;
 
 impl HostedPartition {
     /// Returns the log's latest epoch if broker `local` is the leader, but needs a higher epoch.
+    /// In any role, also notes whether the metadata has issued that epoch.
     pub(super) fn check_epoch_ahead(
         &self,
         local: BrokerId,
@@ -18,14 +19,16 @@ impl HostedPartition {
         let epoch = registration.leader_epoch;
         let mut state = self.lock();
         let was_ahead = state.epoch_ahead.take().is_some();
-        if registration.leader != local || !(was_ahead || epoch > state.replica.leader_epoch()) {
+        if !(was_ahead || epoch > state.replica.leader_epoch()) {
             return None;
         }
-        // A read error is handled when the replica starts to lead.
-        let mut latest = state.log.epochs().ok()?.latest()?.epoch;
-        if latest > epoch {
-            latest = state.log.verified_latest_epoch().ok()??;
+        // A read error is handled when the replica starts to lead or to fetch.
+        let mut latest = state.log.epochs().ok()?.latest().map(|it| it.epoch);
+        if latest > Some(epoch) {
+            latest = state.log.verified_latest_epoch().ok()?;
         }
+        state.unissued_epoch = latest.filter(|it| *it > epoch || latest == state.unissued_epoch);
+        let latest = latest.filter(|_| registration.leader == local)?;
         // After catching up, an equal epoch would be used by two different leaders.
         if latest < epoch || (latest == epoch && !was_ahead) {
             return None;

@@ -28,6 +28,8 @@ pub(crate) struct FetchPosition {
     pub(crate) leader_epoch: LeaderEpoch,
     pub(crate) offset: Offset,
     pub(crate) last_epoch: LeaderEpoch,
+    /// See [`super::ReadRequest::last_batch_crc`].
+    pub(crate) last_batch_crc: Option<u32>,
     pub(crate) log_start: Offset,
     pub(crate) high_watermark: Offset,
     pub(crate) durability: Durability,
@@ -171,12 +173,16 @@ impl HostedPartition {
         effects: &mut Effects,
     ) -> FetchOutcome {
         let (outcome, lost) = self.change(now, effects, |hosted| {
-            let action = hosted.replica.decide_on_fetch_rejection(
-                rejected.fetch_epoch,
-                rejected.fetch_offset,
-                rejected.rejection,
-            );
-            let action_result = hosted.execute_action(now, action, elections);
+            let RejectedFetch {
+                fetch_epoch,
+                fetch_offset,
+                rejection,
+            } = rejected;
+            let action = hosted.log.epochs().map(|epochs| {
+                let replica = &mut hosted.replica;
+                replica.decide_on_fetch_rejection(fetch_epoch, fetch_offset, rejection, epochs)
+            });
+            let action_result = action.and_then(|it| hosted.execute_action(now, it, elections));
             (
                 hosted.build_fetch_outcome(action_result, generations),
                 ReplicaEffects::default(),
@@ -241,11 +247,18 @@ impl PartitionState {
             });
         };
         let last = self.log.epochs()?.latest();
+        // A restored cluster may have reused the epoch before it noticed the rollback.
+        let is_suspect = last.is_some_and(|it| it.epoch < self.settings.last_rollback);
+        let last_batch_crc = match is_suspect && self.checked_leader.is_none() {
+            true => self.log.batch_crc_before(offsets.log_end)?,
+            false => None,
+        };
         let position = FetchPosition {
             leader,
             leader_epoch: self.replica.leader_epoch(),
             offset: offsets.log_end,
             last_epoch: last.map_or(LeaderEpoch::NONE, |last| last.epoch),
+            last_batch_crc,
             // The leader admits a follower to the ISR only if it reports at least the leader's log
             // start offset.
             log_start: self

@@ -36,6 +36,8 @@ pub struct PartitionSettings {
     pub(crate) replica: ReplicaSettings,
     /// `highwater.stray.max.percent`.
     pub(crate) stray_percent_max: u32,
+    /// See [`metadata::Image::last_rollback`].
+    pub(crate) last_rollback: LeaderEpoch,
 }
 
 /// A partition that has a replica on this broker.
@@ -79,10 +81,15 @@ pub struct PartitionState {
     pub(crate) is_last_resort_leader: bool,
     /// The log's latest leader epoch, while this replica is the leader but needs a higher epoch.
     pub(crate) epoch_ahead: Option<LeaderEpoch>,
+    /// The log's latest leader epoch, if it was found to be above the partition's. A rollback would
+    /// have raised that first, so the epoch is corrupt or from another partition.
+    pub(crate) unissued_epoch: Option<LeaderEpoch>,
     /// The leader's log start offset, if this replica has kept its records below that offset.
     pub(super) ignored_log_start: Option<Offset>,
     /// The leader epoch in which this replica last completed the restore of a deleted topic.
     pub(crate) restored_epoch: LeaderEpoch,
+    /// Whether this leader must compare its log with the uploaded records before it serves.
+    pub(crate) needs_remote_recovery: bool,
     /// The error of the last append as leader, if it failed because the log is inconsistent.
     pub(crate) append_error: Option<String>,
     /// Why this follower cannot truncate its log, while it waits for space.
@@ -117,9 +124,11 @@ impl HostedPartition {
             copy_epoch: LeaderEpoch::NONE,
             is_last_resort_leader: false,
             epoch_ahead: None,
+            unissued_epoch: None,
             ignored_log_start: None,
             restored_epoch: LeaderEpoch::NONE,
             completeness: Completeness::Unchecked,
+            needs_remote_recovery: false,
             append_error: None,
             divergence: None,
             appended_bytes: 0,
@@ -270,14 +279,14 @@ impl HostedPartition {
     }
 
     /// Applies committed metadata. A new leader writes its epoch to the log before serving any
-    /// request in that epoch.
+    /// request in that epoch. Returns whether the recovery of uploaded records must start.
     pub(crate) fn apply_assignment(
         self: &Arc<Self>,
         now: Now,
         assignment: &Assignment,
         brokers: &dyn BrokerView,
         effects: &mut Effects,
-    ) -> Result<(), LogError> {
+    ) -> Result<bool, LogError> {
         self.change(now, effects, |hosted| {
             let before = hosted.replica.leader_epoch();
             let was_leader = matches!(hosted.replica.role(), Role::Leader(_));
@@ -294,13 +303,16 @@ impl HostedPartition {
                 hosted.verifications.clear();
                 hosted.end_divergence();
             }
+            hosted.needs_remote_recovery &= is_leader;
             let assigned = if is_leader && epoch > before {
-                hosted.log.assign_epoch(epoch)
+                hosted.needs_remote_recovery |= hosted.may_lack_uploaded_records(assignment);
+                let assigned = hosted.log.assign_epoch(epoch);
+                assigned.map(|()| hosted.needs_remote_recovery)
             } else {
-                Ok(())
+                Ok(false)
             };
             if is_leader && replica_effects.proposal.is_none() {
-                replica_effects.proposal = hosted.replica.decide_recovered().proposal;
+                replica_effects.proposal = hosted.decide_recovered().proposal;
             }
             (assigned, replica_effects)
         })

@@ -27,6 +27,7 @@ mod transactions;
 pub use append::{AppendFailure, AppendInfo, NewBatch};
 pub(crate) use completeness::{Completeness, CopyReason};
 pub use deferred::DeferredLogs;
+pub(crate) use divergence::TailStatus;
 pub(crate) use follow::{
     FetchGenerations, FetchOutcome, FetchPosition, FetchedData, NextFetch, RejectedFetch,
 };

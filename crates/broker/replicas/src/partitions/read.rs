@@ -49,6 +49,8 @@ pub struct ReadRequest {
     pub current_leader_epoch: LeaderEpoch,
     /// Leader epoch of the last record that the reader has.
     pub last_fetched_epoch: LeaderEpoch,
+    /// Checksum of a follower's last batch, if its epoch may have been used twice.
+    pub last_batch_crc: Option<u32>,
 }
 
 #[derive(Debug)]
@@ -141,10 +143,12 @@ impl PartitionState {
         self.check_epoch(request.current_leader_epoch)?;
         let is_leader = matches!(self.replica.role(), Role::Leader(_));
         let is_served = match request.reader {
-            Reader::Follower(_) => is_leader,
+            Reader::Follower(_) => is_leader && !self.needs_remote_recovery,
             // As in Kafka, a consumer that may fetch from followers can also read the committed
             // records of a leaderless replica.
-            Reader::Consumer(it) => (is_leader || it.from_follower) && !self.is_restoring(),
+            Reader::Consumer(it) => {
+                (is_leader || it.from_follower) && !self.awaits_remote_records()
+            }
         };
         (is_served && !self.is_retired)
             .then_some(())
@@ -324,6 +328,25 @@ impl PartitionState {
             return Err(out_of_range());
         }
         let diverges = epoch < request.last_fetched_epoch || end_offset < request.offset;
-        Ok(diverges.then_some(DivergingEpoch { epoch, end_offset }))
+        match diverges {
+            true => Ok(Some(DivergingEpoch { epoch, end_offset })),
+            false => self.find_reused_epoch(request).map_err(ReadFailure::Log),
+        }
+    }
+
+    /// Returns the end of the preceding epoch if a follower has other records in its last one.
+    fn find_reused_epoch(
+        &mut self,
+        request: &ReadRequest,
+    ) -> Result<Option<DivergingEpoch>, LogError> {
+        let (Reader::Follower(_), Some(crc)) = (request.reader, request.last_batch_crc) else {
+            return Ok(None);
+        };
+        if (self.log.batch_crc_before(request.offset)?).is_none_or(|own| own == crc) {
+            return Ok(None);
+        }
+        let preceding = LeaderEpoch(request.last_fetched_epoch.0 - 1);
+        let end = self.log.end_of_epoch(preceding)?;
+        Ok(end.map(|EpochEnd { epoch, end_offset }| DivergingEpoch { epoch, end_offset }))
     }
 }

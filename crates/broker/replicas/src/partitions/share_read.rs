@@ -92,7 +92,7 @@ impl PartitionState {
             || !matches!(replica.role(), Role::Leader(_))
             || replica.leader_epoch() != request.leader_epoch
             || replica.may_be_stale()
-            || self.is_restoring()
+            || self.awaits_remote_records()
         {
             return Err(ReadFailure::NotLeader);
         }

@@ -172,6 +172,9 @@ impl PartitionState {
         origin: AppendOrigin,
         verification: Verification,
     ) -> Result<SequenceOutcome, AppendFailure> {
+        if append.transactional && self.has_lost_marker(append.producer_id) {
+            return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
+        }
         let producers = self.log.producers().map_err(AppendFailure::Log)?;
         let outcome = producers.check(append, origin);
         // Fencing comes before verification: a client recovers from INVALID_PRODUCER_EPOCH, but
@@ -202,6 +205,11 @@ impl PartitionState {
         batch: &Batch,
         brokers: &dyn BrokerView,
     ) -> Result<(CompletedWrite, ReplicaEffects), AppendFailure> {
+        if self.awaits_remote_records()
+            || marker.committed && self.has_lost_marker(marker.producer_id)
+        {
+            return Err(AppendFailure::Rejected(AppendRejection::NotLeader));
+        }
         let condition = self.replica.decide_append(Acks::AllInSync);
         let condition = condition.map_err(AppendFailure::Rejected)?;
         let end = TransactionEnd {

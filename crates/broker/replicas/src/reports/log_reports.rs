@@ -50,11 +50,20 @@ impl LogReports {
         if epoch_ahead.is_none() && !partition.needs_log_report(local) {
             return self.remove(key);
         }
-        let (end, has_lost_files) = {
-            let log = &mut hosted.lock().log;
-            (read_log_end(log), log.has_lost_files())
+        let (end, has_lost_files, unissued) = {
+            let state = &mut *hosted.lock();
+            let log = &mut state.log;
+            (
+                read_log_end(log),
+                log.has_lost_files(),
+                state.unissued_epoch,
+            )
         };
         let (last_epoch, end_offset) = match end {
+            // Once the partition has skipped such an epoch, only the length of the log counts.
+            Ok((epoch, end)) if Some(epoch) == unissued && epoch < partition.leader_epoch => {
+                (LeaderEpoch::NONE, end)
+            }
             Ok(end) => end,
             Err(error) => {
                 tracing::warn!(partition = %hosted.name, %error,

@@ -156,6 +156,7 @@ impl Shared {
             log: Arc::new(log),
             replica,
             stray_percent_max,
+            last_rollback: image.last_rollback(),
         }
     }
 }

@@ -18,9 +18,10 @@ use protocol::messages::list_offsets::{
 use protocol::offset_timestamps::EARLIEST;
 use records::Batch;
 use remote_format::{RemotePartition, catalogue};
-use tier_core::{Catalogue, LeaderStamp, RemoteLog};
+use tier_core::{Catalogue, Claims, LeaderStamp, RemoteLog};
 use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
+use super::catalogue_writer::Term;
 use super::status::{TierProblem, TierProblemKind};
 use super::task::{Signal, Task};
 use crate::Replicas;
@@ -43,6 +44,10 @@ pub(super) fn catalogue_problem(reason: impl std::fmt::Display) -> TierProblem {
     TierProblem::new(TierProblemKind::Catalogue, message)
 }
 
+fn reload_problem(failure: Option<TierProblem>) -> TierProblem {
+    failure.unwrap_or_else(|| catalogue_problem("it is being read again"))
+}
+
 pub(super) fn error_name(code: i16) -> &'static str {
     ErrorCode::from_code(code).map_or("an unknown error", ErrorCode::name)
 }
@@ -63,6 +68,14 @@ impl Shard {
             topic_id: topic.id,
             index: catalogue::partition_for(partition.topic_id, partition.partition, count),
         })
+    }
+
+    /// Returns the catalogue partition that `term` is about.
+    pub(super) fn led_in(term: Term) -> Self {
+        Self {
+            topic_id: term.topic_id,
+            index: term.partition,
+        }
     }
 
     pub(super) fn leader(self, image: &Image) -> BrokerId {
@@ -215,6 +228,27 @@ enum Fetched {
 }
 
 impl Replicas {
+    /// Returns the term in which this broker leads a catalogue partition. A new leader has none
+    /// until it exposes all committed records.
+    pub(super) fn catalogue_term(&self, index: PartitionIndex) -> Option<Term> {
+        let topic_id = catalogue_topic(&self.shared.image.load())?.id;
+        let hosted = self.partitions.get(topic_id, index)?;
+        let state = hosted.lock_unless_stalled()?;
+        state
+            .term()
+            .filter(|_| state.replica.may_report_latest_offset())
+    }
+
+    pub(super) fn catalogue_terms(&self) -> Vec<Term> {
+        let image = self.shared.image.load();
+        let partitions = catalogue_topic(&image)
+            .into_iter()
+            .flat_map(|it| it.partitions.iter());
+        let led = partitions.filter(|(_, it)| it.leader == self.shared.id);
+        led.filter_map(|(index, _)| self.catalogue_term(*index))
+            .collect()
+    }
+
     /// Starts to read a catalogue partition to its end. Returns the number of this request.
     pub(super) fn request_catalogue(&self, cx: &mut Context<'_>, shard: Shard) -> u64 {
         let number = {
@@ -262,7 +296,13 @@ impl Task {
         partition: &RemotePartition,
     ) -> Result<Arc<RemoteLog>, TierProblem> {
         let result = self.tiering.catalogue.log(shard, partition);
-        result.map_err(|it| it.unwrap_or_else(|| catalogue_problem("it is being read again")))
+        result.map_err(reload_problem)
+    }
+
+    /// Returns the claims of a catalogue partition, like [`Self::remote_log`].
+    pub(super) fn claims(&self, shard: Shard) -> Result<Arc<Claims>, TierProblem> {
+        let result = (self.tiering.catalogue).with_shard(shard, |it| Arc::clone(it.claims()));
+        result.map_err(reload_problem)
     }
 
     /// Asks a partition's leader for one of the special offsets of ListOffsets.

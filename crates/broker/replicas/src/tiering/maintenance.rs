@@ -1,12 +1,9 @@
 //! The periodic task of a tiered replica. It deletes local segments that have remote copies, and on
 //! the leader also applies the total retention and copies segments.
 
-use std::io::ErrorKind;
 use std::sync::Arc;
-use std::time::Duration;
 
-use environment::File;
-use partition_log::{LogError, Retention, SealedSegment};
+use partition_log::{LogError, SealedSegment};
 use remote_format::{RemotePartition, SegmentState};
 use replica_core::ReplicaEffects;
 use tier_core::{LeaderStamp, Lineage, RemoteLog, TotalRetention};
@@ -50,7 +47,7 @@ struct LeaderView {
     is_tiered: bool,
     discards_remote: bool,
     is_restoring: bool,
-    has_restored_transaction: bool,
+    has_remote_transaction: bool,
 }
 
 impl Replicas {
@@ -99,7 +96,7 @@ async fn report_log_start(task: &Task, hosted: &Arc<HostedPartition>) -> Result<
 async fn maintain(task: Task, hosted: Arc<HostedPartition>) {
     let mut failures = 0;
     while is_hosted(&task, &hosted).await {
-        match maintain_once(&task, &hosted, failures > 0).await {
+        match maintain_once(&task, &hosted).await {
             Ok(has_more) => {
                 task.note_success(&hosted);
                 failures = 0;
@@ -119,7 +116,7 @@ async fn maintain(task: Task, hosted: Arc<HostedPartition>) {
     });
 }
 
-async fn is_hosted(task: &Task, hosted: &HostedPartition) -> bool {
+pub(super) async fn is_hosted(task: &Task, hosted: &HostedPartition) -> bool {
     let (topic, partition, serial) = (hosted.topic_id, hosted.name.partition, hosted.serial);
     let find =
         move |replicas: &Replicas, _: &mut Context<'_>| replicas.partitions.get(topic, partition);
@@ -128,11 +125,7 @@ async fn is_hosted(task: &Task, hosted: &HostedPartition) -> bool {
 }
 
 /// Returns whether there may be more to do.
-async fn maintain_once(
-    task: &Task,
-    hosted: &Arc<HostedPartition>,
-    is_retry: bool,
-) -> Result<bool, TierProblem> {
+async fn maintain_once(task: &Task, hosted: &Arc<HostedPartition>) -> Result<bool, TierProblem> {
     let replica = TieredReplica::open(task, hosted).await?;
     replica.verify_remote_part().await?;
     replica.delete_local_segments().await?;
@@ -143,8 +136,8 @@ async fn maintain_once(
     if view.is_restoring {
         return replica.restore(view.term).await.map(|()| true);
     }
-    if view.has_restored_transaction {
-        replica.abort_restored_transactions().await?;
+    if view.has_remote_transaction {
+        replica.replace_lost_markers().await?;
     }
     let view = replica.apply_retention(view).await?;
     replica.summarize(&view.lineage)?;
@@ -156,7 +149,7 @@ async fn maintain_once(
             let now = task.now().instant;
             task.tiering
                 .with_partition(hosted, |tier| *tier.copying_since.get_or_insert(now));
-            replica.upload(&writer, segment, is_retry).await?;
+            replica.upload(&writer, segment).await?;
         }
         Step::Rest => return Ok(false),
     }
@@ -196,7 +189,10 @@ impl Task {
 }
 
 impl<'a> TieredReplica<'a> {
-    fn new(task: &'a Task, hosted: &'a Arc<HostedPartition>) -> Result<Self, TierProblem> {
+    pub(super) fn new(
+        task: &'a Task,
+        hosted: &'a Arc<HostedPartition>,
+    ) -> Result<Self, TierProblem> {
         let partition = hosted.remote_partition();
         let shard = Shard::of(&task.shared.image.load(), &partition)?;
         Ok(Self {
@@ -267,7 +263,7 @@ impl<'a> TieredReplica<'a> {
         match changed.await {
             Some(Some(result)) => self.check_log_result(result).await,
             Some(None) => Err(TierProblem::local("the replica is closed")),
-            None => Err(TierProblem::local("the replica's disk is stalled")),
+            None => Err(TierProblem::stalled()),
         }
     }
 
@@ -286,31 +282,6 @@ impl<'a> TieredReplica<'a> {
             TierProblem::local(error)
         };
         Err(self.task.with(report).await)
-    }
-
-    /// Deletes the local segments that exceed the local retention and have verified copies.
-    async fn delete_local_segments(&self) -> Result<(), TierProblem> {
-        loop {
-            let (tiering, shard, partition) = (
-                Arc::clone(&self.task.tiering),
-                self.shard,
-                self.partition.clone(),
-            );
-            let deleted = self.change(move |state, now| {
-                let lineage = state.lineage()?;
-                let log = tiering.catalogue.log(shard, &partition);
-                let copied_end = log.map(|it| it.copied_end(lineage.local_start, &lineage));
-                let files = state.delete_copied_segment(copied_end.unwrap_or_default(), now)?;
-                Ok((files, state.log.take_removal(now.instant)))
-            });
-            let (files, removal) = deleted.await?;
-            self.check_log_result(removal.run()).await?;
-            if files.is_empty() {
-                return Ok(());
-            }
-            let flushed = files.iter().try_for_each(|file| flush(&**file));
-            self.check_log_result(flushed).await?;
-        }
     }
 
     fn summarize(&self, lineage: &Lineage) -> Result<(), TierProblem> {
@@ -360,18 +331,14 @@ impl<'a> TieredReplica<'a> {
         if let Some(id) = self.with_log(|log| log.partly_deleted_segment(lineage))? {
             return Ok(Step::ReportStart(id));
         }
-        let next = self.change(move |state, now| state.next_segment_to_copy(copied_end, now));
+        let is_urgent = self.with_log(|log| log.ends_with_replaced_records(lineage))?;
+        let next = self.change(move |state, now| {
+            if is_urgent && state.copies_segments() {
+                state.log.seal_segment_at(copied_end, now)?;
+            }
+            state.next_segment_to_copy(copied_end, now)
+        });
         Ok(next.await?.map_or(Step::Rest, Step::Copy))
-    }
-}
-
-/// Flushes a file. It is gone if its log was deleted or moved meanwhile, which is no disk failure.
-fn flush(file: &dyn File) -> Result<(), LogError> {
-    match file.sync_data() {
-        Err(error) if error.kind() != ErrorKind::NotFound => {
-            Err(LogError::storage("flushing a log's files", error))
-        }
-        _ => Ok(()),
     }
 }
 
@@ -396,7 +363,7 @@ impl PartitionState {
     }
 
     fn leader_view(&mut self, now: Now) -> Result<Option<LeaderView>, LogError> {
-        let Some(term) = self.term() else {
+        let Some(term) = self.term().filter(|_| !self.needs_remote_recovery) else {
             return Ok(None);
         };
         let config = Arc::clone(self.log.config());
@@ -412,38 +379,19 @@ impl PartitionState {
             is_tiered: self.log.is_tiered(),
             discards_remote: config.discards_remote,
             is_restoring: self.is_restoring(),
-            has_restored_transaction: self.has_restored_transaction(),
+            has_remote_transaction: self.has_remote_transaction(),
         }))
     }
 
     /// A broker's default `log.cleanup.policy` can make a tiered topic compacted.
-    fn copies_segments(&self) -> bool {
+    pub(super) fn copies_segments(&self) -> bool {
         let config = self.log.config();
         config.tiered && !config.compacted && !self.settings.topic.remote.copy_disabled
     }
 
-    fn delete_copied_segment(
-        &mut self,
-        copied_end: Offset,
-        now: Now,
-    ) -> Result<Vec<Arc<dyn File>>, LogError> {
-        let remote = &self.settings.topic.remote;
-        if !self.copies_segments() {
-            return Ok(Vec::new());
-        }
-        let limits = Retention {
-            time: (remote.local_retention_ms).map(|it| Duration::from_millis(it.unsigned_abs())),
-            bytes: remote.local_retention_bytes,
-        };
-        // Until a follower has compared its log with the leader's, its tail may be truncated.
-        let committed = self.replica.offsets().high_watermark;
-        self.log
-            .delete_copied_segment(copied_end.min(committed), limits, now)
-    }
-
     /// Returns the sealed segment at `offset` if all its transactions have ended, and it has waited
     /// for as long as `remote.copy.lag.*` asks.
-    fn next_segment_to_copy(
+    pub(super) fn next_segment_to_copy(
         &mut self,
         offset: Offset,
         now: Now,

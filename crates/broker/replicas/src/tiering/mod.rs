@@ -8,7 +8,9 @@
 //! | `maintenance` | every replica | Local retention; on the leader also total retention |
 //! | `upload` | a leader | Copies a segment |
 //! | `restore` | a new topic's leader | Takes over the objects of a deleted topic |
+//! | `recovery` | an uncleanly elected leader | Continues the log after the uploaded records |
 //! | `rebuild` | a follower | Continues the log after the records that are only remote |
+//! | `ownership` | a catalogue partition's leader | Claims the store |
 //! | `purge` | a catalogue partition's leader | Deletes objects |
 //! | `catalogue` | any broker | Reads `__remote_log_metadata` when another task asks for it |
 //! | `downloads` | any broker | Fills the cache for `read` and `time_lookup` |
@@ -18,13 +20,18 @@
 mod catalogue;
 mod catalogue_writer;
 mod downloads;
+mod local_retention;
+mod lost_markers;
 mod maintenance;
 mod metrics;
+mod ownership;
 mod purge;
 mod read;
 mod rebuild;
+mod recovery;
 mod responses;
 mod restore;
+mod source;
 mod status;
 mod store;
 mod task;
@@ -65,6 +72,8 @@ pub(crate) struct Tiering {
     removed_topics: purge::RemovedTopics,
     /// By catalogue partition.
     purges: Mutex<BTreeMap<PartitionIndex, purge::PurgeState>>,
+    ownership: ownership::OwnershipChecks,
+    confirmations: task::Slots,
     uploads: task::Slots,
     copy_quota: Mutex<ByteQuota>,
     deletions: task::Slots,
@@ -93,6 +102,8 @@ impl Tiering {
             partitions: Mutex::default(),
             removed_topics: purge::RemovedTopics::default(),
             purges: Mutex::default(),
+            ownership: ownership::OwnershipChecks::default(),
+            confirmations: task::Slots::default(),
             uploads: task::Slots::default(),
             copy_quota: Mutex::default(),
             deletions: task::Slots::default(),
@@ -139,6 +150,7 @@ impl Replicas {
         for hosted in &partitions {
             self.start_tier_maintenance(cx, hosted);
         }
+        self.check_ownership(cx);
         self.start_purges(cx);
         self.tiering.downloads.release_idle(cx.now.instant);
         self.schedule_tiering(cx);
@@ -154,6 +166,7 @@ impl Replicas {
         if delta.changes_broker_settings() {
             let config = self.shared.live_config(&self.shared.image.load());
             self.tiering.settings.store(Arc::new(config.tiering));
+            self.check_ownership(cx);
         }
         let removals = delta.removed_topics.values();
         for removal in removals.filter(|it| it.cause == metadata::RemovalCause::ByRecord) {

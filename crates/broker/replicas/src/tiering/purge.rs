@@ -23,7 +23,6 @@ use super::status::{TierProblem, TierProblemKind};
 use super::task::Task;
 use crate::Replicas;
 use crate::locked;
-use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::sync::Mutex;
 
@@ -64,13 +63,15 @@ impl Tiering {
 }
 
 impl Replicas {
-    /// Returns why deletions keep failing, if this broker leads the catalogue partition.
+    /// Returns why objects are not deleted, if this broker leads the catalogue partition.
     pub(super) fn purge_problem(&self, index: PartitionIndex) -> Option<TierProblem> {
-        let image = self.shared.image.load();
-        let leader = catalogue_topic(&image)?.partitions.get(&index)?.leader;
-        let (count, problem) = self.tiering.with_purge(index, |it| it.failures.clone())?;
-        (leader == self.shared.id && count >= FAILURES_BEFORE_REPORT)
-            .then(|| TierProblem::new(TierProblemKind::Deletion, problem.message))
+        let term = self.catalogue_term(index)?;
+        let problem = self.tiering.ownership.may_delete(term).err();
+        problem.filter(TierProblem::is_ownership).or_else(|| {
+            let (count, problem) = self.tiering.with_purge(index, |it| it.failures.clone())?;
+            (count >= FAILURES_BEFORE_REPORT)
+                .then(|| TierProblem::new(TierProblemKind::Deletion, problem.message))
+        })
     }
 
     /// Returns a line `PARTITION KIND DESCRIPTION` for each partition of a topic that has objects
@@ -121,27 +122,9 @@ impl Replicas {
     pub(super) fn start_purges(&self, cx: &mut Context<'_>) {
         let now = cx.now.instant;
         locked(&self.tiering.removed_topics.0).retain(|_, it| now < it.at + REMOVAL_MEMORY);
-        let image = self.shared.image.load();
-        let Some(topic) = catalogue_topic(&image) else {
-            return;
-        };
-        for (&index, partition) in topic.partitions.iter() {
-            // A new leader may not expose all committed records yet.
-            let hosted = self.partitions.get(topic.id, index);
-            let is_ready = |it: &HostedPartition| {
-                it.lock_unless_stalled()
-                    .is_some_and(|it| it.replica.may_report_latest_offset())
-            };
-            let claim = |it: &mut PurgeState| !std::mem::replace(&mut it.is_running, true);
-            if partition.leader == self.shared.id
-                && hosted.as_deref().is_some_and(is_ready)
-                && self.tiering.with_purge(index, claim)
-            {
-                let term = Term {
-                    topic_id: topic.id,
-                    partition: index,
-                    epoch: partition.leader_epoch,
-                };
+        for term in self.catalogue_terms() {
+            let begin = |it: &mut PurgeState| !std::mem::replace(&mut it.is_running, true);
+            if self.tiering.with_purge(term.partition, begin) {
                 self.spawn(cx, |task| run(task, term));
             }
         }
@@ -149,10 +132,7 @@ impl Replicas {
 }
 
 async fn run(task: Task, term: Term) {
-    let shard = Shard {
-        topic_id: term.topic_id,
-        index: term.partition,
-    };
+    let shard = Shard::led_in(term);
     let purge = Purge {
         task: &task,
         shard,
@@ -181,6 +161,12 @@ impl Purge<'_> {
         task.refresh_catalogue(self.shard).await?;
         for partition in self.unmarked_partitions() {
             self.mark(&partition, PartitionDeleteState::Marked).await?;
+        }
+        match task.tiering.ownership.may_delete(self.term) {
+            Ok(false) => return Ok(()),
+            Err(problem) if problem.is_ownership() => return Err(problem),
+            // Other failures matter only if a deletion is due.
+            Ok(true) | Err(_) => {}
         }
         let (settings, now) = (task.tiering.settings(), task.now());
         let delay = settings.keep_deleted;
@@ -279,6 +265,9 @@ impl Purge<'_> {
         if is_being_restored(&task.shared.image.load(), partition.topic_id) {
             return Ok(());
         }
+        self.require_ownership()?;
+        // Deletions also succeed in an unmounted volume.
+        task.verify_store(self.shard).await?;
         if self.log(partition)?.is_purge_due(delay, task.now().wall) {
             self.mark(partition, PartitionDeleteState::Started).await?;
         }
@@ -329,8 +318,18 @@ impl Purge<'_> {
         problems.pop().map_or(Ok(()), Err)
     }
 
+    fn require_ownership(&self) -> Result<(), TierProblem> {
+        match self.task.tiering.ownership.may_delete(self.term)? {
+            true => Ok(()),
+            false => Err(TierProblem::local(
+                "the claim on the store is being renewed",
+            )),
+        }
+    }
+
     async fn delete(&self, keys: impl Iterator<Item = String>) -> Result<(), TierProblem> {
         for key in keys {
+            self.require_ownership()?;
             let deleted = self.task.store(StoreRequest::Delete { key }).await;
             self.task
                 .tiering

@@ -11,32 +11,18 @@ use partition_log::{LogError, RemoteState};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, RemotePartition, SegmentMetadata, SegmentState};
 use replica_core::Role;
-use tier_core::{CorruptObject, Lineage, SegmentIndexes};
-use types::{LeaderEpoch, Now, Offset};
+use types::Now;
 
-use super::catalogue::Shard;
 use super::catalogue_writer::{CatalogueWriter, Term};
 use super::maintenance::TieredReplica;
+use super::source::Source;
 use super::status::TierProblem;
 use super::upload;
-use crate::Replicas;
-use crate::partitions::{Marker, PartitionState};
-use crate::runtime::context::Context;
-use crate::runtime::shared::ImageView;
-use crate::waiting::Waiter;
-
-/// The readable part of a deleted partition.
-struct Source {
-    partition: RemotePartition,
-    /// Oldest first.
-    segments: Vec<Arc<SegmentMetadata>>,
-    /// The state after the last segment.
-    state: RemoteState,
-}
+use crate::partitions::PartitionState;
 
 impl PartitionState {
     /// Returns whether this is a leader that must restore its records before it serves clients.
-    pub fn is_restoring(&self) -> bool {
+    pub(super) fn is_restoring(&self) -> bool {
         self.settings.topic.remote.restore_from.is_some()
             && self.log.config().tiered
             && matches!(self.replica.role(), Role::Leader(_))
@@ -44,27 +30,12 @@ impl PartitionState {
             && self.log.log_start_offset() == self.log.log_end_offset()
     }
 
-    /// Returns whether the record at `offset` came from the deleted topic, as long as the restore's
-    /// setting exists.
-    fn is_restored(&self, offset: Offset) -> bool {
-        let epoch = self
-            .log
-            .loaded_epochs()
-            .and_then(|it| it.epoch_for_offset(offset));
-        let source = self.settings.topic.remote.restore_from.as_ref();
-        source
-            .zip(epoch)
-            .is_some_and(|(source, epoch)| epoch < source.leader_epoch)
-    }
-
-    /// Returns whether a restored transaction has no committed marker yet.
-    pub(super) fn has_restored_transaction(&mut self) -> bool {
-        self.first_unstable()
-            .is_some_and(|first| self.is_restored(first))
-    }
-
-    /// Continues the leader's empty log after the restored records, if there are any.
-    fn finish_restore(&mut self, state: Option<RemoteState>, now: Now) -> Result<(), LogError> {
+    /// Continues the leader's log after the restored records, if there are any.
+    pub(super) fn finish_restore(
+        &mut self,
+        state: Option<RemoteState>,
+        now: Now,
+    ) -> Result<(), LogError> {
         let epoch = self.replica.leader_epoch();
         if let Some(mut state) = state {
             // Retention may have moved the start of the log under an earlier leader.
@@ -102,7 +73,21 @@ impl TieredReplica<'_> {
             topic_id: from.topic_id,
             partition: self.partition.partition,
         };
-        let source = self.find_source(partition, term.epoch).await?;
+        if (self
+            .task
+            .shared
+            .image
+            .load()
+            .topics()
+            .by_id(partition.topic_id))
+        .is_some()
+        {
+            return Err(TierProblem::local(
+                "the source of the restore has not been deleted",
+            ));
+        }
+        let is_older = |epoch, _| epoch < Some(term.epoch);
+        let source = self.task.find_source(&partition, is_older).await?;
         let state = match source.filter(|it| it.state.offsets.end > log_end) {
             Some(source) => Some(self.copy_source(source, term).await?),
             None => None,
@@ -122,81 +107,6 @@ impl TieredReplica<'_> {
                 "restored the records of a deleted topic");
         }
         Ok(())
-    }
-
-    /// Finds the newest segment whose objects exist, and the segments of its lineage.
-    async fn find_source(
-        &self,
-        partition: RemotePartition,
-        epoch: LeaderEpoch,
-    ) -> Result<Option<Source>, TierProblem> {
-        let task = self.task;
-        let shard = {
-            let image = task.shared.image.load();
-            if image.topics().by_id(partition.topic_id).is_some() {
-                return Err(TierProblem::local(
-                    "the source of the restore has not been deleted",
-                ));
-            }
-            Shard::of(&image, &partition)?
-        };
-        task.refresh_catalogue(shard).await?;
-        let log = task.remote_log(shard, &partition)?;
-        let last_epoch = |it: &SegmentMetadata| it.epochs.last().map(|(epoch, _)| *epoch);
-        let finished = log.finished_from(log.reported_start());
-        let mut candidates: Vec<_> = finished.filter(|it| last_epoch(it) < Some(epoch)).collect();
-        candidates.sort_by_key(|it| (last_epoch(it), it.end_offset));
-        while let Some(last) = candidates.pop() {
-            let read = |it: &SegmentIndexes| Ok((it.epochs()?, it.producers()?));
-            let state = task.read_indexes(&log.partition, last, read).await;
-            let (epochs, producers) =
-                match self.check_objects(&log.partition, last).await.and(state) {
-                    Err(problem) if problem.is_loss() => continue,
-                    state => state?,
-                };
-            let end = last.end_offset.next();
-            let lineage = Lineage {
-                epochs,
-                log_start: log.reported_start(),
-                local_start: end,
-                log_end: end,
-            };
-            let slices = log.slices(lineage.log_start, &lineage);
-            let segments = slices.map(|it| it.segment).collect();
-            let (offsets, epochs) = (lineage.log_start..end, lineage.epochs);
-            let state = RemoteState {
-                offsets,
-                epochs,
-                producers,
-            };
-            let partition = log.partition.clone();
-            return Ok(Some(Source {
-                partition,
-                segments,
-                state,
-            }));
-        }
-        Ok(None)
-    }
-
-    /// Fails if an object of a segment is missing, its indexes are corrupt or its log is cut off.
-    async fn check_objects(
-        &self,
-        source: &RemotePartition,
-        segment: &Arc<SegmentMetadata>,
-    ) -> Result<(), TierProblem> {
-        let expected = self
-            .task
-            .read_indexes(source, segment, |it| Ok(it.stored_size()))
-            .await?;
-        let key = object_key(source, segment.start_offset, segment.id, ObjectKind::Log);
-        match self.task.size_of(&key).await? {
-            size if size == expected => Ok(()),
-            size => {
-                let reason = CorruptObject(format!("it has {size} bytes instead of {expected}"));
-                Err(TierProblem::corrupt(&key, &reason))
-            }
-        }
     }
 
     /// Copies the segments that still exist. Returns the state from the first of them on.
@@ -252,7 +162,8 @@ impl TieredReplica<'_> {
             segment.start_offset,
             self.task.shared.random_id(),
         );
-        self.check_objects(source, segment).await?;
+        task.verify_store(self.shard).await?;
+        task.check_objects(source, segment).await?;
         let mut objects = Vec::new();
         for kind in ObjectKind::ALL {
             let from = object_key(source, start, segment.id, kind);
@@ -278,34 +189,5 @@ impl TieredReplica<'_> {
         }
         writer.update(&[id], SegmentState::CopyFinished).await?;
         self.expect_state(id, SegmentState::CopyFinished)
-    }
-
-    /// Aborts the restored transactions whose markers were never uploaded. They would block
-    /// `read_committed` consumers forever.
-    pub(super) async fn abort_restored_transactions(&self) -> Result<(), TierProblem> {
-        let hosted = Arc::clone(self.hosted);
-        let abort = move |replicas: &Replicas, cx: &mut Context<'_>| {
-            let image = replicas.shared.image.load();
-            for open in hosted.open_transactions_if_leader() {
-                if !hosted.lock().is_restored(open.first_offset) {
-                    continue;
-                }
-                let marker = Marker {
-                    producer_id: open.producer_id,
-                    producer_epoch: open.producer_epoch,
-                    is_epoch_bumped: false,
-                    coordinator_epoch: open.coordinator_epoch,
-                    committed: false,
-                };
-                let (view, waiter) = (ImageView(&image), || Waiter::Nobody);
-                let appended =
-                    hosted.append_marker(cx.now, &marker, waiter, &view, &mut cx.effects);
-                appended.map_err(|it| format!("cannot abort a restored transaction: {it:?}"))?;
-                tracing::warn!(partition = %hosted.name, first_offset = %open.first_offset,
-                    "aborted a restored transaction whose outcome is lost");
-            }
-            Ok::<(), String>(())
-        };
-        self.task.with(abort).await.map_err(TierProblem::local)
     }
 }

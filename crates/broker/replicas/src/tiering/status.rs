@@ -31,6 +31,10 @@ pub(super) enum TierProblemKind {
     Deletion,
     /// The log has remote records, but its topic has lost `remote.storage.enable`.
     NotEnabled,
+    /// The store is not the one that the catalogue describes.
+    WrongStore,
+    /// A copy of the cluster uses the same store.
+    SharedStore,
 }
 
 impl TierProblemKind {
@@ -43,6 +47,8 @@ impl TierProblemKind {
             Self::Local => "remote_task_failing",
             Self::Deletion => "remote_deletion_failing",
             Self::NotEnabled => "remote_storage_not_enabled",
+            Self::WrongStore => "remote_store_mismatch",
+            Self::SharedStore => "remote_store_shared",
         }
     }
 }
@@ -62,6 +68,10 @@ impl TierProblem {
 
     pub(super) fn local(message: impl ToString) -> Self {
         Self::new(TierProblemKind::Local, message)
+    }
+
+    pub(super) fn stalled() -> Self {
+        Self::local("the replica's disk is stalled")
     }
 
     pub(super) fn corrupt(key: &str, reason: &CorruptObject) -> Self {
@@ -99,6 +109,14 @@ impl TierProblem {
         matches!(
             self.kind,
             TierProblemKind::Store | TierProblemKind::Catalogue
+        )
+    }
+
+    /// Returns whether the store may belong to another cluster.
+    pub(super) fn is_ownership(&self) -> bool {
+        matches!(
+            self.kind,
+            TierProblemKind::WrongStore | TierProblemKind::SharedStore
         )
     }
 
@@ -161,6 +179,8 @@ pub(super) struct PartitionTier {
     pub(super) rejected_copy: Option<(Term, Uuid)>,
     /// Why the maintenance keeps failing.
     pub(super) task_problem: Option<TierProblem>,
+    /// The number of consecutive passes that could not confirm a copy, and the last reason.
+    pub(super) confirmation_failures: Option<(u32, TierProblem)>,
     pub(super) rebuild_failures: Option<RebuildFailures>,
     /// Why a read at this offset failed. It is kept until the offset is read or deleted.
     pub(super) read_problem: Option<(Offset, TierProblem)>,
@@ -197,11 +217,14 @@ impl PartitionTier {
         let rebuild = self.rebuild_failures.as_ref();
         let rebuild =
             rebuild.filter(|it| it.count >= FAILURES_BEFORE_REPORT && it.fetch.is_current(state));
+        let unconfirmed = self.confirmation_failures.as_ref();
+        let unconfirmed = unconfirmed.filter(|(count, _)| *count >= FAILURES_BEFORE_REPORT);
         (missing
             .filter(|it| *it >= log_start)
             .map(TierProblem::no_segment))
         .or_else(|| unread.map(|(_, problem)| problem.clone()))
         .or_else(|| self.task_problem.clone())
+        .or_else(|| unconfirmed.map(|(_, problem)| problem.clone()))
         .or_else(|| rebuild.map(|it| it.last.clone()))
         .or_else(|| {
             let local_start = state.log.local_start_offset();
@@ -262,13 +285,13 @@ impl Replicas {
         let mut state = hosted
             .may_have_remote_segments()
             .then(|| hosted.lock_unless_stalled())??;
-        let has_restored_transaction = state.has_restored_transaction();
+        let has_remote_transaction = state.has_remote_transaction();
         let remote = Some(&state.settings.topic.remote).filter(|_| state.log.is_tiered())?;
         let local_start = state.log.local_start_offset();
         // Once the restored records are committed, every ISR member has rebuilt its log.
         let is_finished = state.replica.leader().is_some()
             && !state.is_restoring()
-            && !has_restored_transaction
+            && !has_remote_transaction
             && state.replica.offsets().high_watermark >= local_start;
         Some(self.tiering.with_partition(hosted, |tier| {
             let copied_end = tier

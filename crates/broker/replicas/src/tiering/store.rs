@@ -116,6 +116,13 @@ impl Task {
         }
     }
 
+    pub(super) async fn exists(&self, key: &str) -> Result<bool, TierProblem> {
+        match self.size_of(key).await {
+            Err(problem) if problem.kind == TierProblemKind::MissingObject => Ok(false),
+            size => size.map(|_| true),
+        }
+    }
+
     /// Fails unless the object exists and has the expected size.
     pub(super) async fn verify_size(&self, key: &str, expected: u64) -> Result<(), TierProblem> {
         let reason = match self.size_of(key).await {

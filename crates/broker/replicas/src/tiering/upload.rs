@@ -20,7 +20,7 @@ use types::{LeaderEpoch, Offset, Uuid};
 
 use super::catalogue_writer::{CatalogueWriter, Term};
 use super::maintenance::TieredReplica;
-use super::status::{TierProblem, TierProblemKind};
+use super::status::TierProblem;
 use super::store::describe_failure;
 use crate::locked;
 
@@ -50,15 +50,13 @@ impl TieredReplica<'_> {
         &self,
         writer: &CatalogueWriter<'_>,
         segment: SealedSegment,
-        is_retry: bool,
     ) -> Result<(), TierProblem> {
         let tiering = &self.task.tiering;
         let limit = concurrency(&tiering.settings());
         let work = async {
             self.wait_for_quota().await;
-            if is_retry {
-                self.probe_store(segment.offsets.start).await?;
-            }
+            // This also spares an outage the disk reads and the catalogue records.
+            self.task.verify_store(self.shard).await?;
             self.copy_segment(writer, segment).await
         };
         let copied = self.task.in_slot(&tiering.uploads, limit, work).await;
@@ -99,20 +97,6 @@ impl TieredReplica<'_> {
             return Err(describe_failure(&request, &error));
         }
         task.verify_size(&key, size).await
-    }
-
-    /// Fails while the store is down, so that an outage costs no disk reads or catalogue records.
-    async fn probe_store(&self, offset: Offset) -> Result<(), TierProblem> {
-        let key = object_key(
-            &self.partition,
-            offset,
-            Uuid::default(),
-            ObjectKind::Manifest,
-        );
-        match self.task.size_of(&key).await {
-            Err(problem) if problem.kind != TierProblemKind::MissingObject => Err(problem),
-            _ => Ok(()),
-        }
     }
 
     /// Returns the size of the segment.

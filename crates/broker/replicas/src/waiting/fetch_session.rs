@@ -56,6 +56,8 @@ pub struct SessionPartition {
     pub current_leader_epoch: LeaderEpoch,
     /// Leader epoch of the last record that the reader has.
     pub last_fetched_epoch: LeaderEpoch,
+    /// Checksum of a follower's last batch, if its epoch may have been used twice.
+    pub last_batch_crc: Option<u32>,
     /// The follower's log start offset.
     pub log_start: Offset,
     /// The high watermark and log start offset that the reader already knows.

@@ -144,6 +144,15 @@ fn unfinished_copy_is_deleted_only_once_another_has_its_records() {
 }
 
 #[test]
+fn unfinished_copy_of_discarded_records_expires() {
+    let mut fixture = Fixture::default();
+    fixture.start(1, &[(0, 200)], 300);
+    let lineage = lineage(&[(0, 0), (1, 100)], 0, 150);
+    let at = |now| obsolete(&fixture, &lineage, retention(Some(1000), None, now));
+    assert_eq!((at(1000), at(2000)), (vec![], vec![1]));
+}
+
+#[test]
 fn deleted_records_raise_the_start_but_missing_ones_do_not() {
     let mut fixture = Fixture::default();
     fixture.copy(3, &[(0, 200)], 300);

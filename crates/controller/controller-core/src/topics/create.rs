@@ -269,9 +269,9 @@ fn choose_min_isr(cluster: Cluster<'_>, topic: &NewTopic, replicas: usize, confi
     }
     if replicas >= SAFE_MIN_ISR_REPLICATION_FACTOR
         && !config.contains_key(MIN_IN_SYNC_REPLICAS)
-        && !has_cluster_min_isr(cluster)
+        && let Some(minimum) = default_min_isr_override(cluster)
     {
-        config.insert(MIN_IN_SYNC_REPLICAS.into(), SAFE_MIN_ISR.into());
+        config.insert(MIN_IN_SYNC_REPLICAS.into(), minimum.into());
     } else if topic.has_broker_min_isr && is_broker_min_isr_superseded(cluster, config) {
         // An override would hide later changes of the cluster-wide value.
         config.remove(MIN_IN_SYNC_REPLICAS);
@@ -284,6 +284,17 @@ fn choose_min_isr(cluster: Cluster<'_>, topic: &NewTopic, replicas: usize, confi
     {
         config.insert(MIN_IN_SYNC_REPLICAS.into(), highest.to_string().into());
     }
+}
+
+/// Returns the minimum for a replicated topic whose leaders would otherwise use the built-in one.
+fn default_min_isr_override(cluster: Cluster<'_>) -> Option<String> {
+    if !has_cluster_min_isr(cluster) {
+        return Some(SAFE_MIN_ISR.to_owned());
+    }
+    // No leader reads the file of a dedicated controller.
+    let is_dedicated = !cluster.settings.node_config.as_ref()?.roles.broker;
+    let in_file = cluster.settings.min_in_sync_replicas.filter(|it| *it > 1)?;
+    (is_dedicated && stored_min_isr(cluster).is_none()).then(|| in_file.to_string())
 }
 
 /// Returns the only default `min.insync.replicas` that all leaders inherit. The controller's own

@@ -290,7 +290,13 @@ impl Decide for UpdateFeaturesRequest {
                 upgrade_type,
             });
         }
-        match decide_update_features(context.cluster(), &updates, self.validate_only) {
+        // Enabling the ELR stores a cluster-wide minimum, which must not lower that of any broker.
+        let mut cluster = context.cluster();
+        let mut settings = cluster.settings.clone();
+        let reported = context.sessions.highest_static_min_isr();
+        settings.min_in_sync_replicas = settings.min_in_sync_replicas.max(reported);
+        cluster.settings = &settings;
+        match decide_update_features(cluster, &updates, self.validate_only) {
             Ok(decision) => {
                 // Version 2 and later omit the per-feature results, because the update is atomic.
                 let results = self.feature_updates.iter().filter(|_| version < 2);

@@ -312,6 +312,7 @@ impl State {
             heartbeat_interval: interval_ms.filter(|ms| *ms > 0).map(Duration::from_millis),
             is_metadata_stalled: heartbeat.metadata_stalled,
             yields_to_elr: heartbeat.yields_to_elr,
+            static_min_isr: Some(heartbeat.static_min_isr).filter(|it| *it > 0),
         };
         self.sessions.set_report(broker, report, now.instant);
         if !heartbeat.unreachable_brokers.is_empty() {

@@ -58,6 +58,8 @@ pub(crate) enum ClusterCommand {
     DeclareRestore(DeclareRestoreCommand),
     /// Accept that the metadata was rolled back, after checking the ACLs, users and settings.
     AcceptHistory,
+    /// Let a restored cluster upload to and delete from the object store of tiered storage.
+    TakeStore(Confirmation),
     /// Import a stopped Kafka 3 cluster whose metadata is in ZooKeeper.
     ImportZookeeper(ImportCommand),
     /// Return a stopped cluster whose metadata is in ZooKeeper to Kafka 3.9.

@@ -1,4 +1,5 @@
-//! `highwater cluster declare-restore` and `accept-history`: the operator's steps after a restore.
+//! The operator's steps after a restore: `highwater cluster declare-restore`, `accept-history` and
+//! `take-store`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,10 +9,12 @@ use environment::Write;
 use environment_os::OsDisk;
 use metadata::UNACCEPTED_ROLLBACK;
 use partition_log::LogDirectory;
+use remote_format::claims::TAKEOVER_SETTING;
 use serde_json::json;
 use settings::BrokerConfig;
 
-use crate::cli::arguments::DeclareRestoreCommand;
+use crate::cli::arguments::{Confirmation, DeclareRestoreCommand};
+use crate::cli::confirm::{self, Prompt};
 use crate::cli::failure::FAILED;
 use crate::cli::output::Output;
 use crate::cli::zookeeper_client::ZookeeperClient;
@@ -99,4 +102,26 @@ pub(super) fn accept(cluster: &mut Cluster, output: &Output) -> Result<(), Failu
         None => "accepted the rollback".to_owned(),
     };
     output.print_result(&text, &json!({"accepted": true}))
+}
+
+pub(super) fn take_store(
+    confirmation: Confirmation,
+    cluster: &mut Cluster,
+    output: &Output,
+) -> Result<(), Failure> {
+    const RISK: &str = "this cluster may then delete objects that a copy of it still needs";
+    let time = views::position::now_ms();
+    let change = [ConfigChange::Set(
+        TAKEOVER_SETTING.to_owned(),
+        time.to_string(),
+    )];
+    if confirmation.dry_run {
+        let text = format!("would take over the object store: {RISK}");
+        return output.print_result(&text, &json!({"takeover": time, "dry_run": true}));
+    }
+    let prompt = Prompt::new("Take over the object store?").detail(RISK);
+    confirm::ask(cluster, confirmation.yes, |_| Ok(Some(prompt)))?;
+    cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
+    let text = "the brokers are taking over the object store: see `highwater cluster health`";
+    output.print_result(text, &json!({"takeover": time}))
 }

@@ -38,7 +38,8 @@ fn temporary_directory() -> Result<TempDir, Failure> {
     created.map_err(|error| format!("{}: {error}", parent.display()))
 }
 
-/// Returns the relative path and size of every file below `root`. Files may change meanwhile.
+/// Returns the relative path and size of every file below `root`, except a store's claims. Files
+/// may change meanwhile.
 fn list_files(root: &Path) -> Result<BTreeMap<String, u64>, Failure> {
     let (mut files, mut pending) = (BTreeMap::new(), vec![String::new()]);
     while let Some(directory) = pending.pop() {
@@ -49,6 +50,7 @@ fn list_files(root: &Path) -> Result<BTreeMap<String, u64>, Failure> {
         for entry in entries {
             let path = format!("{directory}{}", entry.file_name().to_string_lossy());
             match entry.metadata() {
+                _ if format!("{path}/").ends_with(remote_format::claims::PREFIX) => {}
                 Ok(metadata) if metadata.is_dir() => pending.push(path + "/"),
                 Ok(metadata) => drop(files.insert(path, metadata.len())),
                 Err(_) => {}

@@ -21,7 +21,10 @@ fn start_with_topics(properties: &str, source: &ConfigSource) -> (Fixture, Vec<S
 /// Slows the store down, runs `start_work`, and counts the requests that reach the store before the
 /// first response has returned.
 fn concurrent_requests(fixture: &mut Fixture, start_work: impl FnOnce(&mut Fixture)) -> u64 {
-    let requests = |fixture: &Fixture| fixture.cluster.simulation.store().request_count();
+    let requests = |fixture: &Fixture| {
+        let periodic = fixture.count_trace_lines(&["store executes list .highwater/"]);
+        (fixture.count_trace_lines(&["store executes"]) - periodic) as u64
+    };
     let before = requests(fixture);
     fixture.cluster.simulation.set_store_faults(StoreFaults {
         latency: (Duration::from_secs(1), Duration::from_secs(1)),

@@ -4,7 +4,9 @@ mod failures;
 mod limits;
 mod lost_setting;
 mod orphans;
+mod ownership;
 mod reads;
+mod recovery;
 mod restore;
 mod topics;
 
@@ -68,6 +70,13 @@ fn write_segments(fixture: &mut Fixture, topic: &str, count: usize) {
         let batch = single_record_batch(START_TIME_MS, &[b'.'; RECORD_BYTES]);
         assert_eq!(fixture.produce(topic, batch).error_code, 0);
     }
+}
+
+/// Returns the keys of all objects but the claims.
+fn segment_keys(fixture: &Fixture) -> Vec<String> {
+    let keys = fixture.cluster.simulation.store().objects().keys().cloned();
+    keys.filter(|key| !key.starts_with(remote_format::claims::PREFIX))
+        .collect()
 }
 
 /// Counts the segments whose upload is complete.

@@ -49,13 +49,8 @@ fn orphan_is_deleted_after_scan_interval() {
     let key = "highwater.remote.orphan.scan.interval.ms";
     assert_effect(ConfigSource::for_broker_setting(key, "10000"), |source| {
         let mut fixture = start_with_remote_records("highwater.remote.keep.deleted.ms=0\n", source);
+        let key = log_object(&fixture, 0);
         let simulation = &mut fixture.cluster.simulation;
-        let key = simulation
-            .store()
-            .objects()
-            .keys()
-            .next()
-            .expect("uploaded");
         let (directory, _) = key.rsplit_once('/').expect("a directory");
         let orphan = format!("{directory}/00000000000000000000-adh9f8BMS4anaUnD8KWfWg.log");
         simulation.insert_object(&orphan, Bytes::from_static(b"partial"));
@@ -138,7 +133,5 @@ fn purge_of_a_deleted_topic_also_deletes_the_only_copy_of_records() {
     assert!(has_object(&fixture, &only_copy));
     assert_eq!(remote_segments(&fixture), 6);
     fixture.delete_topic(TOPIC);
-    time_until(&mut fixture, |it| {
-        it.cluster.simulation.store().objects().is_empty()
-    });
+    time_until(&mut fixture, |it| segment_keys(it).is_empty());
 }

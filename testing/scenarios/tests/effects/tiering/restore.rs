@@ -24,7 +24,7 @@ fn objects_of_deleted_topic_are_kept_for_configured_time() {
 }
 
 /// Deletes the topic, and starts to restore it under the same name.
-fn delete_and_restore(fixture: &mut Fixture, replicas: i16) {
+pub(super) fn delete_and_restore(fixture: &mut Fixture, replicas: i16) {
     let broker = fixture.cluster.broker(fixture.first_broker);
     let image = broker.expect("it runs").image();
     let source = format!("{TOPIC}:{}:5", image.topic(TOPIC).expect("it exists").id);

@@ -130,7 +130,10 @@ fn decode(
             Some((i32::from_be_bytes(*epoch), log_start))
         });
         let value = record.value.as_deref().unwrap_or_default();
-        records.push((catalogue::decode(value)?, stamp));
+        let record = catalogue::decode(value)?;
+        if record.partition.topic != remote_format::claims::TOPIC {
+            records.push((record, stamp));
+        }
     }
     Ok(())
 }

@@ -9,6 +9,7 @@ use types::Timestamp;
 
 use super::TieringChecker;
 use super::catalogue::RemoteLog;
+use super::objects::segment_objects;
 use crate::checkers::ClusterView;
 
 /// A deletion whose record is further in the future was started by a node with a wrong clock. Its
@@ -26,7 +27,7 @@ impl TieringChecker {
         let mut problems = self.pending_uploads(view, had_clock_steps);
         let is_postponed =
             |at: Option<Timestamp>| at.is_some_and(|it| it.0 > view.wall.0 + FUTURE_MS);
-        for key in store.objects().keys() {
+        for (key, _) in segment_objects(store) {
             let Ok((log, segment)) = self.owner(key) else {
                 problems.push(format!("{key} is not in the catalogue"));
                 continue;

@@ -1,8 +1,9 @@
 //! Objects are written only after their upload is in the catalogue, contain the committed records,
 //! and are deleted only after the delay.
 
-use environment_sim::SimStore;
+use environment_sim::{SimStore, StoredObject};
 use records::Batch;
+use remote_format::claims;
 use remote_format::layout::{ObjectKind, parse_file_name};
 use types::PartitionIndex;
 
@@ -14,6 +15,11 @@ use crate::checkers::{BatchSummary, ClusterView};
 
 /// The length of a topic ID in a key.
 const TOPIC_ID_LEN: usize = 22;
+
+/// Returns all objects but the claims.
+pub(super) fn segment_objects(store: &SimStore) -> impl Iterator<Item = (&String, &StoredObject)> {
+    (store.objects().iter()).filter(|(key, _)| !key.starts_with(claims::PREFIX))
+}
 
 impl TieringChecker {
     /// Returns the segment that an object belongs to.
@@ -35,7 +41,7 @@ impl TieringChecker {
         store: &SimStore,
     ) -> Result<(), String> {
         let since = std::mem::replace(&mut self.writes_checked_until, view.now);
-        let objects = store.objects().iter();
+        let objects = segment_objects(store);
         for (key, object) in objects.filter(|(_, it)| it.written_at >= since && it.writer.is_some())
         {
             let verified = self.owner(key)?.1.content.as_ref();
@@ -51,7 +57,21 @@ impl TieringChecker {
         view: &ClusterView<'_>,
         store: &SimStore,
     ) -> Result<(), String> {
-        for deletion in &store.deletions()[self.checked_deletion_count..] {
+        let first = std::mem::replace(&mut self.checked_deletion_count, store.deletions().len());
+        for deletion in &store.deletions()[first..] {
+            if let Some((directory, _)) = deletion.key.rsplit_once('/')
+                && directory.starts_with(claims::PREFIX)
+            {
+                let directory = format!("{directory}/");
+                match store
+                    .objects()
+                    .keys()
+                    .any(|key| key.starts_with(&directory))
+                {
+                    true => continue,
+                    false => return Err(format!("the store stays claimed, but not {directory}")),
+                }
+            }
             let (log, segment) = self.owner(&deletion.key)?;
             let age_ms = view.now.since(deletion.at).as_millis();
             // Round in favor of the broker.
@@ -69,7 +89,6 @@ impl TieringChecker {
                 true => ORPHAN_DELETED,
                 false => DELETION_CHECKED,
             });
-            self.checked_deletion_count += 1;
         }
         Ok(())
     }

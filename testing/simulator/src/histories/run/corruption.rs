@@ -14,11 +14,11 @@ use std::path::{Path, PathBuf};
 use environment::Disk;
 use environment_sim::{DiskCorruption, SimDisk};
 use records::{BatchHeader, HEADER_LEN};
+use types::{Instant, TopicPartition};
 
 use super::Run;
 use crate::checkers::is_being_copied;
-use crate::clients::PartitionKey;
-use crate::clients::{TABLE_PARTITIONS, TABLE_TOPIC};
+use crate::clients::{LocalCorruption, TABLE_PARTITIONS, TABLE_TOPIC};
 use crate::histories::fault::TransientDiskFault;
 
 const RECOVERY_POINTS: &str = "/data/recovery-point-offset-checkpoint";
@@ -31,7 +31,7 @@ const LEADER_EPOCH_BYTES: Range<u64> = 12..16;
 
 /// The flushed and committed part of a segment.
 struct DurableSegment {
-    partition: PartitionKey,
+    partition: TopicPartition,
     /// The offset below which the log is durable.
     end_offset: i64,
     path: PathBuf,
@@ -162,7 +162,7 @@ impl Run {
                 let batches = batches.unwrap_or_default();
                 if !batches.is_empty() {
                     segments.push(DurableSegment {
-                        partition: (view.name.topic.as_str().into(), view.name.partition.0),
+                        partition: view.name.clone(),
                         end_offset: end,
                         path,
                         batches,
@@ -192,8 +192,7 @@ impl Run {
         let Some(corruption) = corruption else {
             return false;
         };
-        self.clients
-            .note_local_corruption(segment.partition.clone(), segment.end_offset);
+        self.expect_corrupt_reads(member, segment);
         let process = self.cluster.process(member);
         self.note(format!(
             "n{}: {} has {corruption:?}",
@@ -205,6 +204,23 @@ impl Run {
             .simulation
             .corrupt_file(process, &segment.path, &corruption);
         result.is_ok() && self.is_corrupt(member)
+    }
+
+    fn expect_corrupt_reads(&self, member: usize, segment: &DurableSegment) {
+        let (view, name) = (self.view(), &segment.partition);
+        let node = &view.nodes[member];
+        self.clients.note_local_corruption(LocalCorruption {
+            broker: node.id,
+            partition: (name.topic.as_str().into(), name.partition.0),
+            offsets: node.local_start(name)..segment.end_offset,
+            until: Instant::NEVER,
+        });
+    }
+
+    pub(super) fn track_repairs(&self) {
+        self.clients.note_repairs(self.now(), |broker| {
+            usize::try_from(broker.0 - 1).is_ok_and(|member| !self.is_corrupt(member))
+        });
     }
 
     pub(super) fn random_index(&mut self, count: usize) -> Option<usize> {

@@ -127,7 +127,9 @@ impl Run {
 
     /// Restores the object that was deleted last, as a very late upload would.
     pub(super) fn create_orphan(&mut self) {
-        if let Some(deletion) = self.cluster.simulation.store().deletions().last().cloned() {
+        let mut deletions = self.cluster.simulation.store().deletions().iter();
+        let last = deletions.rfind(|it| !it.key.starts_with(remote_format::claims::PREFIX));
+        if let Some(deletion) = last.cloned() {
             let (key, bytes) = (deletion.key, deletion.object.bytes);
             self.cluster.simulation.insert_object(&key, bytes);
         }

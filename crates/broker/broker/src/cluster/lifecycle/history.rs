@@ -2,16 +2,21 @@
 //! the metadata.
 
 use metadata::{HistoryStamp, Image, StampCheck};
+use replicas::{Replicas, locked};
 use types::LeaderEpoch;
 
 use super::Lifecycle;
 
+/// Returns the newest stamp of any log directory.
+pub(super) fn load_stamp(replicas: &Replicas) -> Option<HistoryStamp> {
+    let directories = replicas.online_directories().into_iter();
+    let stamps = directories.filter_map(|(_, directory)| directory.history_stamp());
+    stamps.filter_map(|text| HistoryStamp::parse(&text)).max()
+}
+
 impl Lifecycle {
-    /// Returns the newest stamp of any log directory.
     pub(super) fn history_stamp(&self) -> Option<HistoryStamp> {
-        let directories = self.replicas.online_directories().into_iter();
-        let stamps = directories.filter_map(|(_, directory)| directory.history_stamp());
-        stamps.filter_map(|text| HistoryStamp::parse(&text)).max()
+        *locked(&self.stamp)
     }
 
     /// Returns whether `image` may lack changes that were applied to the log directories.
@@ -54,6 +59,7 @@ impl Lifecycle {
                 StampCheck::Contained => {}
             }
         }
+        *locked(&self.stamp) = Some(stamp);
         for (_, directory) in self.replicas.online_directories() {
             directory.set_history_stamp(stamp.to_string());
         }

@@ -27,6 +27,7 @@ use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
 use self::join_failure::{JoinFailure, JoinFailures};
 use super::metadata_log::MetadataFetcher;
+use crate::admin::topics::static_min_isr;
 
 pub(crate) use self::registration::Registration;
 
@@ -64,6 +65,8 @@ pub(crate) struct Lifecycle {
     /// exits.
     directory_failure_timeout: Duration,
     rack: Option<String>,
+    /// The latest metadata that was applied to the log directories. A leaf lock.
+    stamp: Mutex<Option<metadata::HistoryStamp>>,
     state: Mutex<State>,
 }
 
@@ -124,6 +127,7 @@ impl Lifecycle {
             stopped: false,
         };
         Self {
+            stamp: Mutex::new(history::load_stamp(replicas)),
             shared: Arc::clone(shared),
             replicas: Arc::clone(replicas),
             metadata_log: Arc::clone(metadata_log),
@@ -255,6 +259,7 @@ impl Lifecycle {
                 metadata_stalled,
                 yields_to_elr,
                 reports_logs: true,
+                static_min_isr: static_min_isr(&self.shared).unwrap_or(0),
             }
         };
         let to = self.shared.controllers.short_request_target();

@@ -281,6 +281,7 @@ mod tests {
             max_bytes: 1,
             current_leader_epoch: LeaderEpoch::NONE,
             last_fetched_epoch: LeaderEpoch::NONE,
+            last_batch_crc: None,
             log_start: Offset::NONE,
             sent_offsets: None,
             watched_serial: 0,

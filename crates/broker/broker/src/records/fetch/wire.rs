@@ -74,6 +74,7 @@ pub(super) fn read_request(
         min_one_batch: limit.min_one_batch,
         current_leader_epoch: requested.current_leader_epoch,
         last_fetched_epoch: requested.last_fetched_epoch,
+        last_batch_crc: requested.last_batch_crc,
     }
 }
 
@@ -132,6 +133,7 @@ pub(super) fn update_session(session: &FetchSession, version: i16, body: &FetchR
                 max_bytes: usize::try_from(partition.partition_max_bytes).unwrap_or(0),
                 current_leader_epoch: epoch(9, partition.current_leader_epoch),
                 last_fetched_epoch: epoch(12, partition.last_fetched_epoch),
+                last_batch_crc: u32::try_from(partition.last_batch_crc).ok(),
                 log_start: Offset(partition.log_start_offset),
                 sent_offsets: reported_offsets(version, partition),
                 watched_serial: 0,

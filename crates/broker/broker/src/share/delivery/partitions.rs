@@ -110,7 +110,7 @@ impl Turn<'_, '_> {
         let partition = self.hosted(key)?;
         let mut hosted = partition.lock();
         let offsets = hosted.replica.offsets();
-        if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.is_restoring() {
+        if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.awaits_remote_records() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let end = hosted

@@ -35,6 +35,8 @@ pub mod request {
         pub yields_to_elr: bool,
         /// `ReportsLogs`, bool, versions 0+, tag 18524.
         pub reports_logs: bool,
+        /// `StaticMinIsr`, int32, versions 0+, tag 18525.
+        pub static_min_isr: i32,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -53,6 +55,7 @@ pub mod request {
                 metadata_stalled: false,
                 yields_to_elr: false,
                 reports_logs: false,
+                static_min_isr: 0,
             }
         }
     }
@@ -98,6 +101,9 @@ pub mod request {
                     }
                     18524 => {
                         value.reports_logs = reader.bool("BrokerHeartbeatRequest.ReportsLogs")?
+                    }
+                    18525 => {
+                        value.static_min_isr = reader.i32("BrokerHeartbeatRequest.StaticMinIsr")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -173,6 +179,11 @@ pub mod request {
             if self.reports_logs {
                 let start = writer.begin_tag(&count, 18524);
                 writer.bool(self.reports_logs);
+                writer.end_tag(start);
+            }
+            if self.static_min_isr != 0 {
+                let start = writer.begin_tag(&count, 18525);
+                writer.i32(self.static_min_isr);
                 writer.end_tag(start);
             }
 

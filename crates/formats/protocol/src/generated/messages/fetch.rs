@@ -256,6 +256,8 @@ pub mod request {
         pub replica_directory_id: Uuid,
         /// `HighWatermark`, int64, versions 18+, tag 1, default 9223372036854775807, ignorable.
         pub high_watermark: i64,
+        /// `LastBatchCrc`, int64, versions 12+, tag 18519, default -1, ignorable.
+        pub last_batch_crc: i64,
     }
 
     impl Default for FetchPartition {
@@ -269,6 +271,7 @@ pub mod request {
                 partition_max_bytes: 0,
                 replica_directory_id: Default::default(),
                 high_watermark: i64::MAX,
+                last_batch_crc: -1,
             }
         }
     }
@@ -299,6 +302,9 @@ pub mod request {
                         }
                         1 if version >= 18 => {
                             value.high_watermark = reader.i64("FetchPartition.HighWatermark")?
+                        }
+                        18519 => {
+                            value.last_batch_crc = reader.i64("FetchPartition.LastBatchCrc")?
                         }
                         _ => tags.skip(reader)?,
                     }
@@ -333,6 +339,11 @@ pub mod request {
                 if version >= 18 && self.high_watermark != i64::MAX {
                     let start = writer.begin_tag(&count, 1);
                     writer.i64(self.high_watermark);
+                    writer.end_tag(start);
+                }
+                if self.last_batch_crc != -1 {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.i64(self.last_batch_crc);
                     writer.end_tag(start);
                 }
             }

@@ -1,0 +1,165 @@
+//! Deletes the local segments that exceed the local retention.
+//!
+//! Each replica first asks its own store for their copies. The catalogue alone is no proof, because
+//! the leader may have uploaded them to another store, or they may have been removed since. A
+//! leader uploads a missing copy again.
+
+use std::io::ErrorKind;
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::File;
+use partition_log::{LogError, Retention};
+use remote_format::layout::{ObjectKind, object_key};
+use remote_format::{SegmentMetadata, SegmentState};
+use tier_core::Lineage;
+use types::{Now, Offset};
+
+use super::maintenance::TieredReplica;
+use super::status::{TierProblem, TierProblemKind};
+use crate::partitions::PartitionState;
+
+/// Maximum number of partitions that confirm copies at the same time.
+const CONFIRMATIONS_MAX: u64 = 16;
+
+impl TieredReplica<'_> {
+    /// Deletes the segments that are due. An unconfirmed copy is reported, but is no error, so that
+    /// uploads and the total retention continue.
+    pub(super) async fn delete_local_segments(&self) -> Result<(), TierProblem> {
+        let (task, mut confirmed_end, mut failure) = (self.task, Offset::ZERO, None);
+        while let Some((lineage, end)) = self.find_copied_segment().await? {
+            if end > confirmed_end {
+                let confirm = self.confirm_copies(&lineage, end);
+                let slots = &task.tiering.confirmations;
+                failure = task.in_slot(slots, CONFIRMATIONS_MAX, confirm).await.err();
+                confirmed_end = end;
+            }
+            if failure.is_some() || !self.delete_first_segment(end).await? {
+                break;
+            }
+        }
+        task.tiering.with_partition(self.hosted, |tier| {
+            let count = tier.confirmation_failures.take().map_or(0, |it| it.0);
+            tier.confirmation_failures = failure.map(|it| (count.saturating_add(1), it));
+        });
+        Ok(())
+    }
+
+    /// Returns the end of the first segment, if it exceeds the retention and is catalogued. Also
+    /// removes the files of the segments that were deleted before.
+    async fn find_copied_segment(&self) -> Result<Option<(Lineage, Offset)>, TierProblem> {
+        let found = self.change(|state, now| {
+            let end = match state.local_retention() {
+                Some(limits) => state.log.first_excess_segment_end(limits, now)?,
+                None => None,
+            };
+            Ok((state.lineage()?, end, state.log.take_removal(now.instant)))
+        });
+        let (lineage, end, removal) = found.await?;
+        self.check_log_result(removal.run()).await?;
+        let copied_end = self.with_log(|log| log.copied_end(lineage.local_start, &lineage))?;
+        Ok(end
+            .filter(|end| *end <= copied_end)
+            .map(|end| (lineage, end)))
+    }
+
+    /// Fails unless the store has the objects from which the local records below `end` are read.
+    async fn confirm_copies(&self, lineage: &Lineage, end: Offset) -> Result<(), TierProblem> {
+        let copies: Vec<Arc<SegmentMetadata>> = self.with_log(|log| {
+            let slices = log.slices(lineage.local_start, lineage);
+            let needed = slices.take_while(|it| it.offsets.start < end);
+            needed.map(|it| it.segment).collect()
+        })?;
+        for copy in copies {
+            let key = object_key(&self.partition, copy.start_offset, copy.id, ObjectKind::Log);
+            if !self.task.exists(&key).await? {
+                self.task.verify_store(self.shard).await?;
+                self.replace_copy(&copy, lineage).await?;
+                let message = format!("the object {key} is missing, so its local segment is kept");
+                return Err(TierProblem::new(TierProblemKind::MissingObject, message));
+            }
+        }
+        Ok(())
+    }
+
+    /// Uploads the records of a missing copy again, if this is the leader and has all of them.
+    async fn replace_copy(
+        &self,
+        copy: &SegmentMetadata,
+        lineage: &Lineage,
+    ) -> Result<(), TierProblem> {
+        let (mut next, last) = (copy.start_offset.max(lineage.log_start), copy.end_offset);
+        let found = self.change(move |state, now| {
+            let mut segments = Vec::new();
+            while (state.log.local_start_offset()..=last).contains(&next)
+                && let Some(segment) = state.next_segment_to_copy(next, now)?
+            {
+                next = segment.offsets.end;
+                segments.push(segment);
+            }
+            let is_possible = next > last && !state.awaits_remote_records();
+            Ok(state.term().zip(is_possible.then_some(segments)))
+        });
+        let Some((term, segments)) = found.await? else {
+            return Ok(());
+        };
+        let writer = self.writer(term, lineage.log_start);
+        for segment in segments {
+            self.upload(&writer, segment).await?;
+        }
+        tracing::warn!(partition = %self.hosted.name, from = %copy.start_offset, to = %last,
+            "uploaded records again, because their object was missing");
+        writer.update(&[copy.id], SegmentState::DeleteStarted).await
+    }
+
+    /// Takes one step in deleting the first segment, if it ends at or below `confirmed_end`.
+    /// Returns whether it did.
+    async fn delete_first_segment(&self, confirmed_end: Offset) -> Result<bool, TierProblem> {
+        let log = self.task.remote_log(self.shard, &self.partition)?;
+        let files = self.change(move |state, now| {
+            // The log may have been truncated since the copies were confirmed.
+            let lineage = state.lineage()?;
+            let copied_end = log.copied_end(lineage.local_start, &lineage);
+            state.delete_copied_segment(copied_end.min(confirmed_end), now)
+        });
+        let files = files.await?;
+        let flushed = files.iter().try_for_each(|file| flush(&**file));
+        self.check_log_result(flushed).await?;
+        Ok(!files.is_empty())
+    }
+}
+
+/// Flushes a file. It is gone if its log was deleted or moved meanwhile, which is no disk failure.
+fn flush(file: &dyn File) -> Result<(), LogError> {
+    match file.sync_data() {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(LogError::storage("flushing a log's files", error))
+        }
+        _ => Ok(()),
+    }
+}
+
+impl PartitionState {
+    /// Returns `None` if the local retention does not apply.
+    fn local_retention(&self) -> Option<Retention> {
+        let remote = &self.settings.topic.remote;
+        self.copies_segments().then(|| Retention {
+            time: (remote.local_retention_ms).map(|it| Duration::from_millis(it.unsigned_abs())),
+            bytes: remote.local_retention_bytes,
+        })
+    }
+
+    fn delete_copied_segment(
+        &mut self,
+        copied_end: Offset,
+        now: Now,
+    ) -> Result<Vec<Arc<dyn File>>, LogError> {
+        let Some(limits) = self.local_retention() else {
+            return Ok(Vec::new());
+        };
+        // Until a follower has compared its log with the leader's, its tail may be truncated.
+        let committed = self.replica.offsets().high_watermark;
+        self.log
+            .delete_copied_segment(copied_end.min(committed), limits, now)
+    }
+}

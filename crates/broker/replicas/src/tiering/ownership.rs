@@ -1,0 +1,275 @@
+//! Keeps a broker from changing a store that belongs to no cluster, or to a copy of its own.
+//!
+//! Any write requires the catalogue's latest [claim](Claims) in the store. A deletion also requires
+//! that no other cluster has a claim, which the catalogue's leaders check in every interval.
+
+use std::collections::BTreeMap;
+
+use bytes::Bytes;
+use environment::{ObjectInfo, StoreRequest};
+use metadata::ConfigResource;
+use remote_format::layout::{ObjectKind, object_key};
+use remote_format::{RemotePartition, claims};
+use tier_core::{Claimant, Claims, Ownership};
+use types::{Instant, Offset, PartitionIndex, Uuid};
+
+use super::catalogue::Shard;
+use super::catalogue_writer::{CatalogueWriter, Term};
+use super::status::{TierProblem, TierProblemKind};
+use super::task::Task;
+use crate::Replicas;
+use crate::locked;
+use crate::runtime::context::Context;
+use crate::runtime::sync::{AtomicBool, Mutex, Ordering};
+
+/// How long a takeover stays valid, so that a backup of its setting cannot repeat it.
+const TAKEOVER_VALID_MS: u64 = 3_600_000;
+/// The number of segments that are tried to recognize a store that has no claim yet.
+const SAMPLES_MAX: usize = 5;
+
+/// The results of the checks, by catalogue partition. A leaf lock.
+#[derive(Default)]
+pub(super) struct OwnershipChecks {
+    is_listing: AtomicBool,
+    states: Mutex<BTreeMap<PartitionIndex, CheckState>>,
+}
+
+#[derive(Clone)]
+struct CheckState {
+    term: Term,
+    is_running: bool,
+    claimant: Claimant,
+    /// The claim that is being made. Retries keep it, so that they do not grow the catalogue.
+    pending: Option<Uuid>,
+    /// Whether objects may be deleted yet.
+    result: Result<bool, TierProblem>,
+}
+
+impl OwnershipChecks {
+    /// Returns whether the leader of a catalogue partition may delete objects yet. Fails if waiting
+    /// is not enough.
+    pub(super) fn may_delete(&self, term: Term) -> Result<bool, TierProblem> {
+        let states = locked(&self.states);
+        let state = states.get(&term.partition).filter(|it| it.term == term);
+        state.map_or(Ok(false), |it| it.result.clone())
+    }
+
+    /// Returns the state for a new check, or `None` if one is running.
+    fn begin(&self, term: Term) -> Option<CheckState> {
+        let mut states = locked(&self.states);
+        states.retain(|index, it| *index != term.partition || it.term == term || it.is_running);
+        let state = states.entry(term.partition).or_insert(CheckState {
+            term,
+            is_running: false,
+            claimant: Claimant::default(),
+            pending: None,
+            result: Ok(false),
+        });
+        (!std::mem::replace(&mut state.is_running, true)).then(|| state.clone())
+    }
+
+    fn finish(&self, mut state: CheckState, result: Result<bool, TierProblem>) {
+        if let Err(problem) = &result
+            && problem.is_ownership()
+            && result != state.result
+        {
+            tracing::error!(name: "the store is not owned", partition = state.term.partition.0,
+                "{}", problem.message);
+        }
+        (state.is_running, state.result) = (false, result);
+        locked(&self.states).insert(state.term.partition, state);
+    }
+}
+
+impl Replicas {
+    /// Lists the claims once, and checks those of each catalogue partition that this broker leads.
+    pub(super) fn check_ownership(&self, cx: &mut Context<'_>) {
+        let terms = self.catalogue_terms();
+        if terms.is_empty()
+            || self
+                .tiering
+                .ownership
+                .is_listing
+                .swap(true, Ordering::SeqCst)
+        {
+            return;
+        }
+        self.spawn(cx, |task| async move {
+            let listed_at = task.now().instant;
+            let objects = task.list(&claims::directory(task.cluster_id())).await;
+            let checks = &task.tiering.ownership;
+            checks.is_listing.store(false, Ordering::SeqCst);
+            for state in terms.into_iter().filter_map(|term| checks.begin(term)) {
+                match &objects {
+                    Err(problem) => checks.finish(state, Err(problem.clone())),
+                    Ok(objects) => {
+                        let listed = task.listed_claims(objects, Shard::led_in(state.term));
+                        let check = move |task| check(task, state, listed, listed_at);
+                        task.with(|replicas, cx| replicas.spawn(cx, check)).await;
+                    }
+                }
+            }
+        });
+    }
+}
+
+async fn check(task: Task, mut state: CheckState, listed: Vec<Uuid>, listed_at: Instant) {
+    let shard = Shard::led_in(state.term);
+    let partition = RemotePartition {
+        topic: claims::TOPIC.to_owned(),
+        topic_id: shard.topic_id,
+        partition: shard.index,
+    };
+    let writer = CatalogueWriter {
+        task: &task,
+        shard,
+        partition: &partition,
+        term: state.term,
+        stamp: None,
+    };
+    let result = state.check(&writer, &listed, listed_at).await;
+    task.tiering.ownership.finish(state, result);
+}
+
+impl CheckState {
+    async fn check(
+        &mut self,
+        writer: &CatalogueWriter<'_>,
+        listed: &[Uuid],
+        listed_at: Instant,
+    ) -> Result<bool, TierProblem> {
+        let (task, shard) = (writer.task, writer.shard);
+        // A claim is announced before its object exists, so the catalogue must be read last.
+        task.refresh_catalogue(shard).await?;
+        let claims = task.claims(shard)?;
+        let foreign = Vec::from_iter(listed.iter().copied().filter(|id| !claims.contains(*id)));
+        if let Some(takeover) = task.takeover().filter(|id| !claims.contains(*id)) {
+            // The foreign claims become earlier claims of this cluster.
+            self.pending.take_if(|_| !foreign.is_empty());
+            writer.update(&foreign, Claims::ANNOUNCED).await?;
+            self.make_claim(writer).await?;
+            writer.update(&[takeover], Claims::ANNOUNCED).await?;
+            return Ok(false);
+        }
+        match (claims.latest(), foreign.first()) {
+            (Some(latest), _) if listed.contains(&latest) => {}
+            (None, Some(id)) => return Err(shared_store(&task.claim_key(shard, *id))),
+            _ => task.verify_store(shard).await?,
+        }
+        let interval = task.shared.config.tiering.task_interval;
+        match (self.claimant).on_listing(listed_at, !foreign.is_empty(), interval) {
+            Ownership::NeedsClaim => self.make_claim(writer).await.map(|()| false),
+            Ownership::Pending => Ok(false),
+            Ownership::Shared => Err(shared_store(&task.claim_key(shard, foreign[0]))),
+            Ownership::Exclusive => {
+                for id in listed.iter().filter(|id| claims.is_superseded(**id)) {
+                    let key = task.claim_key(shard, *id);
+                    // A bucket with object locks keeps them, which does no harm.
+                    if task.store(StoreRequest::Delete { key }).await.is_err() {
+                        break;
+                    }
+                }
+                Ok(true)
+            }
+        }
+    }
+
+    async fn make_claim(&mut self, writer: &CatalogueWriter<'_>) -> Result<(), TierProblem> {
+        let (task, shard) = (writer.task, writer.shard);
+        let id = *self.pending.get_or_insert_with(|| task.shared.random_id());
+        if !task.claims(shard)?.contains(id) {
+            writer.update(&[id], Claims::ANNOUNCED).await?;
+        }
+        let put = StoreRequest::Put {
+            key: task.claim_key(shard, id),
+            body: Bytes::new().into(),
+            max_bytes_per_second: None,
+        };
+        task.store(put).await?;
+        writer.update(&[id], Claims::STORED).await?;
+        self.pending = None;
+        self.claimant.on_claim_stored(task.now().instant);
+        Ok(())
+    }
+}
+
+impl Task {
+    fn cluster_id(&self) -> &str {
+        self.shared.cluster_id().unwrap_or_default()
+    }
+
+    fn claim_key(&self, shard: Shard, id: Uuid) -> String {
+        claims::key(self.cluster_id(), shard.index, id)
+    }
+
+    fn listed_claims(&self, objects: &[ObjectInfo], shard: Shard) -> Vec<Uuid> {
+        let all = (objects.iter()).filter_map(|it| claims::parse_key(self.cluster_id(), &it.key));
+        let own = all.filter(|(index, _)| *index == shard.index);
+        own.map(|(_, id)| id).collect()
+    }
+
+    /// Fails if the store does not respond, or lacks the latest claim of a catalogue partition.
+    pub(super) async fn verify_store(&self, shard: Shard) -> Result<(), TierProblem> {
+        loop {
+            let latest = self.claims(shard)?.latest();
+            let key = self.claim_key(shard, latest.unwrap_or_default());
+            if self.exists(&key).await? {
+                return Ok(());
+            }
+            if latest.is_none() {
+                return self.verify_unclaimed_store(shard).await;
+            }
+            self.refresh_catalogue(shard).await?;
+            if self.claims(shard)?.latest() == latest {
+                return Err(wrong_store(&key));
+            }
+        }
+    }
+
+    /// Fails if Kafka or an earlier release has uploaded segments, but not to this store.
+    async fn verify_unclaimed_store(&self, shard: Shard) -> Result<(), TierProblem> {
+        let logs = self.tiering.catalogue.logs(shard);
+        let newest = logs.iter().filter_map(|log| {
+            let last = log.finished_from(Offset::ZERO).last()?;
+            Some(object_key(
+                &log.partition,
+                last.start_offset,
+                last.id,
+                ObjectKind::Log,
+            ))
+        });
+        let keys = Vec::from_iter(newest.take(SAMPLES_MAX));
+        for key in &keys {
+            if self.exists(key).await? {
+                return Ok(());
+            }
+        }
+        keys.first().map_or(Ok(()), |key| Err(wrong_store(key)))
+    }
+
+    /// Returns the ID under which the catalogue records the operator's recent takeover, if any.
+    fn takeover(&self) -> Option<Uuid> {
+        let image = self.shared.image.load();
+        let config = image.config(&ConfigResource::all_brokers())?;
+        let time: i64 = config.get(claims::TAKEOVER_SETTING)?.parse().ok()?;
+        let is_recent = time.abs_diff(self.now().wall.0) < TAKEOVER_VALID_MS;
+        is_recent.then(|| Uuid::from_u128(time.unsigned_abs().into()))
+    }
+}
+
+fn wrong_store(key: &str) -> TierProblem {
+    let message = format!(
+        "the object store lacks {key}, so nothing is uploaded or deleted. Check \
+         highwater.remote.url and its volume. If the cluster was restored or its store was \
+         replaced, run `highwater cluster take-store`"
+    );
+    TierProblem::new(TierProblemKind::WrongStore, message)
+}
+
+fn shared_store(key: &str) -> TierProblem {
+    let message = format!(
+        "a copy of this cluster has written {key} to the object store, so nothing is deleted. \
+         Stop one of them, and run `highwater cluster take-store` on the other"
+    );
+    TierProblem::new(TierProblemKind::SharedStore, message)
+}

@@ -1,0 +1,180 @@
+//! Recovers the uploaded records of a partition whose leader may have lost committed records.
+//!
+//! The remote part counts as one more replica. If it is newer and longer than the leader's log, the
+//! log continues after it. Until that is known, the leader serves nobody and does not report that
+//! it has recovered (KIP-704), so its successor or its next start repeats the comparison.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use environment::Job as _;
+use partition_log::{LogError, TailCause};
+use replica_core::{Assignment, LeaderRecovery, ReplicaEffects};
+use types::{LeaderEpoch, Offset};
+
+use super::catalogue::catalogue_topic;
+use super::catalogue_writer::Term;
+use super::maintenance::{TieredReplica, is_hosted};
+use super::source::Source;
+use super::status::TierProblem;
+use super::task::Task;
+use crate::Replicas;
+use crate::partitions::{HostedPartition, PartitionState, TailStatus};
+use crate::runtime::context::Context;
+
+const RETRY_DELAY: Duration = Duration::from_millis(500);
+
+impl PartitionState {
+    /// Returns whether this is a leader that cannot serve clients before it has its remote records.
+    pub fn awaits_remote_records(&self) -> bool {
+        self.needs_remote_recovery || self.is_restoring()
+    }
+
+    /// Returns whether a new leader's log may end below the uploaded records.
+    pub(crate) fn may_lack_uploaded_records(&self, assignment: &Assignment) -> bool {
+        // Without the ELR feature, the election of the only replica is never marked as unclean.
+        let is_empty_sole_replica = assignment.replicas.len() == 1
+            && assignment.leader_epoch > LeaderEpoch(0)
+            && self.log.log_end_offset() == Offset::ZERO;
+        self.waits_for_remote_storage()
+            && (assignment.recovery == LeaderRecovery::Recovering || is_empty_sole_replica)
+    }
+
+    /// Reports the end of an unclean election, unless the uploaded records are still unknown.
+    pub(crate) fn decide_recovered(&mut self) -> ReplicaEffects {
+        match self.needs_remote_recovery {
+            true => ReplicaEffects::default(),
+            false => self.replica.decide_recovered(),
+        }
+    }
+
+    fn waits_for_remote_storage(&self) -> bool {
+        self.log.config().tiered && !self.settings.topic.unclean_leader_election_enable
+    }
+
+    /// Returns the epoch of the last record and the log end offset, or `None` if the leader has no
+    /// reason to wait any more.
+    fn end_to_compare(&mut self) -> Result<Option<(Option<LeaderEpoch>, Offset)>, LogError> {
+        let end = self.log.log_end_offset();
+        let epoch = self.log.epochs()?.epoch_for_offset(Offset(end.0 - 1));
+        // An unfinished restore has catalogued only some of the records.
+        Ok((self.waits_for_remote_storage() && !self.is_restoring()).then_some((epoch, end)))
+    }
+}
+
+impl Replicas {
+    /// Starts the recovery of a leader that needs one. Must be called once in each of its terms.
+    pub(crate) fn start_remote_recovery(
+        &self,
+        cx: &mut Context<'_>,
+        hosted: &Arc<HostedPartition>,
+    ) {
+        let Some(term) = hosted.lock().term() else {
+            return;
+        };
+        let hosted = Arc::clone(hosted);
+        self.spawn(cx, |task| async move {
+            let mut failures: u32 = 0;
+            while is_hosted(&task, &hosted).await
+                && term.is_current(&task.shared.image.load(), task.shared.id)
+                && let Err(problem) = recover(&task, &hosted, term).await
+            {
+                failures = failures.saturating_add(1);
+                task.note_failure(&hosted, failures, problem);
+                task.sleep(RETRY_DELAY).await;
+            }
+            task.note_success(&hosted);
+            // The uploaded records may end inside a transaction.
+            task.with(move |replicas, cx| replicas.start_tier_maintenance(cx, &hosted))
+                .await;
+        });
+    }
+}
+
+async fn recover(
+    task: &Task,
+    hosted: &Arc<HostedPartition>,
+    term: Term,
+) -> Result<(), TierProblem> {
+    if catalogue_topic(&task.shared.image.load()).is_some() {
+        TieredReplica::new(task, hosted)?
+            .adopt_newer_records(term)
+            .await?;
+    }
+    let hosted = Arc::clone(hosted);
+    task.offload().await;
+    let finished = task.with(move |_, cx| {
+        hosted.change_unless_stalled(cx.now, &mut cx.effects, |state| {
+            if state.term() == Some(term) {
+                state.needs_remote_recovery = false;
+                state.end_divergence();
+            }
+            ((), state.decide_recovered())
+        })
+    });
+    finished.await.ok_or_else(TierProblem::stalled)
+}
+
+impl TieredReplica<'_> {
+    async fn adopt_newer_records(&self, term: Term) -> Result<(), TierProblem> {
+        let Some((epoch, log_end)) = self.change(|state, _| state.end_to_compare()).await? else {
+            return Ok(());
+        };
+        if !self.task.shared.config.tiering.enabled {
+            return Err(TierProblem::disabled());
+        }
+        let is_newer = |last, end| (epoch..Some(term.epoch)).contains(&last) && end > log_end;
+        let Some(source) = self.task.find_source(&self.partition, is_newer).await? else {
+            return Ok(());
+        };
+        let copied_end = self.end_of_confirmed_copies(&source).await?;
+        if copied_end < log_end {
+            self.set_aside(copied_end, term).await?;
+        }
+        tracing::warn!(name: "a leader recovers uploaded records", partition = %self.hosted.name,
+            from = %log_end, below = %source.state.offsets.end,
+            "the leader's log ends below the uploaded records: continuing after them");
+        let adopted = self.change(move |state, now| match state.term() == Some(term) {
+            true => state.finish_restore(Some(source.state), now),
+            false => Ok(()),
+        });
+        adopted.await
+    }
+
+    /// Returns the first local offset whose record cannot be read from `source`.
+    async fn end_of_confirmed_copies(&self, source: &Source) -> Result<Offset, TierProblem> {
+        let lineage = self.change(|state, _| state.lineage()).await?;
+        let mut end = lineage.local_start.max(source.state.offsets.start);
+        for segment in &source.segments {
+            if let Some(common_end) = lineage.common_end(segment)
+                && (segment.start_offset..common_end).contains(&end)
+            {
+                match self.task.check_objects(&source.partition, segment).await {
+                    Ok(()) => end = common_end,
+                    Err(problem) if problem.is_loss() => break,
+                    Err(problem) => return Err(problem),
+                }
+            }
+        }
+        Ok(end)
+    }
+
+    /// Copies the local records from `offset` on to a stray directory.
+    async fn set_aside(&self, offset: Offset, term: Term) -> Result<(), TierProblem> {
+        loop {
+            let status = self.change(move |state, now| match state.term() == Some(term) {
+                true => state.set_tail_aside(now, offset, TailCause::LostElection),
+                false => Ok(TailStatus::Held),
+            });
+            let copy = match status.await? {
+                TailStatus::Released => return Ok(()),
+                TailStatus::Held => return Err(TierProblem::local("cannot set records aside yet")),
+                TailStatus::NeedsCopy(copy) => copy,
+            };
+            while !copy.is_finished() {
+                self.task.offload().await;
+                copy.run().map_err(TierProblem::local)?;
+            }
+        }
+    }
+}

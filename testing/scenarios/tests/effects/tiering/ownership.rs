@@ -1,0 +1,175 @@
+//! A wrong store, a restored cluster or a second copy of the cluster destroys no records.
+
+use environment_sim::{Crash, DiskCopy};
+use metadata::internal_topics::REMOTE_LOG_METADATA;
+use protocol::messages::metadata::MetadataRequest;
+use remote_format::claims;
+use types::{PartitionIndex, Uuid};
+
+use super::*;
+
+const NO_DELAY: &str = "highwater.remote.keep.deleted.ms=0\n";
+
+#[track_caller]
+fn wait_for_problem(fixture: &mut Fixture, topic: &str, kind: &str) {
+    time_until(fixture, |it| problems_of(it, topic).contains(kind));
+}
+
+fn take_store(fixture: &mut Fixture) {
+    let now = fixture.cluster.simulation.wall().0.to_string();
+    fixture.set_cluster_default("highwater.remote.takeover", &now);
+}
+
+fn restart(fixture: &mut Fixture) -> DiskCopy {
+    fixture.stop_node(0);
+    let backup = fixture.disk(0).copy();
+    fixture.start();
+    fixture.run_for_secs(2);
+    backup
+}
+
+/// Repeats the writes and deletions of one simulation in the store of another.
+fn mirror_store(from: &Fixture, to: &mut Fixture) {
+    let (source, target) = (from.cluster.simulation.store(), &mut to.cluster.simulation);
+    for (key, object) in source.objects() {
+        let was_deleted = target.store().deletions().iter().any(|it| it.key == *key);
+        if target.store().get(key).is_none() && !was_deleted {
+            target.insert_object(key, object.bytes.clone());
+        }
+    }
+    for deletion in source.deletions() {
+        target.lose_object(&deletion.key);
+    }
+}
+
+fn run_both(one: &mut Fixture, other: &mut Fixture) {
+    for _ in 0..250 {
+        one.run_for_ms(20);
+        mirror_store(one, other);
+        other.run_for_ms(20);
+        mirror_store(other, one);
+    }
+}
+
+/// Starts a second cluster from a backup, and tiers and deletes its topic.
+fn run_drill(original: &mut Fixture, backup: &DiskCopy) {
+    let drill = &mut Fixture::with_seed(2, Layout::Combined(1), &original.properties);
+    drill.disk(0).restore(backup);
+    mirror_store(original, drill);
+    drill.start_nodes();
+    run_both(original, drill);
+    drill.alter_config(TEST_TOPIC, TIERED.0, TIERED.1);
+    run_both(original, drill);
+    drill.delete_topic(TOPIC);
+    run_both(original, drill);
+    assert!(problems_of(drill, REMOTE_LOG_METADATA).contains("cluster take-store"));
+}
+
+#[test]
+fn drill_from_backup_changes_no_object() {
+    let original = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
+    let backup = restart(original);
+    let before = original.cluster.simulation.store().objects().clone();
+    run_drill(original, &backup);
+    assert!(*original.cluster.simulation.store().objects() == before);
+    assert_eq!(problems_of(original, REMOTE_LOG_METADATA), "");
+}
+
+#[test]
+fn drill_from_live_snapshot_stops_all_deletions_until_takeover() {
+    let original = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
+    original.run_for_secs(2);
+    let snapshot = original.disk(0).copy();
+    run_drill(original, &snapshot);
+    write_segments(original, TOPIC, 1);
+    wait_for_uploads(original, 5, 6);
+    assert_eq!(original.try_delete_records(TOPIC, 2), 0);
+    restart(original);
+    wait_for_problem(original, REMOTE_LOG_METADATA, "remote_store_shared");
+    assert_eq!(remote_segments(original), 6);
+    take_store(original);
+    time_until(original, |it| remote_segments(it) == 4);
+    assert_eq!(problems_of(original, REMOTE_LOG_METADATA), "");
+}
+
+#[test]
+fn restored_cluster_only_reads_until_takeover() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    // An earlier takeover is not repeated.
+    take_store(fixture);
+    fixture.run_for_secs(2);
+    let backup = restart(fixture);
+    fixture.cluster.crash(0, Crash::Process);
+    fixture.disk(0).restore(&backup);
+    fixture.start();
+    fixture.run_for_secs(2);
+    write_segments(fixture, TOPIC, 1);
+    wait_for_problem(fixture, TOPIC, "remote_store_mismatch");
+    assert!(fetches_records(fixture, TOPIC, 0));
+    assert_eq!(remote_segments(fixture), 5);
+    take_store(fixture);
+    wait_for_uploads(fixture, 5, 6);
+    time_until(fixture, |it| problems(it).is_empty());
+}
+
+#[test]
+fn unmounted_store_delays_uploads_and_deletions() {
+    let fixture = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
+    fixture.run_for_secs(2);
+    set_store_availability(fixture, StoreAvailability::Unmounted);
+    assert_eq!(fixture.try_delete_records(TOPIC, 2), 0);
+    restart(fixture);
+    write_segments(fixture, TOPIC, 3);
+    wait_for_problem(fixture, TOPIC, "remote_store_mismatch");
+    assert_eq!(local_start_offset(fixture, TOPIC), 4);
+    set_store_availability(fixture, StoreAvailability::Up);
+    wait_for_uploads(fixture, 7, 8);
+    time_until(fixture, |it| remote_segments(it) == 6);
+    assert!((2..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
+}
+
+#[test]
+fn local_segment_stays_until_its_missing_object_is_uploaded_again() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    let key = log_object(fixture, 4);
+    fixture.cluster.simulation.lose_object(&key);
+    write_segments(fixture, TOPIC, 3);
+    wait_for_uploads(fixture, 7, 8);
+    assert_ne!(log_object(fixture, 4), key);
+    assert!((0..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
+    time_until(fixture, |it| problems(it).is_empty());
+}
+
+#[test]
+fn copy_with_its_own_catalogue_deletes_no_object() {
+    let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}{NO_DELAY}");
+    let original = &mut Fixture::start_new(Layout::Combined(1), &properties);
+    original.create_topic(TOPIC, 1, &[SMALL_SEGMENTS]);
+    write_segments(original, TOPIC, 6);
+    let backup = restart(original);
+    original.alter_config(TEST_TOPIC, TIERED.0, TIERED.1);
+    wait_for_uploads(original, 4, 5);
+    run_drill(original, &backup);
+    assert!((0..6).all(|offset| fetches_records(original, TOPIC, offset)));
+}
+
+#[test]
+fn unclaimed_store_must_have_uploaded_segments() {
+    let fixture = &mut start(SHORT_LOCAL_LOG, &ConfigSource::Unset);
+    // A foreign claim prevents the cluster's first one, as if an older release had run.
+    let cluster_id = fixture
+        .send(12, &MetadataRequest::default())
+        .cluster_id
+        .unwrap();
+    let foreign = claims::key(&cluster_id, PartitionIndex(0), Uuid::from_u128(1));
+    fixture
+        .cluster
+        .simulation
+        .insert_object(&foreign, bytes::Bytes::new());
+    write_segments(fixture, TOPIC, 6);
+    wait_for_uploads(fixture, 4, 5);
+    set_store_availability(fixture, StoreAvailability::Unmounted);
+    write_segments(fixture, TOPIC, 3);
+    wait_for_problem(fixture, TOPIC, "remote_store_mismatch");
+    assert_eq!(list_offset(fixture, TOPIC, -5), (0, 4));
+}

@@ -1,0 +1,133 @@
+//! A partition whose disks are lost continues after its uploaded records.
+
+use metadata::internal_topics::REMOTE_LOG_METADATA;
+use scenarios::{SAFE_DOWNGRADE, STORES, Store, update_feature_request};
+
+use super::*;
+use crate::transactions::write_transactional;
+
+/// Starts a cluster with the catalogue on member 0, and the replicas on the members after it.
+fn start_with_replicas(store: Store, replicas: usize, has_elr: bool) -> Fixture {
+    let properties =
+        format!("{PROPERTIES}{SHORT_LOCAL_LOG}transaction.partition.verification.enable=false\n");
+    let mut fixture = Fixture::start_new(store.layout(1 + replicas, 1), &properties);
+    if !has_elr {
+        let request = update_feature_request("eligible.leader.replicas.version", 0, SAFE_DOWNGRADE);
+        assert_eq!(fixture.send(1, &request).error_code, 0);
+    }
+    fixture.create_topic(REMOTE_LOG_METADATA, 1, &[]);
+    fixture.first_broker = 1;
+    fixture.create_topic(TOPIC, replicas as i16, &[TIERED, SMALL_SEGMENTS]);
+    write_segments(&mut fixture, TOPIC, 6);
+    wait_for_uploads(&mut fixture, 4, 5);
+    fixture
+}
+
+fn replace_disks(fixture: &mut Fixture) {
+    for member in (1..fixture.cluster.len()).rev() {
+        fixture.stop_node(member);
+        fixture.disk(member).wipe();
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+}
+
+#[track_caller]
+fn assert_continues_at(fixture: &mut Fixture, end: i64) {
+    time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, end));
+    write_segments(fixture, TOPIC, 1);
+    assert!((0..=end).all(|offset| fetches_records(fixture, TOPIC, offset)));
+    assert_eq!(
+        fixture.partition(TOPIC, 0).in_sync.len(),
+        fixture.cluster.len() - 1
+    );
+    time_until(fixture, |it| problems(it).is_empty());
+}
+
+#[test]
+fn empty_replicas_continue_after_uploaded_records() {
+    for store in STORES {
+        for (replicas, has_elr) in [(1, true), (1, false), (3, true), (2, false)] {
+            let fixture = &mut start_with_replicas(store, replicas, has_elr);
+            replace_disks(fixture);
+            assert_continues_at(fixture, 5);
+        }
+    }
+}
+
+#[test]
+fn outdated_replica_continues_after_uploaded_records() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+    let backup = fixture.disk(1).copy();
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 8, 9);
+    fixture.stop_node(1);
+    fixture.disk(1).restore(&backup);
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    assert_continues_at(fixture, 9);
+}
+
+#[test]
+fn outdated_replica_sets_aside_records_whose_object_is_missing() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+    let backup = fixture.disk(1).copy();
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 8, 9);
+    fixture.stop_node(1);
+    let key = log_object(fixture, 5);
+    fixture.cluster.simulation.lose_object(&key);
+    fixture.disk(1).restore(&backup);
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+    assert_eq!(list_offset(fixture, TOPIC, -1), (0, 9));
+    let strays = fixture
+        .describe_config(TEST_TOPIC, "highwater.replica.strays")
+        .configs;
+    let stray = strays[0].value.as_deref().unwrap();
+    assert!(stray.contains("offsets 5 to 5"), "{stray}");
+}
+
+#[test]
+fn transaction_whose_marker_was_not_uploaded_is_aborted() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+    assert_eq!(write_transactional(fixture, 9, (7, 0), START_TIME_MS), 0);
+    write_segments(fixture, TOPIC, 1);
+    fixture.send(1, &txn_marker_request(TOPIC, (7, 0), TxnResult::Abort));
+    time_until(fixture, |it| list_offset(it, TOPIC, -5) == (0, 6));
+    replace_disks(fixture);
+    assert_eq!(fixture.fetch(TOPIC, 7).last_stable_offset, 8);
+}
+
+#[test]
+fn empty_replica_waits_for_store_unless_unclean_elections_are_enabled() {
+    for accepts_loss in [false, true] {
+        let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+        set_store_availability(fixture, StoreAvailability::Unmounted);
+        replace_disks(fixture);
+        fixture.stop_node(1);
+        fixture.start_nodes();
+        fixture.run_for_secs(5);
+        assert!(!fixture.write(0, 10));
+        assert!(problems(fixture).contains("unclean.leader.election.enable=true"));
+        if accepts_loss {
+            fixture.alter_config(TEST_TOPIC, "unclean.leader.election.enable", "true");
+            time_until(fixture, |it| it.write(0, 10));
+        } else {
+            set_store_availability(fixture, StoreAvailability::Up);
+            assert_continues_at(fixture, 5);
+        }
+    }
+}
+
+#[test]
+fn restore_omits_records_that_unclean_election_has_replaced() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 1, true);
+    fixture.alter_config(TEST_TOPIC, "unclean.leader.election.enable", "true");
+    replace_disks(fixture);
+    assert!(fixture.write(0, 10));
+    fixture.run_for_secs(2);
+    restore::delete_and_restore(fixture, 1);
+    time_until(fixture, |it| list_offset(it, TOPIC, -1).0 == 0);
+    assert_eq!(list_offset(fixture, TOPIC, -1), (0, 1));
+}
