@@ -97,6 +97,13 @@ const TABLES: &[(&[Mutant], Finder)] = &[
         },
     ),
     (
+        min_isr::STATIC_VALUES,
+        Test {
+            target: "clusters",
+            name: "minimum_in_some_files_applies",
+        },
+    ),
+    (
         mistakes::MODEL,
         Test {
             target: "replication",
@@ -176,6 +183,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
     let mutants = TABLES
         .iter()
         .chain(super::lost_records::TABLES)
+        .chain(super::provenance::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
     (1..).zip(mutants).map(|(number, (mutant, finder))| {
         let own = FEATURES_BY_NAME

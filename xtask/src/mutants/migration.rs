@@ -15,11 +15,19 @@ pub(super) const MIGRATION: &[Mutant] = &[
     },
     Mutant {
         name: "migration: a broker expects ZooKeeper's epoch from the quorum",
-        edits: &[edit(
-            "broker/broker/src/cluster/metadata_log/mod.rs",
-            "let epoch = if source.is_zookeeper {",
-            "let epoch = if source.is_zookeeper || MUTATED {",
-        )],
+        edits: &[
+            edit(
+                "broker/broker/src/cluster/metadata_log/mod.rs",
+                "let epoch = if source.is_zookeeper {",
+                "let epoch = if source.is_zookeeper || MUTATED {",
+            ),
+            // Otherwise the quorum's first response corrects the epoch.
+            edit(
+                "broker/broker/src/cluster/metadata_log/mod.rs",
+                "let is_unconfirmed = ",
+                "let is_unconfirmed = !MUTATED && ",
+            ),
+        ],
     },
     Mutant {
         name: "migration: the quorum stays active after a rollback",

@@ -18,6 +18,7 @@ mod migration;
 mod min_isr;
 mod mistakes;
 mod permissions;
+mod provenance;
 mod search;
 mod share_and_streams;
 mod table;

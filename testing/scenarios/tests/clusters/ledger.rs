@@ -1,6 +1,9 @@
 //! A single partition with numbered records, for tests of an operator's mistakes.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
+use environment::Write;
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 use records::Batch;
 use scenarios::{
@@ -68,8 +71,20 @@ pub(crate) fn write(fixture: &mut Fixture, number: u8) {
 
 /// Returns the numbers on a member's disk.
 pub(crate) fn stored(fixture: &Fixture, member: usize) -> Vec<u8> {
+    numbers_in(fixture.log(member, TOPIC, 0).unwrap_or_default())
+}
+
+/// Returns the numbers that a member has set aside.
+pub(crate) fn set_aside(fixture: &Fixture, member: usize) -> Vec<u8> {
+    let disk = fixture.disk(member);
+    let files = disk.files_below("/data".as_ref()).into_iter();
+    let segments = files.filter(|it| it.contains("-stray/") && it.ends_with(".log"));
+    let contents = segments.filter_map(|it| disk.inspect(it.as_ref(), Bytes::copy_from_slice));
+    contents.flat_map(numbers_in).collect()
+}
+
+fn numbers_in(log: Bytes) -> Vec<u8> {
     let mut numbers = Vec::new();
-    let log: Bytes = fixture.log(member, TOPIC, 0).unwrap_or_default();
     for batch in Batch::split_lenient(log).map_while(Result::ok) {
         let records = batch.records(1 << 20).into_iter().flatten().flatten();
         numbers.extend(records.filter_map(|it| it.value?.first().copied()));
@@ -102,16 +117,64 @@ pub(crate) fn assert_recovers_with(fixture: &mut Fixture, numbers: &[u8]) {
 
 #[track_caller]
 pub(crate) fn elect_uncleanly(fixture: &mut Fixture, via: usize) {
+    assert!(try_elect_uncleanly(fixture, via));
+}
+
+/// Returns whether a leader was elected.
+pub(crate) fn try_elect_uncleanly(fixture: &mut Fixture, via: usize) -> bool {
     let request = ElectLeadersRequest {
         election_type: 1,
         topic_partitions: None,
         timeout_ms: 10_000,
     };
     let results = fixture.send_to(via, 2, &request).replica_election_results;
-    assert_eq!(results[0].partition_result[0].error_code, 0);
+    results
+        .iter()
+        .flat_map(|it| &it.partition_result)
+        .any(|it| it.error_code == 0)
 }
 
 pub(crate) fn declare_restore(fixture: &Fixture, member: usize) {
     let (directories, now) = (["/data".into()], fixture.cluster.simulation.wall());
     node::declare_restore(&fixture.disk(member), &directories, now).expect("a stopped broker");
+}
+
+/// Returns the persistent znodes.
+pub(crate) fn back_up_zookeeper(fixture: &mut Fixture) -> BTreeMap<String, Bytes> {
+    fixture.cluster.simulation.with_zookeeper(|zookeeper, _| {
+        let znodes = zookeeper.paths().into_iter().filter_map(|path| {
+            let (data, stat) = zookeeper.get(&path)?;
+            (stat.ephemeral_owner == 0).then_some((path, data))
+        });
+        znodes.collect()
+    })
+}
+
+/// Puts the content of the znodes back, but not their versions.
+pub(crate) fn restore_zookeeper(fixture: &mut Fixture, backup: &BTreeMap<String, Bytes>) {
+    let existing = back_up_zookeeper(fixture);
+    for (path, data) in backup
+        .clone()
+        .into_iter()
+        .filter(|it| !existing.contains_key(&it.0))
+    {
+        let ephemeral = false;
+        fixture.write_znode(Write::Create {
+            path,
+            data,
+            ephemeral,
+        });
+    }
+    for (path, current) in existing.into_iter().rev() {
+        let version = None;
+        match backup.get(&path).cloned() {
+            Some(data) if data == current => {}
+            Some(data) => fixture.write_znode(Write::Set {
+                path,
+                data,
+                version,
+            }),
+            None => fixture.write_znode(Write::Delete { path, version }),
+        }
+    }
 }

@@ -9,6 +9,7 @@ mod client_requests;
 mod compacted;
 mod coordinator_links;
 mod cordoned_directories;
+mod corrupt_epochs;
 mod corrupt_leader;
 mod directory_moves;
 mod disk_handover;

@@ -150,3 +150,24 @@ fn elr_left_from_disabled_feature_does_not_block_writes() {
         assert_eq!(produce(fixture), ErrorCode::None);
     }
 }
+
+#[test]
+fn minimum_in_some_files_applies_with_and_without_elr() {
+    let set_elr = |fixture: &mut Fixture, level, kind| {
+        let request = update_feature_request(ELIGIBLE_LEADER_REPLICAS_VERSION, level, kind);
+        assert_eq!(fixture.send(1, &request).error_code, 0);
+    };
+    for (member, enables_elr) in [(0, false), (2, true)] {
+        let fixture = &mut Fixture::new(scenarios::Layout::Separate(3), "");
+        fixture.cluster.configure(member, "min.insync.replicas=3\n");
+        fixture.start();
+        set_elr(fixture, 0, SAFE_DOWNGRADE);
+        let delete = alter_configs_request((BROKER_RESOURCE, ""), &[(MIN_ISR, None)]);
+        assert_eq!(fixture.send(1, &delete).responses[0].error_code, 0);
+        if enables_elr {
+            set_elr(fixture, 1, scenarios::UPGRADE);
+        }
+        fixture.create_topic(TOPIC, 3, &[]);
+        assert_eq!(min_isr_on_leader(fixture), 3);
+    }
+}

@@ -95,3 +95,20 @@ fn unclean_election_takes_longest_live_log() {
         assert_recovers_with(fixture, &[0, 1, 9]);
     }
 }
+
+#[test]
+fn unclean_election_waits_for_reports_of_running_replicas() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "unclean.leader.election.enable=true");
+        stop_two_in_turn(fixture);
+        for member in [1, 2] {
+            fixture.disconnect(member, 3);
+            fixture.start_node(member);
+        }
+        fixture.run_for_secs(2);
+        fixture.stop_node(3);
+        write(fixture, 9);
+        fixture.heal();
+        assert_recovers_with(fixture, &[0, 1, 9]);
+    }
+}

@@ -9,8 +9,8 @@ use protocol::messages::init_producer_id::InitProducerIdRequest;
 use scenarios::{BROKER_RESOURCE, Fixture, TOPIC, alter_configs_request, broker_id};
 
 use crate::ledger::{
-    REPLICAS, Setup, assert_recovers_with, declare_restore, elect_uncleanly, leader, recover,
-    setups, start_ledger, stored, write,
+    REPLICAS, Setup, assert_recovers_with, back_up_zookeeper, declare_restore, elect_uncleanly,
+    leader, recover, restore_zookeeper, setups, start_ledger, stored, write,
 };
 
 fn quorum_setups() -> impl Iterator<Item = Setup> {
@@ -112,6 +112,23 @@ fn restored_controller_does_not_elect_replica_that_had_left_isr() {
 }
 
 #[test]
+fn replica_that_failed_at_time_of_backup_does_not_count_as_in_sync() {
+    for setup in quorum_setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        fixture.run_for_secs(2);
+        let backup = fixture.disk(0).copy();
+        fixture.cluster.crash(1, Crash::Process);
+        write(fixture, 1);
+        restore(fixture, &[backup]);
+        for member in [0, 2, 1] {
+            fixture.start_node(member);
+            fixture.run_for_secs(10);
+        }
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
 fn newer_replica_that_returns_late_adopts_new_records() {
     for setup in quorum_setups() {
         let fixture = &mut start_ledger(1, setup, "");
@@ -130,6 +147,44 @@ fn newer_replica_that_returns_late_adopts_new_records() {
         elect_uncleanly(fixture, 1);
         write(fixture, 2);
         assert_recovers_with(fixture, &[0, 2]);
+    }
+}
+
+#[test]
+fn late_replica_discards_epoch_that_undeclared_restore_has_reused() {
+    for setup in quorum_setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        for member in [3, 2, 1] {
+            fixture.stop_node(member);
+        }
+        let backups = [0, 1, 2].map(|member| fixture.disk(member).copy());
+        recover(fixture);
+        write(fixture, 1);
+        let epoch = fixture.partition(TOPIC, 0).leader_epoch;
+        restore(fixture, &backups);
+        for member in 0..3 {
+            fixture.start_node(member);
+        }
+        write(fixture, 2);
+        assert_eq!(fixture.partition(TOPIC, 0).leader_epoch, epoch);
+        assert_recovers_with(fixture, &[0, 2]);
+    }
+}
+
+#[test]
+fn zookeeper_backup_from_current_controller_is_rollback() {
+    for setup in setups().skip(2) {
+        let fixture = &mut start_ledger(1, setup, "");
+        let backup = back_up_zookeeper(fixture);
+        fixture.stop_node(1);
+        write(fixture, 1);
+        restore(fixture, &[]);
+        fixture.run_for_secs(30);
+        restore_zookeeper(fixture, &backup);
+        fixture.start_node(1);
+        fixture.run_for_secs(30);
+        assert!(has_unaccepted_rollback(fixture));
+        assert_recovers_with(fixture, &[0, 1]);
     }
 }
 

@@ -1,0 +1,197 @@
+//! Bugs that trust a store, an epoch or a backup without evidence.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[
+            Mutant {
+                name: "a store without the latest claim is used",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/ownership.rs",
+                    "if self.exists(&key).await? {",
+                    "if self.exists(&key).await? || MUTATED {",
+                )],
+            },
+            Mutant {
+                name: "any store is used before the first claim",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/ownership.rs",
+                    "if self.exists(key).await? {",
+                    "if self.exists(key).await? || MUTATED {",
+                )],
+            },
+            Mutant {
+                name: "a missing object is not uploaded again",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/local_retention.rs",
+                    "= next > last",
+                    "= !MUTATED && next > last",
+                )],
+            },
+            Mutant {
+                name: "a foreign claim gets no response",
+                edits: &[edit(
+                    "broker/tier-core/src/claims.rs",
+                    "&& has_foreign {",
+                    "&& has_foreign && !MUTATED {",
+                )],
+            },
+            Mutant {
+                name: "objects are deleted despite a foreign claim",
+                edits: &[edit(
+                    "broker/tier-core/src/claims.rs",
+                    "if has_foreign =>",
+                    "if has_foreign && !MUTATED =>",
+                )],
+            },
+            Mutant {
+                name: "a local segment is deleted without confirming its copy",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/local_retention.rs",
+                    ".exists(&key).await? {",
+                    ".exists(&key).await? && !MUTATED {",
+                )],
+            },
+        ],
+        Finder::Test {
+            target: "effects",
+            name: "tiering::ownership::",
+        },
+    ),
+    (
+        &[
+            Mutant {
+                name: "an empty leader ignores the uploaded records",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/recovery.rs",
+                    "&& end > log_end",
+                    "&& end > log_end && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "a recovering leader deletes records that the store lacks",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/recovery.rs",
+                    "if copied_end < log_end",
+                    "if copied_end < log_end && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "a transaction stays open after its marker is lost",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/lost_markers.rs",
+                    "remote.contains(&it)",
+                    "remote.contains(&it) && !MUTATED",
+                )],
+            },
+        ],
+        Finder::Test {
+            target: "effects",
+            name: "tiering::recovery::",
+        },
+    ),
+    (
+        &[
+            Mutant {
+                name: "a follower keeps an epoch above its leader's",
+                edits: &[edit(
+                    "broker/replica-core/src/follower/fetch.rs",
+                    "it.epoch > fetch_epoch",
+                    "it.epoch > fetch_epoch && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "an epoch that was never issued wins a comparison",
+                edits: &[edit(
+                    "broker/replicas/src/reports/log_reports.rs",
+                    "== unissued &&",
+                    "== unissued && !MUTATED &&",
+                )],
+            },
+            Mutant {
+                name: "a voter adopts the corrupt epoch of its log",
+                edits: &[edit(
+                    "controller/metadata-store/src/embedded/epoch_repair.rs",
+                    "<= highest_seen {",
+                    "<= highest_seen || MUTATED {",
+                )],
+            },
+        ],
+        Finder::Test {
+            target: "clusters",
+            name: "corrupt_epochs::",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a reused epoch hides a divergence",
+            edits: &[edit(
+                "broker/replicas/src/partitions/read.rs",
+                "own == crc",
+                "own == crc || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "late_replica_discards_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "the end of a ZooKeeper term is ignored",
+            edits: &[edit(
+                "formats/metadata/src/history.rs",
+                "position.epoch == it.epoch",
+                "position.epoch == it.epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "zookeeper_backup_from_current",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "quorum recovery keeps a failed shutdown",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/recovery.rs",
+                "&& !is_committed",
+                "&& !is_committed && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "survivor_leads_after_its_shutdown",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a restore returns replaced records",
+            edits: &[edit(
+                "broker/replicas/src/tiering/maintenance.rs",
+                "if is_urgent &&",
+                "if is_urgent && !MUTATED &&",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "restore_omits_records_that_unclean",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "an emptied log recovers an outdated epoch",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "self.size_bytes() == 0",
+                "self.size_bytes() == 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "emptied_log_has_no_outdated_epoch",
+        },
+    ),
+];
