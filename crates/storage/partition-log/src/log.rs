@@ -511,20 +511,28 @@ impl PartitionLog {
         position: u64,
         offset: Offset,
     ) -> Result<(), LogError> {
-        let name = self.segment_name(index);
-        let Some(base) = self.segments.get(index).map(|segment| segment.base) else {
-            return Ok(());
-        };
-        let file = self.files.open(base, FileKind::Log)?;
-        file.set_len(position)
-            .context(|| format!("truncating {name}"))?;
+        let file = self.shorten_log_file(index, position)?;
         if offset <= self.recovery_point || offset < self.flush_state.startup_end_offset {
             self.flush_state.startup_end_offset = self.flush_state.startup_end_offset.min(offset);
-            file.sync_data().context(|| format!("flushing {name}"))?;
+            file.sync_data()
+                .context(|| format!("flushing {}", self.segment_name(index)))?;
         }
+        Ok(())
+    }
+
+    /// Truncates a segment file at `position` without flushing it.
+    pub(crate) fn shorten_log_file(
+        &mut self,
+        index: usize,
+        position: u64,
+    ) -> Result<Arc<dyn File>, LogError> {
+        let base = self.segment_base(index);
+        let file = self.files.open(base, FileKind::Log)?;
+        file.set_len(position)
+            .context(|| format!("truncating {}", self.segment_name(index)))?;
         // A flush in flight may have run before the truncation.
         self.flush_state.in_flight = self.flush_state.in_flight.map(|end| end.min(base));
-        Ok(())
+        Ok(file)
     }
 
     pub(crate) fn release_files(&self) {

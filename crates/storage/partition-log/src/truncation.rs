@@ -22,6 +22,8 @@ struct TruncationPlan {
     /// Largest timestamp that remains in that segment.
     max_timestamp: MaxTimestamp,
     producers: Producers,
+    /// Whether only a failed append is removed. Like a partial write, it needs no flush.
+    is_rollback: bool,
 }
 
 impl PartitionLog {
@@ -68,9 +70,10 @@ impl PartitionLog {
         offset: Offset,
         now: Now,
     ) -> Result<(), LogError> {
-        if offset == self.log_start && self.segment_index_for(offset).is_some() {
-            let plan = self.begin_truncation(offset)?;
+        if offset >= self.log_start && self.segment_index_for(offset).is_some() {
+            let mut plan = self.begin_truncation(offset)?;
             if plan.end == offset {
+                plan.is_rollback = true;
                 return self.apply_truncation(plan);
             }
         }
@@ -164,6 +167,7 @@ impl PartitionLog {
             end,
             max_timestamp: self.max_timestamp_below(index, end)?,
             producers: self.read_producers(end)?,
+            is_rollback: false,
         })
     }
 
@@ -192,7 +196,10 @@ impl PartitionLog {
             ..
         } = *plan;
         self.ensure_index(index)?;
-        self.truncate_log_file(index, position, end)?;
+        match plan.is_rollback {
+            true => drop(self.shorten_log_file(index, position)?),
+            false => self.truncate_log_file(index, position, end)?,
+        }
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(());
         };

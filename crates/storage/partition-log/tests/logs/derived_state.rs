@@ -275,6 +275,8 @@ fn marker_is_rolled_back_if_its_index_entry_does_not_fit() {
             fixture.log().log_end_offset(),
             aborted_transactions(&mut fixture),
         );
+        fixture.flush();
+        let flushes = fixture.disk.sync_count();
         fixture.disk.limit_space(Some(marker.len() as u64 + 10));
         let batches = [LeaderBatch::trusted(&batch)];
         let error = fixture
@@ -282,6 +284,7 @@ fn marker_is_rolled_back_if_its_index_entry_does_not_fit() {
             .append_as_leader(&batches, LeaderEpoch(0), now)
             .unwrap_err();
         assert!(error.to_string().contains("transaction index"), "{error}");
+        assert_eq!(fixture.disk.sync_count(), flushes);
         assert_eq!(
             (
                 fixture.log().log_end_offset(),
