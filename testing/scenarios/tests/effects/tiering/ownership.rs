@@ -155,7 +155,10 @@ fn copy_with_its_own_catalogue_deletes_no_object() {
 
 #[test]
 fn unclaimed_store_must_have_uploaded_segments() {
-    let fixture = &mut start(SHORT_LOCAL_LOG, &ConfigSource::Unset);
+    let fixture = &mut Fixture::start_new(
+        Layout::Combined(1),
+        &format!("{PROPERTIES}{SHORT_LOCAL_LOG}"),
+    );
     // A foreign claim prevents the cluster's first one, as if an older release had run.
     let cluster_id = fixture
         .send(12, &MetadataRequest::default())
@@ -166,6 +169,7 @@ fn unclaimed_store_must_have_uploaded_segments() {
         .cluster
         .simulation
         .insert_object(&foreign, bytes::Bytes::new());
+    fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
     write_segments(fixture, TOPIC, 6);
     wait_for_uploads(fixture, 4, 5);
     set_store_availability(fixture, StoreAvailability::Unmounted);
