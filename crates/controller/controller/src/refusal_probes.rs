@@ -69,9 +69,8 @@ pub(crate) struct RefusalProbes {
     probes: BTreeMap<BrokerId, Probe>,
     calls: BTreeMap<CallId, BrokerId>,
     next_call: u64,
-    /// The quorum leader whose failure triggered an election, if it was proven dead before the
-    /// election ended.
-    dead_leader: Option<(BrokerId, BrokerEpoch)>,
+    /// The brokers that are proven dead, but not yet fenced.
+    dead: BTreeMap<BrokerId, BrokerEpoch>,
 }
 
 impl RefusalProbes {
@@ -105,20 +104,20 @@ impl RefusalProbes {
     /// Stops probing a broker that is alive or no longer of interest.
     pub(crate) fn cancel(&mut self, broker: BrokerId) {
         self.probes.remove(&broker);
+        self.dead.remove(&broker);
     }
 
     pub(crate) fn cancel_all(&mut self) {
         self.probes.clear();
-        self.dead_leader = None;
+        self.dead.clear();
     }
 
-    /// Remembers a leader that was proven dead while there was no active controller to fence it.
-    pub(crate) fn save_dead_leader(&mut self, broker: BrokerId, epoch: BrokerEpoch) {
-        self.dead_leader = Some((broker, epoch));
+    pub(crate) fn is_dead(&self, broker: BrokerId) -> bool {
+        self.dead.contains_key(&broker)
     }
 
-    pub(crate) fn take_dead_leader(&mut self) -> Option<(BrokerId, BrokerEpoch)> {
-        self.dead_leader.take()
+    pub(crate) fn take_dead(&mut self) -> BTreeMap<BrokerId, BrokerEpoch> {
+        std::mem::take(&mut self.dead)
     }
 
     /// Sends the probes that are due.
@@ -175,6 +174,7 @@ impl RefusalProbes {
                     None => {
                         let epoch = probe.epoch;
                         self.probes.remove(&broker);
+                        self.dead.insert(broker, epoch);
                         return Some((broker, epoch));
                     }
                 }

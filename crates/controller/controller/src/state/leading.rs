@@ -43,7 +43,6 @@ impl State {
         // Probe unfenced brokers now: a dead one has no connection whose close triggers a probe.
         let brokers = self.image.brokers().values();
         let unfenced: Vec<_> = brokers.filter(|it| !it.fenced).map(|it| it.id).collect();
-        self.dead_brokers = self.probes.take_dead_leader().into_iter().collect();
         self.fence_dead_brokers(now);
         for broker in unfenced {
             self.probe_if_disconnected(now, broker);
@@ -59,7 +58,6 @@ impl State {
         tracing::info!("this node is no longer the active controller");
         self.active_epoch = None;
         self.sessions.clear();
-        self.dead_brokers.clear();
         self.isolation.is_fencing_postponed = false;
         self.recoveries = Recoveries::default();
         self.release_elections(now.instant);
@@ -239,17 +237,11 @@ impl State {
             self.sessions.on_probe_refused(broker, epoch);
         }
         match self.probes.on_probe_result(call, result, now.instant) {
-            Some((broker, epoch)) if self.active_epoch.is_some() => {
-                self.dead_brokers.insert(broker, epoch);
-                if !self.may_all_brokers_have_failed() {
-                    self.fence_dead_brokers(now);
-                }
-            }
-            Some((broker, epoch)) => {
-                self.probes.save_dead_leader(broker, epoch);
+            Some((broker, epoch)) if self.active_epoch.is_none() => {
                 self.take_over(now, broker, epoch, effects);
             }
-            None => {}
+            Some(_) if !self.may_all_brokers_have_failed() => self.fence_dead_brokers(now),
+            _ => {}
         }
     }
 
@@ -260,12 +252,12 @@ impl State {
         let unfenced = self.image.brokers().values().filter(|it| !it.fenced);
         !self.has_followed
             && unconfirmed.len() == unfenced.count()
-            && (unconfirmed.iter()).any(|id| !self.dead_brokers.contains_key(id))
+            && (unconfirmed.iter()).any(|id| !self.probes.is_dead(*id))
     }
 
     fn fence_dead_brokers(&mut self, now: Now) {
         let mut brokers = Vec::new();
-        for (broker, epoch) in std::mem::take(&mut self.dead_brokers) {
+        for (broker, epoch) in self.probes.take_dead() {
             let is_unfenced = self.image.broker(broker).is_some_and(|it| !it.fenced);
             if is_unfenced && self.sessions.mark_dead(broker, epoch) {
                 tracing::warn!(
@@ -324,7 +316,6 @@ impl State {
     /// Stops probing a broker that has sent a heartbeat, and fences those that it has outlived.
     pub(crate) fn on_heartbeat(&mut self, now: Now, broker: BrokerId) {
         self.probes.cancel(broker);
-        self.dead_brokers.remove(&broker);
         self.fence_dead_brokers(now);
     }
 }

@@ -15,7 +15,7 @@ mod sessions;
 mod stopping;
 mod store_events;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,9 +27,7 @@ use metadata::{Image, Position};
 use metadata_store::Effects;
 use protocol::ErrorCode;
 use quorum_core::LogPosition;
-use types::{
-    BrokerEpoch, BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp,
-};
+use types::{BrokerId, ControllerEpoch, Instant, LeaderEpoch, Now, Offset, Principal, Timestamp};
 
 use crate::balancer::Balancer;
 use crate::controller_metrics::ElectionCounters;
@@ -71,8 +69,6 @@ pub(crate) struct State {
     pub(crate) sessions: BrokerSessions,
     /// Whether this process has received commits from another active controller.
     has_followed: bool,
-    /// Brokers whose listeners refuse connections, and whose fencing waits for any heartbeat.
-    dead_brokers: BTreeMap<BrokerId, BrokerEpoch>,
     recoveries: Recoveries,
     /// Requests for unclean elections that wait for log reports, and when they stop waiting.
     waiting_elections: Option<(Instant, Vec<Box<dyn Job>>)>,
@@ -172,7 +168,6 @@ impl State {
             active_epoch: None,
             leader: (ControllerEpoch(0), None),
             has_followed: false,
-            dead_brokers: BTreeMap::new(),
             recoveries: Recoveries::default(),
             waiting_elections: None,
             balancer: Balancer::new(settings.node.clone()),
