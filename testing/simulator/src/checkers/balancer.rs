@@ -227,11 +227,14 @@ impl BalancerChecker {
         let Some(latest) = self.latest.iter().find(repairs) else {
             return Vec::new();
         };
-        // A new replica of a tiered partition needs the catalogue, which may wait for that broker.
-        let awaits_catalogue = |name: &TopicPartition| {
-            (latest.catalogue_partition(name))
-                .is_some_and(|it| !it.has_leader() && it.eligible_leaders.contains(&dead))
+        // A new replica of a tiered partition needs the catalogue, whose election may wait for that
+        // broker: as a complete replica, or to compare its log.
+        let awaits_dead = |it: &PartitionRegistration| match it.has_no_complete_replica() {
+            true => it.replicas.contains(&dead),
+            false => !it.has_leader() && it.eligible_leaders.contains(&dead),
         };
+        let awaits_catalogue =
+            |name: &TopicPartition| latest.catalogue_partition(name).is_some_and(awaits_dead);
         let unrepaired = latest.partitions().filter(|(name, partition)| {
             let is_manual =
                 self.manual_partition.as_ref() == Some(name) && partition.is_reassigning();
