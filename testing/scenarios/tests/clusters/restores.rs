@@ -6,7 +6,9 @@ use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
 use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
-use scenarios::{BROKER_RESOURCE, Fixture, TOPIC, alter_configs_request, broker_id};
+use scenarios::{
+    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, alter_configs_request, broker_id,
+};
 
 use crate::ledger::{
     REPLICAS, Setup, assert_recovers_with, back_up_zookeeper, declare_restore, elect_uncleanly,
@@ -228,7 +230,7 @@ fn accepted_rollback_stays_accepted() {
 }
 
 #[test]
-fn log_of_lost_move_never_expires() {
+fn log_of_lost_move_is_reported_and_never_expires() {
     let properties = "highwater.stray.retention.ms=1000\nlog.retention.check.interval.ms=1000\n";
     let fixture = &mut start_ledger(1, setups().next().unwrap(), properties);
     fixture.reassign(TOPIC, &[2]);
@@ -241,6 +243,11 @@ fn log_of_lost_move_never_expires() {
         fixture.start_nodes();
         fixture.run_for_secs(70);
         assert!(has_unaccepted_rollback(fixture));
+        fixture.first_broker = 2;
+        let strays = fixture.describe_config((TOPIC_RESOURCE, TOPIC), "highwater.replica.strays");
+        let lines = Vec::from_iter(strays.configs.iter().filter_map(|it| it.value.as_deref()));
+        assert!(lines.concat().starts_with("0 set_aside "), "{lines:?}");
+        fixture.first_broker = 1;
         restore(fixture, &[]);
     }
     let files = fixture.disk(2).files_below("/data".as_ref());

@@ -263,8 +263,8 @@ fn requested_strays(
 ) -> Vec<DescribeConfigsResourceResult> {
     let topic = topic_queried_for(image, resource, STRAYS_KEY).into_iter();
     let values = topic.flat_map(|topic| {
-        let tails = replicas.describe_stray_tails(topic.id).into_iter();
-        tails.chain(replicas.describe_uncatalogued_objects(topic.id))
+        let strays = replicas.describe_strays(topic.id).into_iter();
+        strays.chain(replicas.describe_uncatalogued_objects(topic.id))
     });
     values
         .map(|value| diagnostic_entry(STRAYS_KEY, value))

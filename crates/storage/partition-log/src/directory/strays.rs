@@ -162,10 +162,12 @@ impl StrayDirectories {
 }
 
 impl DirectoryHandle {
-    /// Returns the tails that replicas of a topic have set aside here. Never waits for a flush.
+    /// Returns the strays of a topic, except for the logs of removed replicas. Never waits for a
+    /// flush.
     #[must_use]
-    pub fn stray_tails(&self, topic_id: TopicId) -> Vec<Stray> {
-        let matches = |it: &Stray| it.topic_id == Some(topic_id) && it.tail.is_some();
+    pub fn strays_of(&self, topic_id: TopicId) -> Vec<Stray> {
+        let matches =
+            |it: &Stray| it.topic_id == Some(topic_id) && (it.tail.is_some() || !it.expires);
         self.environment.strays.find(self.disk(), matches)
     }
 }
