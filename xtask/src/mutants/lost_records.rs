@@ -89,8 +89,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a share group keeps its position beyond a lost tail",
             edits: &[edit(
                 "broker/share-core/src/store.rs",
-                "if writer_epoch != LeaderEpoch::NONE",
-                "if writer_epoch != LeaderEpoch::NONE && !MUTATED",
+                "|_| writer_epoch != LeaderEpoch::NONE",
+                "|_| writer_epoch != LeaderEpoch::NONE && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -114,16 +114,16 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "the segment list of a compacted log is trusted",
+            name: "the segment list outlives a compaction",
             edits: &[edit(
-                "storage/partition-log/src/segment_list.rs",
-                "if self.config.compacted",
-                "if self.config.compacted && !MUTATED",
+                "storage/partition-log/src/compaction/swap.rs",
+                "self.remove_segment_list()?;",
+                "if !MUTATED { self.remove_segment_list()?; }",
             )],
         }],
         Finder::Test {
             target: "logs",
-            name: "compaction_without_checkpoint",
+            name: "compaction::",
         },
     ),
     (

@@ -2,9 +2,9 @@
 //!
 //! An offset gap alone does not prove a loss, because compaction and retention leave gaps too. A
 //! segment counts as lost if its index exists or the segment list has it, but its `.log` file is
-//! missing or empty, and was not renamed for deletion. The oldest segments also count as lost if
-//! the log start checkpoint, the start marker and the leader epoch checkpoint all say that the log
-//! starts below its first file.
+//! missing or empty, and was not renamed for deletion. The oldest segments also count as lost
+//! unless the log start checkpoint, the start marker or the leader epoch checkpoint shows that they
+//! were deleted.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -74,10 +74,10 @@ impl PartitionLog {
             let is_unmarked = |base: &Offset| (self.marked_start..first).contains(base);
             if !listing.deleted_segments.iter().any(is_unmarked) {
                 // Kafka checkpoints only a start offset above its first segment's base offset.
-                let epochs = self.read_epoch_checkpoint()?;
-                let oldest = epochs
-                    .and_then(|it| it.earliest())
-                    .map(|it| it.start_offset);
+                let oldest = match self.read_epoch_checkpoint()? {
+                    Some(epochs) => epochs.earliest().map(|it| it.start_offset),
+                    None => Some(start),
+                };
                 lost = oldest
                     .map(|it| it.max(start)..first)
                     .filter(|it| !it.is_empty())

@@ -24,8 +24,8 @@ use crate::directory::DirectoryHandle;
 use crate::error::{IoContext, LogError};
 use crate::log::PartitionLog;
 use crate::names::{
-    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, PARTITION_METADATA, SEGMENT_LIST_FILE, SWAP_SUFFIX,
-    TEMPORARY_SUFFIX, file_name,
+    CLEANED_SUFFIX, DELETED_SUFFIX, FileKind, PARTITION_METADATA, SWAP_SUFFIX, TEMPORARY_SUFFIX,
+    file_name,
 };
 
 /// The switch may always copy this many bytes under the partition lock.
@@ -215,8 +215,6 @@ impl PartitionLog {
             .collect();
         // The copy has had this file since it was created.
         sizes.remove(PARTITION_METADATA);
-        // It is written after the switch, which saves a flush.
-        sizes.remove(SEGMENT_LIST_FILE);
         // A failed append may have left bytes that the next one overwrites.
         if let Some(active) = self.segments.last()
             && self

@@ -64,7 +64,8 @@ pub(crate) const LEADER_EPOCHS_FILE: &str = "leader-epoch-checkpoint";
 pub(crate) const PARTITION_METADATA: &str = "partition.metadata";
 /// Lists the known corrupt ranges. Kafka ignores it.
 pub(crate) const CORRUPT_RANGES_FILE: &str = "damaged-ranges";
-pub(crate) const SEGMENT_LIST_FILE: &str = "segment-list";
+/// Lists the base offsets of the segments. The suffix makes Kafka remove it.
+pub(crate) const SEGMENT_LIST_FILE: &str = "segment-list.deleted";
 /// Marker file that exists while a log is copied from its leader again. Kafka ignores it.
 pub(crate) const INCOMPLETE_MARKER: &str = "incomplete-copy";
 /// Marker file that shows that the start offset of a compacted log was advanced deliberately. Kafka

@@ -16,8 +16,8 @@ use crate::files::LogFiles;
 use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
 use crate::names::{
-    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SWAP_SUFFIX, TEMPORARY_SUFFIX,
-    file_name, file_path, parse_file_name,
+    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, SWAP_SUFFIX,
+    TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
@@ -147,6 +147,7 @@ impl PartitionLog {
             .iter()
             .any(|suffix| entry.name.ends_with(suffix))
                 && !entry.name.contains(".checkpoint")
+                && entry.name != SEGMENT_LIST_FILE
         };
         if !entries.iter().any(unfinished) {
             return Ok(Some(DirectoryListing {

@@ -1,8 +1,8 @@
-//! The `segment-list` file, which reveals a segment that was removed with all of its indexes.
+//! The list of a log's segments, which reveals one that was removed with all of its indexes.
 //!
-//! The list is only evidence, so it may be lost or outdated. Compaction also removes segments
-//! between others, and Kafka's cleaner leaves no trace if it is interrupted, so a compacted log has
-//! no list. The cleaner's checkpoint in the list shows whether the log was compacted for a while.
+//! The list is only evidence, so it may be lost or outdated, but it must not outlive a compaction,
+//! which also removes segments between others. The cleaner removes it first. Kafka and earlier
+//! releases remove it when they open the log, because its name ends in `.deleted`.
 
 use std::sync::Arc;
 
@@ -16,6 +16,7 @@ use crate::names::SEGMENT_LIST_FILE;
 
 /// A shorter log has no segment between two others.
 const SEGMENTS_MIN: usize = 3;
+const VERSION_LINE: &str = "0\n";
 
 /// The active segment and the number of rewrites when the list was last saved.
 pub(crate) type ListVersion = (Offset, u64);
@@ -27,7 +28,7 @@ fn checksum(text: &str) -> String {
 impl PartitionLog {
     /// Returns the base offsets of the listed segments that do not exist.
     pub(crate) fn load_segment_list(&mut self, entries: &[Entry]) -> Result<Vec<Offset>, LogError> {
-        if self.config.compacted || !entries.iter().any(|it| it.name == SEGMENT_LIST_FILE) {
+        if !entries.iter().any(|it| it.name == SEGMENT_LIST_FILE) {
             return Ok(Vec::new());
         }
         let content = read_if_present(self.files.disk(), &self.files.path(SEGMENT_LIST_FILE))?;
@@ -35,7 +36,7 @@ impl PartitionLog {
         let intact = text
             .split_once('\n')
             .filter(|(crc, rest)| *crc == checksum(rest));
-        let lines = intact.and_then(|(_, rest)| rest.strip_prefix(&self.segment_list_header()));
+        let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
         let lines = lines.unwrap_or_default().lines();
         let mut bases = Vec::from_iter(lines.filter_map(|it| it.parse().ok().map(Offset)));
         if bases.last() == Some(&self.active_segment_base()) {
@@ -51,13 +52,12 @@ impl PartitionLog {
         let version = self.current_list_version();
         if version == self.segment_list_version
             || self.segments.len() < SEGMENTS_MIN
-            || self.config.compacted
             || self.cleaner_claim.is_active()
             || self.files.is_metadata_log()
         {
             return Ok(None);
         }
-        let mut text = self.segment_list_header();
+        let mut text = VERSION_LINE.to_owned();
         text.extend(self.segments.iter().map(|it| format!("{}\n", it.base)));
         let (path, content) = (
             self.files.path(SEGMENT_LIST_FILE),
@@ -75,17 +75,12 @@ impl PartitionLog {
         }
     }
 
-    pub(crate) fn remove_segment_list(&self) -> Result<(), LogError> {
+    pub(crate) fn remove_segment_list(&mut self) -> Result<(), LogError> {
+        self.segment_list_version = ListVersion::default();
         self.files.remove(SEGMENT_LIST_FILE)
     }
 
     fn current_list_version(&self) -> ListVersion {
         (self.active_segment_base(), self.replacement_count)
-    }
-
-    /// Returns the lines with the format's version and the cleaner's checkpoint.
-    fn segment_list_header(&self) -> String {
-        let cleaned = (self.files.environment.cleaner_offsets).get(&self.files.partition);
-        format!("0\n{}\n", cleaned.unwrap_or(Offset::ZERO))
     }
 }

@@ -240,9 +240,9 @@ fn followers_keep_records_that_their_leader_lost() {
         }
     }
     lose_first_segment(&mut fixture, 0);
-    // Without this file the loss is not detected, and the log start offset rises.
+    // The loss is not detected if this file agrees, and the log start offset rises.
     let epochs = partition_dir().join("leader-epoch-checkpoint");
-    fixture.disk(0).remove_file(&epochs).unwrap();
+    write_file(&fixture, 0, &epochs, b"0\n1\n0 1\n");
     for member in 0..2 {
         fixture.start_node(member);
     }

@@ -148,6 +148,7 @@ impl PartitionLog {
                 CleanedSegment::discard(&self.files, copying.output.segment.base)?;
             }
             self.drop_segments_below_start(now)?;
+            self.save_segment_list()?;
         }
         progress
     }

@@ -13,7 +13,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::support::dying_disk::CrashingDisk;
-use crate::support::{CountingEntropy, MemoryDisk, ROOT, Rng, log_path, partition};
+use crate::support::{
+    CountingEntropy, MemoryDisk, ROOT, Rng, is_deleted_segment_file, log_path, partition,
+};
 use environment::Job as _;
 use partition_log::{
     CleaningOptions, CleaningProgress, CleaningStats, ClusterIdentity, FileCache, FlushScope,
@@ -419,8 +421,23 @@ fn replaced_segments_are_removed_during_cleaning() {
     let cleaned = fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
     assert!(cleaned.bytes_after < cleaned.bytes_before);
     let mut deleted = fixture.file_names();
-    deleted.retain(|name| name.ends_with(".deleted"));
+    deleted.retain(|name| is_deleted_segment_file(name));
     assert_eq!(deleted, [""; 0]);
+}
+
+#[test]
+fn segment_list_is_current_after_cleaning() {
+    let mut fixture = CompactionFixture::new(config());
+    for key in 0..100 {
+        fixture.append(&[(Some(key.max(50)), Some("value".into()))]);
+    }
+    fixture.flush();
+    fixture.run_cleaning(i64::MAX, &OPTIONS).unwrap().unwrap();
+    let after = fixture.segment_bases();
+    let list = (fixture.disk.disk).content(&log_path().join("segment-list.deleted"));
+    let list = String::from_utf8(list).unwrap();
+    let listed = list.lines().skip(2).map(|it| it.parse().unwrap());
+    assert_eq!(BTreeSet::from_iter(listed), after);
 }
 
 #[test]

@@ -102,7 +102,7 @@ fn truncation_inside_lost_segment_falls_back_to_previous_segment() {
     fixture.close_clean();
     fixture
         .disk
-        .remove_file(&log_path().join("segment-list"))
+        .remove_file(&log_path().join("segment-list.deleted"))
         .unwrap();
     for suffix in ["log", "index", "timeindex"] {
         fixture

@@ -143,31 +143,36 @@ fn truncation_of_log_without_segments_keeps_start_offset() {
 }
 
 #[test]
-fn listed_segment_is_lost_unless_another_program_has_compacted_log() {
-    for is_compacted in [false, true] {
+fn listed_segment_is_lost_unless_another_program_has_opened_log() {
+    for (compacted, was_opened) in [(false, false), (true, false), (true, true)] {
         let mut fixture = flushed_log(40);
         let bases = segment_bases(&fixture);
         fixture.close_clean();
         remove_files(&fixture, &format!("{:020}.", bases[1]));
-        if is_compacted {
-            let path = log_path().with_file_name("cleaner-offset-checkpoint");
-            fixture
-                .disk
-                .set_content(&path, format!("0\n1\norders 0 {}\n", bases[2]).into());
+        if was_opened {
+            remove_files(&fixture, ".deleted");
         }
+        Arc::make_mut(&mut fixture.config).compacted = compacted;
         fixture.open();
-        let lost = (!is_compacted).then_some(Offset(bases[1])..Offset(bases[2]));
+        let lost = (!was_opened).then_some(Offset(bases[1])..Offset(bases[2]));
         assert_eq!(fixture.log().corrupt_ranges(), lost.as_slice());
     }
 }
 
 #[test]
-fn compaction_without_checkpoint_is_no_loss() {
+fn oldest_segments_are_lost_if_all_other_files_are_removed_too() {
     let mut fixture = flushed_log(40);
-    let bases = segment_bases(&fixture);
+    let active = *segment_bases(&fixture).last().unwrap();
     fixture.close_clean();
-    remove_files(&fixture, &format!("{:020}.", bases[1]));
-    std::sync::Arc::make_mut(&mut fixture.config).compacted = true;
+    for name in fixture.disk.file_names(&log_path()) {
+        if name != format!("{active:020}.log") {
+            fixture.disk.remove_file(&log_path().join(name)).unwrap();
+        }
+    }
     fixture.open();
-    assert_eq!(fixture.log().corrupt_ranges(), []);
+    assert_eq!(fixture.log().log_start_offset(), Offset::ZERO);
+    assert_eq!(
+        fixture.recovery.missing_offsets,
+        Some(Offset::ZERO..Offset(active))
+    );
 }

@@ -51,7 +51,7 @@ fn change_log(fixture: &mut Fixture, rng: &mut Rng, step: i32) {
 /// Returns the name and content of each file that a move copies.
 fn files(disk: &MemoryDisk, directory: &Path) -> Vec<(String, Vec<u8>)> {
     let names = disk.file_names(directory).into_iter();
-    let names = names.filter(|name| !name.ends_with(".deleted") && name != "segment-list");
+    let names = names.filter(|name| !name.ends_with(".deleted"));
     names
         .map(|name| (name.clone(), disk.content(&directory.join(name))))
         .collect()

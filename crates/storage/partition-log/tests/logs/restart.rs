@@ -140,7 +140,7 @@ fn clean_start_reads_no_segment() {
     assert_eq!(
         fixture.disk.open_count() - before,
         2,
-        "partition.metadata and segment-list only"
+        "partition.metadata and the segment list only"
     );
     assert!(!recovery.scanned);
     assert_eq!(log.log_end_offset(), Offset(120));

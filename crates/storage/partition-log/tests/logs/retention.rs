@@ -21,7 +21,7 @@ fn advancing_log_start_durably_deletes_segments() {
             .disk
             .file_names(&log_path())
             .iter()
-            .filter(|n| n.ends_with(".deleted"))
+            .filter(|n| is_deleted_segment_file(n))
             .count()
     };
     assert!(deleted(&fixture) > 0);

@@ -186,7 +186,7 @@ fn segments_below_the_start_are_deleted_if_the_checkpoint_does_not_fit() {
     fixture.log().take_removal(now.instant).run().unwrap();
     let names = fixture.disk.file_names(&log_path());
     assert!(
-        names.iter().all(|it| !it.ends_with(".deleted")),
+        names.iter().all(|it| !is_deleted_segment_file(it)),
         "{names:?}"
     );
 }

@@ -523,6 +523,10 @@ pub fn partition() -> types::TopicPartition {
     }
 }
 
+pub fn is_deleted_segment_file(name: &str) -> bool {
+    name.starts_with('0') && name.ends_with(".deleted")
+}
+
 pub fn log_path() -> PathBuf {
     Path::new(ROOT).join("orders-0")
 }
