@@ -91,6 +91,10 @@ fn add_share_fields(schemas: &mut Files) -> Result<(), String> {
         Epoch int32 0+
         StartOffset int64 0+
 ";
+    const STORED_LOG_EPOCHS: &str = "  LogEpochs []LogEpoch 0+ tag=18520@0+
+    Epoch int32 0+
+    StartOffset int64 0+
+";
     const WRITER_EPOCH: &str = "  WriterEpoch int32 0+ tag=18519@0+ default=-1\n";
     for (file, fields, next) in [
         (
@@ -98,6 +102,7 @@ fn add_share_fields(schemas: &mut Files) -> Result<(), String> {
             LOG_EPOCHS,
             END_OF_REQUEST,
         ),
+        ("records/share", STORED_LOG_EPOCHS, "  CreateTimestamp "),
         ("records/share", WRITER_EPOCH, "  StateBatches "),
     ] {
         let path = format!("crates/formats/protocol/schemas/{file}.schema");

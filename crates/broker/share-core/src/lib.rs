@@ -13,6 +13,7 @@
 
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
+mod lineage;
 mod partition;
 mod state;
 mod store;

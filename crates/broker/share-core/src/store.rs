@@ -11,6 +11,7 @@ use std::time::Duration;
 use coordinator_core::{Shard, Step, WriteFailure};
 use types::{Instant, LeaderEpoch, Offset, ProducerId, Timestamp, TopicId};
 
+use crate::lineage::divergence;
 use crate::state::merge_batches;
 use crate::{ShareKey, StateBatch, StateUpdate};
 
@@ -42,6 +43,9 @@ pub struct Snapshot {
     /// The epoch of the last leader that changed the state, whose log the offsets refer to. `NONE`
     /// after a reset, and if Kafka or an earlier release stored the change.
     pub writer_epoch: LeaderEpoch,
+    /// The latest epochs in the log of the last leader that read the state, with their start
+    /// offsets. Empty if that leader or its coordinator was Kafka or an earlier release.
+    pub log_epochs: Vec<(LeaderEpoch, Offset)>,
     /// [`Offset::NONE`] until the leader has applied `share.auto.offset.reset`.
     pub start_offset: Offset,
     /// See [`StateUpdate::complete_count`].
@@ -226,6 +230,7 @@ impl ShareStates {
             state_epoch,
             leader_epoch: current.map_or(LeaderEpoch(0), |it| it.leader_epoch),
             writer_epoch: LeaderEpoch::NONE,
+            log_epochs: Vec::new(),
             start_offset,
             complete_count: if start_offset == Offset::NONE { -1 } else { 0 },
             created_at: step.now.wall,
@@ -239,8 +244,7 @@ impl ShareStates {
     /// Returns the state for a leader, and fences the earlier leaders.
     ///
     /// `log_epochs` are the latest epochs in the leader's log with their start offsets, oldest
-    /// first. The state cannot describe records from epochs after it was written. If it covers
-    /// their offsets, the log has lost its tail, and that part of the state is discarded.
+    /// first. The part of the state that describes records which this log has lost is discarded.
     pub fn read(
         &self,
         key: ShareKey,
@@ -250,11 +254,12 @@ impl ShareStates {
     ) -> StateResult {
         let entry = self.entry_for_leader(&key, leader_epoch)?;
         let writer_epoch = entry.state.writer_epoch;
-        if writer_epoch != LeaderEpoch::NONE
-            && let Some(&(_, end)) = log_epochs.iter().find(|(epoch, _)| *epoch > writer_epoch)
-            && let Some(mut state) = entry.state.truncated(end.max(Offset::ZERO), step.now.wall)
-        {
-            state.leader_epoch = leader_epoch;
+        let truncated = divergence(&entry.state.log_epochs, writer_epoch, log_epochs)
+            .filter(|_| writer_epoch != LeaderEpoch::NONE)
+            .and_then(|end| entry.state.truncated(end.max(Offset::ZERO), step.now.wall));
+        if truncated.is_some() || entry.state.log_epochs != log_epochs {
+            let mut state = truncated.unwrap_or_else(|| entry.state.successor(step.now.wall));
+            (state.leader_epoch, state.log_epochs) = (leader_epoch, log_epochs.to_vec());
             step.append(vec![StateRecord::Snapshot(key, Some(state.clone()))]);
             return Ok(Some(state));
         }
@@ -336,6 +341,7 @@ impl ShareStates {
         self.check_partition(key)?;
         Ok(self.entries.get(key).map(|entry| Snapshot {
             batches: Vec::new(),
+            log_epochs: Vec::new(),
             ..entry.state
         }))
     }

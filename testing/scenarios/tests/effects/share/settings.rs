@@ -202,7 +202,7 @@ fn accept_one_by_one(fixture: &mut Fixture, count: i64) {
 fn share_state_is_written_as_configured() {
     let lines = "share.coordinator.snapshot.update.records.per.snapshot=2\n\
                  share.coordinator.state.topic.compression.codec=1\n";
-    for (lines, expected) in [("", (1, false)), (lines, (3, true))] {
+    for (lines, expected) in [("", (2, false)), (lines, (4, true))] {
         let fixture = &mut start_queue(lines, &ConfigSource::Unset, 6);
         accept_one_by_one(fixture, 6);
         let batches = read_batches(fixture, STATE_TOPIC, 0).0;
@@ -219,12 +219,12 @@ fn share_state_is_written_as_configured() {
 fn share_state_survives_pruning_and_a_restart() {
     let pruned = "share.coordinator.state.topic.prune.interval.ms=20000\n";
     let slow = "share.coordinator.load.buffer.size=1\n";
-    for (lines, log_start, is_slow) in [("", 0, false), (pruned, 302, false), (slow, 0, true)] {
+    for (lines, log_start, is_slow) in [("", 0, false), (pruned, 303, false), (slow, 0, true)] {
         let fixture = &mut start_queue(lines, &ConfigSource::Unset, 301);
         accept_one_by_one(fixture, 300);
         fixture.run_for_ms(25_000);
         assert_eq!(
-            read_batches(fixture, STATE_TOPIC, 302).1,
+            read_batches(fixture, STATE_TOPIC, 303).1,
             log_start,
             "{lines}"
         );

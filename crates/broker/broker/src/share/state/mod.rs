@@ -90,6 +90,12 @@ fn snapshot_value(state: &Snapshot) -> share_snapshot::ShareSnapshotValue {
         state_epoch: state.state_epoch,
         leader_epoch: state.leader_epoch.0,
         writer_epoch: state.writer_epoch.0,
+        log_epochs: Vec::from_iter(state.log_epochs.iter().map(|(epoch, start)| {
+            share_snapshot::LogEpoch {
+                epoch: epoch.0,
+                start_offset: start.0,
+            }
+        })),
         start_offset: state.start_offset.0,
         delivery_complete_count: state.complete_count,
         create_timestamp: state.created_at.0,
@@ -104,6 +110,9 @@ fn snapshot(value: share_snapshot::ShareSnapshotValue) -> Snapshot {
         state_epoch: value.state_epoch,
         leader_epoch: LeaderEpoch(value.leader_epoch),
         writer_epoch: LeaderEpoch(value.writer_epoch),
+        log_epochs: (value.log_epochs.iter())
+            .map(|it| (LeaderEpoch(it.epoch), Offset(it.start_offset)))
+            .collect(),
         start_offset: Offset(value.start_offset),
         complete_count: value.delivery_complete_count,
         created_at: Timestamp(value.create_timestamp),

@@ -1,7 +1,7 @@
 //! Record type 0 of __share_group_state.
 
 pub use key::ShareSnapshotKey;
-pub use value::{ShareSnapshotValue, StateBatch};
+pub use value::{LogEpoch, ShareSnapshotValue, StateBatch};
 
 pub mod key {
     use codec::prelude::*;
@@ -53,6 +53,8 @@ pub mod value {
         pub start_offset: i64,
         /// `DeliveryCompleteCount`, int32, versions 0+, tag 0, default -1.
         pub delivery_complete_count: i32,
+        /// `LogEpochs`, array of LogEpoch, versions 0+, tag 18520.
+        pub log_epochs: Vec<LogEpoch>,
         /// `CreateTimestamp`, int64, versions 0+.
         pub create_timestamp: i64,
         /// `WriteTimestamp`, int64, versions 0+.
@@ -71,6 +73,7 @@ pub mod value {
                 leader_epoch: 0,
                 start_offset: 0,
                 delivery_complete_count: -1,
+                log_epochs: Default::default(),
                 create_timestamp: 0,
                 write_timestamp: 0,
                 writer_epoch: -1,
@@ -96,6 +99,10 @@ pub mod value {
                     0 => {
                         value.delivery_complete_count =
                             reader.i32("ShareSnapshotValue.DeliveryCompleteCount")?
+                    }
+                    18520 => {
+                        value.log_epochs =
+                            reader.structs("ShareSnapshotValue.LogEpochs", true, 13, version)?
                     }
                     18519 => value.writer_epoch = reader.i32("ShareSnapshotValue.WriterEpoch")?,
                     _ => tags.skip(reader)?,
@@ -128,7 +135,43 @@ pub mod value {
                 writer.i32(self.writer_epoch);
                 writer.end_tag(start);
             }
+            if !self.log_epochs.is_empty() {
+                let start = writer.begin_tag(&count, 18520);
+                writer.structs(
+                    "ShareSnapshotValue.LogEpochs",
+                    true,
+                    &self.log_epochs,
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
 
+            Ok(())
+        }
+    }
+
+    /// The struct `LogEpoch`, versions 0.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct LogEpoch {
+        /// `Epoch`, int32, versions 0+.
+        pub epoch: i32,
+        /// `StartOffset`, int64, versions 0+.
+        pub start_offset: i64,
+    }
+
+    impl Struct for LogEpoch {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.epoch = reader.i32("LogEpoch.Epoch")?;
+            value.start_offset = reader.i64("LogEpoch.StartOffset")?;
+            reader.skip_tags("LogEpoch")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i32(self.epoch);
+            writer.i64(self.start_offset);
+            writer.empty_tags();
             Ok(())
         }
     }
