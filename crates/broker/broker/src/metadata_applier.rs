@@ -31,7 +31,11 @@ impl MetadataListener for Broker {
     }
 
     fn check_metadata(&self, image: &Image) -> Result<(), String> {
-        self.lifecycle.check_origin(image)
+        self.lifecycle.check_origin(image)?;
+        match self.metadata_log.publishes_changes() {
+            true => self.lifecycle.check_successor(image),
+            false => Ok(()),
+        }
     }
 
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {

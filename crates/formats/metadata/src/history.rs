@@ -146,6 +146,24 @@ impl Image {
         })
     }
 
+    /// Returns whether the controller that committed the last record has recorded its term.
+    #[must_use]
+    pub fn is_in_recorded_term(&self) -> bool {
+        let term = self.last_term_number().and_then(|it| self.term(it));
+        term.is_some_and(|it| it.start.epoch == self.position().epoch)
+    }
+
+    /// Returns whether a partition has a lower leader epoch than in the `earlier` image.
+    #[must_use]
+    pub fn reverts_leader_epoch_of(&self, earlier: &Self) -> bool {
+        earlier.topics().iter().any(|topic| {
+            topic.partitions.iter().any(|(&index, before)| {
+                let after = self.partition(topic.id, index);
+                after.is_some_and(|it| it.leader_epoch < before.leader_epoch)
+            })
+        })
+    }
+
     /// Compares a stamp with this image, which must have all committed records that precede the
     /// stamp.
     #[must_use]

@@ -242,7 +242,7 @@ fn followers_keep_records_that_their_leader_lost() {
     lose_first_segment(&mut fixture, 0);
     // The loss is not detected if this file agrees, and the log start offset rises.
     let epochs = partition_dir().join("leader-epoch-checkpoint");
-    write_file(&fixture, 0, &epochs, b"0\n1\n0 1\n");
+    write_file(&fixture, 0, &epochs, b"0\n1\n0 11\n");
     for member in 0..2 {
         fixture.start_node(member);
     }

@@ -1,7 +1,9 @@
 //! The metadata is restored from a backup that is older than some of the logs.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
+use bytes::Bytes;
 use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
 use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
@@ -12,7 +14,7 @@ use scenarios::{
 
 use crate::ledger::{
     REPLICAS, Setup, assert_recovers_with, back_up_zookeeper, declare_restore, elect_uncleanly,
-    leader, recover, restore_zookeeper, setups, start_ledger, stored, write,
+    leader, recover, restore_zookeeper, set_aside, setups, start_ledger, stored, write,
 };
 
 fn quorum_setups() -> impl Iterator<Item = Setup> {
@@ -42,6 +44,23 @@ fn has_unaccepted_rollback(fixture: &Fixture) -> bool {
     let image = fixture.image();
     (image.config(&ConfigResource::all_brokers()))
         .is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
+}
+
+/// Restores the znodes, and restarts the brokers that exit until the rollback is recorded.
+fn restore_zookeeper_under_running_brokers(
+    fixture: &mut Fixture,
+    backup: &BTreeMap<String, Bytes>,
+) {
+    restore_zookeeper(fixture, backup);
+    fixture.cluster.crash(0, Crash::Process);
+    fixture.wait_until("an exit", |it| it.exit_reason(2).is_some());
+    fixture.wait_until("a rollback", |it| {
+        for member in REPLICAS {
+            it.cluster.reap_exited_node(member);
+        }
+        it.start_nodes();
+        it.find_image().is_some() && has_unaccepted_rollback(it)
+    });
 }
 
 fn new_producer_id(fixture: &mut Fixture) -> i64 {
@@ -188,6 +207,27 @@ fn zookeeper_backup_from_current_controller_is_rollback() {
         assert!(has_unaccepted_rollback(fixture));
         assert_recovers_with(fixture, &[0, 1]);
     }
+}
+
+#[test]
+fn running_brokers_exit_when_zookeeper_is_restored() {
+    let fixture = &mut start_ledger(1, setups().nth(2).unwrap(), "");
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(70);
+    let backup = back_up_zookeeper(fixture);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(70);
+    restore_zookeeper_under_running_brokers(fixture, &backup);
+    fixture.wait_until("a stray log", |it| set_aside(it, 2) == [0]);
+}
+
+#[test]
+fn running_brokers_exit_when_zookeeper_loses_only_a_setting() {
+    let fixture = &mut start_ledger(1, setups().nth(2).unwrap(), "");
+    let backup = back_up_zookeeper(fixture);
+    fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", "-1");
+    fixture.run_for_secs(10);
+    restore_zookeeper_under_running_brokers(fixture, &backup);
 }
 
 #[test]
