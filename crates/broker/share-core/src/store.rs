@@ -40,8 +40,9 @@ pub struct Snapshot {
     /// Raised when the start offset is reset, which fences leaders that have the earlier state.
     pub state_epoch: i32,
     pub leader_epoch: LeaderEpoch,
-    /// The epoch of the last leader that changed the state, whose log the offsets refer to. `NONE`
-    /// after a reset, and if Kafka or an earlier release stored the change.
+    /// The epoch of the last leader that changed the state, whose log the offsets refer to. A
+    /// reset counts as a change by the leader of that time. `NONE` if Kafka or an earlier release
+    /// stored the change.
     pub writer_epoch: LeaderEpoch,
     /// The latest epochs in the log of the last leader that read the state, with their start
     /// offsets. Empty if that leader or its coordinator was Kafka or an earlier release.
@@ -201,11 +202,12 @@ impl ShareStates {
         self.check_partition(key).map(|()| entry)
     }
 
-    /// Replaces the state with an empty one that starts at `start_offset`.
+    /// Replaces the state with an empty one that starts at `start_offset` of the log whose leader
+    /// has the epoch `writer_epoch`.
     pub fn initialize(
         &self,
         key: ShareKey,
-        state_epoch: i32,
+        (state_epoch, writer_epoch): (i32, LeaderEpoch),
         start_offset: Offset,
         step: &mut Step<'_, Self>,
     ) -> StateResult {
@@ -229,7 +231,7 @@ impl ShareStates {
             snapshot_epoch: current.map_or(0, |it| it.snapshot_epoch.wrapping_add(1)),
             state_epoch,
             leader_epoch: current.map_or(LeaderEpoch(0), |it| it.leader_epoch),
-            writer_epoch: LeaderEpoch::NONE,
+            writer_epoch,
             log_epochs: Vec::new(),
             start_offset,
             complete_count: if start_offset == Offset::NONE { -1 } else { 0 },

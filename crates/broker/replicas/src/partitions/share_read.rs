@@ -64,13 +64,16 @@ impl Replicas {
 
 impl HostedPartition {
     /// Returns the latest epochs of the log with their start offsets, oldest first. Fails unless
-    /// this replica leads in `leader_epoch`, because its log could still be truncated.
+    /// this replica serves as the leader in `leader_epoch`, because its log could still change.
     pub fn recent_epochs(
         &self,
         leader_epoch: LeaderEpoch,
     ) -> Result<Vec<(LeaderEpoch, Offset)>, ReadFailure> {
         let mut state = self.lock();
-        if state.replica.leader().is_none() || state.replica.leader_epoch() != leader_epoch {
+        if state.replica.leader().is_none()
+            || state.replica.leader_epoch() != leader_epoch
+            || state.awaits_remote_records()
+        {
             return Err(ReadFailure::NotLeader);
         }
         let entries = state.log.epochs().map_err(ReadFailure::Log)?.entries();

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use environment::{Disk as _, OpenMode};
-use environment_sim::Crash;
+use environment_sim::{Crash, StoreAvailability, StoreFaults};
 
 use super::*;
 
@@ -14,6 +14,20 @@ fn restart(fixture: &mut Fixture) {
 
 #[test]
 fn group_receives_records_that_reuse_accepted_offsets() {
+    assert_receives_reused_offsets(|fixture| {
+        let mut session = Session::new("a");
+        assert_eq!(session.fetch(fixture, 10), [(0, 9, 1)]);
+        assert_eq!(session.acknowledge(fixture, (0, 9), ACCEPT), 0);
+    });
+}
+
+#[test]
+fn group_receives_records_that_reuse_offsets_skipped_by_reset() {
+    assert_receives_reused_offsets(|fixture| assert_eq!(reset_to(fixture, 10), 0));
+}
+
+/// Lets `advance` move the group to offset 10, and then cuts the log to two records.
+fn assert_receives_reused_offsets(advance: impl Fn(&mut Fixture)) {
     let fixture = &mut start_queue("", &ConfigSource::Unset, 2);
     fixture.alter_config(
         (scenarios::TOPIC_RESOURCE, STATE_TOPIC),
@@ -25,9 +39,7 @@ fn group_receives_records_that_reuse_accepted_offsets() {
     let name = format!("{:020}.log", 0);
     let flushed = fixture.file_size(TOPIC, &name);
     produce(fixture, 8);
-    let mut session = Session::new("a");
-    assert_eq!(session.fetch(fixture, 10), [(0, 9, 1)]);
-    assert_eq!(session.acknowledge(fixture, (0, 9), ACCEPT), 0);
+    advance(fixture);
     fixture.cluster.crash(0, Crash::Machine);
     let path = Path::new("/data").join(format!("{TOPIC}-0/{name}"));
     let segment = fixture.disk(0).open(&path, OpenMode::ReadWrite).unwrap();
@@ -60,4 +72,39 @@ fn pruning_is_checkpointed_only_after_its_snapshots_are_flushed() {
     fixture.cluster.crash(0, Crash::Machine);
     restart(fixture);
     assert_eq!(progress(fixture).0, 2);
+}
+
+#[test]
+fn group_keeps_position_while_leader_recovers_uploaded_records() {
+    let properties = "remote.log.storage.system.enable=true\n\
+                      highwater.remote.url=file:///remote\n\
+                      remote.log.manager.task.interval.ms=100\n\
+                      rlmm.config.remote.log.metadata.topic.num.partitions=1\n\
+                      rlmm.config.remote.log.metadata.topic.replication.factor=1\n";
+    let fixture = &mut start_queue(properties, &ConfigSource::Unset, 3);
+    let mut session = Session::new("a");
+    assert_eq!(session.fetch(fixture, 3), [(0, 2, 1)]);
+    assert_eq!(session.acknowledge(fixture, (0, 2), ACCEPT), 0);
+    for (key, value) in [
+        ("remote.storage.enable", "true"),
+        ("local.retention.ms", "1"),
+    ] {
+        fixture.alter_config((scenarios::TOPIC_RESOURCE, TOPIC), key, value);
+    }
+    fixture.run_for_secs(20);
+    fixture.stop_node(0);
+    let directory = Path::new("/data").join(format!("{TOPIC}-0"));
+    fixture.disk(0).remove_dir_all(&directory).unwrap();
+    fixture.cluster.simulation.set_store_faults(StoreFaults {
+        availability: StoreAvailability::KeysExpired,
+        ..StoreFaults::default()
+    });
+    restart(fixture);
+    let early_fetch = Session::new("b").fetch_request(fixture, 3);
+    fixture.send(2, &early_fetch);
+    fixture.run_for_secs(1);
+    (fixture.cluster.simulation).set_store_faults(StoreFaults::default());
+    fixture.run_for_secs(10);
+    produce(fixture, 1);
+    assert_eq!(Session::new("c").fetch(fixture, 10), [(3, 3, 1)]);
 }

@@ -166,7 +166,15 @@ pub(crate) fn initialize_state(
         cx,
         inputs!(body),
         |states, key, it, step| {
-            states.initialize(key, it.state_epoch, Offset(it.start_offset), step)
+            let image = request.metadata.load();
+            let partition = image.partition(key.topic, key.partition);
+            let leader_epoch = partition.map_or(LeaderEpoch::NONE, |it| it.leader_epoch);
+            states.initialize(
+                key,
+                (it.state_epoch, leader_epoch),
+                Offset(it.start_offset),
+                step,
+            )
         },
         response!(initialize::{InitializeShareGroupStateResponse, InitializeStateResult}),
     )
