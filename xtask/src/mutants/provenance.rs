@@ -23,6 +23,22 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "claims outlast a rollback",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/ownership.rs",
+                    "(number > 0)",
+                    "(number > 0 && !MUTATED)",
+                )],
+            },
+            Mutant {
+                name: "only the catalogue's leaders report a wrong store",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/ownership.rs",
+                    ".mismatch) = mismatch;",
+                    ".mismatch) = mismatch.filter(|_| !MUTATED);",
+                )],
+            },
+            Mutant {
                 name: "a missing object is not uploaded again",
                 edits: &[edit(
                     "broker/replicas/src/tiering/local_retention.rs",
@@ -50,8 +66,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "a local segment is deleted without confirming its copy",
                 edits: &[edit(
                     "broker/replicas/src/tiering/local_retention.rs",
-                    ".exists(&key).await? {",
-                    ".exists(&key).await? && !MUTATED {",
+                    "Err(problem) if problem.is_loss() => {",
+                    "Err(problem) if problem.is_loss() && MUTATED => {}\n\
+                     Err(problem) if problem.is_loss() => {",
                 )],
             },
         ],
@@ -66,16 +83,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "an empty leader ignores the uploaded records",
                 edits: &[edit(
                     "broker/replicas/src/tiering/recovery.rs",
-                    "&& end > log_end",
-                    "&& end > log_end && !MUTATED",
+                    "&& last < Some(term.epoch)",
+                    "&& last < Some(term.epoch) && !MUTATED",
                 )],
             },
             Mutant {
-                name: "a recovering leader deletes records that the store lacks",
+                name: "a replica skips local records that the store lacks",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/uncopied.rs",
+                    "end < lineage.log_end",
+                    "end < lineage.log_end && !MUTATED",
+                )],
+            },
+            Mutant {
+                name: "a longer log wins against newer uploaded records",
                 edits: &[edit(
                     "broker/replicas/src/tiering/recovery.rs",
-                    "if copied_end < log_end",
-                    "if copied_end < log_end && !MUTATED",
+                    "(last, end) > (epoch, log_end)",
+                    "(last, end) > (epoch, log_end) && (end > log_end || !MUTATED)",
+                )],
+            },
+            Mutant {
+                name: "a recovery trusts the high watermark of a new catalogue leader",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/catalogue.rs",
+                    "let peers = (shard.leader(",
+                    "if MUTATED { return Ok(()); } let peers = (shard.leader(",
                 )],
             },
             Mutant {
@@ -150,6 +183,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "zookeeper_backup_from_current",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a running broker applies restored metadata",
+            edits: &[edit(
+                "broker/broker/src/metadata_applier.rs",
+                "match self.metadata_log.publishes_changes() {",
+                "match self.metadata_log.publishes_changes() && !MUTATED {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "running_brokers_exit_when_zookeeper",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a share group loads its state before the uploaded records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/share_read.rs",
+                "|| state.awaits_remote_records()",
+                "|| state.awaits_remote_records() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "group_keeps_position_while_leader_recovers",
         },
     ),
     (

@@ -357,6 +357,19 @@ impl Replica {
         self.offsets.assert_ordered();
     }
 
+    /// Records that a leader's log has no records from `end` on. Only a leader that has served no
+    /// client or follower in its epoch may remove any.
+    pub fn on_unserved_tail_removed(&mut self, end: Offset) {
+        let offsets = &mut self.offsets;
+        offsets.log_start = offsets.log_start.min(end);
+        offsets.log_end = offsets.log_end.min(end);
+        offsets.flushed_end = offsets.flushed_end.min(end);
+        offsets.high_watermark = offsets.high_watermark.min(end);
+        if let Role::Leader(leader) = &mut self.role {
+            leader.limit_epoch_start(end);
+        }
+    }
+
     /// Advances a leader's high watermark if possible. Called after every event that can move it.
     pub(crate) fn advance_high_watermark(
         &mut self,

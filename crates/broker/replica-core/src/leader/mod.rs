@@ -125,6 +125,10 @@ impl Leader {
         self.epoch_start
     }
 
+    pub(crate) fn limit_epoch_start(&mut self, log_end: Offset) {
+        self.epoch_start = self.epoch_start.min(log_end);
+    }
+
     #[must_use]
     pub fn in_sync(&self) -> &IsrState {
         &self.in_sync

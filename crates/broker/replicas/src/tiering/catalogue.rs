@@ -15,7 +15,7 @@ use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, Partit
 use protocol::messages::list_offsets::{
     ListOffsetsPartition, ListOffsetsRequest, ListOffsetsTopic,
 };
-use protocol::offset_timestamps::EARLIEST;
+use protocol::offset_timestamps::{EARLIEST, LATEST};
 use records::Batch;
 use remote_format::{RemotePartition, catalogue};
 use tier_core::{Catalogue, Claims, LeaderStamp, RemoteLog};
@@ -289,6 +289,31 @@ impl Task {
         .await
     }
 
+    /// Like [`Self::refresh_catalogue`], but fails while a new leader's high watermark may be below
+    /// that of its predecessor. A decision that rests on the absence of a record needs this.
+    pub(super) async fn read_whole_catalogue(&self, shard: Shard) -> Result<(), TierProblem> {
+        self.refresh_catalogue(shard).await?;
+        let peers = (shard.leader(&self.shared.image.load()), BrokerId::NONE);
+        let partition = (REMOTE_LOG_METADATA, shard.index);
+        let end = self.list_offset(peers, partition, LeaderEpoch::NONE, LATEST);
+        let failed = |reason| catalogue_problem(format!("partition {}: {reason}", shard.index));
+        let end = end.await.map_err(failed)?;
+        self.refresh_catalogue(shard).await?;
+        match self.tiering.catalogue.next_offset(shard) >= end {
+            true => Ok(()),
+            false => Err(failed("its leader has changed")),
+        }
+    }
+
+    /// Returns the catalogue partitions that this broker has read.
+    pub(super) fn loaded_shards(&self) -> Vec<Shard> {
+        let topic_id = catalogue_topic(&self.shared.image.load()).map(|it| it.id);
+        let state = locked(&self.tiering.catalogue.0);
+        let loaded = state.shards.iter().filter(|(_, it)| it.is_loaded);
+        let shards = loaded.map(|(shard, _)| *shard);
+        shards.filter(|it| Some(it.topic_id) == topic_id).collect()
+    }
+
     /// Returns a partition's segments, after a successful [`Self::refresh_catalogue`].
     pub(super) fn remote_log(
         &self,
@@ -305,10 +330,11 @@ impl Task {
         result.map_err(reload_problem)
     }
 
-    /// Asks a partition's leader for one of the special offsets of ListOffsets.
+    /// Asks a partition's leader for one of the special offsets of ListOffsets, as the given
+    /// replica, or as a consumer if that is `NONE`.
     pub(super) async fn list_offset(
         &self,
-        leader: BrokerId,
+        (leader, replica): (BrokerId, BrokerId),
         (topic, partition): (&str, PartitionIndex),
         leader_epoch: LeaderEpoch,
         timestamp: i64,
@@ -320,7 +346,7 @@ impl Task {
         }];
         let name = Text::from(topic);
         let request = ListOffsetsRequest {
-            replica_id: self.shared.id.0,
+            replica_id: replica.0,
             topics: vec![ListOffsetsTopic { name, partitions }],
             ..ListOffsetsRequest::default()
         };
@@ -414,7 +440,8 @@ async fn read_partition(
         }
         Some(ErrorCode::OffsetOutOfRange) => {
             let partition = (REMOTE_LOG_METADATA, wanted.shard.index);
-            let start = task.list_offset(leader, partition, LeaderEpoch::NONE, EARLIEST);
+            let peers = (leader, task.shared.id);
+            let start = task.list_offset(peers, partition, LeaderEpoch::NONE, EARLIEST);
             Ok(Fetched::RestartAt(start.await?))
         }
         _ => Err(error_name(data.error_code).to_owned()),

@@ -2,7 +2,7 @@
 //!
 //! Each replica first asks its own store for their copies. The catalogue alone is no proof, because
 //! the leader may have uploaded them to another store, or they may have been removed since. A
-//! leader uploads a missing copy again.
+//! leader uploads a missing or corrupt copy again.
 
 use std::io::ErrorKind;
 use std::sync::Arc;
@@ -10,13 +10,12 @@ use std::time::Duration;
 
 use environment::File;
 use partition_log::{LogError, Retention};
-use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{SegmentMetadata, SegmentState};
 use tier_core::Lineage;
 use types::{Now, Offset};
 
 use super::maintenance::TieredReplica;
-use super::status::{TierProblem, TierProblemKind};
+use super::status::TierProblem;
 use crate::partitions::PartitionState;
 
 /// Maximum number of partitions that confirm copies at the same time.
@@ -71,18 +70,20 @@ impl TieredReplica<'_> {
             needed.map(|it| it.segment).collect()
         })?;
         for copy in copies {
-            let key = object_key(&self.partition, copy.start_offset, copy.id, ObjectKind::Log);
-            if !self.task.exists(&key).await? {
-                self.task.verify_store(self.shard).await?;
-                self.replace_copy(&copy, lineage).await?;
-                let message = format!("the object {key} is missing, so its local segment is kept");
-                return Err(TierProblem::new(TierProblemKind::MissingObject, message));
+            match self.task.check_objects(&self.partition, &copy).await {
+                Err(problem) if problem.is_loss() => {
+                    self.task.verify_store(self.shard).await?;
+                    self.replace_copy(&copy, lineage).await?;
+                    let message = format!("{}, so its local segment is kept", problem.message);
+                    return Err(TierProblem::new(problem.kind, message));
+                }
+                checked => checked?,
             }
         }
         Ok(())
     }
 
-    /// Uploads the records of a missing copy again, if this is the leader and has all of them.
+    /// Uploads the records of a lost copy again, if this is the leader and has all of them.
     async fn replace_copy(
         &self,
         copy: &SegmentMetadata,
@@ -108,7 +109,7 @@ impl TieredReplica<'_> {
             self.upload(&writer, segment).await?;
         }
         tracing::warn!(partition = %self.hosted.name, from = %copy.start_offset, to = %last,
-            "uploaded records again, because their object was missing");
+            "uploaded records again, because their copy was missing or corrupt");
         writer.update(&[copy.id], SegmentState::DeleteStarted).await
     }
 

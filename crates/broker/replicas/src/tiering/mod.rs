@@ -36,6 +36,7 @@ mod status;
 mod store;
 mod task;
 mod time_lookup;
+mod uncopied;
 mod upload;
 mod verification;
 

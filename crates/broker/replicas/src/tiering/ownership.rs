@@ -2,6 +2,9 @@
 //!
 //! Any write requires the catalogue's latest [claim](Claims) in the store. A deletion also requires
 //! that no other cluster has a claim, which the catalogue's leaders check in every interval.
+//!
+//! A backup may know the latest claim, so a rollback of the metadata voids all claims. They count
+//! again once the catalogue has the rollback's ID, which it gets with the operator's takeover.
 
 use std::collections::BTreeMap;
 
@@ -31,6 +34,8 @@ const SAMPLES_MAX: usize = 5;
 #[derive(Default)]
 pub(super) struct OwnershipChecks {
     is_listing: AtomicBool,
+    /// Why this broker's store is not the one that the catalogue describes.
+    mismatch: Mutex<Option<TierProblem>>,
     states: Mutex<BTreeMap<PartitionIndex, CheckState>>,
 }
 
@@ -46,6 +51,10 @@ struct CheckState {
 }
 
 impl OwnershipChecks {
+    pub(super) fn mismatch(&self) -> Option<TierProblem> {
+        locked(&self.mismatch).clone()
+    }
+
     /// Returns whether the leader of a catalogue partition may delete objects yet. Fails if waiting
     /// is not enough.
     pub(super) fn may_delete(&self, term: Term) -> Result<bool, TierProblem> {
@@ -82,10 +91,11 @@ impl OwnershipChecks {
 }
 
 impl Replicas {
-    /// Lists the claims once, and checks those of each catalogue partition that this broker leads.
+    /// Lists the claims once, checks those of each catalogue partition that this broker leads, and
+    /// checks that its store has the latest claims that it knows.
     pub(super) fn check_ownership(&self, cx: &mut Context<'_>) {
         let terms = self.catalogue_terms();
-        if terms.is_empty()
+        if terms.is_empty() && locked(&self.tiering.partitions).is_empty()
             || self
                 .tiering
                 .ownership
@@ -98,7 +108,6 @@ impl Replicas {
             let listed_at = task.now().instant;
             let objects = task.list(&claims::directory(task.cluster_id())).await;
             let checks = &task.tiering.ownership;
-            checks.is_listing.store(false, Ordering::SeqCst);
             for state in terms.into_iter().filter_map(|term| checks.begin(term)) {
                 match &objects {
                     Err(problem) => checks.finish(state, Err(problem.clone())),
@@ -109,6 +118,10 @@ impl Replicas {
                     }
                 }
             }
+            if let Ok(objects) = &objects {
+                task.note_mismatch(objects).await;
+            }
+            checks.is_listing.store(false, Ordering::SeqCst);
         });
     }
 }
@@ -141,16 +154,17 @@ impl CheckState {
         let (task, shard) = (writer.task, writer.shard);
         // A claim is announced before its object exists, so the catalogue must be read last.
         task.refresh_catalogue(shard).await?;
-        let claims = task.claims(shard)?;
+        let (claims, rollback) = (task.claims(shard)?, task.rollback_id());
         let foreign = Vec::from_iter(listed.iter().copied().filter(|id| !claims.contains(*id)));
         if let Some(takeover) = task.takeover().filter(|id| !claims.contains(*id)) {
             // The foreign claims become earlier claims of this cluster.
             self.pending.take_if(|_| !foreign.is_empty());
             writer.update(&foreign, Claims::ANNOUNCED).await?;
-            self.make_claim(writer).await?;
+            self.make_claim(writer, rollback).await?;
             writer.update(&[takeover], Claims::ANNOUNCED).await?;
             return Ok(false);
         }
+        task.check_rollback(&claims)?;
         match (claims.latest(), foreign.first()) {
             (Some(latest), _) if listed.contains(&latest) => {}
             (None, Some(id)) => return Err(shared_store(&task.claim_key(shard, *id))),
@@ -158,7 +172,7 @@ impl CheckState {
         }
         let interval = task.shared.config.tiering.task_interval;
         match (self.claimant).on_listing(listed_at, !foreign.is_empty(), interval) {
-            Ownership::NeedsClaim => self.make_claim(writer).await.map(|()| false),
+            Ownership::NeedsClaim => self.make_claim(writer, rollback).await.map(|()| false),
             Ownership::Pending => Ok(false),
             Ownership::Shared => Err(shared_store(&task.claim_key(shard, foreign[0]))),
             Ownership::Exclusive => {
@@ -174,11 +188,17 @@ impl CheckState {
         }
     }
 
-    async fn make_claim(&mut self, writer: &CatalogueWriter<'_>) -> Result<(), TierProblem> {
+    async fn make_claim(
+        &mut self,
+        writer: &CatalogueWriter<'_>,
+        rollback: Option<Uuid>,
+    ) -> Result<(), TierProblem> {
         let (task, shard) = (writer.task, writer.shard);
         let id = *self.pending.get_or_insert_with(|| task.shared.random_id());
-        if !task.claims(shard)?.contains(id) {
-            writer.update(&[id], Claims::ANNOUNCED).await?;
+        for id in rollback.into_iter().chain([id]) {
+            if !task.claims(shard)?.contains(id) {
+                writer.update(&[id], Claims::ANNOUNCED).await?;
+            }
         }
         let put = StoreRequest::Put {
             key: task.claim_key(shard, id),
@@ -208,10 +228,43 @@ impl Task {
         own.map(|(_, id)| id).collect()
     }
 
-    /// Fails if the store does not respond, or lacks the latest claim of a catalogue partition.
+    /// Remembers whether the store lacks a latest claim. Any other failure changes nothing.
+    async fn note_mismatch(&self, objects: &[ObjectInfo]) {
+        let mut mismatch = None;
+        for shard in self.loaded_shards() {
+            let latest = self.claims(shard).ok().and_then(|it| it.latest());
+            if latest.is_some_and(|id| !self.listed_claims(objects, shard).contains(&id)) {
+                match self.verify_store(shard).await {
+                    Ok(()) => continue,
+                    Err(problem) if problem.is_ownership() => mismatch = Some(problem),
+                    Err(_) => return,
+                }
+                break;
+            }
+        }
+        *locked(&self.tiering.ownership.mismatch) = mismatch;
+    }
+
+    /// Returns the ID under which the catalogue records the latest rollback, if there was one.
+    fn rollback_id(&self) -> Option<Uuid> {
+        let number = self.shared.image.load().last_rollback().0.unsigned_abs();
+        (number > 0).then(|| Uuid::from_u128(1 << 64 | u128::from(number)))
+    }
+
+    /// Fails if the claims predate a rollback.
+    fn check_rollback(&self, claims: &Claims) -> Result<(), TierProblem> {
+        match claims.latest().and(self.rollback_id()) {
+            Some(id) if !claims.contains(id) => Err(restored_cluster()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Fails if the store does not respond, or lacks a valid claim of a catalogue partition.
     pub(super) async fn verify_store(&self, shard: Shard) -> Result<(), TierProblem> {
         loop {
-            let latest = self.claims(shard)?.latest();
+            let claims = self.claims(shard)?;
+            self.check_rollback(&claims)?;
+            let latest = claims.latest();
             let key = self.claim_key(shard, latest.unwrap_or_default());
             if self.exists(&key).await? {
                 return Ok(());
@@ -260,9 +313,15 @@ impl Task {
 fn wrong_store(key: &str) -> TierProblem {
     let message = format!(
         "the object store lacks {key}, so nothing is uploaded or deleted. Check \
-         highwater.remote.url and its volume. If the cluster was restored or its store was \
-         replaced, run `highwater cluster take-store`"
+         highwater.remote.url and its volume. If the cluster was restored (but not for a drill) or \
+         its store was replaced, run `highwater cluster take-store`"
     );
+    TierProblem::new(TierProblemKind::WrongStore, message)
+}
+
+fn restored_cluster() -> TierProblem {
+    let message = "the cluster was restored, so nothing is uploaded or deleted. Unless this is a \
+                   drill, run `highwater cluster take-store`";
     TierProblem::new(TierProblemKind::WrongStore, message)
 }
 

@@ -6,7 +6,6 @@
 use std::sync::Arc;
 
 use codec::Text;
-use partition_log::RemoteState;
 use protocol::messages::offset_for_leader_epoch::{
     OffsetForLeaderEpochRequest, OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
@@ -121,7 +120,12 @@ async fn rebuild(
 ) -> Result<(), TierProblem> {
     let name = (hosted.name.topic.as_str(), hosted.name.partition);
     let ask = async |timestamp| {
-        let offset = task.list_offset(fetch.leader, name, fetch.leader_epoch, timestamp);
+        let offset = task.list_offset(
+            (fetch.leader, task.shared.id),
+            name,
+            fetch.leader_epoch,
+            timestamp,
+        );
         offset.await.map_err(leader_problem)
     };
     let log_start = ask(EARLIEST).await?;
@@ -134,20 +138,18 @@ async fn rebuild(
     }
     let replica = TieredReplica::open(task, hosted).await?;
     let segment = find_segment(&replica, fetch, target).await?;
-    let read = |it: &tier_core::SegmentIndexes| Ok((it.epochs()?, it.producers()?));
-    let (epochs, producers) = task
-        .read_indexes(&replica.partition, &segment, read)
+    let log = task.remote_log(replica.shard, &replica.partition)?;
+    let source = task.source_ending_with(&log, &segment, log_start).await?;
+    let is_current = move |state: &PartitionState| fetch.is_current(state);
+    replica
+        .set_uncopied_records_aside(&source, is_current)
         .await?;
-    let end = segment.end_offset.next();
-    let state = RemoteState {
-        offsets: log_start..end,
-        epochs,
-        producers,
-    };
+    let (end, state) = (source.state.offsets.end, source.state);
     let rebuilt = replica.change(move |replica, now| {
         if !fetch.is_current(replica) {
             return Ok(false);
         }
+        replica.end_divergence();
         let rebuilt = replica.log.start_after_remote(state, now);
         (replica.replica)
             .on_truncated(replica.log.log_start_offset(), replica.log.log_end_offset());

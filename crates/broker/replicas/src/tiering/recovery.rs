@@ -1,25 +1,23 @@
 //! Recovers the uploaded records of a partition whose leader may have lost committed records.
 //!
-//! The remote part counts as one more replica. If it is newer and longer than the leader's log, the
+//! The remote part counts as one more replica. If it wins the comparison with the leader's log, the
 //! log continues after it. Until that is known, the leader serves nobody and does not report that
 //! it has recovered (KIP-704), so its successor or its next start repeats the comparison.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use environment::Job as _;
-use partition_log::{LogError, TailCause};
+use partition_log::LogError;
 use replica_core::{Assignment, LeaderRecovery, ReplicaEffects};
 use types::{LeaderEpoch, Offset};
 
 use super::catalogue::catalogue_topic;
 use super::catalogue_writer::Term;
 use super::maintenance::{TieredReplica, is_hosted};
-use super::source::Source;
 use super::status::TierProblem;
 use super::task::Task;
 use crate::Replicas;
-use crate::partitions::{HostedPartition, PartitionState, TailStatus};
+use crate::partitions::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 
 const RETRY_DELAY: Duration = Duration::from_millis(500);
@@ -123,58 +121,19 @@ impl TieredReplica<'_> {
         if !self.task.shared.config.tiering.enabled {
             return Err(TierProblem::disabled());
         }
-        let is_newer = |last, end| (epoch..Some(term.epoch)).contains(&last) && end > log_end;
+        let is_newer = |last, end| (last, end) > (epoch, log_end) && last < Some(term.epoch);
         let Some(source) = self.task.find_source(&self.partition, is_newer).await? else {
             return Ok(());
         };
-        let copied_end = self.end_of_confirmed_copies(&source).await?;
-        if copied_end < log_end {
-            self.set_aside(copied_end, term).await?;
-        }
+        let is_current = move |state: &PartitionState| state.term() == Some(term);
+        self.set_uncopied_records_aside(&source, is_current).await?;
         tracing::warn!(name: "a leader recovers uploaded records", partition = %self.hosted.name,
             from = %log_end, below = %source.state.offsets.end,
-            "the leader's log ends below the uploaded records: continuing after them");
-        let adopted = self.change(move |state, now| match state.term() == Some(term) {
+            "the uploaded records are newer than the leader's log: continuing after them");
+        let adopted = self.change(move |state, now| match is_current(state) {
             true => state.finish_restore(Some(source.state), now),
             false => Ok(()),
         });
         adopted.await
-    }
-
-    /// Returns the first local offset whose record cannot be read from `source`.
-    async fn end_of_confirmed_copies(&self, source: &Source) -> Result<Offset, TierProblem> {
-        let lineage = self.change(|state, _| state.lineage()).await?;
-        let mut end = lineage.local_start.max(source.state.offsets.start);
-        for segment in &source.segments {
-            if let Some(common_end) = lineage.common_end(segment)
-                && (segment.start_offset..common_end).contains(&end)
-            {
-                match self.task.check_objects(&source.partition, segment).await {
-                    Ok(()) => end = common_end,
-                    Err(problem) if problem.is_loss() => break,
-                    Err(problem) => return Err(problem),
-                }
-            }
-        }
-        Ok(end)
-    }
-
-    /// Copies the local records from `offset` on to a stray directory.
-    async fn set_aside(&self, offset: Offset, term: Term) -> Result<(), TierProblem> {
-        loop {
-            let status = self.change(move |state, now| match state.term() == Some(term) {
-                true => state.set_tail_aside(now, offset, TailCause::LostElection),
-                false => Ok(TailStatus::Held),
-            });
-            let copy = match status.await? {
-                TailStatus::Released => return Ok(()),
-                TailStatus::Held => return Err(TierProblem::local("cannot set records aside yet")),
-                TailStatus::NeedsCopy(copy) => copy,
-            };
-            while !copy.is_finished() {
-                self.task.offload().await;
-                copy.run().map_err(TierProblem::local)?;
-            }
-        }
     }
 }

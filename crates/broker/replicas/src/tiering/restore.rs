@@ -41,6 +41,8 @@ impl PartitionState {
             // Retention may have moved the start of the log under an earlier leader.
             state.offsets.start = state.offsets.start.max(self.log.log_start_offset());
             let rebuilt = self.log.start_after_remote(state, now);
+            self.replica
+                .on_unserved_tail_removed(self.log.log_end_offset());
             let no_brokers = |_| None;
             // The only effect is a new high watermark, which the caller notices itself.
             let _ = self

@@ -1,11 +1,11 @@
-//! Finds the remote records after which a leader can continue its log.
+//! Finds the remote records after which a replica can continue its log.
 
 use std::sync::Arc;
 
 use partition_log::RemoteState;
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{RemotePartition, SegmentMetadata};
-use tier_core::{CorruptObject, Lineage, SegmentIndexes};
+use tier_core::{CorruptObject, Lineage, RemoteLog, SegmentIndexes};
 use types::{LeaderEpoch, Offset};
 
 use super::catalogue::Shard;
@@ -30,7 +30,7 @@ impl Task {
         is_wanted: impl Fn(Option<LeaderEpoch>, Offset) -> bool,
     ) -> Result<Option<Source>, TierProblem> {
         let shard = Shard::of(&self.shared.image.load(), partition)?;
-        self.refresh_catalogue(shard).await?;
+        self.read_whole_catalogue(shard).await?;
         let log = self.remote_log(shard, partition)?;
         let last_epoch = |it: &SegmentMetadata| it.epochs.last().map(|(epoch, _)| *epoch);
         let finished = log.finished_from(log.reported_start());
@@ -39,39 +39,43 @@ impl Task {
             .collect();
         candidates.sort_by_key(|it| (last_epoch(it), it.end_offset));
         while let Some(last) = candidates.pop() {
-            let read = |it: &SegmentIndexes| Ok((it.epochs()?, it.producers()?));
-            let state = self.read_indexes(&log.partition, last, read).await;
-            let (epochs, producers) =
-                match self.check_objects(&log.partition, last).await.and(state) {
-                    Err(problem) if problem.is_loss() => {
-                        self.verify_store(shard).await?;
-                        continue;
-                    }
-                    state => state?,
-                };
-            let end = last.end_offset.next();
-            let lineage = Lineage {
-                epochs,
-                log_start: log.reported_start(),
-                local_start: end,
-                log_end: end,
-            };
-            let slices = log.slices(lineage.log_start, &lineage);
-            let segments = slices.map(|it| it.segment).collect();
-            let (offsets, epochs) = (lineage.log_start..end, lineage.epochs);
-            let state = RemoteState {
-                offsets,
-                epochs,
-                producers,
-            };
-            let partition = log.partition.clone();
-            return Ok(Some(Source {
-                partition,
-                segments,
-                state,
-            }));
+            let source = self
+                .source_ending_with(&log, last, log.reported_start())
+                .await;
+            match self.check_objects(&log.partition, last).await.and(source) {
+                Err(problem) if problem.is_loss() => self.verify_store(shard).await?,
+                source => return source.map(Some),
+            }
         }
         Ok(None)
+    }
+
+    /// Returns the records from `log_start` on in the lineage of the segment `last`.
+    pub(super) async fn source_ending_with(
+        &self,
+        log: &RemoteLog,
+        last: &Arc<SegmentMetadata>,
+        log_start: Offset,
+    ) -> Result<Source, TierProblem> {
+        let read = |it: &SegmentIndexes| Ok((it.epochs()?, it.producers()?));
+        let (epochs, producers) = self.read_indexes(&log.partition, last, read).await?;
+        let end = last.end_offset.next();
+        let lineage = Lineage {
+            epochs,
+            log_start,
+            local_start: end,
+            log_end: end,
+        };
+        let slices = log.slices(log_start, &lineage);
+        Ok(Source {
+            partition: log.partition.clone(),
+            segments: slices.map(|it| it.segment).collect(),
+            state: RemoteState {
+                offsets: log_start..end,
+                epochs: lineage.epochs,
+                producers,
+            },
+        })
     }
 
     /// Fails if an object of a segment is missing, its indexes are corrupt or its log is cut off.

@@ -293,6 +293,7 @@ impl Replicas {
             && !state.is_restoring()
             && !has_remote_transaction
             && state.replica.offsets().high_watermark >= local_start;
+        let mismatch = self.tiering.ownership.mismatch();
         Some(self.tiering.with_partition(hosted, |tier| {
             let copied_end = tier
                 .summary
@@ -305,7 +306,7 @@ impl Replicas {
                     .map(|it| state.log.uncopied_segments(it))
                     .unwrap_or_default(),
                 problem: match self.shared.config.tiering.enabled {
-                    true => tier.problem(&state),
+                    true => mismatch.or_else(|| tier.problem(&state)),
                     false => Some(TierProblem::disabled()),
                 },
                 local_start,

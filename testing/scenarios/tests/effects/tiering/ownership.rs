@@ -93,6 +93,36 @@ fn drill_from_live_snapshot_stops_all_deletions_until_takeover() {
 }
 
 #[test]
+fn declared_restore_voids_latest_claim() {
+    let fixture = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
+    fixture.stop_node(0);
+    let (directories, now) = (["/data".into()], fixture.cluster.simulation.wall());
+    node::declare_restore(&fixture.disk(0), &directories, now).unwrap();
+    let before = fixture.cluster.simulation.store().objects().clone();
+    fixture.start();
+    fixture.run_for_secs(2);
+    write_segments(fixture, TOPIC, 1);
+    assert_eq!(fixture.try_delete_records(TOPIC, 2), 0);
+    fixture.run_for_secs(10);
+    assert!(*fixture.cluster.simulation.store().objects() == before);
+    wait_for_problem(fixture, REMOTE_LOG_METADATA, "Unless this is a drill");
+    take_store(fixture);
+    wait_for_uploads(fixture, 5, 6);
+    restart(fixture);
+    time_until(fixture, |it| remote_segments(it) == 4);
+    assert_eq!(problems_of(fixture, REMOTE_LOG_METADATA), "");
+}
+
+#[test]
+fn idle_broker_reports_unmounted_store() {
+    let fixture = &mut super::recovery::start_with_replicas(scenarios::Store::Kraft, 1, true);
+    set_store_availability(fixture, StoreAvailability::Unmounted);
+    wait_for_problem(fixture, TOPIC, "remote_store_mismatch");
+    set_store_availability(fixture, StoreAvailability::Up);
+    time_until(fixture, |it| problems(it).is_empty());
+}
+
+#[test]
 fn restored_cluster_only_reads_until_takeover() {
     let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
     // An earlier takeover is not repeated.
@@ -129,15 +159,20 @@ fn unmounted_store_delays_uploads_and_deletions() {
 }
 
 #[test]
-fn local_segment_stays_until_its_missing_object_is_uploaded_again() {
-    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
-    let key = log_object(fixture, 4);
-    fixture.cluster.simulation.lose_object(&key);
-    write_segments(fixture, TOPIC, 3);
-    wait_for_uploads(fixture, 7, 8);
-    assert_ne!(log_object(fixture, 4), key);
-    assert!((0..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
-    time_until(fixture, |it| problems(it).is_empty());
+fn local_segment_stays_until_its_lost_copy_is_uploaded_again() {
+    for (suffix, is_cut_off) in [(".log", false), (".log", true), (".indexes", false)] {
+        let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+        let key = log_object(fixture, 4).replace(".log", suffix);
+        let simulation = &mut fixture.cluster.simulation;
+        let bytes = simulation.lose_object(&key).unwrap();
+        if is_cut_off {
+            simulation.insert_object(&key, bytes.slice(..100));
+        }
+        write_segments(fixture, TOPIC, 3);
+        wait_for_uploads(fixture, 7, 8);
+        assert!((0..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
+        time_until(fixture, |it| problems(it).is_empty());
+    }
 }
 
 #[test]

@@ -7,7 +7,7 @@ use super::*;
 use crate::transactions::write_transactional;
 
 /// Starts a cluster with the catalogue on member 0, and the replicas on the members after it.
-fn start_with_replicas(store: Store, replicas: usize, has_elr: bool) -> Fixture {
+pub(super) fn start_with_replicas(store: Store, replicas: usize, has_elr: bool) -> Fixture {
     let properties =
         format!("{PROPERTIES}{SHORT_LOCAL_LOG}transaction.partition.verification.enable=false\n");
     let mut fixture = Fixture::start_new(store.layout(1 + replicas, 1), &properties);
@@ -30,6 +30,14 @@ fn replace_disks(fixture: &mut Fixture) {
     }
     fixture.start_nodes();
     fixture.run_for_secs(20);
+}
+
+fn strays_of(fixture: &mut Fixture, member: usize) -> String {
+    fixture.first_broker = member;
+    let strays = fixture.describe_config(TEST_TOPIC, "highwater.replica.strays");
+    (strays.configs.iter())
+        .filter_map(|it| it.value.as_deref())
+        .collect()
 }
 
 #[track_caller]
@@ -81,11 +89,71 @@ fn outdated_replica_sets_aside_records_whose_object_is_missing() {
     fixture.start_nodes();
     fixture.run_for_secs(20);
     assert_eq!(list_offset(fixture, TOPIC, -1), (0, 9));
-    let strays = fixture
-        .describe_config(TEST_TOPIC, "highwater.replica.strays")
-        .configs;
-    let stray = strays[0].value.as_deref().unwrap();
-    assert!(stray.contains("offsets 5 to 5"), "{stray}");
+    assert!(strays_of(fixture, 1).contains("offsets 5 to 5"));
+}
+
+#[test]
+fn follower_sets_aside_records_whose_object_is_missing() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    fixture.stop_node(2);
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 8, 9);
+    let key = log_object(fixture, 5);
+    fixture.cluster.simulation.lose_object(&key);
+    fixture.start_nodes();
+    time_until(fixture, |it| it.partition(TOPIC, 0).in_sync.len() == 2);
+    assert!(strays_of(fixture, 2).contains("offsets 5 to 5"));
+}
+
+#[test]
+fn uncommitted_tail_loses_against_uploaded_records_of_later_epoch() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    fixture.disconnect(1, 2);
+    let mut request = scenarios::produce_request(TOPIC, 0, fixture.batch(None, Some(b"tail")));
+    request.acks = 1;
+    for _ in 0..20 {
+        assert_eq!(fixture.produce_to(1, &request).error_code, 0);
+    }
+    fixture.cluster.crash(1, environment_sim::Crash::Process);
+    fixture.heal();
+    fixture.first_broker = 2;
+    time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, 6));
+    write_segments(fixture, TOPIC, 4);
+    wait_for_uploads(fixture, 8, 9);
+    fixture.stop_node(2);
+    fixture.disk(2).wipe();
+    fixture.start_nodes();
+    fixture.first_broker = 1;
+    fixture.run_for_secs(20);
+    assert_continues_at(fixture, 9);
+    assert!(strays_of(fixture, 1).contains("offsets 6 to 25"));
+}
+
+#[test]
+fn empty_replica_waits_until_catalogue_exposes_all_committed_records() {
+    let properties = format!(
+        "{PROPERTIES}{SHORT_LOCAL_LOG}replica.high.watermark.checkpoint.interval.ms=3600000\n"
+    );
+    let fixture = &mut Fixture::start_new(Store::Kraft.layout(4, 1), &properties);
+    let configs = [("min.insync.replicas", "2")];
+    fixture.create_assigned_topic(REMOTE_LOG_METADATA, &[&[3, 4]], &configs);
+    fixture.first_broker = 1;
+    fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
+    write_segments(fixture, TOPIC, 6);
+    wait_for_uploads(fixture, 4, 5);
+    for member in [3, 2, 1] {
+        fixture
+            .cluster
+            .crash(member, environment_sim::Crash::Process);
+        fixture.run_for_secs(15);
+    }
+    fixture.disk(1).wipe();
+    fixture.start_node(1);
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    assert!(!fixture.write(0, 10));
+    fixture.start_node(3);
+    time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, 5));
 }
 
 #[test]
