@@ -48,10 +48,12 @@ fn is_valid_producer_change(previous: &Transaction, next: &Transaction) -> bool 
     let (old, new) = (previous.producer, next.producer);
     let is_same_id = new.id == old.id && new.epoch >= old.epoch;
     let is_new_id = new.epoch == ProducerEpoch(0);
+    // After a rollback, a new producer also gets a new ID.
+    let is_new_producer = new.id != old.id && next.last_epoch == ProducerEpoch::NONE;
     match next.state {
         State::Ongoing => new == old,
         State::PrepareCommit | State::PrepareAbort => is_same_id,
-        State::Empty => is_same_id || (is_new_id && old.is_exhausted()),
+        State::Empty => is_same_id || (is_new_id && (old.is_exhausted() || is_new_producer)),
         State::CompleteCommit | State::CompleteAbort => {
             new == old || (is_new_id && previous.next_producer_id != ProducerId::NONE)
         }

@@ -1,6 +1,6 @@
 //! Requests from producers and partition leaders, independent of the wire format.
 
-use types::TopicPartition;
+use types::{ProducerId, TopicPartition};
 
 use crate::{Producer, TransactionVersion, TransactionalId};
 
@@ -13,6 +13,9 @@ pub struct InitProducer {
     /// The producer's current ID and epoch (KIP-360). The request is fenced if another producer has
     /// initialized since.
     pub expected_producer: Option<Producer>,
+    /// A new producer does not take over a lower ID, because a restore may have lost its later
+    /// epochs. Partitions would drop its batches as duplicates.
+    pub producer_id_min: ProducerId,
 }
 
 #[derive(Clone, Debug)]

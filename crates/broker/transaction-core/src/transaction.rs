@@ -83,13 +83,14 @@ impl Transaction {
     }
 
     /// Returns whether [`Transaction::initialized`] needs a new producer ID.
-    pub(crate) fn needs_id_to_initialize(&self, expected: Option<Producer>) -> bool {
+    pub(crate) fn needs_id_to_initialize(&self, request: &InitProducer) -> bool {
+        let expected = request.expected_producer;
         let is_current = expected.is_none_or(|expected| expected.epoch == self.producer.epoch);
-        self.producer.is_exhausted() && is_current
+        let is_restored = expected.is_none() && self.producer.id < request.producer_id_min;
+        self.producer.is_exhausted() && is_current || is_restored
     }
 
-    /// Returns the state after InitProducerId: the next epoch, or `new_id` if the epochs are
-    /// exhausted.
+    /// Returns the state after InitProducerId: the next epoch, or `new_id` if it needs one.
     pub(crate) fn initialized(
         &self,
         request: &InitProducer,

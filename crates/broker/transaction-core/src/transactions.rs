@@ -145,7 +145,7 @@ impl Transactions {
             }
             return self.fence_producer(&transaction, now);
         }
-        let needs_id = transaction.needs_id_to_initialize(request.expected_producer);
+        let needs_id = transaction.needs_id_to_initialize(request);
         let new_id = needs_id.then(|| self.next_producer_id()).transpose()?;
         transaction.initialized(request, new_id, now)
     }

@@ -232,7 +232,7 @@ impl Image {
         key.strip_prefix(TERM_KEY_PREFIX)?.parse().ok()
     }
 
-    fn internal_value(&self, key: &str) -> Option<&str> {
+    pub(crate) fn internal_value(&self, key: &str) -> Option<&str> {
         Some(&**self.config(&ConfigResource::internal())?.get(key)?)
     }
 }

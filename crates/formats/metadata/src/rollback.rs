@@ -12,6 +12,9 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
 
+/// The next producer ID at the time of the latest rollback.
+const PRODUCER_ID_KEY: &str = "highwater.history.rollback.producer.id";
+
 /// The start of 2025 in Unix seconds.
 const EPOCH_CLOCK_START: i64 = 1_735_689_600;
 /// The number of leader epochs that are skipped even if the clock is behind.
@@ -57,15 +60,17 @@ impl Rollback {
     /// Returns the records that complete the rollback. They must follow those of the partitions,
     /// so that the rollback is detected again if only some were committed.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 3] {
+    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 4] {
         // The next controller may be one that does not use the clock.
+        let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
             broker_id: broker.0,
-            next_producer_id: image.unused_producer_id(self.time).0.saturating_add(1),
+            next_producer_id,
             ..ProducerIdsRecord::default()
         };
         [
             producer_ids.into(),
+            ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
             ConfigResource::internal().record(ROLLBACK_KEY, Some(self.number.to_string())),
@@ -80,6 +85,13 @@ impl Image {
     pub fn unused_producer_id(&self, now: Timestamp) -> ProducerId {
         let floor = now.0.saturating_mul(1_000).min(1 << 52);
         self.next_producer_id().max(ProducerId(floor))
+    }
+
+    /// Returns a bound that the producer IDs from before the latest rollback do not reach.
+    #[must_use]
+    pub fn first_producer_id_after_rollback(&self) -> ProducerId {
+        let stored = self.internal_value(PRODUCER_ID_KEY);
+        ProducerId(stored.and_then(|it| it.parse().ok()).unwrap_or(0))
     }
 }
 

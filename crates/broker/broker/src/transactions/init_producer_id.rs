@@ -42,6 +42,7 @@ pub(crate) fn init_producer_id(
         id: id.into(),
         timeout_ms: body.transaction_timeout_ms,
         expected_producer: (expected != Producer::NONE).then_some(expected),
+        producer_id_min: shared.image.load().first_producer_id_after_rollback(),
     });
     let request = InitProducerId {
         to: request.to,

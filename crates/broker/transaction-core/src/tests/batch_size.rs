@@ -17,6 +17,7 @@ fn open_transactions() -> Simulation {
             id: id.clone(),
             timeout_ms: 1000,
             expected_producer: None,
+            producer_id_min: types::ProducerId(0),
         };
         let ticket = simulation.send(|shard, ticket, step| shard.init_producer(ticket, init, step));
         let granted = simulation.response(ticket).cloned().expect("a response");

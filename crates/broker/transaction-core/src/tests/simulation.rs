@@ -224,6 +224,7 @@ impl Simulation {
             id: TRANSACTIONAL_ID.into(),
             timeout_ms: 60_000,
             expected_producer: expected,
+            producer_id_min: types::ProducerId(0),
         };
         self.send(|shard, ticket, step| shard.init_producer(ticket, request, step))
     }
