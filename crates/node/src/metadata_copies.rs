@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use metadata::internal_topics::CLUSTER_METADATA_ID;
 use metadata_store::{EmbeddedError, StoppedLog, prepare_rejoin};
-use partition_log::{LogConfig, LogDirectory, LogError};
+use partition_log::{LogConfig, LogDirectory, LogError, StrayReason};
 use quorum_core::{EpochHistory, LogPosition};
 use settings::BrokerConfig;
 
@@ -65,6 +65,7 @@ fn set_aside(directory: &LogDirectory, environment: &NodeEnvironment) -> Result<
     directory.mark_stray(
         &metadata_partition(),
         CLUSTER_METADATA_ID,
+        StrayReason::Duplicate,
         environment.now.wall,
     )?;
     Ok(environment.disk.sync_dir(directory.path())?)

@@ -40,6 +40,30 @@ pub(super) const REPLACED_DISKS: &[Mutant] = &[
 
 pub(super) const RESTORES: &[Mutant] = &[
     Mutant {
+        name: "a log stays a stray although it is assigned again",
+        edits: &[edit(
+            "storage/partition-log/src/directory/strays.rs",
+            "&& it.is_unassigned",
+            "&& it.is_unassigned && !MUTATED",
+        )],
+    },
+    Mutant {
+        name: "the log of a lost move is not reported",
+        edits: &[edit(
+            "storage/partition-log/src/directory/strays.rs",
+            "it.tail.is_some() || !it.expires",
+            "it.tail.is_some() || !it.expires && !MUTATED",
+        )],
+    },
+    Mutant {
+        name: "a transactional producer keeps its ID after a rollback",
+        edits: &[edit(
+            "broker/transaction-core/src/transaction.rs",
+            "|| is_restored",
+            "|| is_restored && !MUTATED",
+        )],
+    },
+    Mutant {
         name: "mistakes: a restored ISR counts as proof",
         edits: &[edit(
             "controller/controller-core/src/partitions/rollback.rs",

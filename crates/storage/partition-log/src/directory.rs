@@ -33,6 +33,7 @@ pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};
 pub use restart::Restart;
 
+use self::strays::StrayReason;
 use crate::config::LogConfig;
 use crate::environment::{
     CLEANER_OFFSETS, CheckpointFile, Checkpoints, DirectoryState, HIGH_WATERMARKS, LOG_STARTS,
@@ -307,15 +308,16 @@ impl LogDirectory {
         self.disk().exists(&self.path().join(partition.to_string()))
     }
 
-    /// Renames a partition's directory to `-stray`, because the replica's log is elsewhere.
+    /// Renames a partition's directory to `-stray`.
     pub fn mark_stray(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
+        reason: StrayReason,
         wall: Timestamp,
     ) -> Result<(), LogError> {
         self.expected_ends.take(partition);
-        mark_stray(&self.environment, partition, topic_id, wall)
+        mark_stray(&self.environment, partition, topic_id, reason, wall)
     }
 
     /// Records that a metadata record removed a topic, or this broker's replica of `partition`.
@@ -345,7 +347,7 @@ impl LogDirectory {
 
     /// Opens a partition's log, and recovers it after an unclean shutdown. A new log has no
     /// directory until the first append. An existing directory with a different topic ID is marked
-    /// as stray first.
+    /// as stray first, and an [unassigned](StrayReason::Unassigned) one with this ID is put back.
     ///
     /// Fails on an I/O error, or if the files on disk are inconsistent.
     pub fn open_log(
@@ -359,13 +361,15 @@ impl LogDirectory {
         if let (Some(stored), Some(expected)) = (stored_id, topic_id)
             && stored != expected
         {
-            self.mark_stray(partition, stored, now.wall)?;
+            self.mark_stray(partition, stored, StrayReason::Unassigned, now.wall)?;
         }
+        let is_reinstated =
+            topic_id.map_or(Ok(false), |id| self.handle().reinstate_stray(partition, id))?;
         let environment = Arc::clone(&self.environment);
         let topic_id = topic_id.or(stored_id);
         let (mut log, mut recovery) =
             PartitionLog::open(environment, partition, topic_id, config, self.restart, now)?;
-        if log.exists() && stored_id.is_none() {
+        if log.exists() && stored_id.is_none() && !is_reinstated {
             // The log was written by a Kafka version without topic IDs.
             log.write_topic_id()?;
         }
@@ -508,11 +512,12 @@ pub(crate) fn mark_stray(
     environment: &DirectoryState,
     partition: &TopicPartition,
     topic_id: TopicId,
+    reason: StrayReason,
     wall: Timestamp,
 ) -> Result<(), LogError> {
     let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Stray)?;
     let disk = &**environment.file_cache.disk();
-    environment.strays.add(disk, &path, partition, wall)
+    environment.strays.add(disk, &path, partition, reason, wall)
 }
 
 /// Renames a partition's directory with the suffix for `kind`, and returns the new path.

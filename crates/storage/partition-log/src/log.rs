@@ -15,6 +15,7 @@ use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
 use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
+use crate::directory::strays::StrayReason;
 use crate::directory::{mark_stray, rename_partition_directory};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
@@ -434,7 +435,13 @@ impl PartitionLog {
         self.release_files();
         if self.exists {
             let id = self.topic_id.unwrap_or(TopicId::ZERO);
-            mark_stray(&self.files.environment, &self.files.partition, id, wall)?;
+            mark_stray(
+                &self.files.environment,
+                &self.files.partition,
+                id,
+                StrayReason::Unassigned,
+                wall,
+            )?;
         }
         self.abandon();
         Ok(())

@@ -262,6 +262,7 @@ impl PartitionLog {
             topic_id: self.topic_id,
             since: Some(now.wall),
             expires: false,
+            is_unassigned: false,
             tail: Some(tail),
         }
     }

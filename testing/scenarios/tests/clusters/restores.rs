@@ -7,9 +7,11 @@ use bytes::Bytes;
 use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
 use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
+use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, alter_configs_request, broker_id,
+    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, alter_configs_request,
+    broker_id, find_coordinator_request,
 };
 
 use crate::ledger::{
@@ -297,6 +299,63 @@ fn log_of_lost_move_is_reported_and_never_expires() {
             .any(|it| it.contains("-stray") && it.ends_with(".log")),
         "{files:?}"
     );
+}
+
+#[test]
+fn moved_log_returns_when_rollback_is_undone() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.reassign(TOPIC, &[2]);
+    fixture.run_for_secs(70);
+    let outdated = fixture.disk(0).copy();
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(70);
+    let current = fixture.disk(0).copy();
+    for (backup, expected) in [(outdated, &[][..]), (current, &[0])] {
+        restore(fixture, &[backup]);
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        assert_eq!(stored(fixture, 2), expected);
+    }
+    write(fixture, 1);
+    assert_eq!(stored(fixture, 2), [0, 1]);
+}
+
+#[test]
+fn rollback_renews_transactional_producers_and_epochs_of_added_partitions() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let init = |fixture: &mut Fixture| {
+        fixture.send(1, &find_coordinator_request(TRANSACTION_KEY, "app"));
+        fixture.run_for_secs(5);
+        let request = InitProducerIdRequest {
+            transactional_id: Some("app".into()),
+            transaction_timeout_ms: 60_000,
+            ..InitProducerIdRequest::default()
+        };
+        let responses = REPLICAS.map(|member| fixture.send_to(member, 1, &request));
+        let accepted = responses.iter().find(|it| it.error_code == 0);
+        accepted.expect("a coordinator").producer_id
+    };
+    let before = init(fixture);
+    restore(fixture, &[]);
+    declare_restore(fixture, 1);
+    assert_recovers_with(fixture, &[0]);
+    let after = init(fixture);
+    assert!(after > before);
+    assert_eq!(init(fixture), after);
+
+    let topic = CreatePartitionsTopic {
+        name: TOPIC.into(),
+        count: 2,
+        assignments: None,
+    };
+    let request = CreatePartitionsRequest {
+        topics: vec![topic],
+        timeout_ms: 5000,
+        validate_only: false,
+    };
+    fixture.send(3, &request);
+    let epoch = fixture.partition(TOPIC, 1).leader_epoch;
+    assert_eq!(epoch, fixture.image().last_rollback());
 }
 
 #[test]

@@ -11,7 +11,9 @@ use std::sync::Arc;
 
 use environment::Output;
 use metadata::{Image, PartitionRegistration};
-use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError, OfflineDirectory};
+use partition_log::{
+    DirectoryHandle, DirectoryKind, LogDirectory, LogError, OfflineDirectory, StrayReason,
+};
 use protocol::ErrorCode;
 use types::{
     BrokerId, DirectoryId, Instant, Now, PartitionIndex, Timestamp, TopicId, TopicPartition,
@@ -230,7 +232,7 @@ impl Replicas {
             // A directory that is back online may have a stale copy of a log that has since moved.
             let copies = holders.into_iter().filter(|holder| *holder != index);
             for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
-                copy.mark_stray(name, topic, wall)
+                copy.mark_stray(name, topic, StrayReason::Duplicate, wall)
                     .map_err(|error| HostingError::Log(index, error))?;
             }
             return Ok(index);
@@ -392,7 +394,8 @@ impl Replicas {
                 tracing::warn!(partition = %name,
                     "a replica was reassigned to other brokers: moving its log to a -stray \
                      directory");
-                let mut marked = directory.mark_stray(name, topic, now.wall);
+                let mut marked =
+                    directory.mark_stray(name, topic, StrayReason::Unassigned, now.wall);
                 if marked.is_ok() && !was_rolled_back {
                     marked = directory.mark_strays_removed(topic, Some(name.partition), now.wall);
                 }

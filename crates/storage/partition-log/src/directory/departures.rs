@@ -12,6 +12,7 @@ use environment::{Entry, OpenMode};
 use fail_stop::{Mutex, MutexGuard};
 use types::{DirectoryId, Instant, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
+use super::strays::StrayReason;
 use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext, LogError};
@@ -170,7 +171,7 @@ impl DirectoryHandle {
         let stray = self.rename_future(partition, path, "-stray")?;
         self.environment.sync()?;
         let strays = &self.environment.strays;
-        strays.add(self.disk(), &stray, partition, wall)?;
+        strays.add(self.disk(), &stray, partition, StrayReason::Duplicate, wall)?;
         Ok(Some(stray))
     }
 

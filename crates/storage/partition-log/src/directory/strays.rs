@@ -17,9 +17,19 @@ use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 pub use files::{Stray, StrayTail, TailCause};
 
+use self::files::STATE_FILE;
 use super::{DirectoryHandle, ListedDirectory};
-use crate::error::LogError;
+use crate::error::{IoContext as _, LogError};
 use crate::names::DirectoryKind;
+
+/// Why a whole log becomes a stray.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StrayReason {
+    /// The metadata does not assign it to this broker. It is used again if that changes.
+    Unassigned,
+    /// It is a second copy, which may be partial.
+    Duplicate,
+}
 
 /// The stray directories of one log directory. A leaf lock, never held during I/O.
 #[derive(Debug, Default)]
@@ -53,11 +63,13 @@ impl StrayDirectories {
         disk: &dyn Disk,
         path: &Path,
         partition: &TopicPartition,
+        reason: StrayReason,
         wall: Timestamp,
     ) -> Result<(), LogError> {
         let mut stray = Stray::load(disk, path.to_owned(), partition)?;
         // The directory may be a former stray that an operator has put back.
         (stray.since, stray.tail, stray.expires) = (Some(wall), None, false);
+        stray.is_unassigned = reason == StrayReason::Unassigned;
         self.store(disk, stray)
     }
 
@@ -162,6 +174,30 @@ impl StrayDirectories {
 }
 
 impl DirectoryHandle {
+    /// Puts the newest unassigned log of a partition back, unless the partition has a log. Wrong
+    /// metadata had then disowned it. Returns whether there was one.
+    pub(super) fn reinstate_stray(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+    ) -> Result<bool, LogError> {
+        let (disk, strays) = (self.disk(), &self.environment.strays);
+        let matching = strays.find(disk, |it| {
+            (it.topic_id, it.name.partition) == (Some(topic_id), partition.partition)
+                && it.is_unassigned
+                && !it.expires
+        });
+        let path = self.path().join(partition.to_string());
+        let newest = matching.into_iter().max_by_key(|it| it.since);
+        let Some(stray) = newest.filter(|_| !disk.exists(&path)) else {
+            return Ok(false);
+        };
+        let renamed = disk.rename(&stray.path, &path);
+        let renamed = renamed.and_then(|()| disk.remove_file(&path.join(STATE_FILE)));
+        renamed.context(|| format!("renaming {}", stray.path.display()))?;
+        Ok(true)
+    }
+
     /// Returns the strays of a topic, except for the logs of removed replicas. Never waits for a
     /// flush.
     #[must_use]

@@ -15,6 +15,7 @@ use std::sync::Arc;
 use types::{Now, Offset};
 
 use super::{LogMove, MoveError, MoveSlot};
+use crate::directory::strays::StrayReason;
 use crate::directory::{departures, mark_stray};
 use crate::environment::{LogOffsets, LogState};
 use crate::error::{IoContext, LogError};
@@ -86,7 +87,13 @@ impl PartitionLog {
             .destination
             .complete_departure(log_move.topic_id, partition)?;
         if target.disk().exists(&target.directory()) {
-            mark_stray(environment, partition, log_move.topic_id, now.wall)?;
+            mark_stray(
+                environment,
+                partition,
+                log_move.topic_id,
+                StrayReason::Duplicate,
+                now.wall,
+            )?;
             // Otherwise a crash could leave the marker pointing at this obsolete log.
             environment.sync()?;
         }

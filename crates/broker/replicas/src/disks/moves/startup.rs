@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError};
+use partition_log::{DirectoryHandle, DirectoryKind, LogDirectory, LogError, StrayReason};
 use types::{DirectoryId, Instant, Timestamp, TopicId, TopicPartition};
 
 use super::steps::note_failure;
@@ -95,7 +95,7 @@ impl Replicas {
             // Only a marker that names the chosen log proves that the other one is obsolete.
             let removed = match departures(other).contains(&best.id()) {
                 true => other.handle().delete_obsolete_log(topic, name, Instant(0)),
-                false => other.mark_stray(name, topic, wall),
+                false => other.mark_stray(name, topic, StrayReason::Duplicate, wall),
             };
             removed.map_err(|error| HostingError::Log(index, error))?;
         }

@@ -15,7 +15,8 @@ use crate::names::{
 use crate::scan::BatchScan;
 use crate::text_files::{self, find_property, write_properties};
 
-const STATE_FILE: &str = ".highwater-stray";
+pub(super) const STATE_FILE: &str = ".highwater-stray";
+const UNASSIGNED: &str = "unassigned";
 
 /// A `-stray` directory.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -30,6 +31,8 @@ pub struct Stray {
     pub since: Option<Timestamp>,
     /// Whether the broker deletes the directory after `highwater.stray.retention.ms`.
     pub expires: bool,
+    /// Whether this is a whole log that was in use until the metadata no longer assigned it.
+    pub is_unassigned: bool,
     /// `None` if the directory is a whole log.
     pub tail: Option<StrayTail>,
 }
@@ -105,6 +108,7 @@ impl Stray {
                 .and_then(text_files::read_partition_metadata),
             since: since.map(Timestamp),
             expires: find_property(&state, "removed") == Some("true"),
+            is_unassigned: find_property(&state, "cause") == Some(UNASSIGNED),
             tail: parse_tail(&state),
         })
     }
@@ -129,6 +133,9 @@ impl Stray {
             ),
             ("removed", &self.expires.to_string()),
         ]);
+        if self.is_unassigned {
+            content.extend(write_properties(&[("cause", UNASSIGNED)]));
+        }
         if let Some(tail) = &self.tail {
             content.extend(write_properties(&[
                 ("cause", tail.cause.name()),
