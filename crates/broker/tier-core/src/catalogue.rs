@@ -137,6 +137,12 @@ impl RemoteLog {
         let Some(key) = self.start_offsets.get(&id).map(|start| (*start, id)) else {
             return;
         };
+        let is_replaced = |it: &RemoteSegment| {
+            let mut others = self.finished_at(it.metadata.end_offset);
+            others.any(|other| other.id != id && other.epochs == it.metadata.epochs)
+        };
+        let is_replaced =
+            state == DeleteStarted && self.segments.get(&key).is_some_and(is_replaced);
         let Some(segment) = self.segments.get_mut(&key) else {
             unreachable!("segment {id} has a start offset but no entry");
         };
@@ -145,6 +151,8 @@ impl RemoteLog {
             (CopyStarted, DeleteStarted) => {
                 self.abandoned.insert(id);
             }
+            // The records of a copy that was uploaded again are not deleted.
+            (CopyFinished, DeleteStarted) if is_replaced => {}
             (CopyFinished, DeleteStarted) => {
                 self.deleted_below = self.deleted_below.max(segment.metadata.end_offset.next());
             }

@@ -161,7 +161,8 @@ impl TieringChecker {
     }
 
     /// Checks that a partition is deleted only with its topic, and a finished segment only if it is
-    /// below the log start offset or has expired. This includes the segments of other lineages.
+    /// below the log start offset, has expired or was uploaded again. This includes the segments of
+    /// other lineages.
     fn check_deletion_is_justified(
         &self,
         view: &ClusterView<'_>,
@@ -182,7 +183,7 @@ impl TieringChecker {
         let has_expired = retention.is_some_and(|it| {
             may_have_elapsed(view, segment.max_timestamp, it.age_max, view.wall.0)
         });
-        match has_expired || segment.end_offset.0 < log.deleted_below {
+        match has_expired || log.has_copies_of(&segment) {
             true => Ok(()),
             false => Err(format!(
                 "segments are kept until they expire: {} starts at {}, but broker {} deletes \

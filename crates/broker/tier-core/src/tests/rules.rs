@@ -169,6 +169,16 @@ fn deleted_records_raise_the_start_but_missing_ones_do_not() {
 }
 
 #[test]
+fn replaced_copy_does_not_raise_start() {
+    let mut fixture = Fixture::default();
+    fixture.copy(1, &[(0, 50)], 100);
+    fixture.copy(2, &[(0, 50)], 100);
+    fixture.update(1, DeleteStarted);
+    let lineage = lineage(&[(0, 0)], 100, 200);
+    assert_eq!(fixture.log().start_after_deletions(&lineage), Offset(0));
+}
+
+#[test]
 fn objects_are_kept_for_the_delay() {
     let (mut fixture, delay) = (Fixture::default(), Duration::from_millis(1000));
     fixture.copy(1, &[(0, 0)], 100);

@@ -207,6 +207,17 @@ impl RemoteLog {
         (self.segments.values()).filter(|it| it.state == SegmentState::CopyFinished)
     }
 
+    /// Returns whether each retained record of `segment` is in a finished one, with the same epoch.
+    pub(super) fn has_copies_of(&self, segment: &SegmentMetadata) -> bool {
+        let epoch_at = |it: &SegmentMetadata, offset| {
+            it.epochs.iter().rfind(|it| it.1.0 <= offset).map(|it| it.0)
+        };
+        (segment.start_offset.0.max(self.deleted_below)..=segment.end_offset.0).all(|offset| {
+            let mut copies = self.finished().filter(|it| it.offsets().contains(&offset));
+            copies.any(|it| epoch_at(&it.metadata, offset) == epoch_at(segment, offset))
+        })
+    }
+
     /// Applies a committed record. Returns the finished segment whose deletion it starts, if any.
     pub(super) fn apply(
         &mut self,
