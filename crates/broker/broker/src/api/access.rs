@@ -164,7 +164,10 @@ impl<'a> Topics<'a> {
     /// Brokers read and write the catalogue of tiered storage with their ClusterAction permission.
     fn check(self, name: &str, operation: Operation) -> Result<(), ErrorCode> {
         let is_broker_access = name == REMOTE_LOG_METADATA
-            && matches!(operation, Operation::Read | Operation::Write)
+            && matches!(
+                operation,
+                Operation::Describe | Operation::Read | Operation::Write
+            )
             && self
                 .0
                 .is_allowed(Operation::ClusterAction, Resource::CLUSTER);
