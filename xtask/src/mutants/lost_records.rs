@@ -114,6 +114,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
+            name: "a removed segment of a tiered log counts as remote",
+            edits: &[edit(
+                "storage/partition-log/src/lost_segments.rs",
+                "&listing.missing_listed_segments, start",
+                "&listing.missing_listed_segments, if MUTATED { first } else { start }",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "oldest_local_segment_is_lost",
+        },
+    ),
+    (
+        &[Mutant {
             name: "the segment list outlives a compaction",
             edits: &[edit(
                 "storage/partition-log/src/compaction/swap.rs",

@@ -55,7 +55,7 @@ impl PartitionLog {
     pub(crate) fn load_start_offset(
         &mut self,
         checkpointed: Offset,
-        listing: &DirectoryListing,
+        listing: &mut DirectoryListing,
         now: Timestamp,
     ) -> Result<Option<Range<Offset>>, LogError> {
         let first = self.segment_base(0);
@@ -64,11 +64,15 @@ impl PartitionLog {
             return Ok(self.find_lost_prefix(&listing.possibly_lost_segments, checkpointed));
         }
         self.load_start_marker(&listing.entries)?;
+        listing.missing_listed_segments = self.load_segment_list(listing)?;
         let start = checkpointed.max(self.marked_start.min(first));
         let mut lost = self.find_lost_prefix(&listing.possibly_lost_segments, start);
         let mut missing = Vec::new();
         if self.may_start_remotely() {
             self.remote_start = Some(start).filter(|start| *start < first);
+            lost = self
+                .find_lost_prefix(&listing.missing_listed_segments, start)
+                .or(lost);
         } else if start < first && !self.has_remote_marker {
             // Kafka and earlier releases delete segments without moving the marker.
             let is_unmarked = |base: &Offset| (self.marked_start..first).contains(base);
@@ -134,9 +138,8 @@ impl PartitionLog {
         listing: &DirectoryListing,
     ) -> Result<(), LogError> {
         let mut lost_candidates = listing.possibly_lost_segments.clone();
-        let mut listed = self.load_segment_list(&listing.entries)?;
-        listed.retain(|base| !listing.deleted_segments.contains(base));
-        lost_candidates.extend(&listed);
+        let listed = &listing.missing_listed_segments;
+        lost_candidates.extend(listed);
         // Indexes are not flushed, so a machine crash may have emptied that of a lost segment.
         for entry in listing.entries.iter().filter(|it| it.len == 0) {
             if let Some((base, FileKind::TimeIndex)) = parse_file_name(&entry.name)

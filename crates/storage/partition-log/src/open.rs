@@ -32,6 +32,8 @@ pub(crate) struct DirectoryListing {
     pub(crate) possibly_lost_segments: BTreeSet<Offset>,
     /// Base offsets of the segments that were awaiting removal.
     pub(crate) deleted_segments: Vec<Offset>,
+    /// Base offsets of the segments that only the segment list has. Set with the start offset.
+    pub(crate) missing_listed_segments: BTreeSet<Offset>,
 }
 
 impl PartitionLog {
@@ -48,7 +50,7 @@ impl PartitionLog {
         let checkpointed = environment.log_offsets(partition);
         let files = LogFiles::new(environment, partition.clone());
         let mut log = Self::without_directory(files, config, topic_id);
-        let Some(listing) = log.clean_up_and_list()? else {
+        let Some(mut listing) = log.clean_up_and_list()? else {
             return Ok((log, Recovery::default()));
         };
         let entries = &listing.entries;
@@ -62,7 +64,7 @@ impl PartitionLog {
             log.load_corrupt_ranges()?;
         }
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
-        let lost_prefix = log.load_start_offset(start, &listing, now.wall)?;
+        let lost_prefix = log.load_start_offset(start, &mut listing, now.wall)?;
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
@@ -154,6 +156,7 @@ impl PartitionLog {
                 entries,
                 possibly_lost_segments: suspects,
                 deleted_segments,
+                missing_listed_segments: BTreeSet::new(),
             }));
         }
         self.finish_swaps(&entries)?;
@@ -170,6 +173,7 @@ impl PartitionLog {
                 entries,
                 possibly_lost_segments: suspects,
                 deleted_segments,
+                missing_listed_segments: BTreeSet::new(),
             }
         }))
     }

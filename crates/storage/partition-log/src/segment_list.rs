@@ -1,21 +1,21 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes.
 //!
-//! The list is only evidence, so it may be lost or outdated, but it must not outlive a compaction,
-//! which also removes segments between others. The cleaner removes it first. Kafka and earlier
-//! releases remove it when they open the log, because its name ends in `.deleted`.
+//! The list is only evidence, so it may be lost or outdated, but it must not outlive a deletion that
+//! leaves no other trace: by compaction, or of a segment that has a remote copy. Those remove it
+//! first. So do Kafka and earlier releases when they open the log, because of its name.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use environment::{Entry, File, OpenMode};
+use environment::{File, OpenMode};
 use types::Offset;
 
 use crate::directory::read_if_present;
 use crate::error::{IoContext as _, LogError};
 use crate::log::PartitionLog;
 use crate::names::SEGMENT_LIST_FILE;
+use crate::open::DirectoryListing;
 
-/// A shorter log has no segment between two others.
-const SEGMENTS_MIN: usize = 3;
 const VERSION_LINE: &str = "0\n";
 
 /// The active segment and the number of rewrites when the list was last saved.
@@ -26,10 +26,17 @@ fn checksum(text: &str) -> String {
 }
 
 impl PartitionLog {
-    /// Returns the base offsets of the listed segments that do not exist.
-    pub(crate) fn load_segment_list(&mut self, entries: &[Entry]) -> Result<Vec<Offset>, LogError> {
-        if !entries.iter().any(|it| it.name == SEGMENT_LIST_FILE) {
-            return Ok(Vec::new());
+    /// Returns the base offsets of the listed segments that neither exist nor were deleted.
+    pub(crate) fn load_segment_list(
+        &mut self,
+        listing: &DirectoryListing,
+    ) -> Result<BTreeSet<Offset>, LogError> {
+        if !listing
+            .entries
+            .iter()
+            .any(|it| it.name == SEGMENT_LIST_FILE)
+        {
+            return Ok(BTreeSet::new());
         }
         let content = read_if_present(self.files.disk(), &self.files.path(SEGMENT_LIST_FILE))?;
         let text = String::from_utf8(content.unwrap_or_default()).unwrap_or_default();
@@ -38,11 +45,12 @@ impl PartitionLog {
             .filter(|(crc, rest)| *crc == checksum(rest));
         let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
         let lines = lines.unwrap_or_default().lines();
-        let mut bases = Vec::from_iter(lines.filter_map(|it| it.parse().ok().map(Offset)));
+        let mut bases = BTreeSet::from_iter(lines.filter_map(|it| it.parse().ok().map(Offset)));
         if bases.last() == Some(&self.active_segment_base()) {
             self.segment_list_version = self.current_list_version();
         }
         bases.retain(|base| *base >= self.marked_start && self.segment_at(*base).is_none());
+        bases.retain(|base| !listing.deleted_segments.contains(base));
         Ok(bases)
     }
 
@@ -50,8 +58,10 @@ impl PartitionLog {
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         let version = self.current_list_version();
+        // Other files reveal the loss of the last segment, and of the first unless it may be remote.
+        let segments_min = if self.config.tiered { 2 } else { 3 };
         if version == self.segment_list_version
-            || self.segments.len() < SEGMENTS_MIN
+            || self.segments.len() < segments_min
             || self.cleaner_claim.is_active()
             || self.files.is_metadata_log()
         {

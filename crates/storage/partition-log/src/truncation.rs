@@ -302,6 +302,7 @@ impl PartitionLog {
             self.remove_snapshots_from(Offset::ZERO)?;
             self.clear_epoch_checkpoint()?;
             self.remove_start_marker()?;
+            self.remove_segment_list()?;
         }
         while let Some(segment) = self.segments.pop() {
             if segment.base < keep_below && segment.size > 0 {
@@ -376,8 +377,9 @@ impl PartitionLog {
         now: Now,
     ) -> Result<u64, LogError> {
         assert!(self.segments.len() > 1, "cannot delete the active segment");
-        if cause != DeletionCause::LocalRetention {
-            self.move_start_marker(self.segment_end(0))?;
+        match cause {
+            DeletionCause::LocalRetention => self.remove_segment_list()?,
+            _ => self.move_start_marker(self.segment_end(0))?,
         }
         let segment = self.segments.remove(0);
         let offsets = segment.base..self.segments.first().map_or(self.log_end, |next| next.base);

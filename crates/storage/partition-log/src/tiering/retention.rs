@@ -183,6 +183,7 @@ impl PartitionLog {
             self.log_start = end;
             self.assert_invariants();
             self.trim_corrupt_ranges()?;
+            files.extend(self.save_segment_list()?);
         } else {
             files = self.open_snapshot(end)?;
             self.flushed_snapshot = (end, self.truncation_count);

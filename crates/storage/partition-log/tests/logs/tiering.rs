@@ -377,3 +377,19 @@ fn gap_at_the_start_belongs_to_the_first_epoch() {
     let history = fixture.log().epoch_history().unwrap();
     assert_eq!(history.epoch_for_offset(Offset(0)), Some(LeaderEpoch(2)));
 }
+
+#[test]
+fn oldest_local_segment_is_lost_if_it_was_removed_by_hand() {
+    let mut fixture = filled(tiered_config());
+    let local_start = delete_copied(&mut fixture, 100);
+    fixture.restart_clean();
+    assert_eq!(fixture.recovery.missing_offsets, None);
+    fixture.close_clean();
+    for suffix in ["log", "index", "timeindex"] {
+        let path = log_path().join(format!("{:020}.{suffix}", local_start.0));
+        environment::Disk::remove_file(&fixture.disk, &path).unwrap();
+    }
+    fixture.open();
+    let lost = local_start..fixture.log().local_start_offset();
+    assert_eq!(fixture.recovery.missing_offsets, Some(lost));
+}
