@@ -137,7 +137,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "logs",
-            name: "compaction::",
+            name: "segments_merged_before_crash",
         },
     ),
     (

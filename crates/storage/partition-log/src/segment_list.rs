@@ -1,8 +1,8 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes.
 //!
-//! The list is only evidence, so it may be lost or outdated, but it must not outlive a deletion that
-//! leaves no other trace: by compaction, or of a segment that has a remote copy. Those remove it
-//! first. So do Kafka and earlier releases when they open the log, because of its name.
+//! The list is only evidence, so it may be lost or outdated. But it must not outlive a deletion
+//! that leaves no other trace: by compaction, or of a segment that has a remote copy. Those remove
+//! it first. So do Kafka and earlier releases when they open the log, because of its name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -58,7 +58,7 @@ impl PartitionLog {
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         let version = self.current_list_version();
-        // Other files reveal the loss of the last segment, and of the first unless it may be remote.
+        // Other files reveal the loss of the last segment, and of an untiered log's first one.
         let segments_min = if self.config.tiered { 2 } else { 3 };
         if version == self.segment_list_version
             || self.segments.len() < segments_min

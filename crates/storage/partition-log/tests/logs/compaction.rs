@@ -441,6 +441,43 @@ fn segment_list_is_current_after_cleaning() {
 }
 
 #[test]
+fn segments_merged_before_crash_are_not_missing() {
+    let mut fixture = CompactionFixture::new(config());
+    for _ in 0..50 {
+        fixture.append(&[(Some(1), Some("value".into()))]);
+    }
+    fixture.flush();
+    fixture.restart_clean();
+    // Kafka's cleaner can leave an empty segment, whose offsets the merged one does not reach.
+    let second = fixture.segment_bases().into_iter().nth(1).unwrap();
+    for suffix in ["log", "index", "timeindex"] {
+        let path = log_path().join(format!("{second:020}.{suffix}"));
+        fixture.disk.disk.set_content(&path, Vec::new());
+    }
+    (fixture.log, fixture.directory) = (None, None);
+    fixture.open();
+    let (before, now) = (fixture.segment_bases().len(), fixture.now);
+    let cleanable = fixture.log().cleanable(Offset::MAX, now).unwrap().unwrap();
+    let cleaning = fixture
+        .log()
+        .begin_cleaning(&cleanable, &OPTIONS, now)
+        .unwrap();
+    loop {
+        cleaning.run().unwrap();
+        if fixture.segment_bases().len() < before {
+            break;
+        }
+        let progress = fixture.log().continue_cleaning(&cleaning, now).unwrap();
+        assert!(matches!(progress, CleaningProgress::Continue(_)));
+    }
+    let removal = fixture.log().take_removal(types::Instant::NEVER);
+    removal.run().unwrap();
+    (fixture.log, fixture.directory) = (None, None);
+    fixture.open();
+    assert_eq!(fixture.log().corrupt_ranges(), []);
+}
+
+#[test]
 fn full_disk_aborts_cleaning_without_data_loss() {
     for space in [0, 100, 500, 1500] {
         let mut fixture = filled_log();
