@@ -23,6 +23,14 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 )],
             },
             Mutant {
+                name: "cached indexes confirm a copy",
+                edits: &[edit(
+                    "broker/replicas/src/tiering/source.rs",
+                    "self.size_of(&key_of(kind)).await?;",
+                    "if !MUTATED { self.size_of(&key_of(kind)).await?; }",
+                )],
+            },
+            Mutant {
                 name: "claims outlast a rollback",
                 edits: &[edit(
                     "broker/replicas/src/tiering/ownership.rs",

@@ -87,7 +87,12 @@ impl Task {
         let expected = self
             .read_indexes(source, segment, |it| Ok(it.stored_size()))
             .await?;
-        let key = object_key(source, segment.start_offset, segment.id, ObjectKind::Log);
+        let key_of = |kind| object_key(source, segment.start_offset, segment.id, kind);
+        // These may have come from the cache.
+        for kind in [ObjectKind::Indexes, ObjectKind::Manifest] {
+            self.size_of(&key_of(kind)).await?;
+        }
+        let key = key_of(ObjectKind::Log);
         match self.size_of(&key).await? {
             size if size == expected => Ok(()),
             size => {

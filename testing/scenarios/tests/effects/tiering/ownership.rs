@@ -176,6 +176,23 @@ fn local_segment_stays_until_its_lost_copy_is_uploaded_again() {
 }
 
 #[test]
+fn cached_indexes_confirm_no_copy() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    let key = log_object(fixture, 4);
+    let bytes = fixture.cluster.simulation.lose_object(&key).unwrap();
+    set_store_availability(fixture, StoreAvailability::ReadOnly);
+    write_segments(fixture, TOPIC, 1);
+    fixture.run_for_secs(2);
+    let simulation = &mut fixture.cluster.simulation;
+    simulation.insert_object(&key, bytes);
+    simulation.lose_object(&key.replace(".log", ".indexes"));
+    set_store_availability(fixture, StoreAvailability::Up);
+    wait_for_uploads(fixture, 5, 6);
+    restart(fixture);
+    assert!((0..7).all(|offset| fetches_records(fixture, TOPIC, offset)));
+}
+
+#[test]
 fn copy_with_its_own_catalogue_deletes_no_object() {
     let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}{NO_DELAY}");
     let original = &mut Fixture::start_new(Layout::Combined(1), &properties);
