@@ -93,7 +93,11 @@ fn missing_object_is_a_health_finding() {
     let node = node_with_tiered_orders(&store);
     check(&node, "cluster health", 0, "is healthy");
     for entry in fs::read_dir(store.path()).expect("readable") {
-        fs::remove_dir_all(entry.expect("readable").path()).expect("removed");
+        let entry = entry.expect("readable");
+        // Without the claims, it would be another store.
+        if entry.file_name() != ".highwater" {
+            fs::remove_dir_all(entry.path()).expect("removed");
+        }
     }
     let mut consume = command(&node, BINARY);
     consume.args(["consume", "orders", "--from-beginning", "--exit-at-end"]);

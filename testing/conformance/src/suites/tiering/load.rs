@@ -129,8 +129,11 @@ impl Test {
             end.store(writer.end_offset, Ordering::Relaxed);
             match fault {
                 Fault::KillLeader => {
-                    // The first kill must not precede the first upload.
-                    writer.client.wait_until_remote(1)?;
+                    // The first kill must not precede the first upload. A later leader may keep
+                    // its segments while the store is down.
+                    if killed < 0 {
+                        writer.client.wait_until_remote(1)?;
+                    }
                     let admin = self.cluster.admin();
                     let has_quorum = |view: &PartitionView| view.isr.len() > 1;
                     killed = admin

@@ -42,8 +42,11 @@ fn assert_receives_reused_offsets(advance: impl Fn(&mut Fixture)) {
     advance(fixture);
     fixture.cluster.crash(0, Crash::Machine);
     let path = Path::new("/data").join(format!("{TOPIC}-0/{name}"));
-    let segment = fixture.disk(0).open(&path, OpenMode::ReadWrite).unwrap();
-    segment.set_len(flushed as u64).unwrap();
+    let segment = fixture
+        .disk(0)
+        .open(&path, OpenMode::ReadWrite)
+        .expect("the segment exists");
+    segment.set_len(flushed as u64).expect("truncated");
     restart(fixture);
     // The log grows past the group's position before any member fetches.
     produce(fixture, 12);
