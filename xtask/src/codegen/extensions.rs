@@ -4,7 +4,7 @@ use super::Files;
 
 /// The fields that are added to each request, and the text that follows them. Tags start at "HW" in
 /// ASCII, far above those that Kafka assigns.
-const REQUEST_FIELDS: [(&str, &str, &str); 5] = [
+const REQUEST_FIELDS: [(&str, &str, &str); 6] = [
     (
         "alter_partition",
         "  WaitsForElr bool 0+ tag=18519@0+\n",
@@ -25,6 +25,11 @@ const REQUEST_FIELDS: [(&str, &str, &str); 5] = [
         "fetch",
         "      LastBatchCrc int64 12+ tag=18519@12+ default=-1 ignorable\n",
         "  ForgottenTopicsData ",
+    ),
+    (
+        "fetch",
+        "  HistoryStamp string 12+ tag=18519@12+ ignorable\n",
+        END_OF_REQUEST,
     ),
 ];
 

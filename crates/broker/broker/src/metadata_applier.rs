@@ -31,11 +31,7 @@ impl MetadataListener for Broker {
     }
 
     fn check_metadata(&self, image: &Image) -> Result<(), String> {
-        self.lifecycle.check_origin(image)?;
-        match self.metadata_log.publishes_changes() {
-            true => self.lifecycle.check_successor(image),
-            false => Ok(()),
-        }
+        self.lifecycle.check_origin(image)
     }
 
     fn on_metadata(&self, cx: &mut Context<'_>, image: Image, delta: &Delta) {

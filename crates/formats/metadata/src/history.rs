@@ -2,7 +2,8 @@
 //! what a broker has applied.
 //!
 //! Each controller starts a *term* with a random ID. Epochs and offsets repeat after a restore, but
-//! these IDs do not. A broker stores a [`HistoryStamp`], and presents it when it registers.
+//! these IDs do not. A broker stores a [`HistoryStamp`], and presents it when it registers and
+//! when it fetches metadata.
 //!
 //! The history is stored in the settings of [`ConfigResource::internal`].
 
@@ -153,17 +154,6 @@ impl Image {
         term.is_some_and(|it| it.start.epoch == self.position().epoch)
     }
 
-    /// Returns whether a partition has a lower leader epoch than in the `earlier` image.
-    #[must_use]
-    pub fn reverts_leader_epoch_of(&self, earlier: &Self) -> bool {
-        earlier.topics().iter().any(|topic| {
-            topic.partitions.iter().any(|(&index, before)| {
-                let after = self.partition(topic.id, index);
-                after.is_some_and(|it| it.leader_epoch < before.leader_epoch)
-            })
-        })
-    }
-
     /// Compares a stamp with this image, which must have all committed records that precede the
     /// stamp.
     #[must_use]
@@ -250,7 +240,7 @@ fn parse_position(epoch: &str, offset: &str) -> Option<Position> {
 }
 
 /// Rejects a corrupt number that would use up the leader epochs.
-fn parse_rollback(text: &str) -> Option<LeaderEpoch> {
+pub(crate) fn parse_rollback(text: &str) -> Option<LeaderEpoch> {
     let number = text.parse().ok()?;
     (0..=ROLLBACK_MAX.0)
         .contains(&number)

@@ -44,6 +44,7 @@ pub(super) fn fetch(
         .store
         .as_store_mut()
         .fetch(now, &parked.request.fetch, effects);
+    let fetched = state.check_fetcher_history(&parked.request, fetched);
     if state.publisher.is_due(&parked, &fetched, now.instant) || state.publisher.is_full() {
         if matches!(fetched.outcome, FetchPlan::Rejected(_)) {
             state.probe_active_controller(now);

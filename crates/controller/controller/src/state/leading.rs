@@ -104,6 +104,7 @@ impl State {
                 }
                 FollowUp::BalancerStepsDecided => self.balancer.on_steps_decided(now.instant),
                 FollowUp::Activated => {
+                    self.term_epoch = self.active_epoch;
                     self.balancer.warn_if_file_mode_is_ignored();
                     let sweep = SweepPartitions(Sweep::Leaderless);
                     self.driver.push(Box::new(sweep), now.instant);

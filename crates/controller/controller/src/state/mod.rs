@@ -3,6 +3,7 @@
 //! Every request, event and tick ends in `run_until_idle`, which applies store events, runs due
 //! timers and decides queued jobs until no work is left.
 
+mod broker_fetches;
 mod events;
 mod isolation;
 mod leading;
@@ -65,6 +66,8 @@ pub(crate) struct State {
     written_at: Timestamp,
     /// The epoch in which this controller is active.
     active_epoch: Option<ControllerEpoch>,
+    /// The latest epoch in which this controller has committed its term.
+    term_epoch: Option<ControllerEpoch>,
     leader: (ControllerEpoch, Option<BrokerId>),
     pub(crate) sessions: BrokerSessions,
     /// Whether this process has received commits from another active controller.
@@ -166,6 +169,7 @@ impl State {
             epoch_start: Position::default(),
             written_at: Timestamp::NONE,
             active_epoch: None,
+            term_epoch: None,
             leader: (ControllerEpoch(0), None),
             has_followed: false,
             recoveries: Recoveries::default(),
@@ -438,6 +442,7 @@ impl State {
                 self.store
                     .as_store_mut()
                     .retry_fetch(now, &parked.request.fetch, effects);
+            let fetched = self.check_fetcher_history(&parked.request, fetched);
             if self.publisher.is_due(&parked, &fetched, now.instant) {
                 let response = self.publisher.respond(&parked, fetched, &controllers);
                 effects

@@ -41,24 +41,6 @@ impl Lifecycle {
         }
     }
 
-    /// Returns an error message if `image` lacks changes of the current one. Running replicas
-    /// cannot return to earlier epochs, and only a registration reveals the rollback.
-    pub(crate) fn check_successor(&self, image: &Image) -> Result<(), String> {
-        let (current, stamp) = (self.shared.image.load(), self.history_stamp());
-        let has_stamp =
-            |image: &Image| stamp.is_none_or(|it| image.check_stamp(it) == StampCheck::Contained);
-        // With ZooKeeper, a new controller serves its snapshot before it has recorded its term.
-        let is_new_epoch = image.position().epoch != current.position().epoch;
-        if !has_stamp(image) && has_stamp(&current)
-            || is_new_epoch && image.reverts_leader_epoch_of(&current)
-        {
-            let message = "it lacks changes that this broker has applied. If it was restored \
-                           deliberately, start the broker again";
-            return Err(message.to_owned());
-        }
-        Ok(())
-    }
-
     /// Stamps the log directories with `image`, which must contain this broker's registration. A
     /// stamp that shows a rollback stays until the controller has recorded one.
     pub(super) fn advance_history(&self, image: &Image) {

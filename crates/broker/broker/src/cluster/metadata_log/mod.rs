@@ -218,7 +218,7 @@ impl MetadataFetcher {
     /// has not expired.
     pub(crate) fn fetch_if_idle(&self, cx: &mut Context<'_>) {
         let (source, (controller, endpoint)) = self.current_controller();
-        let (number, position, snapshot) = {
+        let (number, position, snapshot, is_image_in_use) = {
             let mut state = locked(&self.state);
             let is_outdated = source.generation < state.source.generation;
             if state.in_flight.is_some() || cx.now.instant < state.backoff_until || is_outdated {
@@ -240,7 +240,13 @@ impl MetadataFetcher {
                 .snapshot
                 .as_ref()
                 .map(|snapshot| (snapshot.end_offset, snapshot.epoch, snapshot.received.len()));
-            (state.requests_sent, state.position, snapshot)
+            let is_image_in_use = state.is_caught_up && state.staged.is_none();
+            (
+                state.requests_sent,
+                state.position,
+                snapshot,
+                is_image_in_use,
+            )
         };
         let to = |timeout| Target {
             node: controller,
@@ -262,7 +268,10 @@ impl MetadataFetcher {
                 });
         }
         let max_bytes = self.shared.config.quorum.fetch_bytes_max;
-        let request = metadata_fetch_request(&self.shared, position, FETCH_WAIT_MAX, max_bytes);
+        let mut request = metadata_fetch_request(&self.shared, position, FETCH_WAIT_MAX, max_bytes);
+        if is_image_in_use && let Some(stamp) = self.shared.image.load().stamp() {
+            request.history_stamp = stamp.to_string().into();
+        }
         let to = to(FETCH_WAIT_MAX + self.shared.controllers.short_timeout());
         self.calls
             .send(cx, to, request, move |listener, cx, result| {
@@ -327,14 +336,15 @@ impl MetadataFetcher {
             };
             locked(&self.state).snapshot = Some(snapshot);
         } else if partition.diverging_epoch.epoch >= 0 {
-            // Only committed records were applied, so a diverging log must belong to a different
-            // quorum.
-            return exit_with_metadata_error(
-                &self.shared,
-                "the controller's metadata log does not contain the records that this broker has \
-                 applied",
-                cx.out,
-            );
+            // Running replicas cannot return to earlier epochs. After a restart, the registration
+            // reveals the rollback.
+            return cx.out.push(Output::Exit(format!(
+                "controller {controller} lacks metadata changes that broker {} has applied. If \
+                 it was restored deliberately, start the broker again. Otherwise check that {} \
+                 names the controllers of this cluster",
+                self.shared.id,
+                controller_address_setting(&self.shared.config)
+            )));
         } else if let Some(records) = partition.records
             && let Err(reason) =
                 self.apply_records(listener, cx, records.into_bytes().unwrap_or_default())

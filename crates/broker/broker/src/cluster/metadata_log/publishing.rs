@@ -25,12 +25,6 @@ impl MetadataFetcher {
         }
     }
 
-    /// Returns whether the replicas act on the next image.
-    pub(crate) fn publishes_changes(&self) -> bool {
-        let state = locked(&self.state);
-        state.is_caught_up && state.staged.is_none()
-    }
-
     /// Publishes or stages `image`. `delta` is the change from the previous image of the same log.
     fn publish(
         &self,

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use codec::Text;
+use metadata::HistoryStamp;
 use metadata::internal_topics::{CLUSTER_METADATA, CLUSTER_METADATA_ID};
 use protocol::ErrorCode;
 use protocol::messages::{fetch, fetch_snapshot};
@@ -203,6 +204,8 @@ pub struct MetadataFetchRequest {
     pub fetch: LogFetch,
     /// Maximum time to wait for records before responding.
     pub max_wait: Duration,
+    /// The metadata that a running broker has applied.
+    pub stamp: Option<HistoryStamp>,
     /// Topic name and ID from the request, echoed in the response.
     topic: (Text, Uuid),
 }
@@ -256,6 +259,7 @@ pub fn read_fetch_request(
             bytes_max: u64::from(bytes.unsigned_abs()),
         },
         max_wait: Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0)),
+        stamp: HistoryStamp::parse(&request.history_stamp),
         topic: (topic.topic.detached(), topic.topic_id),
     })
 }

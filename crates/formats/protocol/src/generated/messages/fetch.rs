@@ -36,6 +36,8 @@ pub mod request {
         pub forgotten_topics_data: Vec<ForgottenTopic>,
         /// `RackId`, string, versions 11+, ignorable.
         pub rack_id: Text,
+        /// `HistoryStamp`, string, versions 12+, tag 18519, ignorable.
+        pub history_stamp: Text,
         /// `EpochHistory`, bytes, versions 12+, tag 18600, ignorable.
         pub epoch_history: Bytes,
     }
@@ -55,6 +57,7 @@ pub mod request {
                 topics: Default::default(),
                 forgotten_topics_data: Default::default(),
                 rack_id: Default::default(),
+                history_stamp: Default::default(),
                 epoch_history: Default::default(),
             }
         }
@@ -93,6 +96,9 @@ pub mod request {
                         }
                         1 if version >= 15 => {
                             value.replica_state = ReplicaState::read(reader, version)?
+                        }
+                        18519 => {
+                            value.history_stamp = reader.text("FetchRequest.HistoryStamp", true)?
                         }
                         18600 => {
                             value.epoch_history = reader.bytes("FetchRequest.EpochHistory", true)?
@@ -150,6 +156,11 @@ pub mod request {
                 if version >= 15 && self.replica_state != ReplicaState::default() {
                     let start = writer.begin_tag(&count, 1);
                     self.replica_state.write(writer, version)?;
+                    writer.end_tag(start);
+                }
+                if !self.history_stamp.is_empty() {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.text("FetchRequest.HistoryStamp", true, &self.history_stamp)?;
                     writer.end_tag(start);
                 }
                 if !self.epoch_history.is_empty() {
