@@ -42,6 +42,7 @@ use crate::discovery::{Discovery, leader_queries, topic_creation};
 use crate::dispatch::gate::RequestGate;
 use crate::dispatch::versions;
 use crate::groups::jobs::GroupJobs;
+use crate::groups::rollback_limits::RollbackLimits;
 use crate::groups::{self, GroupCoordinator};
 use crate::lag::{LagExporter, LeaderLag};
 use crate::records::fetch::FetchHandler;
@@ -109,6 +110,7 @@ pub struct Broker {
     pub(crate) group_coordinator: Arc<GroupCoordinator>,
     pub(crate) group_jobs: GroupJobs,
     pub(crate) share_coordinator: Arc<ShareCoordinator>,
+    pub(crate) rollback_limits: Arc<RollbackLimits>,
     pub(crate) shares: Arc<Shares>,
     pub(crate) txn_coordinator: Arc<TransactionCoordinator>,
     pub(crate) producer_ids: ProducerIdAllocator,
@@ -221,6 +223,7 @@ impl Broker {
             lag_exporter: LagExporter::new(&shared, &replicas, &groups, &shares, &calls),
             shares,
             group_jobs: GroupJobs::new(&shared, &groups),
+            rollback_limits: RollbackLimits::new(&shared, &calls),
             group_coordinator: groups,
             txn_coordinator: transactions,
             coordinators,
@@ -439,6 +442,7 @@ fn complete_call(
     deliver!(hanging_transactions);
     deliver!(listener_settings);
     deliver!(lag_exporter);
+    deliver!(rollback_limits);
     deliver!(timeline_sync);
 }
 

@@ -5,7 +5,7 @@
 
 use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
 
-use crate::history::ROLLBACK_KEY;
+use crate::history::{ROLLBACK_KEY, parse_rollback};
 use crate::records::ProducerIdsRecord;
 use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, Record};
 
@@ -14,6 +14,9 @@ pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
 
 /// The next producer ID at the time of the latest rollback.
 const PRODUCER_ID_KEY: &str = "highwater.history.rollback.producer.id";
+/// The latest rollbacks as `NUMBER:TIME`, separated by spaces.
+const RECENT_KEY: &str = "highwater.history.rollback.times";
+const ROLLBACKS_KEPT: usize = 20;
 
 /// The start of 2025 in Unix seconds.
 const EPOCH_CLOCK_START: i64 = 1_735_689_600;
@@ -34,11 +37,12 @@ pub fn unused_leader_epoch(known: LeaderEpoch, now: Timestamp) -> LeaderEpoch {
     leader_epoch_floor(now).max(LeaderEpoch(known.0.saturating_add(EPOCH_GAP_MIN)))
 }
 
-/// A rollback that is about to be recorded.
+/// A restore of the metadata, as the controller records it.
 #[derive(Clone, Copy, Debug)]
 pub struct Rollback {
-    number: LeaderEpoch,
-    time: Timestamp,
+    /// The lowest leader epoch of the records that are written after it.
+    pub number: LeaderEpoch,
+    pub time: Timestamp,
 }
 
 impl Rollback {
@@ -60,7 +64,7 @@ impl Rollback {
     /// Returns the records that complete the rollback. They must follow those of the partitions,
     /// so that the rollback is detected again if only some were committed.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 4] {
+    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 5] {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -68,8 +72,17 @@ impl Rollback {
             next_producer_id,
             ..ProducerIdsRecord::default()
         };
+        let mut recent = image.recent_rollbacks();
+        recent.drain(..recent.len().saturating_sub(ROLLBACKS_KEPT - 1));
+        recent.push(self);
+        let recent = Vec::from_iter(
+            recent
+                .iter()
+                .map(|it| format!("{}:{}", it.number, it.time.0)),
+        );
         [
             producer_ids.into(),
+            ConfigResource::internal().record(RECENT_KEY, Some(recent.join(" "))),
             ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
@@ -85,6 +98,20 @@ impl Image {
     pub fn unused_producer_id(&self, now: Timestamp) -> ProducerId {
         let floor = now.0.saturating_mul(1_000).min(1 << 52);
         self.next_producer_id().max(ProducerId(floor))
+    }
+
+    /// Returns the latest rollbacks, oldest first.
+    #[must_use]
+    pub fn recent_rollbacks(&self) -> Vec<Rollback> {
+        let entries = self.internal_value(RECENT_KEY).unwrap_or_default();
+        let rollbacks = entries.split(' ').filter_map(|entry| {
+            let (number, time) = entry.split_once(':')?;
+            Some(Rollback {
+                number: parse_rollback(number)?,
+                time: Timestamp(time.parse().ok()?),
+            })
+        });
+        rollbacks.collect()
     }
 
     /// Returns a bound that the producer IDs from before the latest rollback do not reach.

@@ -18,6 +18,7 @@ pub(crate) mod offset_delete;
 pub(crate) mod offset_fetch;
 mod pattern;
 mod regex_resolution;
+pub(crate) mod rollback_limits;
 pub(crate) mod share_group_describe;
 pub(crate) mod share_group_heartbeat;
 pub(crate) mod storage;

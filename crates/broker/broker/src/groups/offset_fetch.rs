@@ -21,6 +21,7 @@ use types::{PartitionIndex, TopicId, TopicName, Uuid};
 
 use super::GroupCoordinator;
 use super::convert::extract_outcome;
+use super::rollback_limits::RollbackLimits;
 use crate::api::access::{Access, Operation, Resource, authorizer, topic_without_acl_check};
 use crate::api::parts::ResponseParts;
 use crate::api::request::Request;
@@ -35,6 +36,7 @@ const TOPIC_ID_VERSION: i16 = 10;
 pub(crate) fn offset_fetch(
     shared: &Shared,
     group_coordinator: &GroupCoordinator,
+    limits: &Arc<RollbackLimits>,
     cx: &mut Context<'_>,
     request: &Request<'_>,
     body: OffsetFetchRequest,
@@ -50,6 +52,13 @@ pub(crate) fn offset_fetch(
         return request.reply(&OffsetFetchResponse::default());
     }
     let parts = ResponseParts::new(vec![OffsetFetchResponseGroup::default(); groups.len()]);
+    let fetcher = GroupFetcher {
+        shared,
+        group_coordinator,
+        limits,
+        request,
+        require_stable,
+    };
     let mut reply = Reply::Later;
     for (index, group_request) in groups.iter().enumerate() {
         let parts = Arc::clone(&parts);
@@ -57,85 +66,90 @@ pub(crate) fn offset_fetch(
             let groups = parts.complete(index, |part| *part = group)?;
             Some(build_response(version, groups))
         };
-        reply = fetch_group(
-            shared,
-            group_coordinator,
-            cx,
-            request,
-            group_request,
-            require_stable,
-            complete,
-        );
+        reply = fetcher.fetch_group(cx, group_request, complete);
     }
+    limits.send_lookups(cx);
     reply
 }
 
-/// Fetches the offsets of one group. `complete` returns the response once all groups are done.
-fn fetch_group(
-    shared: &Shared,
-    group_coordinator: &GroupCoordinator,
-    cx: &mut Context<'_>,
-    request: &Request<'_>,
-    group_request: &OffsetFetchRequestGroup,
+/// What the groups of one request have in common.
+#[derive(Clone, Copy)]
+struct GroupFetcher<'a> {
+    shared: &'a Shared,
+    group_coordinator: &'a GroupCoordinator,
+    limits: &'a Arc<RollbackLimits>,
+    request: &'a Request<'a>,
     require_stable: bool,
-    complete: impl FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
-) -> Reply {
-    let version = request.version();
-    let group_id = group_request.group_id.detached();
-    let requested: Vec<OffsetFetchRequestTopics> = if version < TOP_LEVEL_ERROR_VERSION {
-        group_request.topics.clone().unwrap_or_default()
-    } else {
-        Vec::new()
-    };
-    let group = Resource::group(&group_request.group_id);
-    if let Err(error) = request.check(Operation::Describe, group) {
-        let group = failed_group(group_id, &requested, error);
-        return complete(group).map_or(Reply::Later, |response| request.reply(&response));
-    }
-    let image = shared.image.load_full();
-    let access = request.access(&image);
-    let mut rejected = Vec::new();
-    let topics = group_request.topics.as_ref().map(|topics| {
-        let resolved = topics.iter().filter_map(|topic| {
-            let lookup = topic_to_fetch(access, version, topic);
-            let lookup = lookup.map_err(|error| rejected.push(rejected_topic(topic, error)));
-            lookup.ok()
+}
+
+impl GroupFetcher<'_> {
+    /// Fetches the offsets of one group. `complete` returns the response once all groups are done.
+    fn fetch_group(
+        self,
+        cx: &mut Context<'_>,
+        group_request: &OffsetFetchRequestGroup,
+        complete: impl FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
+    ) -> Reply {
+        let (shared, request) = (self.shared, self.request);
+        let version = request.version();
+        let group_id = group_request.group_id.detached();
+        let requested: Vec<OffsetFetchRequestTopics> = if version < TOP_LEVEL_ERROR_VERSION {
+            group_request.topics.clone().unwrap_or_default()
+        } else {
+            Vec::new()
+        };
+        let group = Resource::group(&group_request.group_id);
+        if let Err(error) = request.check(Operation::Describe, group) {
+            let group = failed_group(group_id, &requested, error);
+            return complete(group).map_or(Reply::Later, |response| request.reply(&response));
+        }
+        let image = shared.image.load_full();
+        let access = request.access(&image);
+        let mut rejected = Vec::new();
+        let topics = group_request.topics.as_ref().map(|topics| {
+            let resolved = topics.iter().filter_map(|topic| {
+                let lookup = topic_to_fetch(access, version, topic);
+                let lookup = lookup.map_err(|error| rejected.push(rejected_topic(topic, error)));
+                lookup.ok()
+            });
+            resolved.collect()
         });
-        resolved.collect()
-    });
-    let fetches_all = group_request.topics.is_none();
-    let (requester, config) = (request.requester.clone(), shared.config.clone());
-    let fetch = FetchOffsets {
-        group: (&*group_request.group_id).into(),
-        member: group_request.member_id.as_deref().map(MemberId::new),
-        member_epoch: GroupEpoch(group_request.member_epoch),
-        topics,
-        require_stable,
-    };
-    let respond = move |result| {
-        let outcome = extract_outcome(result, |result| match result {
-            GroupResponse::Fetch(outcome) => Some(outcome),
-            _ => None,
-        });
-        let group = match outcome {
-            Ok(mut fetched) => {
+        let fetches_all = group_request.topics.is_none();
+        let (requester, config) = (request.requester.clone(), shared.config.clone());
+        let fetch = FetchOffsets {
+            group: (&*group_request.group_id).into(),
+            member: group_request.member_id.as_deref().map(MemberId::new),
+            member_epoch: GroupEpoch(group_request.member_epoch),
+            topics,
+            require_stable: self.require_stable,
+        };
+        let limits = Arc::clone(self.limits);
+        let respond = move |result| {
+            let outcome = extract_outcome(result, |result| match result {
+                GroupResponse::Fetch(outcome) => Some(outcome),
+                _ => None,
+            });
+            let outcome = outcome.and_then(|mut fetched| {
                 if fetches_all {
                     let access = Access::new(authorizer(&config), &requester, &image);
                     fetched.retain(|it| may_describe(access, &it.topic));
                 }
-                group_response(&image, version, group_id, fetched, rejected)
-            }
-            Err(error) => failed_group(group_id, &requested, error),
+                limits.apply(&image, fetched)
+            });
+            let group = match outcome {
+                Ok(fetched) => group_response(&image, version, group_id, fetched, rejected),
+                Err(error) => failed_group(group_id, &requested, error),
+            };
+            complete(group)
         };
-        complete(group)
-    };
-    group_coordinator.submit_part(
-        cx,
-        request.to,
-        &group_request.group_id,
-        |groups, ticket, step| groups.fetch_offsets(ticket, fetch, step),
-        respond,
-    )
+        self.group_coordinator.submit_part(
+            cx,
+            request.to,
+            &group_request.group_id,
+            |groups, ticket, step| groups.fetch_offsets(ticket, fetch, step),
+            respond,
+        )
+    }
 }
 
 /// Converts a single-group request to the batched format.

@@ -232,7 +232,7 @@ fn create_one_topic(
     };
     let leader_epoch = tiering::initial_leader_epoch(&config);
     for partition in &mut partitions {
-        partition.leader_epoch = leader_epoch;
+        partition.leader_epoch = partition.leader_epoch.max(leader_epoch);
     }
     let replication_factor = partitions
         .first()

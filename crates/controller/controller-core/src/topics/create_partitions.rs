@@ -1,6 +1,6 @@
 //! Adding partitions to existing topics.
 
-use metadata::{PartitionRegistration, Record, Topic};
+use metadata::{Record, Topic};
 use settings::RestoreSource;
 use types::{BrokerId, PartitionIndex};
 
@@ -209,11 +209,7 @@ fn add_partitions(
     let mut partitions = Vec::with_capacity(added);
     for (replicas, index) in assignments.iter().zip(first..) {
         let fenced = CreatePartitionsError::AssignedBrokersFenced(PartitionIndex(index));
-        partitions.push(PartitionRegistration {
-            // Lost metadata may have had this partition, and its logs may still exist.
-            leader_epoch: cluster.image.last_rollback(),
-            ..new_partition(cluster, replicas).ok_or(fenced)?
-        });
+        partitions.push(new_partition(cluster, replicas).ok_or(fenced)?);
     }
     records.extend(partition_records(topic.id, first, &partitions));
     Ok(())

@@ -6,7 +6,7 @@ pub(crate) mod delete;
 pub(crate) mod place;
 
 use metadata::{Image, PartitionRegistration, Record};
-use types::{BrokerId, LeaderEpoch, PartitionEpoch, PartitionIndex, TopicId, Uuid};
+use types::{BrokerId, PartitionEpoch, PartitionIndex, TopicId, Uuid};
 
 use crate::balancer::draining_brokers;
 use crate::partitions::invariants::assert_consistent;
@@ -115,7 +115,8 @@ pub(crate) fn new_partition(
             .collect(),
         in_sync,
         leader,
-        leader_epoch: LeaderEpoch(0),
+        // Logs and committed offsets may remain of a partition that the metadata has lost.
+        leader_epoch: cluster.image.last_rollback(),
         partition_epoch: PartitionEpoch(0),
         ..PartitionRegistration::default()
     })
