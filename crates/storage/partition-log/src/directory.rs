@@ -357,19 +357,19 @@ impl LogDirectory {
         config: Arc<LogConfig>,
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
-        let stored_id = self.topic_id_of(partition)?;
-        if let (Some(stored), Some(expected)) = (stored_id, topic_id)
-            && stored != expected
-        {
-            self.mark_stray(partition, stored, StrayReason::Unassigned, now.wall)?;
+        let mut stored_id = self.topic_id_of(partition)?;
+        if let Some(expected) = topic_id.filter(|id| stored_id != Some(*id)) {
+            if let Some(stored) = stored_id {
+                self.mark_stray(partition, stored, StrayReason::Unassigned, now.wall)?;
+            }
+            self.handle().reinstate_stray(partition, expected)?;
+            stored_id = self.topic_id_of(partition)?;
         }
-        let is_reinstated =
-            topic_id.map_or(Ok(false), |id| self.handle().reinstate_stray(partition, id))?;
         let environment = Arc::clone(&self.environment);
         let topic_id = topic_id.or(stored_id);
         let (mut log, mut recovery) =
             PartitionLog::open(environment, partition, topic_id, config, self.restart, now)?;
-        if log.exists() && stored_id.is_none() && !is_reinstated {
+        if log.exists() && stored_id.is_none() {
             // The log was written by a Kafka version without topic IDs.
             log.write_topic_id()?;
         }

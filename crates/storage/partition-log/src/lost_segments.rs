@@ -55,7 +55,7 @@ impl PartitionLog {
     pub(crate) fn load_start_offset(
         &mut self,
         checkpointed: Offset,
-        listing: &mut DirectoryListing,
+        listing: &DirectoryListing,
         now: Timestamp,
     ) -> Result<Option<Range<Offset>>, LogError> {
         let first = self.segment_base(0);
@@ -63,8 +63,6 @@ impl PartitionLog {
         if self.files.is_metadata_log() {
             return Ok(self.find_lost_prefix(&listing.possibly_lost_segments, checkpointed));
         }
-        self.load_start_marker(&listing.entries)?;
-        listing.missing_listed_segments = self.load_segment_list(listing)?;
         let start = checkpointed.max(self.marked_start.min(first));
         let mut lost = self.find_lost_prefix(&listing.possibly_lost_segments, start);
         let mut missing = Vec::new();

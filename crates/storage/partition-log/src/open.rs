@@ -16,8 +16,8 @@ use crate::files::LogFiles;
 use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
 use crate::names::{
-    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, SWAP_SUFFIX,
-    TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
+    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, PARTITION_METADATA,
+    SEGMENT_LIST_FILE, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
@@ -32,7 +32,7 @@ pub(crate) struct DirectoryListing {
     pub(crate) possibly_lost_segments: BTreeSet<Offset>,
     /// Base offsets of the segments that were awaiting removal.
     pub(crate) deleted_segments: Vec<Offset>,
-    /// Base offsets of the segments that only the segment list has. Set with the start offset.
+    /// Base offsets of the segments that only the segment list has.
     pub(crate) missing_listed_segments: BTreeSet<Offset>,
 }
 
@@ -63,14 +63,33 @@ impl PartitionLog {
         if entries.iter().any(|it| it.name == CORRUPT_RANGES_FILE) {
             log.load_corrupt_ranges()?;
         }
+        if !log.files.is_metadata_log() {
+            log.load_start_marker(entries)?;
+            listing.missing_listed_segments = log.load_segment_list(&listing)?;
+        }
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
-        let lost_prefix = log.load_start_offset(start, &mut listing, now.wall)?;
+        let lost_prefix = log.load_start_offset(start, &listing, now.wall)?;
 
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
             || checkpointed.state == LogState::Closed;
-        let recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
-        let skips_scan = clean && !log.lacks_derived_files(recovery_point);
+        let mut recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
+        // An emptied directory counts as a missing one. So does that of a tiered log without
+        // segments, which can then continue after its remote records.
+        let has_topic_id = (listing.entries.iter()).any(|it| it.name == PARTITION_METADATA);
+        let is_emptied = log.segments.is_empty() && (log.config.tiered || !has_topic_id);
+        let lost_log =
+            Some(log.log_start..recovery_point).filter(|it| is_emptied && !it.is_empty());
+        if lost_log.is_some() {
+            recovery_point = log.log_start;
+        } else if log.segments.is_empty() && log.log_start < recovery_point {
+            // The repair writes the lost records to this segment.
+            log.files.create(log.log_start, FileKind::Log)?;
+            log.segments.push(Segment::new(log.log_start, now.wall));
+        }
+        let has_lost_end =
+            listing.missing_listed_segments.last() > log.segments.last().map(|it| &it.base);
+        let skips_scan = clean && !has_lost_end && !log.lacks_derived_files(recovery_point);
         // Recovery itself rebuilds the indexes of the segments that it scans.
         let unscanned = match skips_scan {
             true => log.segments.len(),
@@ -86,7 +105,7 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing_offsets = lost_prefix;
+        recovery.missing_offsets = lost_prefix.or(lost_log);
         if recovery.missing_offsets.is_some() {
             log.record_lost_files()?;
         }

@@ -86,13 +86,17 @@ impl PartitionLog {
                 self.write_snapshot_at_base(index, &state.producers)?;
             }
             let mut end = self.scan_segment(index, warm, &mut state)?;
-            if let Some(missing) = self.corrupt_range_at(self.log_end.max(self.log_start))
-                && missing.segment == self.segment_base(index)
-                && self.is_between_segments(missing)
-            {
-                state.restore_epochs_within(&missing.offsets, LeaderEpoch(i32::MAX));
-            } else if !warm && matches!(end, ScanEnd::Complete) {
+            let is_known_gap = (self.corrupt_range_at(self.log_end.max(self.log_start)))
+                .is_some_and(|it| {
+                    it.segment == self.segment_base(index) && self.is_between_segments(it)
+                });
+            if !is_known_gap && !warm && matches!(end, ScanEnd::Complete) {
                 end = self.check_segment_gap(index, &mut state.recovery);
+            }
+            // Missing records keep their epochs, by which their copies are recognized.
+            let next = (self.segments.get(index + 1)).map_or(recovery_point, |it| it.base);
+            if is_known_gap || matches!(end, ScanEnd::Complete) && !self.is_cleaned_to(next) {
+                state.restore_epochs_within(&(self.log_end..next), LeaderEpoch(i32::MAX));
             }
             let is_last = index + 1 >= self.segments.len();
             if let Some(sealed) = self.segments.get_mut(index).filter(|_| !is_last) {

@@ -46,8 +46,8 @@ impl PartitionLog {
         let lines = intact.and_then(|(_, rest)| rest.strip_prefix(VERSION_LINE));
         let lines = lines.unwrap_or_default().lines();
         let mut bases = BTreeSet::from_iter(lines.filter_map(|it| it.parse().ok().map(Offset)));
-        if bases.last() == Some(&self.active_segment_base()) {
-            self.segment_list_version = self.current_list_version();
+        if let Some(last) = bases.last() {
+            self.segment_list_version = (*last, self.replacement_count);
         }
         bases.retain(|base| *base >= self.marked_start && self.segment_at(*base).is_none());
         bases.retain(|base| !listing.deleted_segments.contains(base));
@@ -58,10 +58,8 @@ impl PartitionLog {
     /// file descriptors is not an error.
     pub(crate) fn save_segment_list(&mut self) -> Result<Option<Arc<dyn File>>, LogError> {
         let version = self.current_list_version();
-        // Other files reveal the loss of the last segment, and of an untiered log's first one.
-        let segments_min = if self.config.tiered { 2 } else { 3 };
         if version == self.segment_list_version
-            || self.segments.len() < segments_min
+            || self.segments.len() < 2 && self.segment_list_version == ListVersion::default()
             || self.cleaner_claim.is_active()
             || self.files.is_metadata_log()
         {

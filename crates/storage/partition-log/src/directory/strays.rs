@@ -174,13 +174,13 @@ impl StrayDirectories {
 }
 
 impl DirectoryHandle {
-    /// Puts the newest unassigned log of a partition back, unless the partition has a log. Wrong
-    /// metadata had then disowned it. Returns whether there was one.
+    /// Makes the newest log that became a stray for lack of an assignment the partition's log
+    /// again. Does nothing if the partition has a directory.
     pub(super) fn reinstate_stray(
         &self,
         partition: &TopicPartition,
         topic_id: TopicId,
-    ) -> Result<bool, LogError> {
+    ) -> Result<(), LogError> {
         let (disk, strays) = (self.disk(), &self.environment.strays);
         let matching = strays.find(disk, |it| {
             (it.topic_id, it.name.partition) == (Some(topic_id), partition.partition)
@@ -190,12 +190,11 @@ impl DirectoryHandle {
         let path = self.path().join(partition.to_string());
         let newest = matching.into_iter().max_by_key(|it| it.since);
         let Some(stray) = newest.filter(|_| !disk.exists(&path)) else {
-            return Ok(false);
+            return Ok(());
         };
         let renamed = disk.rename(&stray.path, &path);
         let renamed = renamed.and_then(|()| disk.remove_file(&path.join(STATE_FILE)));
-        renamed.context(|| format!("renaming {}", stray.path.display()))?;
-        Ok(true)
+        renamed.context(|| format!("renaming {}", stray.path.display()))
     }
 
     /// Returns the strays of a topic, except for the logs of removed replicas. Never waits for a

@@ -4,6 +4,7 @@ use environment::Disk as _;
 use partition_log::{LogError, ReadRequest};
 use types::Offset;
 
+use crate::missing_files::remove_files;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
@@ -43,6 +44,65 @@ fn lost_middle_segments_are_reported_and_repaired() {
         assert_eq!(fixture.values(), intact.values());
         assert_eq!(segment_bases(&fixture), bases, "segments keep their size");
     }
+}
+
+#[test]
+fn lost_segment_keeps_its_leader_epoch() {
+    for (lost, is_clean) in [(1, false), (2, true)] {
+        let mut fixture = Fixture::new(small_config());
+        for epoch in 0..3 {
+            fixture.append(epoch, &[&"x".repeat(1500)]);
+        }
+        fixture.flush();
+        match is_clean {
+            true => fixture.close_clean(),
+            false => fixture.crash_process(),
+        }
+        fixture
+            .disk
+            .remove_file(&segment_path(lost, "log"))
+            .unwrap();
+        fixture.open();
+        let epoch = fixture
+            .log()
+            .epochs()
+            .unwrap()
+            .epoch_for_offset(Offset(lost));
+        assert_eq!(epoch.map(|it| i64::from(it.0)), Some(lost));
+    }
+}
+
+#[test]
+fn loss_of_second_segment_with_all_its_files_is_detected() {
+    let mut fixture = flushed_log(20);
+    let [_, last] = segment_bases(&fixture)[..] else {
+        panic!("the log has two segments");
+    };
+    fixture.close_clean();
+    remove_files(&fixture, &format!("{last:020}"));
+    fixture.open();
+    assert_eq!(fixture.recovery.corrupt_ranges, [Offset(last)..Offset(40)]);
+}
+
+#[test]
+fn emptied_directory_counts_as_missing() {
+    let mut fixture = flushed_log(40);
+    fixture.close_clean();
+    remove_files(&fixture, "");
+    fixture.open();
+    assert_eq!(fixture.recovery.corrupt_ranges, []);
+    assert!(fixture.log().has_lost_files());
+    assert_eq!(fixture.log().log_end_offset(), Offset::ZERO);
+}
+
+#[test]
+fn log_that_lost_all_segments_is_repaired() {
+    let (mut fixture, mut intact) = (flushed_log(5), flushed_log(5));
+    fixture.close_clean();
+    remove_files(&fixture, "000");
+    fixture.open();
+    repair_all(&mut fixture, &mut intact, 1);
+    assert_eq!(fixture.values(), intact.values());
 }
 
 #[test]

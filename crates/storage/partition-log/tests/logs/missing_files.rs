@@ -10,7 +10,7 @@ use types::Offset;
 use crate::support::scrubbing::*;
 use crate::support::*;
 
-fn remove_files(fixture: &Fixture, pattern: &str) {
+pub(crate) fn remove_files(fixture: &Fixture, pattern: &str) {
     for name in fixture.disk.file_names(&log_path()) {
         if name.contains(pattern) {
             fixture.disk.remove_file(&log_path().join(name)).unwrap();
