@@ -49,7 +49,10 @@ pub(crate) fn run(
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
         ClusterCommand::Controller(command) => controller::run(command, cluster, output),
         ClusterCommand::AcceptHistory => history::accept(cluster, output),
-        ClusterCommand::TakeStore(options) => history::take_store(*options, cluster, output),
+        ClusterCommand::TakeStore {
+            accept_loss,
+            confirmation,
+        } => history::take_store(*accept_loss, *confirmation, cluster, output),
         ClusterCommand::DeclareRestore(_)
         | ClusterCommand::ImportZookeeper(_)
         | ClusterCommand::ExportZookeeper(_)

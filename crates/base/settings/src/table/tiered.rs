@@ -293,4 +293,14 @@ pub(super) const SETTINGS: &[Setting] = &[
             "When `highwater cluster take-store` was run, in Unix milliseconds. Within an hour of \
              that time, the brokers claim the object store once, whoever has used it before.",
         ),
+    Setting::broker(
+        "highwater.remote.takeover.accepts.loss",
+        Kind::Boolean,
+        None,
+    )
+    .dynamic_only()
+    .doc(
+        "Whether `highwater cluster take-store` was run with `--accept-loss`. Otherwise the \
+             brokers claim only a store that has the cluster's objects.",
+    ),
 ];

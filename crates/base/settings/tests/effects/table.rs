@@ -346,6 +346,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
         levels: &[AllBrokers],
         keys: &["highwater.remote.takeover"],
     },
+    Coverage {
+        tests: &[
+            "testing/scenarios/tests/effects/tiering/ownership.rs::takeover_of_empty_store_needs_consent",
+        ],
+        levels: &[AllBrokers],
+        keys: &["highwater.remote.takeover.accepts.loss"],
+    },
     static_settings(
         &[
             "testing/scenarios/tests/effects/controllers.rs::broker_sends_heartbeats_at_configured_interval",

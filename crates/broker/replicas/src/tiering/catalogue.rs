@@ -52,6 +52,17 @@ pub(super) fn error_name(code: i16) -> &'static str {
     ErrorCode::from_code(code).map_or("an unknown error", ErrorCode::name)
 }
 
+/// The partition and the brokers of a ListOffsets request.
+#[derive(Clone, Copy)]
+pub(super) struct OffsetQuery<'a> {
+    pub(super) leader: BrokerId,
+    pub(super) leader_epoch: LeaderEpoch,
+    /// The broker that asks, or `NONE` to ask as a consumer.
+    pub(super) replica: BrokerId,
+    pub(super) topic: &'a str,
+    pub(super) partition: PartitionIndex,
+}
+
 /// Identifies a catalogue partition. The topic ID changes if the topic is created again.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct Shard {
@@ -67,6 +78,14 @@ impl Shard {
         Ok(Self {
             topic_id: topic.id,
             index: catalogue::partition_for(partition.topic_id, partition.partition, count),
+        })
+    }
+
+    /// Returns the catalogue's first partition.
+    pub(super) fn first(image: &Image) -> Option<Self> {
+        catalogue_topic(image).map(|topic| Self {
+            topic_id: topic.id,
+            index: PartitionIndex(0),
         })
     }
 
@@ -293,9 +312,11 @@ impl Task {
     /// that of its predecessor. A decision that rests on the absence of a record needs this.
     pub(super) async fn read_whole_catalogue(&self, shard: Shard) -> Result<(), TierProblem> {
         self.refresh_catalogue(shard).await?;
-        let peers = (shard.leader(&self.shared.image.load()), BrokerId::NONE);
-        let partition = (REMOTE_LOG_METADATA, shard.index);
-        let end = self.list_offset(peers, partition, LeaderEpoch::NONE, LATEST);
+        let query = OffsetQuery {
+            replica: BrokerId::NONE,
+            ..self.catalogue_query(shard, shard.leader(&self.shared.image.load()))
+        };
+        let end = self.list_offset(query, LATEST);
         let failed = |reason| catalogue_problem(format!("partition {}: {reason}", shard.index));
         let end = end.await.map_err(failed)?;
         self.refresh_catalogue(shard).await?;
@@ -330,27 +351,34 @@ impl Task {
         result.map_err(reload_problem)
     }
 
-    /// Asks a partition's leader for one of the special offsets of ListOffsets, as the given
-    /// replica, or as a consumer if that is `NONE`.
+    fn catalogue_query(&self, shard: Shard, leader: BrokerId) -> OffsetQuery<'static> {
+        OffsetQuery {
+            leader,
+            leader_epoch: LeaderEpoch::NONE,
+            replica: self.shared.id,
+            topic: REMOTE_LOG_METADATA,
+            partition: shard.index,
+        }
+    }
+
+    /// Asks a partition's leader for one of the special offsets of ListOffsets.
     pub(super) async fn list_offset(
         &self,
-        (leader, replica): (BrokerId, BrokerId),
-        (topic, partition): (&str, PartitionIndex),
-        leader_epoch: LeaderEpoch,
+        query: OffsetQuery<'_>,
         timestamp: i64,
     ) -> Result<Offset, &'static str> {
         let partitions = vec![ListOffsetsPartition {
-            partition_index: partition.0,
-            current_leader_epoch: leader_epoch.0,
+            partition_index: query.partition.0,
+            current_leader_epoch: query.leader_epoch.0,
             timestamp,
         }];
-        let name = Text::from(topic);
+        let name = Text::from(query.topic);
         let request = ListOffsetsRequest {
-            replica_id: replica.0,
+            replica_id: query.replica.0,
             topics: vec![ListOffsetsTopic { name, partitions }],
             ..ListOffsetsRequest::default()
         };
-        let response = self.call(leader, request).await;
+        let response = self.call(query.leader, request).await;
         let response = response.map_err(|error| describe_call_error(&error))?;
         match response.topics.first().and_then(|it| it.partitions.first()) {
             Some(result) if result.error_code == 0 => Ok(Offset(result.offset)),
@@ -439,9 +467,7 @@ async fn read_partition(
             )
         }
         Some(ErrorCode::OffsetOutOfRange) => {
-            let partition = (REMOTE_LOG_METADATA, wanted.shard.index);
-            let peers = (leader, task.shared.id);
-            let start = task.list_offset(peers, partition, LeaderEpoch::NONE, EARLIEST);
+            let start = task.list_offset(task.catalogue_query(wanted.shard, leader), EARLIEST);
             Ok(Fetched::RestartAt(start.await?))
         }
         _ => Err(error_name(data.error_code).to_owned()),

@@ -3,6 +3,9 @@
 //! Any write requires the catalogue's latest [claim](Claims) in the store. A deletion also requires
 //! that no other cluster has a claim, which the catalogue's leaders check in every interval.
 //!
+//! All brokers also look for the claim of the catalogue's first partition, which shows whether they
+//! use one store even if their partitions have nothing in common.
+//!
 //! A backup may know the latest claim, so a rollback of the metadata voids all claims. They count
 //! again once the catalogue has the rollback's ID, which it gets with the operator's takeover.
 
@@ -48,6 +51,22 @@ struct CheckState {
     pending: Option<Uuid>,
     /// Whether objects may be deleted yet.
     result: Result<bool, TierProblem>,
+}
+
+/// What a listing of the store's claims shows about one catalogue partition.
+struct Listing {
+    claims: Vec<Uuid>,
+    /// Whether the store has a claim of any catalogue partition.
+    is_store_marked: bool,
+    started_at: Instant,
+}
+
+/// Whether the store has the segments that a catalogue partition lists.
+enum Sample {
+    Found,
+    /// None was found. Holds the key of one.
+    Missing(String),
+    NoSegments,
 }
 
 impl OwnershipChecks {
@@ -113,7 +132,12 @@ impl Replicas {
                     Err(problem) => checks.finish(state, Err(problem.clone())),
                     Ok(objects) => {
                         let listed = task.listed_claims(objects, Shard::led_in(state.term));
-                        let check = move |task| check(task, state, listed, listed_at);
+                        let listing = Listing {
+                            claims: listed,
+                            is_store_marked: !objects.is_empty(),
+                            started_at: listed_at,
+                        };
+                        let check = move |task| check(task, state, listing);
                         task.with(|replicas, cx| replicas.spawn(cx, check)).await;
                     }
                 }
@@ -126,7 +150,7 @@ impl Replicas {
     }
 }
 
-async fn check(task: Task, mut state: CheckState, listed: Vec<Uuid>, listed_at: Instant) {
+async fn check(task: Task, mut state: CheckState, listing: Listing) {
     let shard = Shard::led_in(state.term);
     let partition = RemotePartition {
         topic: claims::TOPIC.to_owned(),
@@ -140,7 +164,7 @@ async fn check(task: Task, mut state: CheckState, listed: Vec<Uuid>, listed_at: 
         term: state.term,
         stamp: None,
     };
-    let result = state.check(&writer, &listed, listed_at).await;
+    let result = state.check(&writer, &listing).await;
     task.tiering.ownership.finish(state, result);
 }
 
@@ -148,15 +172,17 @@ impl CheckState {
     async fn check(
         &mut self,
         writer: &CatalogueWriter<'_>,
-        listed: &[Uuid],
-        listed_at: Instant,
+        listing: &Listing,
     ) -> Result<bool, TierProblem> {
-        let (task, shard) = (writer.task, writer.shard);
+        let (task, shard, listed) = (writer.task, writer.shard, &listing.claims);
         // A claim is announced before its object exists, so the catalogue must be read last.
         task.refresh_catalogue(shard).await?;
         let (claims, rollback) = (task.claims(shard)?, task.rollback_id());
         let foreign = Vec::from_iter(listed.iter().copied().filter(|id| !claims.contains(*id)));
         if let Some(takeover) = task.takeover().filter(|id| !claims.contains(*id)) {
+            if claims.latest().is_some() && listed.is_empty() && !task.takeover_accepts_loss() {
+                task.verify_new_store(shard, listing).await?;
+            }
             // The foreign claims become earlier claims of this cluster.
             self.pending.take_if(|_| !foreign.is_empty());
             writer.update(&foreign, Claims::ANNOUNCED).await?;
@@ -171,7 +197,7 @@ impl CheckState {
             _ => task.verify_store(shard).await?,
         }
         let interval = task.shared.config.tiering.task_interval;
-        match (self.claimant).on_listing(listed_at, !foreign.is_empty(), interval) {
+        match (self.claimant).on_listing(listing.started_at, !foreign.is_empty(), interval) {
             Ownership::NeedsClaim => self.make_claim(writer, rollback).await.map(|()| false),
             Ownership::Pending => Ok(false),
             Ownership::Shared => Err(shared_store(&task.claim_key(shard, foreign[0]))),
@@ -230,11 +256,17 @@ impl Task {
 
     /// Remembers whether the store lacks a latest claim. Any other failure changes nothing.
     async fn note_mismatch(&self, objects: &[ObjectInfo]) {
+        if let Some(first) = Shard::first(&self.shared.image.load())
+            && !self.claims(first).is_ok_and(|it| it.latest().is_some())
+        {
+            // The next check tries again.
+            let _ = self.refresh_catalogue(first).await;
+        }
         let mut mismatch = None;
         for shard in self.loaded_shards() {
             let latest = self.claims(shard).ok().and_then(|it| it.latest());
             if latest.is_some_and(|id| !self.listed_claims(objects, shard).contains(&id)) {
-                match self.verify_store(shard).await {
+                match self.verify_claim(shard).await {
                     Ok(()) => continue,
                     Err(problem) if problem.is_ownership() => mismatch = Some(problem),
                     Err(_) => return,
@@ -259,8 +291,18 @@ impl Task {
         }
     }
 
-    /// Fails if the store does not respond, or lacks a valid claim of a catalogue partition.
+    /// Fails unless the objects of a catalogue partition belong in this broker's store.
     pub(super) async fn verify_store(&self, shard: Shard) -> Result<(), TierProblem> {
+        self.verify_claim(shard).await?;
+        // The partition's leader may have made its first claim in the same wrong store.
+        match (self.tiering.ownership.mismatch()).and(Shard::first(&self.shared.image.load())) {
+            Some(first) => self.verify_claim(first).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Fails if the store does not respond, or lacks a valid claim of a catalogue partition.
+    async fn verify_claim(&self, shard: Shard) -> Result<(), TierProblem> {
         loop {
             let claims = self.claims(shard)?;
             self.check_rollback(&claims)?;
@@ -270,7 +312,11 @@ impl Task {
                 return Ok(());
             }
             if latest.is_none() {
-                return self.verify_unclaimed_store(shard).await;
+                // Kafka or an earlier release may have uploaded segments.
+                return match self.sample_objects(shard).await? {
+                    Sample::Missing(key) => Err(wrong_store(&key)),
+                    Sample::Found | Sample::NoSegments => Ok(()),
+                };
             }
             self.refresh_catalogue(shard).await?;
             if self.claims(shard)?.latest() == latest {
@@ -279,8 +325,19 @@ impl Task {
         }
     }
 
-    /// Fails if Kafka or an earlier release has uploaded segments, but not to this store.
-    async fn verify_unclaimed_store(&self, shard: Shard) -> Result<(), TierProblem> {
+    /// Fails if nothing shows that a store without the claims of a catalogue partition is a copy of
+    /// the previous one.
+    async fn verify_new_store(&self, shard: Shard, listing: &Listing) -> Result<(), TierProblem> {
+        match self.sample_objects(shard).await? {
+            Sample::Found => Ok(()),
+            Sample::NoSegments if listing.is_store_marked => Ok(()),
+            Sample::NoSegments => Err(refused_takeover(&claims::directory(self.cluster_id()))),
+            Sample::Missing(key) => Err(refused_takeover(&key)),
+        }
+    }
+
+    /// Looks for the newest segments of a few partitions.
+    async fn sample_objects(&self, shard: Shard) -> Result<Sample, TierProblem> {
         let logs = self.tiering.catalogue.logs(shard);
         let newest = logs.iter().filter_map(|log| {
             let last = log.finished_from(Offset::ZERO).last()?;
@@ -294,10 +351,10 @@ impl Task {
         let keys = Vec::from_iter(newest.take(SAMPLES_MAX));
         for key in &keys {
             if self.exists(key).await? {
-                return Ok(());
+                return Ok(Sample::Found);
             }
         }
-        keys.first().map_or(Ok(()), |key| Err(wrong_store(key)))
+        Ok((keys.into_iter().next()).map_or(Sample::NoSegments, Sample::Missing))
     }
 
     /// Returns the ID under which the catalogue records the operator's recent takeover, if any.
@@ -308,6 +365,13 @@ impl Task {
         let is_recent = time.abs_diff(self.now().wall.0) < TAKEOVER_VALID_MS;
         is_recent.then(|| Uuid::from_u128(time.unsigned_abs().into()))
     }
+
+    fn takeover_accepts_loss(&self) -> bool {
+        let image = self.shared.image.load();
+        let config = image.config(&ConfigResource::all_brokers());
+        let value = config.and_then(|it| it.get(claims::TAKEOVER_ACCEPTS_LOSS_SETTING));
+        value.is_some_and(|it| it.eq_ignore_ascii_case("true"))
+    }
 }
 
 fn wrong_store(key: &str) -> TierProblem {
@@ -315,6 +379,15 @@ fn wrong_store(key: &str) -> TierProblem {
         "the object store lacks {key}, so nothing is uploaded or deleted. Check \
          highwater.remote.url and its volume. If the cluster was restored (but not for a drill) or \
          its store was replaced, run `highwater cluster take-store`"
+    );
+    TierProblem::new(TierProblemKind::WrongStore, message)
+}
+
+fn refused_takeover(key: &str) -> TierProblem {
+    let message = format!(
+        "the object store was not taken over, because it lacks {key}. Check \
+         highwater.remote.url and its volume, or copy the objects there. If they are lost, run \
+         `highwater cluster take-store --accept-loss`"
     );
     TierProblem::new(TierProblemKind::WrongStore, message)
 }

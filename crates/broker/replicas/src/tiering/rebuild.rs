@@ -13,6 +13,7 @@ use protocol::offset_timestamps::{EARLIEST, EARLIEST_LOCAL, EARLIEST_PENDING_UPL
 use remote_format::SegmentMetadata;
 use types::{BrokerId, LeaderEpoch, Offset};
 
+use super::catalogue::OffsetQuery;
 use super::catalogue::error_name;
 use super::maintenance::{FAILURES_BEFORE_REPORT, TieredReplica};
 use super::status::{PartitionTier, TierProblem};
@@ -118,14 +119,15 @@ async fn rebuild(
     hosted: &Arc<HostedPartition>,
     fetch: MovedFetch,
 ) -> Result<(), TierProblem> {
-    let name = (hosted.name.topic.as_str(), hosted.name.partition);
+    let query = OffsetQuery {
+        leader: fetch.leader,
+        leader_epoch: fetch.leader_epoch,
+        replica: task.shared.id,
+        topic: hosted.name.topic.as_str(),
+        partition: hosted.name.partition,
+    };
     let ask = async |timestamp| {
-        let offset = task.list_offset(
-            (fetch.leader, task.shared.id),
-            name,
-            fetch.leader_epoch,
-            timestamp,
-        );
+        let offset = task.list_offset(query, timestamp);
         offset.await.map_err(leader_problem)
     };
     let log_start = ask(EARLIEST).await?;

@@ -149,6 +149,8 @@ impl TieredReplica<'_> {
         if !is_unchanged.await? {
             return Err(changed());
         }
+        // The store's volume may have been unmounted during the copy.
+        self.task.verify_store(self.shard).await?;
         writer.update(&[id], SegmentState::CopyFinished).await?;
         self.expect_state(id, SegmentState::CopyFinished)?;
         tracing::debug!(name: "a segment is uploaded", partition = %self.hosted.name, %start, size,

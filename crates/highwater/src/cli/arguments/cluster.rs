@@ -59,7 +59,13 @@ pub(crate) enum ClusterCommand {
     /// Accept that the metadata was rolled back, after checking the ACLs, users and settings.
     AcceptHistory,
     /// Let a restored cluster upload to and delete from the object store of tiered storage.
-    TakeStore(Confirmation),
+    TakeStore {
+        /// Take over a store even if it lacks the cluster's objects, whose records are then lost.
+        #[arg(long)]
+        accept_loss: bool,
+        #[command(flatten)]
+        confirmation: Confirmation,
+    },
     /// Import a stopped Kafka 3 cluster whose metadata is in ZooKeeper.
     ImportZookeeper(ImportCommand),
     /// Return a stopped cluster whose metadata is in ZooKeeper to Kafka 3.9.

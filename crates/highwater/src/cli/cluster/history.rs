@@ -9,7 +9,7 @@ use environment::Write;
 use environment_os::OsDisk;
 use metadata::UNACCEPTED_ROLLBACK;
 use partition_log::LogDirectory;
-use remote_format::claims::TAKEOVER_SETTING;
+use remote_format::claims::{TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING};
 use serde_json::json;
 use settings::BrokerConfig;
 
@@ -105,21 +105,26 @@ pub(super) fn accept(cluster: &mut Cluster, output: &Output) -> Result<(), Failu
 }
 
 pub(super) fn take_store(
+    accept_loss: bool,
     confirmation: Confirmation,
     cluster: &mut Cluster,
     output: &Output,
 ) -> Result<(), Failure> {
-    const RISK: &str = "this cluster may then delete objects that a copy of it still needs";
+    let risk = match accept_loss {
+        true => "records whose objects it lacks are lost, and local segments are moved to it",
+        false => "this cluster may then delete objects that a copy of it still needs",
+    };
     let time = views::position::now_ms();
-    let change = [ConfigChange::Set(
-        TAKEOVER_SETTING.to_owned(),
-        time.to_string(),
-    )];
+    let change = [
+        (TAKEOVER_ACCEPTS_LOSS_SETTING, accept_loss.to_string()),
+        (TAKEOVER_SETTING, time.to_string()),
+    ]
+    .map(|(key, value)| ConfigChange::Set(key.to_owned(), value));
     if confirmation.dry_run {
-        let text = format!("would take over the object store: {RISK}");
+        let text = format!("would take over the object store: {risk}");
         return output.print_result(&text, &json!({"takeover": time, "dry_run": true}));
     }
-    let prompt = Prompt::new("Take over the object store?").detail(RISK);
+    let prompt = Prompt::new("Take over the object store?").detail(risk);
     confirm::ask(cluster, confirmation.yes, |_| Ok(Some(prompt)))?;
     cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
     let text = "the brokers are taking over the object store: see `highwater cluster health`";
