@@ -207,8 +207,9 @@ impl ShareStates {
     pub fn initialize(
         &self,
         key: ShareKey,
-        (state_epoch, writer_epoch): (i32, LeaderEpoch),
+        state_epoch: i32,
         start_offset: Offset,
+        writer_epoch: LeaderEpoch,
         step: &mut Step<'_, Self>,
     ) -> StateResult {
         if state_epoch < 0 {

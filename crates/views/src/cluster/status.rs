@@ -205,7 +205,8 @@ impl ClusterStatus {
             QuorumStatus::NoController => {
                 return findings.problems.push(
                     "no controller is active, so failed leaders are not replaced; check that a \
-                     majority of the controllers or ZooKeeper servers is running and reachable"
+                     majority of the controllers or ZooKeeper servers is running and reachable, \
+                     and read the controllers' logs, especially after a restore"
                         .to_owned(),
                 );
             }

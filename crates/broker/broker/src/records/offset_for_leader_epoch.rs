@@ -7,7 +7,6 @@ use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopicResult,
 };
-use replica_core::Role;
 use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
@@ -69,7 +68,7 @@ fn end_of_epoch(
     if let Err(failure) = hosted.check_epoch(LeaderEpoch(requested.current_leader_epoch)) {
         return undefined_end_offset(requested, error_map::read_error(&failure));
     }
-    if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.awaits_remote_records() {
+    if !hosted.is_serving_leader() {
         return undefined_end_offset(requested, ErrorCode::NotLeaderOrFollower);
     }
     match hosted.log.end_of_epoch(LeaderEpoch(requested.leader_epoch)) {

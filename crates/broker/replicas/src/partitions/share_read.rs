@@ -6,7 +6,7 @@ use std::sync::Arc;
 use codec::Records;
 use log_state::AbortedTransaction;
 use partition_log::ReadRequest;
-use replica_core::{Isolation, Role};
+use replica_core::Isolation;
 use types::{LeaderEpoch, Offset};
 
 use super::{HostedPartition, PartitionState, ReadFailure};
@@ -70,10 +70,7 @@ impl HostedPartition {
         leader_epoch: LeaderEpoch,
     ) -> Result<Vec<(LeaderEpoch, Offset)>, ReadFailure> {
         let mut state = self.lock();
-        if state.replica.leader().is_none()
-            || state.replica.leader_epoch() != leader_epoch
-            || state.awaits_remote_records()
-        {
+        if !state.is_serving_leader() || state.replica.leader_epoch() != leader_epoch {
             return Err(ReadFailure::NotLeader);
         }
         let entries = state.log.epochs().map_err(ReadFailure::Log)?.entries();
@@ -92,10 +89,9 @@ impl PartitionState {
         let replica = &self.replica;
         // A deposed leader would deliver records that were acknowledged to its successor.
         if self.is_retired
-            || !matches!(replica.role(), Role::Leader(_))
+            || !self.is_serving_leader()
             || replica.leader_epoch() != request.leader_epoch
             || replica.may_be_stale()
-            || self.awaits_remote_records()
         {
             return Err(ReadFailure::NotLeader);
         }

@@ -390,6 +390,12 @@ async fn run_download(
 }
 
 impl Task {
+    /// Makes the next read download a segment's manifest and indexes again.
+    pub(super) fn forget_indexes(&self, segment: &SegmentMetadata) {
+        let keys = [Part::Manifest, Part::Indexes].map(|part| (segment.id, part));
+        locked(&self.tiering.downloads.cache).discard(|key, _| keys.contains(&key));
+    }
+
     /// Repeats `attempt` until the parts that it needs have been downloaded.
     pub(super) async fn load<T>(
         &self,

@@ -28,14 +28,19 @@ impl PartitionState {
         self.needs_remote_recovery || self.is_restoring()
     }
 
+    /// Returns whether this replica leads, and has all the records that clients may expect.
+    pub fn is_serving_leader(&self) -> bool {
+        self.replica.leader().is_some() && !self.awaits_remote_records()
+    }
+
     /// Returns whether a new leader's log may end below the uploaded records.
     pub(crate) fn may_lack_uploaded_records(&self, assignment: &Assignment) -> bool {
         // Without the ELR feature, the election of the only replica is never marked as unclean.
-        let is_empty_sole_replica = assignment.replicas.len() == 1
+        let is_damaged_sole_replica = assignment.replicas.len() == 1
             && assignment.leader_epoch > LeaderEpoch(0)
-            && self.log.log_end_offset() == Offset::ZERO;
+            && (self.log.log_end_offset() == Offset::ZERO || self.log.has_lost_files());
         self.waits_for_remote_storage()
-            && (assignment.recovery == LeaderRecovery::Recovering || is_empty_sole_replica)
+            && (assignment.recovery == LeaderRecovery::Recovering || is_damaged_sole_replica)
     }
 
     /// Reports the end of an unclean election, unless the uploaded records are still unknown.

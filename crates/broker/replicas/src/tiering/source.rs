@@ -39,10 +39,12 @@ impl Task {
             .collect();
         candidates.sort_by_key(|it| (last_epoch(it), it.end_offset));
         while let Some(last) = candidates.pop() {
-            let source = self
-                .source_ending_with(&log, last, log.reported_start())
-                .await;
-            match self.check_objects(&log.partition, last).await.and(source) {
+            let source = async {
+                self.check_objects(&log.partition, last).await?;
+                self.source_ending_with(&log, last, log.reported_start())
+                    .await
+            };
+            match source.await {
                 Err(problem) if problem.is_loss() => self.verify_store(shard).await?,
                 source => return source.map(Some),
             }
@@ -84,15 +86,11 @@ impl Task {
         source: &RemotePartition,
         segment: &Arc<SegmentMetadata>,
     ) -> Result<(), TierProblem> {
+        self.forget_indexes(segment);
         let expected = self
             .read_indexes(source, segment, |it| Ok(it.stored_size()))
             .await?;
-        let key_of = |kind| object_key(source, segment.start_offset, segment.id, kind);
-        // These may have come from the cache.
-        for kind in [ObjectKind::Indexes, ObjectKind::Manifest] {
-            self.size_of(&key_of(kind)).await?;
-        }
-        let key = key_of(ObjectKind::Log);
+        let key = object_key(source, segment.start_offset, segment.id, ObjectKind::Log);
         match self.size_of(&key).await? {
             size if size == expected => Ok(()),
             size => {

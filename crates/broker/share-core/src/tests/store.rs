@@ -71,7 +71,7 @@ impl Fixture {
     fn initialized() -> Self {
         let mut fixture = Self::load(&[]);
         fixture
-            .run(|it, step| it.initialize(key(), (2, LeaderEpoch(0)), Offset::NONE, step))
+            .run(|it, step| it.initialize(key(), 2, Offset::NONE, LeaderEpoch(0), step))
             .unwrap();
         fixture
     }
@@ -133,7 +133,7 @@ fn earlier_leaders_and_states_are_fenced() {
         Err(StateError::FencedLeaderEpoch)
     );
     fixture
-        .run(|it, step| it.initialize(key(), (3, LeaderEpoch(0)), Offset(0), step))
+        .run(|it, step| it.initialize(key(), 3, Offset(0), LeaderEpoch(0), step))
         .unwrap();
     assert_eq!(
         fixture.write((2, 4), 10, ACCEPTED),
@@ -149,7 +149,7 @@ fn delayed_requests_undo_nothing() {
     fixture.write((2, 0), 10, ACCEPTED).unwrap();
     fixture.write((2, 0), 5, (5, 20, Available, 3)).unwrap();
     fixture
-        .run(|it, step| it.initialize(key(), (2, LeaderEpoch(0)), Offset::NONE, step))
+        .run(|it, step| it.initialize(key(), 2, Offset::NONE, LeaderEpoch(0), step))
         .unwrap();
     let expected = vec![
         (10, 11, Available),
@@ -203,7 +203,7 @@ fn repeated_initialization_keeps_the_progress() {
     let mut fixture = Fixture::load(&[]);
     let initialize = |fixture: &mut Fixture, offset| {
         fixture
-            .run(|it, step| it.initialize(key(), (2, LeaderEpoch(0)), Offset(offset), step))
+            .run(|it, step| it.initialize(key(), 2, Offset(offset), LeaderEpoch(0), step))
             .unwrap();
         fixture.read(0).0
     };
@@ -255,7 +255,7 @@ fn reset_offsets_and_progress_in_later_epochs_are_kept() {
     let mut fixture = Fixture::initialized();
     fixture.write((2, 1), 10, ACCEPTED).unwrap();
     fixture
-        .run(|it, step| it.initialize(key(), (3, LeaderEpoch(5)), Offset(50), step))
+        .run(|it, step| it.initialize(key(), 3, Offset(50), LeaderEpoch(5), step))
         .unwrap();
     assert_eq!(read_with_epoch_at(fixture, 4).read(5).0, 50);
 }

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
-use replica_core::Role;
 use replicas::locked;
 use replicas::partitions::HostedPartition;
 use replicas::tiering::{RemoteQuery, TimeQuery};
@@ -110,7 +109,7 @@ impl Turn<'_, '_> {
         let partition = self.hosted(key)?;
         let mut hosted = partition.lock();
         let offsets = hosted.replica.offsets();
-        if !matches!(hosted.replica.role(), Role::Leader(_)) || hosted.awaits_remote_records() {
+        if !hosted.is_serving_leader() {
             return Err(ErrorCode::NotLeaderOrFollower);
         }
         let end = hosted

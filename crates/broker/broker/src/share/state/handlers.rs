@@ -171,8 +171,9 @@ pub(crate) fn initialize_state(
             let leader_epoch = partition.map_or(LeaderEpoch::NONE, |it| it.leader_epoch);
             states.initialize(
                 key,
-                (it.state_epoch, leader_epoch),
+                it.state_epoch,
                 Offset(it.start_offset),
+                leader_epoch,
                 step,
             )
         },
