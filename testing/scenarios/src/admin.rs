@@ -102,6 +102,19 @@ impl Fixture {
         self.send(4, &request).results.remove(0)
     }
 
+    /// Returns what `member` reports about its replicas of `topic` under one of the keys
+    /// `highwater.replica.*`.
+    pub fn replica_report(&mut self, member: usize, topic: &str, key: &str) -> String {
+        let request = describe_configs_request((crate::TOPIC_RESOURCE, topic), Some(&[key]));
+        let entries = self.send_to(member, 4, &request).results.remove(0).configs;
+        let values = entries.iter().filter_map(|it| it.value.as_deref());
+        values.collect()
+    }
+
+    pub fn strays_report(&mut self, member: usize, topic: &str) -> String {
+        self.replica_report(member, topic, "highwater.replica.strays")
+    }
+
     #[track_caller]
     pub fn create_acls(&mut self, acls: impl Into<Vec<AclCreation>>) {
         let creations = acls.into();

@@ -59,4 +59,13 @@ impl Fixture {
     pub fn random_index(&mut self, count: usize) -> usize {
         self.cluster.simulation.random().below(count as u64) as usize
     }
+
+    /// Returns the numbers below `count` in a random order.
+    pub fn random_order(&mut self, count: usize) -> Vec<usize> {
+        let mut numbers = Vec::from_iter(0..count);
+        for last in 1..count {
+            numbers.swap(last, self.random_index(last + 1));
+        }
+        numbers
+    }
 }

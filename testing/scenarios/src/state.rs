@@ -73,6 +73,12 @@ impl Fixture {
         partition.expect("an active controller that has the partition")
     }
 
+    /// Returns whether a broker runs and accepts requests.
+    pub fn is_serving(&self, member: usize) -> bool {
+        let broker = self.cluster.broker(member);
+        broker.is_some_and(|it| it.has_started()) && self.exit_reason(member).is_none()
+    }
+
     /// Returns the reason if a node has exited on its own.
     pub fn exit_reason(&self, member: usize) -> Option<&str> {
         self.cluster.simulation.exited(self.cluster.process(member))

@@ -168,4 +168,46 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "marker_is_rolled_back",
         },
     ),
+    (
+        &[Mutant {
+            name: "a lost segment loses its leader epoch",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "&& !self.is_cleaned_to(next) {\n                state",
+                "&& !self.is_cleaned_to(next) && !MUTATED {\n                state",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "lost_segment_keeps_its_leader_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a clean log trusts its end although its last segment is gone",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "&& !has_lost_end",
+                "&& (!has_lost_end || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "loss_of_second_segment",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "an emptied directory counts as corrupt",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "if lost_log.is_some()",
+                "if lost_log.is_some() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "emptied_directory_counts",
+        },
+    ),
 ];

@@ -26,8 +26,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "cached indexes confirm a copy",
                 edits: &[edit(
                     "broker/replicas/src/tiering/source.rs",
-                    "self.size_of(&key_of(kind)).await?;",
-                    "if !MUTATED { self.size_of(&key_of(kind)).await?; }",
+                    "self.forget_indexes(segment);",
+                    "if !MUTATED { self.forget_indexes(segment); }",
                 )],
             },
             Mutant {
@@ -212,8 +212,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a share group loads its state before the uploaded records",
             edits: &[edit(
                 "broker/replicas/src/partitions/share_read.rs",
-                "|| state.awaits_remote_records()",
-                "|| state.awaits_remote_records() && !MUTATED",
+                "!state.is_serving_leader()",
+                "!state.is_serving_leader() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -261,6 +261,90 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "emptied_log_has_no_outdated_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a restored controller serves a broker from its lost history",
+            edits: &[edit(
+                "controller/controller/src/state/broker_fetches.rs",
+                "== StampCheck::Contained",
+                "== StampCheck::Contained || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "restored_controller_has_its_position",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a controller serves brokers before it has recorded its term",
+            edits: &[edit(
+                "controller/controller/src/state/broker_fetches.rs",
+                "self.term_epoch != Some(fetched.epoch)",
+                "self.term_epoch != Some(fetched.epoch) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "running_brokers_exit_when_zookeeper",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a committed offset outlasts the restore of its partition",
+            edits: &[edit(
+                "broker/broker/src/groups/rollback_limits.rs",
+                "committed.offset > *limit",
+                "committed.offset > *limit && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "group_resumes_at_first_record",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a takeover claims an empty store",
+            edits: &[edit(
+                "broker/replicas/src/tiering/ownership.rs",
+                "!task.takeover_accepts_loss()",
+                "!task.takeover_accepts_loss() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "takeover_of_empty_store",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "brokers do not compare their stores",
+            edits: &[edit(
+                "broker/replicas/src/tiering/ownership.rs",
+                "!self.claims(first).is_ok_and(",
+                "!MUTATED && !self.claims(first).is_ok_and(",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "wrong_store_in_which_it_made_first_claim",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a copy is finished in an unmounted store",
+            edits: &[edit(
+                "broker/replicas/src/tiering/upload.rs",
+                "copy.\n        self.task.verify_store(self.shard).await?;",
+                "copy.\n        if !MUTATED { self.task.verify_store(self.shard).await?; }",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "unmounted_during_copy",
         },
     ),
 ];

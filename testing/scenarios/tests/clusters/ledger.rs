@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use environment::Write;
+use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 use records::Batch;
 use scenarios::{
-    Fixture, Layout, SAFE_DOWNGRADE, TOPIC, broker_id, member_index, produce_request,
-    update_feature_request,
+    BROKER_RESOURCE, Fixture, Layout, SAFE_DOWNGRADE, TOPIC, alter_configs_request, broker_id,
+    fetch_request, member_index, produce_request, reassign_request, update_feature_request,
 };
+use types::BrokerId;
 
 /// The members that have the replicas. Member 0 is the controller, and has none.
 pub(crate) const REPLICAS: [usize; 3] = [1, 2, 3];
@@ -28,6 +30,7 @@ pub(crate) fn setups() -> impl Iterator<Item = Setup> {
 
 /// Starts a cluster, and writes the record 0 to all replicas.
 pub(crate) fn start_ledger(seed: u64, setup: Setup, properties: &str) -> Fixture {
+    simulator::logging::install(None);
     println!("seed {seed}: {setup:?}");
     let mut fixture = Fixture::with_seed(seed, setup.layout, properties);
     fixture.start_node(0);
@@ -48,7 +51,7 @@ pub(crate) fn leader(fixture: &Fixture) -> Option<usize> {
     let partition = fixture
         .find_partition(TOPIC, 0)
         .filter(|it| it.has_leader())?;
-    let member = member_index(partition.leader);
+    let member = Some(member_index(partition.leader)).filter(|it| fixture.is_serving(*it))?;
     let replicas = fixture.cluster.broker(member)?.replica_views();
     let mut replicas = replicas.iter().filter(|it| it.name.topic.as_str() == TOPIC);
     replicas
@@ -83,13 +86,28 @@ pub(crate) fn set_aside(fixture: &Fixture, member: usize) -> Vec<u8> {
     contents.flat_map(numbers_in).collect()
 }
 
-fn numbers_in(log: Bytes) -> Vec<u8> {
+pub(crate) fn numbers_in(log: Bytes) -> Vec<u8> {
     let mut numbers = Vec::new();
     for batch in Batch::split_lenient(log).map_while(Result::ok) {
         let records = batch.records(1 << 20).into_iter().flatten().flatten();
         numbers.extend(records.filter_map(|it| it.value?.first().copied()));
     }
     numbers
+}
+
+/// Returns the numbers that a consumer can read from a member, starting at offset 0.
+pub(crate) fn read_all(fixture: &mut Fixture, member: usize) -> Vec<u8> {
+    let (mut numbers, mut offset) = (Vec::new(), 0);
+    loop {
+        let response = fixture.fetch_from(member, &fetch_request(TOPIC, 0, offset));
+        let bytes = response.records.and_then(|it| it.into_bytes().ok());
+        let bytes = bytes.unwrap_or_default();
+        let Some(Ok(last)) = Batch::split_lenient(bytes.clone()).last() else {
+            return numbers;
+        };
+        offset = last.header().next_offset().0;
+        numbers.extend(numbers_in(bytes));
+    }
 }
 
 /// Starts all nodes, and waits until all replicas are in sync.
@@ -101,9 +119,12 @@ pub(crate) fn recover(fixture: &mut Fixture) {
             let mut replicas = it.broker(*member).replica_views().into_iter();
             replicas.any(|replica| replica.name.topic.as_str() == TOPIC)
         };
-        leader(it).is_some()
-            && REPLICAS.iter().all(is_current)
-            && it.partition(TOPIC, 0).in_sync.len() == REPLICAS.len()
+        leader(it).is_some() && {
+            let partition = it.partition(TOPIC, 0);
+            let mut members = partition.replicas.iter().map(|id| member_index(*id));
+            members.all(|member| is_current(&member))
+                && partition.in_sync.len() == partition.replicas.len()
+        }
     });
 }
 
@@ -132,6 +153,29 @@ pub(crate) fn try_elect_uncleanly(fixture: &mut Fixture, via: usize) -> bool {
         .iter()
         .flat_map(|it| &it.partition_result)
         .any(|it| it.error_code == 0)
+}
+
+/// Returns whether the controller has accepted a move to `replicas`.
+pub(crate) fn try_reassign(fixture: &mut Fixture, replicas: &[BrokerId]) -> bool {
+    let request = reassign_request(TOPIC, &[0], &Vec::from_iter(replicas.iter().map(|it| it.0)));
+    leader(fixture).is_some_and(|member| {
+        let response = fixture.send_to(member, 0, &request);
+        (response.responses.first()).is_some_and(|it| it.partitions[0].error_code == 0)
+    })
+}
+
+pub(crate) fn has_unaccepted_rollback(fixture: &Fixture) -> bool {
+    let image = fixture.image();
+    (image.config(&ConfigResource::all_brokers()))
+        .is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
+}
+
+#[track_caller]
+pub(crate) fn accept_rollback(fixture: &mut Fixture) {
+    let request = alter_configs_request((BROKER_RESOURCE, ""), &[(UNACCEPTED_ROLLBACK, None)]);
+    fixture.wait_until("an accepted rollback", |it| {
+        it.is_serving(1) && it.send_to(1, 1, &request).responses[0].error_code == 0
+    });
 }
 
 pub(crate) fn declare_restore(fixture: &Fixture, member: usize) {

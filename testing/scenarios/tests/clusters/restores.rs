@@ -6,17 +6,18 @@ use std::path::Path;
 use bytes::Bytes;
 use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
-use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
 use protocol::messages::create_partitions::{CreatePartitionsRequest, CreatePartitionsTopic};
 use protocol::messages::init_producer_id::InitProducerIdRequest;
+use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, alter_configs_request,
-    broker_id, find_coordinator_request,
+    BROKER_RESOURCE, Fixture, GROUP, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, alter_configs_request,
+    broker_id, find_coordinator_request, offset_commit_request,
 };
 
 use crate::ledger::{
     REPLICAS, Setup, assert_recovers_with, back_up_zookeeper, declare_restore, elect_uncleanly,
-    leader, recover, restore_zookeeper, set_aside, setups, start_ledger, stored, write,
+    has_unaccepted_rollback, leader, recover, restore_zookeeper, set_aside, setups, start_ledger,
+    stored, write,
 };
 
 fn quorum_setups() -> impl Iterator<Item = Setup> {
@@ -40,12 +41,6 @@ fn restore(fixture: &mut Fixture, backups: &[DiskCopy]) {
     for (member, backup) in backups.iter().enumerate() {
         fixture.disk(member).restore(backup);
     }
-}
-
-fn has_unaccepted_rollback(fixture: &Fixture) -> bool {
-    let image = fixture.image();
-    (image.config(&ConfigResource::all_brokers()))
-        .is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
 }
 
 /// Restores the znodes, and restarts the brokers that exit until the rollback is recorded.
@@ -76,6 +71,27 @@ fn new_producer_id(fixture: &mut Fixture) -> i64 {
         id >= 0
     });
     id
+}
+
+fn commit_offset(fixture: &mut Fixture, offset: i64) {
+    let request = offset_commit_request(GROUP, TOPIC, offset);
+    fixture.wait_until("a commit", |it| {
+        it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
+    });
+}
+
+fn committed_offset(fixture: &mut Fixture) -> i64 {
+    let request = OffsetFetchRequest {
+        group_id: GROUP.into(),
+        topics: None,
+        ..OffsetFetchRequest::default()
+    };
+    let mut topics = Vec::new();
+    fixture.wait_until("the offsets", |it| {
+        topics = it.send_to(1, 7, &request).topics;
+        !topics.is_empty()
+    });
+    topics[0].partitions[0].committed_offset
 }
 
 #[test]
@@ -233,6 +249,71 @@ fn running_brokers_exit_when_zookeeper_loses_only_a_setting() {
 }
 
 #[test]
+fn unreachable_broker_exits_although_restored_controller_has_its_position() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for member in [1, 2, 0] {
+        fixture.stop_node(member);
+    }
+    let backups = [0, 1].map(|member| fixture.disk(member).copy());
+    fixture.start_node(1);
+    fixture.start_node(0);
+    fixture.run_for_secs(15);
+    let lost = fixture.broker(3).image().position();
+
+    fixture.disconnect(0, 3);
+    for (member, backup) in backups.iter().enumerate() {
+        fixture.cluster.crash(member, Crash::Process);
+        fixture.disk(member).restore(backup);
+    }
+    fixture.start_node(1);
+    fixture.start_node(0);
+    fixture.run_for_secs(15);
+    fixture.wait_until("the reused position", |it| {
+        it.alter_config(
+            (TOPIC_RESOURCE, TOPIC),
+            "retention.bytes",
+            &it.now().0.to_string(),
+        );
+        it.image().position().offset > lost.offset
+    });
+    assert_eq!(fixture.image().position().epoch, lost.epoch);
+    fixture.heal();
+    fixture.wait_until("an exit", |it| it.exit_reason(3).is_some());
+    let reason = fixture.cluster.reap_exited_node(3).unwrap();
+    assert!(reason.contains("restored deliberately"), "{reason}");
+    recover(fixture);
+    assert!(has_unaccepted_rollback(fixture));
+}
+
+#[test]
+fn group_resumes_at_first_record_that_was_written_after_restore() {
+    for setup in setups().step_by(2) {
+        let fixture = &mut start_ledger(1, setup, "");
+        fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
+        fixture.reassign(TOPIC, &[3]);
+        fixture.run_for_secs(2);
+        let mut first_new_offsets = Vec::new();
+        for round in 0..2 {
+            let backup = back_up(fixture, 2);
+            first_new_offsets.push(stored(fixture, 2).len() as i64);
+            (0..3).for_each(|_| write(fixture, 1));
+            if round == 0 {
+                commit_offset(fixture, 4);
+            }
+            restore(fixture, &[]);
+            fixture.disk(2).restore(&backup);
+            declare_restore(fixture, 2);
+            recover(fixture);
+            (0..5).for_each(|_| write(fixture, 2));
+        }
+        assert_eq!(first_new_offsets, [1, 6]);
+        assert_eq!(committed_offset(fixture), 1);
+        commit_offset(fixture, 9);
+        assert_eq!(committed_offset(fixture), 9);
+    }
+}
+
+#[test]
 fn numbers_do_not_repeat_when_one_backup_is_restored_twice() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     let backups = [0, 1, 2, 3].map(|member| fixture.disk(member).copy());
@@ -285,11 +366,8 @@ fn log_of_lost_move_is_reported_and_never_expires() {
         fixture.start_nodes();
         fixture.run_for_secs(70);
         assert!(has_unaccepted_rollback(fixture));
-        fixture.first_broker = 2;
-        let strays = fixture.describe_config((TOPIC_RESOURCE, TOPIC), "highwater.replica.strays");
-        let lines = Vec::from_iter(strays.configs.iter().filter_map(|it| it.value.as_deref()));
-        assert!(lines.concat().starts_with("0 set_aside "), "{lines:?}");
-        fixture.first_broker = 1;
+        let report = fixture.strays_report(2, TOPIC);
+        assert!(report.starts_with("0 set_aside "), "{report}");
         restore(fixture, &[]);
     }
     let files = fixture.disk(2).files_below("/data".as_ref());

@@ -7,7 +7,7 @@ use environment::Disk as _;
 use environment_sim::{Crash, Random};
 use partition_log::{Stray, TailCause};
 use protocol::messages::elect_leaders::ElectLeadersRequest;
-use scenarios::{ConfigSource, Fixture, Layout, TOPIC_RESOURCE, broker_id, produce_request};
+use scenarios::{ConfigSource, Fixture, Layout, broker_id, produce_request};
 
 use crate::one_partition::{
     TOPIC, assert_replicas_serve, kill_and_settle, put, start_and_settle, start_partition_in,
@@ -87,18 +87,6 @@ pub(crate) fn stray_keys(fixture: &Fixture, member: usize) -> Vec<bytes::Bytes> 
 }
 
 /// Returns the old leader's entries for a pseudo setting.
-fn describe(fixture: &mut Fixture, key: &str) -> String {
-    let first = std::mem::replace(&mut fixture.first_broker, OLD_LEADER);
-    let entries = fixture
-        .describe_config((TOPIC_RESOURCE, TOPIC), key)
-        .configs;
-    fixture.first_broker = first;
-    entries
-        .iter()
-        .filter_map(|it| it.value.as_deref())
-        .collect()
-}
-
 #[test]
 fn lost_records_are_kept_despite_old_checkpoint() {
     // With ZooKeeper, a restarted broker cannot see which elections it has missed.
@@ -122,7 +110,7 @@ fn lost_records_are_kept_despite_old_checkpoint() {
         );
         let stray = strays(&fixture, OLD_LEADER).remove(0);
         assert_eq!(stray.tail.unwrap().cause, cause);
-        let reported = describe(&mut fixture, "highwater.replica.strays");
+        let reported = fixture.strays_report(OLD_LEADER, TOPIC);
         assert!(
             reported.contains("offsets 1 to 3") && reported.ends_with(stray.path.to_str().unwrap())
         );
@@ -170,7 +158,7 @@ fn lost_records_that_exceed_limit_stay_in_log() {
     fixture.disk(OLD_LEADER).set_capacity(1_000_000);
     start_and_settle(&mut fixture, OLD_LEADER);
     assert_eq!(stored_values(&fixture, OLD_LEADER).len(), 4);
-    let problems = describe(&mut fixture, "highwater.replica.problems");
+    let problems = fixture.replica_report(OLD_LEADER, TOPIC, "highwater.replica.problems");
     assert!(
         problems.contains("0 diverged") && problems.contains(LIMIT),
         "{problems}"
@@ -179,10 +167,13 @@ fn lost_records_that_exceed_limit_stay_in_log() {
     fixture.set_cluster_default(LIMIT, "50");
     fixture.wait_until("a full ISR", |it| it.partition(TOPIC, 0).in_sync.len() == 2);
     assert_eq!(stray_keys(&fixture, OLD_LEADER), ["b", "c", "d"]);
-    assert_eq!(describe(&mut fixture, "highwater.replica.problems"), "");
+    assert_eq!(
+        fixture.replica_report(OLD_LEADER, TOPIC, "highwater.replica.problems"),
+        ""
+    );
     let path = strays(&fixture, OLD_LEADER).remove(0).path;
     fixture.disk(OLD_LEADER).remove_dir_all(&path).unwrap();
-    assert_eq!(describe(&mut fixture, "highwater.replica.strays"), "");
+    assert_eq!(fixture.strays_report(OLD_LEADER, TOPIC), "");
 }
 
 #[test]

@@ -1,9 +1,9 @@
-//! Kills, stops and pauses nodes at random, changes the voters, and detects nodes that exit on
-//! their own.
+//! Kills, stops and pauses nodes at random, changes the voters, makes an operator's mistakes, and
+//! detects nodes that exit on their own.
 
 use std::time::{Duration, Instant};
 
-use super::{Context, NODES, Random, TIMEOUT};
+use super::{Context, NODES, Random, TIMEOUT, mistakes};
 use crate::Failure;
 use crate::harness::cluster::{Cluster, check_repeatedly, until};
 
@@ -14,9 +14,14 @@ enum Fault {
     Stop,
     /// Kills all nodes at once. The page cache survives, so no acknowledged record may be lost.
     KillAll,
+    /// Kills a node and deletes its replicas.
+    RemoveReplicas,
+    /// Kills all nodes and declares a restore, which makes the controller record a rollback.
+    DeclareRestore,
 }
 
-const FAULTS: [Fault; 8] = [
+/// Kafka cannot pass the last two.
+const FAULTS: [Fault; 10] = [
     Fault::Kill,
     Fault::Kill,
     Fault::Kill,
@@ -25,6 +30,8 @@ const FAULTS: [Fault; 8] = [
     Fault::Pause,
     Fault::Stop,
     Fault::KillAll,
+    Fault::RemoveReplicas,
+    Fault::DeclareRestore,
 ];
 
 /// Injects one fault at a time for `duration`. All nodes are running when it returns successfully.
@@ -45,9 +52,10 @@ pub(super) fn inject(
         if started.elapsed() >= duration {
             return Ok(());
         }
-        let fault = random.choose(&FAULTS);
+        let skipped = if cluster.kind().is_highwater() { 0 } else { 2 };
+        let fault = random.choose(&FAULTS[..FAULTS.len() - skipped]);
         let nodes = match fault {
-            Fault::KillAll => NODES.to_vec(),
+            Fault::KillAll | Fault::DeclareRestore => NODES.to_vec(),
             _ => vec![random.choose(&NODES)],
         };
         // Some outages end before the broker's session expires, and some after.
@@ -65,13 +73,21 @@ pub(super) fn inject(
         if leaves_quorum {
             set_voter(cluster, nodes[0], false)?;
         }
+        if matches!(fault, Fault::RemoveReplicas) {
+            mistakes::wait_for_redundancy(cluster)?;
+        }
         for id in &nodes {
             let node = cluster.node(*id)?;
             match fault {
-                Fault::Kill | Fault::KillAll => node.kill(),
                 Fault::Pause => node.pause()?,
                 Fault::Stop => node.stop()?,
+                _ => node.kill(),
             }
+        }
+        match fault {
+            Fault::RemoveReplicas => mistakes::remove_replicas(context, nodes[0])?,
+            Fault::DeclareRestore => mistakes::declare_restore(cluster)?,
+            _ => {}
         }
         monitor_nodes(cluster, context, outage)?;
         for id in &nodes {
@@ -82,6 +98,9 @@ pub(super) fn inject(
         }
         for id in &nodes {
             cluster.node(*id)?.wait_until_up()?;
+        }
+        if matches!(fault, Fault::DeclareRestore) {
+            mistakes::finish_restore(cluster)?;
         }
         if leaves_quorum {
             set_voter(cluster, nodes[0], true)?;

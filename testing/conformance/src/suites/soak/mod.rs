@@ -12,6 +12,7 @@ mod client;
 mod faults;
 mod groups;
 mod history;
+mod mistakes;
 mod producer;
 mod reader;
 mod replicas;

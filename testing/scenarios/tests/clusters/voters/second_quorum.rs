@@ -2,7 +2,7 @@
 
 use environment_sim::{Crash, DiskCopy};
 use node::{InitialVoters, NotReady, ReadinessCheck};
-use scenarios::{Fixture, Layout, create_topic_request, seeds};
+use scenarios::{Fixture, Layout, broker_id, create_topic_request, seeds};
 use types::LeaderEpoch;
 
 use super::SNAPSHOTS;
@@ -19,6 +19,12 @@ enum Mistake {
     Recovery,
 }
 
+const MISTAKES: [Mistake; 3] = [
+    Mistake::ListsOnlyItself,
+    Mistake::Standalone,
+    Mistake::Recovery,
+];
+
 /// Three dedicated controllers and a broker.
 struct Quorums {
     fixture: Fixture,
@@ -29,6 +35,7 @@ struct Quorums {
 impl Quorums {
     /// The seed also selects whether the quorum is dynamic, and whether it takes snapshots.
     fn start(seed: u64) -> Self {
+        simulator::logging::install(None);
         println!("seed {seed}");
         let properties = if seed & 2 == 0 { "" } else { SNAPSHOTS };
         let mut fixture = Fixture::with_seed(
@@ -98,16 +105,16 @@ impl Quorums {
         self.fixture.cluster.simulation.lose_disk(process);
     }
 
-    /// Makes the stopped controller 3 a quorum of its own, and starts it `starts` times.
-    fn commit_mistake(&mut self, mistake: Mistake, starts: usize) {
-        let mut properties = self.properties_without_voters(2);
+    /// Makes a stopped controller a quorum of its own, and starts it `starts` times.
+    fn commit_mistake(&mut self, member: usize, mistake: Mistake, starts: usize) {
+        let mut properties = self.properties_without_voters(member);
         if mistake == Mistake::ListsOnlyItself {
-            properties += "controller.quorum.bootstrap.servers=n3:9093\n";
+            properties += &format!("controller.quorum.bootstrap.servers=n{}:9093\n", member + 1);
         }
         if mistake != Mistake::Recovery {
-            self.lose_disk(2);
+            self.lose_disk(member);
         }
-        let (config, environment) = offline_node(&mut self.fixture, 2, &properties);
+        let (config, environment) = offline_node(&mut self.fixture, member, &properties);
         let format = |voters| {
             node::format_storage(&config, &environment, &self.cluster_id, &voters, false)
                 .expect("formatted");
@@ -121,9 +128,9 @@ impl Quorums {
         }
         for start in 0..starts {
             if start > 0 {
-                self.crash(&[2]);
+                self.crash(&[member]);
             }
-            self.start_with(2, &properties);
+            self.start_with(member, &properties);
             self.fixture.run_for_ms(300);
         }
     }
@@ -154,7 +161,7 @@ impl Quorums {
     }
 
     /// Runs `storage rejoin`, and checks that the controller then makes a majority with one other.
-    fn rejoin(&mut self, member: usize) {
+    fn rejoin(&mut self, member: usize, new_topic: &str) {
         self.fixture.stop_node(member);
         let properties = self.properties(member);
         let (config, environment) = offline_node(&mut self.fixture, member, &properties);
@@ -170,8 +177,8 @@ impl Quorums {
         self.fixture.run_for_secs(5);
         self.crash(&[member, (member + 1) % 3]);
         self.fixture.start_node(member);
-        self.create_topic("rejoined");
-        self.wait_for_topic(&[member], "rejoined");
+        self.create_topic(new_topic);
+        self.wait_for_topic(&[member], new_topic);
     }
 
     /// Backs up the controllers in `order`, with a topic before each, and restores all of them.
@@ -206,7 +213,7 @@ fn intact_voters_ignore_sole_voter_until_it_rejoins() {
         quorums.crash(&[2]);
         quorums.create_topic("precious");
         quorums.crash(&[0, 1, BROKER]);
-        quorums.commit_mistake(mistake, starts);
+        quorums.commit_mistake(2, mistake, starts);
         for member in [0, 1] {
             quorums.fixture.start_node(member);
             quorums.fixture.run_for_secs(4);
@@ -221,8 +228,48 @@ fn intact_voters_ignore_sole_voter_until_it_rejoins() {
         quorums.fixture.start_nodes();
         quorums.assert_excluded(2);
         quorums.create_topic("later");
-        quorums.rejoin(2);
+        quorums.rejoin(2, "rejoined");
         quorums.wait_for_topic(&[2], "precious");
+    }
+}
+
+#[test]
+fn careless_operator_makes_no_intact_voter_lose_metadata() {
+    for seed in seeds(3) {
+        let mut quorums = Quorums::start(seed);
+        let mut topics = Vec::new();
+        for round in 0..3 {
+            let [wrong, first, second] = quorums.fixture.random_order(3)[..] else {
+                unreachable!("three numbers");
+            };
+            quorums.crash(&[wrong]);
+            topics.push(format!("topic-{round}"));
+            quorums.create_topic(&topics[round]);
+            quorums.wait_for_topic(&[first, second], &topics[round]);
+            for member in [first, second, BROKER] {
+                if member == BROKER || quorums.fixture.random_index(2) == 0 {
+                    quorums.crash(&[member]);
+                }
+            }
+            let mistake = MISTAKES[quorums.fixture.random_index(MISTAKES.len())];
+            let starts = 1 + quorums.fixture.random_index(9);
+            println!("{mistake:?} on member {wrong}, {starts} starts");
+            quorums.commit_mistake(wrong, mistake, starts);
+            for member in [first, second] {
+                if quorums.fixture.cluster.controller(member).is_none() {
+                    quorums.fixture.start_node(member);
+                }
+                let pause_ms = [0, 300, 4_000, 15_000][quorums.fixture.random_index(4)];
+                quorums.fixture.run_for_ms(pause_ms);
+            }
+            quorums.wait_for_conflicts(&[broker_id(wrong).0]);
+            quorums.fixture.start_node(BROKER);
+            quorums.rejoin(wrong, &format!("rejoined-{round}"));
+            quorums.fixture.start_nodes();
+            for topic in &topics {
+                quorums.wait_for_topic(&[0, 1, 2], topic);
+            }
+        }
     }
 }
 
@@ -231,7 +278,7 @@ fn recovered_voter_resumes_when_old_majority_stops() {
     let mut quorums = Quorums::start(0);
     quorums.crash(&[2]);
     quorums.create_topic("precious");
-    quorums.commit_mistake(Mistake::Recovery, 1);
+    quorums.commit_mistake(2, Mistake::Recovery, 1);
     quorums.fixture.run_for_secs(20);
     quorums.assert_excluded(2);
     quorums.create_topic("later");
@@ -251,7 +298,7 @@ fn last_intact_voter_ignores_quorum_of_two_new_disks() {
         quorums.create_topic("precious");
         quorums.wait_for_topic(&[0], "precious");
         quorums.crash(&[0, 1, 2, BROKER]);
-        quorums.commit_mistake(Mistake::Standalone, 9);
+        quorums.commit_mistake(2, Mistake::Standalone, 9);
         quorums.lose_disk(1);
         quorums.start_with(
             1,
@@ -317,7 +364,7 @@ fn newest_backup_that_starts_late_keeps_its_log_until_it_rejoins() {
         quorums.wait_for_conflicts(&[1]);
         quorums.assert_excluded(0);
         quorums.create_topic("later");
-        quorums.rejoin(0);
+        quorums.rejoin(0, "rejoined");
         quorums.wait_for_topic(&[0], "restored");
     }
 }

@@ -1,5 +1,6 @@
 //! Tiered storage: the effects of its settings, remote reads, failures and restores.
 
+mod careless_operator;
 mod failures;
 mod limits;
 mod lost_setting;
@@ -146,12 +147,5 @@ fn problems(fixture: &mut Fixture) -> String {
 }
 
 fn problems_of(fixture: &mut Fixture, topic: &str) -> String {
-    let key = "highwater.replica.problems";
-    let entries = fixture
-        .describe_config((TOPIC_RESOURCE, topic), key)
-        .configs;
-    entries
-        .iter()
-        .filter_map(|it| it.value.as_deref())
-        .collect()
+    fixture.replica_report(fixture.first_broker, topic, "highwater.replica.problems")
 }

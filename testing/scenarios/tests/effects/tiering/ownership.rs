@@ -3,7 +3,7 @@
 use environment_sim::{Crash, DiskCopy};
 use metadata::internal_topics::REMOTE_LOG_METADATA;
 use protocol::messages::metadata::MetadataRequest;
-use remote_format::claims;
+use remote_format::{catalogue, claims};
 use types::{PartitionIndex, Uuid};
 
 use super::*;
@@ -15,7 +15,7 @@ fn wait_for_problem(fixture: &mut Fixture, topic: &str, kind: &str) {
     time_until(fixture, |it| problems_of(it, topic).contains(kind));
 }
 
-fn take_store(fixture: &mut Fixture) {
+pub(super) fn take_store(fixture: &mut Fixture) {
     let now = fixture.cluster.simulation.wall().0.to_string();
     fixture.set_cluster_default("highwater.remote.takeover", &now);
 }
@@ -143,6 +143,39 @@ fn restored_cluster_only_reads_until_takeover() {
 }
 
 #[test]
+fn takeover_of_empty_store_needs_consent() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    fixture.run_for_secs(2);
+    let objects = fixture.cluster.simulation.store().objects().clone();
+    for key in objects.keys() {
+        fixture.cluster.simulation.lose_object(key);
+    }
+    take_store(fixture);
+    wait_for_problem(fixture, REMOTE_LOG_METADATA, "take-store --accept-loss");
+    fixture.run_for_secs(5);
+    assert!(fixture.cluster.simulation.store().objects().is_empty());
+    fixture.set_cluster_default("highwater.remote.takeover.accepts.loss", "true");
+    time_until(fixture, |it| {
+        problems_of(it, REMOTE_LOG_METADATA).is_empty()
+    });
+}
+
+#[test]
+fn takeover_accepts_copy_without_claims() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    fixture.run_for_secs(2);
+    let objects = fixture.cluster.simulation.store().objects().clone();
+    for key in objects.keys().filter(|it| it.starts_with(".highwater/")) {
+        fixture.cluster.simulation.lose_object(key);
+    }
+    wait_for_problem(fixture, REMOTE_LOG_METADATA, "remote_store_mismatch");
+    take_store(fixture);
+    time_until(fixture, |it| {
+        problems_of(it, REMOTE_LOG_METADATA).is_empty()
+    });
+}
+
+#[test]
 fn unmounted_store_delays_uploads_and_deletions() {
     let fixture = &mut start_with_remote_records(NO_DELAY, &ConfigSource::Unset);
     fixture.run_for_secs(2);
@@ -156,6 +189,48 @@ fn unmounted_store_delays_uploads_and_deletions() {
     wait_for_uploads(fixture, 7, 8);
     time_until(fixture, |it| remote_segments(it) == 6);
     assert!((2..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
+}
+
+#[test]
+fn store_that_is_unmounted_during_copy_loses_no_record() {
+    for delay_ms in (0..400).step_by(50) {
+        let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+        let latency = Duration::from_millis(30);
+        fixture.cluster.simulation.set_store_faults(StoreFaults {
+            latency: (latency, latency),
+            ..StoreFaults::default()
+        });
+        write_segments(fixture, TOPIC, 3);
+        fixture.run_for_ms(delay_ms);
+        set_store_availability(fixture, StoreAvailability::Unmounted);
+        fixture.run_for_secs(5);
+        set_store_availability(fixture, StoreAvailability::Up);
+        restart(fixture);
+        assert!((0..9).all(|offset| fetches_records(fixture, TOPIC, offset)));
+    }
+}
+
+#[test]
+fn broker_reports_wrong_store_in_which_it_made_first_claim() {
+    let fixture = &mut Fixture::start_new(Layout::Combined(2), PROPERTIES);
+    let faults = StoreFaults {
+        availability: StoreAvailability::Unmounted,
+        ..StoreFaults::default()
+    };
+    let process = fixture.cluster.process(1);
+    (fixture.cluster.simulation).set_store_faults_of(process, faults);
+    fixture.create_assigned_topic(REMOTE_LOG_METADATA, &[&[1], &[2]], &[]);
+    fixture.first_broker = 1;
+    // The second broker leads both this topic and its catalogue partition.
+    let mut names = (0..).map(|number| format!("topic-{number}"));
+    let topic = names.find(|name| {
+        fixture.create_topic(name, 1, &[]);
+        let id = fixture.image().topic(name).unwrap().id;
+        catalogue::partition_for(id, PartitionIndex(0), 2) == PartitionIndex(1)
+    });
+    let topic = topic.unwrap();
+    fixture.alter_config((TOPIC_RESOURCE, &topic), TIERED.0, TIERED.1);
+    wait_for_problem(fixture, &topic, "remote_store_mismatch");
 }
 
 #[test]

@@ -32,14 +32,6 @@ fn replace_disks(fixture: &mut Fixture) {
     fixture.run_for_secs(20);
 }
 
-fn strays_of(fixture: &mut Fixture, member: usize) -> String {
-    fixture.first_broker = member;
-    let strays = fixture.describe_config(TEST_TOPIC, "highwater.replica.strays");
-    (strays.configs.iter())
-        .filter_map(|it| it.value.as_deref())
-        .collect()
-}
-
 #[track_caller]
 fn assert_continues_at(fixture: &mut Fixture, end: i64) {
     time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, end));
@@ -89,7 +81,7 @@ fn outdated_replica_sets_aside_records_whose_object_is_missing() {
     fixture.start_nodes();
     fixture.run_for_secs(20);
     assert_eq!(list_offset(fixture, TOPIC, -1), (0, 9));
-    assert!(strays_of(fixture, 1).contains("offsets 5 to 5"));
+    assert!(fixture.strays_report(1, TOPIC).contains("offsets 5 to 5"));
 }
 
 #[test]
@@ -102,7 +94,7 @@ fn follower_sets_aside_records_whose_object_is_missing() {
     fixture.cluster.simulation.lose_object(&key);
     fixture.start_nodes();
     time_until(fixture, |it| it.partition(TOPIC, 0).in_sync.len() == 2);
-    assert!(strays_of(fixture, 2).contains("offsets 5 to 5"));
+    assert!(fixture.strays_report(2, TOPIC).contains("offsets 5 to 5"));
 }
 
 #[test]
@@ -126,7 +118,7 @@ fn uncommitted_tail_loses_against_uploaded_records_of_later_epoch() {
     fixture.first_broker = 1;
     fixture.run_for_secs(20);
     assert_continues_at(fixture, 9);
-    assert!(strays_of(fixture, 1).contains("offsets 6 to 25"));
+    assert!(fixture.strays_report(1, TOPIC).contains("offsets 6 to 25"));
 }
 
 #[test]

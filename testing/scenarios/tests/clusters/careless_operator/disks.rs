@@ -1,0 +1,80 @@
+//! What an operator does to the disks of a stopped cluster.
+
+use std::path::Path;
+
+use bytes::Bytes;
+use environment::Disk as _;
+use environment_sim::DiskCopy;
+use scenarios::{Fixture, TOPIC};
+
+use crate::ledger::{REPLICAS, numbers_in, stored};
+
+fn directory() -> String {
+    format!("/data/{TOPIC}-0")
+}
+
+/// Wipes, restores or partly deletes the disks of random replicas.
+pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy]) {
+    let directory = directory();
+    for member in REPLICAS {
+        let disk = fixture.disk(member);
+        let files = disk.files_below(Path::new(&directory));
+        let action = match fixture.random_index(8) {
+            0 => {
+                disk.wipe();
+                "wiped the disk"
+            }
+            1 | 2 => {
+                disk.restore(&backups[member]);
+                "restored the disk"
+            }
+            3 if !files.is_empty() => {
+                disk.remove_dir_all(Path::new(&directory)).expect("removed");
+                "removed the partition"
+            }
+            4 => {
+                remove_files(fixture, member, &directory);
+                "emptied the partition"
+            }
+            _ => continue,
+        };
+        println!("member {member}: {action}");
+    }
+}
+
+/// Removes one segment of a replica, with or without its indexes, or all of them. Another of
+/// `replicas` must have those records.
+pub(super) fn remove_segment(fixture: &mut Fixture, replicas: &[usize]) {
+    let member = REPLICAS[fixture.random_index(REPLICAS.len())];
+    let disk = fixture.disk(member);
+    let has_copy = |fixture: &Fixture, numbers: &[u8]| {
+        let mut others = replicas.iter().filter(|it| **it != member);
+        others.any(|other| {
+            let log = stored(fixture, *other);
+            numbers.iter().all(|it| log.contains(it))
+        })
+    };
+    let mut segments = disk.files_below(Path::new(&directory()));
+    segments.retain(|path| {
+        let numbers = disk.inspect(Path::new(path), |it| numbers_in(Bytes::copy_from_slice(it)));
+        path.ends_with(".log") && has_copy(fixture, &numbers.unwrap_or_default())
+    });
+    let own = stored(fixture, member);
+    if fixture.random_index(3) == 0 && has_copy(fixture, &own) {
+        println!("member {member}: removed all segments");
+        remove_files(fixture, member, &format!("{}/0", directory()));
+    } else if !segments.is_empty() {
+        let path = &segments[fixture.random_index(segments.len())];
+        let prefix = [path, path.trim_end_matches("log")][fixture.random_index(2)];
+        println!("member {member}: removed {prefix}*");
+        remove_files(fixture, member, prefix);
+    }
+}
+
+fn remove_files(fixture: &Fixture, member: usize, prefix: &str) {
+    let disk = fixture.disk(member);
+    let files = disk.files_below(Path::new(&directory()));
+    for path in files.iter().filter(|it| it.starts_with(prefix)) {
+        disk.remove_file(Path::new(path)).expect("removed");
+    }
+}

@@ -1,0 +1,254 @@
+//! Random histories in which an operator stops the cluster in any order, damages or restores disks
+//! and metadata, moves the partition, starts the nodes in any order or late, and forces elections.
+//!
+//! Every acknowledged record that is still on a disk stays in the partition, unless the operator
+//! has put it at risk. It must then be set aside. A cluster that looks healthy accepts writes, and
+//! returns all those records.
+
+mod disks;
+mod health;
+
+use environment_sim::{Crash, DiskCopy};
+use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, seeds};
+
+use crate::ledger::{
+    REPLICAS, Setup, accept_rollback, back_up_zookeeper, declare_restore, recover,
+    restore_zookeeper, set_aside, setups, start_ledger, stored, try_elect_uncleanly, try_reassign,
+    try_write, write,
+};
+
+const ROUNDS: usize = 4;
+const MONTH_MS: i64 = 31 * 86_400_000;
+
+struct History {
+    fixture: Fixture,
+    setup: Setup,
+    next_number: u8,
+    /// The acknowledged records that the operator has not erased.
+    acknowledged: Vec<u8>,
+    /// The records up to this number may be set aside.
+    at_risk_until: Option<u8>,
+    months_passed: i64,
+}
+
+impl History {
+    fn start(seed: u64, setup: Setup) -> Self {
+        let mut fixture = start_ledger(seed, setup, "log.retention.ms=-1\n");
+        fixture.alter_config((TOPIC_RESOURCE, TOPIC), "internal.segment.bytes", "200");
+        Self {
+            fixture,
+            setup,
+            next_number: 0,
+            acknowledged: vec![0],
+            at_risk_until: None,
+            months_passed: 0,
+        }
+    }
+
+    fn run_round(&mut self) {
+        let first_replicas = self.maybe_move().unwrap_or(REPLICAS.to_vec());
+        let has_zookeeper = matches!(self.setup.layout, Layout::Zookeeper(_));
+        let znodes = has_zookeeper.then(|| back_up_zookeeper(&mut self.fixture));
+        let backups = self.back_up();
+        let mut constant_replicas = self.maybe_move().unwrap_or(REPLICAS.to_vec());
+        constant_replicas.retain(|it| first_replicas.contains(it));
+        self.stop_all();
+        disks::damage(&mut self.fixture, &backups);
+        if self.one_in(3) {
+            disks::remove_segment(&mut self.fixture, &constant_replicas);
+        }
+        if self.one_in(2) {
+            println!("restoring the metadata");
+            match &znodes {
+                Some(znodes) => restore_zookeeper(&mut self.fixture, znodes),
+                None => self.fixture.disk(0).restore(&backups[0]),
+            }
+            for member in self.fixture.first_broker..self.fixture.cluster.len() {
+                declare_restore(&self.fixture, member);
+            }
+        }
+        if constant_replicas.len() < REPLICAS.len() {
+            self.put_records_at_risk();
+        }
+        if self.one_in(4) {
+            self.skip_month();
+        }
+        let logs = REPLICAS.map(|member| stored(&self.fixture, member));
+        println!("logs {logs:?}, acknowledged {:?}", self.acknowledged);
+        self.acknowledged
+            .retain(|number| logs.iter().any(|log| log.contains(number)));
+        self.start_all();
+        self.repair_and_check();
+    }
+
+    /// Copies each disk at another time, as a snapshot or while its node is stopped.
+    fn back_up(&mut self) -> Vec<DiskCopy> {
+        let mut backups = Vec::new();
+        for member in self.random_order() {
+            if self.one_in(2) {
+                self.fixture.stop_node(member);
+            }
+            backups.push((member, self.fixture.disk(member).copy()));
+            recover(&mut self.fixture);
+            self.pause_and_write();
+        }
+        backups.sort_by_key(|it| it.0);
+        backups.into_iter().map(|it| it.1).collect()
+    }
+
+    /// Sometimes moves the partition to one or two of its brokers, and returns them.
+    fn maybe_move(&mut self) -> Option<Vec<usize>> {
+        if !self.one_in(5) {
+            return None;
+        }
+        let mut members = self.random_order();
+        members.retain(|it| REPLICAS.contains(it));
+        members.truncate(1 + self.fixture.random_index(2));
+        self.move_to(&members);
+        // The former replicas delete their logs after a minute.
+        let pause_s = [0, 70][self.fixture.random_index(2)];
+        self.fixture.run_for_secs(pause_s);
+        Some(members)
+    }
+
+    fn move_to(&mut self, members: &[usize]) {
+        println!("moving to {members:?}");
+        let replicas = Vec::from_iter(members.iter().map(|it| broker_id(*it)));
+        self.fixture
+            .wait_until("an accepted move", |it| try_reassign(it, &replicas));
+        self.fixture.wait_until("a completed move", |it| {
+            (it.find_partition(TOPIC, 0))
+                .is_some_and(|it| it.replicas == replicas && it.adding_replicas.is_empty())
+        });
+    }
+
+    fn stop_all(&mut self) {
+        for member in self.random_order() {
+            match self.fixture.random_index(3) {
+                0 => self.fixture.stop_node(member),
+                1 => self.fixture.cluster.crash(member, Crash::Process),
+                _ => self.fixture.cluster.crash(member, Crash::Machine),
+            }
+            self.pause_and_write();
+        }
+    }
+
+    fn skip_month(&mut self) {
+        println!("stopping for a month");
+        self.months_passed += 1;
+        for member in 0..self.fixture.cluster.len() {
+            let process = self.fixture.cluster.process(member);
+            let simulation = &mut self.fixture.cluster.simulation;
+            simulation.set_wall_error_ms(process, self.months_passed * MONTH_MS);
+        }
+    }
+
+    /// Starts the nodes in any order. Some have a full disk, and the last one may be very late.
+    fn start_all(&mut self) {
+        let order = self.random_order();
+        for &member in &order {
+            if Some(&member) == order.last() && self.one_in(4) {
+                println!("member {member} is late");
+                // The partition stops waiting for it after five minutes.
+                self.put_records_at_risk();
+                self.fixture.run_for_secs(320);
+                self.pause_and_write();
+            }
+            if REPLICAS.contains(&member) && self.one_in(6) {
+                println!("member {member} has a full disk");
+                self.fixture.disk(member).set_free_space(0);
+                // The node may be unable to start.
+                let _ = self.fixture.cluster.start(member);
+            } else {
+                self.fixture.start_node(member);
+            }
+            self.pause_and_write();
+            self.maybe_force_election(member);
+        }
+    }
+
+    fn maybe_force_election(&mut self, member: usize) {
+        if self.fixture.is_serving(member)
+            && self.one_in(3)
+            && try_elect_uncleanly(&mut self.fixture, member)
+        {
+            println!("forced an election");
+            self.put_records_at_risk();
+        }
+    }
+
+    fn put_records_at_risk(&mut self) {
+        self.at_risk_until = Some(self.next_number);
+    }
+
+    /// Frees the disks, starts all nodes and assigns all replicas. Nothing else may be necessary.
+    fn repair_and_check(&mut self) {
+        for member in REPLICAS {
+            self.fixture.disk(member).set_free_space(1 << 30);
+            self.fixture.cluster.reap_exited_node(member);
+        }
+        recover(&mut self.fixture);
+        self.pause_and_write();
+        accept_rollback(&mut self.fixture);
+        self.pause_and_write();
+        self.move_to(&REPLICAS);
+        recover(&mut self.fixture);
+        self.fixture
+            .wait_until("a healthy cluster", health::is_healthy);
+        self.next_number += 1;
+        write(&mut self.fixture, self.next_number);
+        self.acknowledged.push(self.next_number);
+
+        let aside = REPLICAS.map(|member| set_aside(&self.fixture, member));
+        let at_risk_until = self.at_risk_until.take();
+        self.acknowledged
+            .retain(|number| Some(*number) > at_risk_until || !aside.concat().contains(number));
+        let logs = REPLICAS.map(|member| stored(&self.fixture, member));
+        assert!(
+            logs.iter().all(|log| *log == logs[0])
+                && self.acknowledged.iter().all(|it| logs[0].contains(it)),
+            "seed {}: the logs are {logs:?} and {aside:?} is set aside, but {:?} were \
+             acknowledged and not erased",
+            self.fixture.seed,
+            self.acknowledged
+        );
+    }
+
+    fn pause_and_write(&mut self) {
+        let pause_ms = [0, 200, 4_000, 12_000][self.fixture.random_index(4)];
+        self.fixture.run_for_ms(pause_ms);
+        if pause_ms == 0 {
+            return;
+        }
+        self.next_number += 1;
+        let was_healthy = health::is_healthy(&mut self.fixture);
+        let is_acknowledged = try_write(&mut self.fixture, self.next_number);
+        if is_acknowledged {
+            self.acknowledged.push(self.next_number);
+        }
+        if was_healthy {
+            let safe = self.acknowledged.iter().copied();
+            let safe = Vec::from_iter(safe.filter(|it| Some(*it) > self.at_risk_until));
+            health::check_claim(&mut self.fixture, is_acknowledged, &safe);
+        }
+    }
+
+    fn one_in(&mut self, count: usize) -> bool {
+        self.fixture.random_index(count) == 0
+    }
+
+    fn random_order(&mut self) -> Vec<usize> {
+        let members = self.fixture.cluster.len();
+        self.fixture.random_order(members)
+    }
+}
+
+#[test]
+fn surviving_records_outlast_random_mistakes() {
+    for (seed, setup) in seeds(3).flat_map(|seed| setups().map(move |it| (seed, it))) {
+        let mut history = History::start(seed, setup);
+        for _ in 0..ROUNDS {
+            history.run_round();
+        }
+    }
+}
