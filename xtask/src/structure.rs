@@ -11,13 +11,14 @@ const BROKER_SOURCES: &str = "crates/broker/broker/src/";
 
 /// Broker files that may look up topics directly in the metadata image. None of them is a request
 /// handler. All other files must use `access::Topics`, so a new handler is checked by default.
-const DIRECT_TOPIC_LOOKUPS: [&str; 12] = [
+const DIRECT_TOPIC_LOOKUPS: [&str; 13] = [
     "api/access.rs",
     "coordinator/runtime.rs",
     "discovery/leader_queries/mod.rs",
     "discovery/topic_creation/mod.rs",
     "groups/cluster_snapshot.rs",
     "groups/regex_resolution.rs",
+    "groups/rollback_limits.rs",
     "share/calls.rs",
     "share/client.rs",
     "share/delivery/dead_letters.rs",

@@ -115,8 +115,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
                 name: "a recovery trusts the high watermark of a new catalogue leader",
                 edits: &[edit(
                     "broker/replicas/src/tiering/catalogue.rs",
-                    "let peers = (shard.leader(",
-                    "if MUTATED { return Ok(()); } let peers = (shard.leader(",
+                    "let query = OffsetQuery {",
+                    "if MUTATED { return Ok(()); } let query = OffsetQuery {",
                 )],
             },
             Mutant {

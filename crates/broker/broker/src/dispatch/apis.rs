@@ -149,7 +149,11 @@ pub(crate) const APIS: &[Api] = &[
     api!(ListOffsets, here list_offsets::list_offsets, [shared, replicas]),
     api!(Metadata, here metadata::metadata, [discovery]),
     api!(OffsetCommit, here offset_commit::offset_commit, [shared, group_coordinator]),
-    api!(OffsetFetch, here offset_fetch::offset_fetch, [shared, group_coordinator, rollback_limits]),
+    api!(
+        OffsetFetch,
+        here offset_fetch::offset_fetch,
+        [shared, group_coordinator, rollback_limits]
+    ),
     api!(
         FindCoordinator,
         here find_coordinator::find_coordinator,
