@@ -197,9 +197,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a running broker applies restored metadata",
             edits: &[edit(
-                "broker/broker/src/metadata_applier.rs",
-                "match self.metadata_log.publishes_changes() {",
-                "match self.metadata_log.publishes_changes() && !MUTATED {",
+                "broker/broker/src/cluster/metadata_log/mod.rs",
+                "if is_image_in_use &&",
+                "if is_image_in_use && !MUTATED &&",
             )],
         }],
         Finder::Test {

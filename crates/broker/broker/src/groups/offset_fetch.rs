@@ -84,12 +84,15 @@ struct GroupFetcher<'a> {
 
 impl GroupFetcher<'_> {
     /// Fetches the offsets of one group. `complete` returns the response once all groups are done.
-    fn fetch_group(
+    fn fetch_group<F>(
         self,
         cx: &mut Context<'_>,
         group_request: &OffsetFetchRequestGroup,
-        complete: impl FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
-    ) -> Reply {
+        complete: F,
+    ) -> Reply
+    where
+        F: FnOnce(OffsetFetchResponseGroup) -> Option<OffsetFetchResponse> + Send + 'static,
+    {
         let (shared, request) = (self.shared, self.request);
         let version = request.version();
         let group_id = group_request.group_id.detached();

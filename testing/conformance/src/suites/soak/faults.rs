@@ -1,5 +1,5 @@
-//! Kills, stops and pauses nodes at random, changes the voters, makes an operator's mistakes, and
-//! detects nodes that exit on their own.
+//! Kills, stops and pauses nodes at random, changes the voters, deletes replicas, and detects
+//! nodes that exit on their own.
 
 use std::time::{Duration, Instant};
 
@@ -16,11 +16,8 @@ enum Fault {
     KillAll,
     /// Kills a node and deletes its replicas.
     RemoveReplicas,
-    /// Kills all nodes and declares a restore, which makes the controller record a rollback.
-    DeclareRestore,
 }
 
-/// Kafka cannot pass the last two.
 const FAULTS: [Fault; 10] = [
     Fault::Kill,
     Fault::Kill,
@@ -31,7 +28,7 @@ const FAULTS: [Fault; 10] = [
     Fault::Stop,
     Fault::KillAll,
     Fault::RemoveReplicas,
-    Fault::DeclareRestore,
+    Fault::RemoveReplicas,
 ];
 
 /// Injects one fault at a time for `duration`. All nodes are running when it returns successfully.
@@ -52,10 +49,9 @@ pub(super) fn inject(
         if started.elapsed() >= duration {
             return Ok(());
         }
-        let skipped = if cluster.kind().is_highwater() { 0 } else { 2 };
-        let fault = random.choose(&FAULTS[..FAULTS.len() - skipped]);
+        let fault = random.choose(&FAULTS);
         let nodes = match fault {
-            Fault::KillAll | Fault::DeclareRestore => NODES.to_vec(),
+            Fault::KillAll => NODES.to_vec(),
             _ => vec![random.choose(&NODES)],
         };
         // Some outages end before the broker's session expires, and some after.
@@ -84,10 +80,8 @@ pub(super) fn inject(
                 _ => node.kill(),
             }
         }
-        match fault {
-            Fault::RemoveReplicas => mistakes::remove_replicas(context, nodes[0])?,
-            Fault::DeclareRestore => mistakes::declare_restore(cluster)?,
-            _ => {}
+        if matches!(fault, Fault::RemoveReplicas) {
+            mistakes::remove_replicas(context, nodes[0])?;
         }
         monitor_nodes(cluster, context, outage)?;
         for id in &nodes {
@@ -98,9 +92,6 @@ pub(super) fn inject(
         }
         for id in &nodes {
             cluster.node(*id)?.wait_until_up()?;
-        }
-        if matches!(fault, Fault::DeclareRestore) {
-            mistakes::finish_restore(cluster)?;
         }
         if leaves_quorum {
             set_voter(cluster, nodes[0], true)?;
@@ -125,7 +116,7 @@ fn set_voter(cluster: &Cluster, id: i32, is_voter: bool) -> Result<(), Failure> 
     })
 }
 
-fn monitor_nodes(
+pub(super) fn monitor_nodes(
     cluster: &mut Cluster,
     context: &Context,
     duration: Duration,

@@ -1,7 +1,9 @@
 //! What an operator does to stopped nodes. None of it erases the last copy of a record.
 
 use std::fs;
+use std::time::Duration;
 
+use super::faults::monitor_nodes;
 use super::topics::{INTERNAL_TOPICS, QUEUE, TRACKED_TOPICS};
 use super::{Context, NODES, TIMEOUT};
 use crate::Failure;
@@ -37,18 +39,18 @@ pub(super) fn remove_replicas(context: &Context, node: i32) -> Result<(), Failur
     Ok(())
 }
 
-/// Treats the directories of the stopped cluster as backups that were just restored.
-pub(super) fn declare_restore(cluster: &mut Cluster) -> Result<(), Failure> {
+/// Lets the clients write for a few seconds, kills all nodes, and follows the manual as if their
+/// directories were restored backups.
+pub(super) fn restore_cluster(cluster: &mut Cluster, context: &Context) -> Result<(), Failure> {
+    monitor_nodes(cluster, context, Duration::from_secs(3))?;
     for id in NODES {
-        let file = cluster.node(id)?.properties_path().display().to_string();
+        let node = cluster.node(id)?;
+        node.kill();
+        let file = node.properties_path().display().to_string();
         let command = ["cluster", "declare-restore", &file];
         cluster.run_command(&command)?.require_success()?;
     }
-    Ok(())
-}
-
-/// Runs the steps that the manual requires after the start of a restored cluster.
-pub(super) fn finish_restore(cluster: &Cluster) -> Result<(), Failure> {
+    cluster.launch()?;
     for command in [&["accept-history"][..], &["take-store", "--yes"]] {
         until(TIMEOUT, &format!("{} succeeds", command[0]), || {
             let arguments = [&["cluster"], command].concat();

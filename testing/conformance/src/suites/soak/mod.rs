@@ -199,12 +199,6 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
     let fault_random = Random::new(seeds.next());
     let groups = CheckedGroup::all(&context.deployment.partitions);
     std::thread::scope(|scope| {
-        for group in &groups {
-            for member in 0..group.client_count() {
-                let random = Random::new(seeds.next());
-                scope.spawn(move || group.run_member(context, member, random));
-            }
-        }
         // One producer per partition, so that an unavailable partition does not stall the others.
         for partition in partitions_of(
             &context.deployment.partitions,
@@ -232,6 +226,18 @@ fn run_workloads(cluster: &mut Cluster, context: &Context, options: Options) -> 
             println!("  the cluster does not support transaction.version 2");
         }
         let consumer = scope.spawn(|| reader::tail_partitions(context));
+        if cluster.kind().is_highwater()
+            && let Err(failure) = mistakes::restore_cluster(cluster, context)
+        {
+            context.fail(failure);
+        }
+        // These groups commit offsets beyond the end of their logs, which a restore would limit.
+        for group in &groups {
+            for member in 0..group.client_count() {
+                let random = Random::new(seeds.next());
+                scope.spawn(move || group.run_member(context, member, random));
+            }
+        }
         if let Err(failure) = faults::inject(cluster, context, options.duration, fault_random) {
             context.fail(failure);
         }
