@@ -6,6 +6,7 @@ mod controller_epoch;
 pub(crate) mod departures;
 mod expected_ends;
 mod export;
+mod generation;
 mod handle;
 pub(crate) mod history;
 pub(crate) mod identity;
@@ -47,6 +48,7 @@ use crate::names::{
 };
 use crate::text_files;
 use expected_ends::ExpectedEndOffsets;
+use generation::Generation;
 use identity::Identity;
 use new_logs::NewLogs;
 use strays::StrayDirectories;
@@ -67,6 +69,7 @@ pub struct LogDirectory {
     pending_registration: Option<String>,
     listed_directories: Vec<ListedDirectory>,
     expected_ends: ExpectedEndOffsets,
+    generation: Generation,
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
     boot_id: Option<String>,
@@ -115,7 +118,22 @@ impl LogDirectory {
         let identity =
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
-        let restart = Restart::detect(&*disk, path, boot.as_deref(), identity.is_new)?;
+        let mut generation = Generation::load(&entries);
+        let has_checkpoint = entries.iter().any(|it| it.name == RECOVERY_POINTS);
+        let known = if identity.is_new {
+            Some(Restart::New)
+        } else if generation.is_mixed(has_checkpoint) {
+            warnings.push(format!(
+                "files in {} were replaced or deleted since it was last used: its logs may be \
+                 outdated, and count as incomplete",
+                path.display()
+            ));
+            Some(Restart::Unclean)
+        } else {
+            None
+        };
+        let restart = Restart::detect(&*disk, path, boot.as_deref(), known)?;
+        generation.advance(&*disk, path, has_checkpoint)?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
 
@@ -155,6 +173,7 @@ impl LogDirectory {
             pending_registration: registration,
             listed_directories: listed,
             expected_ends,
+            generation,
             warnings,
             boot_id: boot,
             _lock: lock,
@@ -410,7 +429,7 @@ impl LogDirectory {
     ///
     /// Returns `false` and writes no marker if a log was never recovered or was not closed with
     /// [`PartitionLog::close_clean`]. The next start then runs recovery.
-    pub fn close_clean(self, broker_epoch: BrokerEpoch) -> Result<bool, LogError> {
+    pub fn close_clean(mut self, broker_epoch: BrokerEpoch) -> Result<bool, LogError> {
         self.environment.close();
         self.environment.checkpoints.end_periodic_writes();
         self.write_checkpoints()?;
@@ -424,7 +443,13 @@ impl LogDirectory {
                 BrokerEpoch::NONE => self.restart.broker_epoch(),
                 epoch => epoch,
             };
-            restart::write_clean_shutdown_marker(self.disk(), self.path(), epoch)?;
+            let (disk, path) = (
+                &**self.environment.file_cache.disk(),
+                &self.environment.path,
+            );
+            let has_checkpoint = disk.exists(&path.join(RECOVERY_POINTS));
+            self.generation.advance(disk, path, has_checkpoint)?;
+            restart::write_clean_shutdown_marker(disk, path, epoch)?;
         }
         Ok(clean)
     }

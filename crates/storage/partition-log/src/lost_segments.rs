@@ -74,7 +74,12 @@ impl PartitionLog {
         } else if start < first && !self.has_remote_marker {
             // Kafka and earlier releases delete segments without moving the marker.
             let is_unmarked = |base: &Offset| (self.marked_start..first).contains(base);
-            if !listing.deleted_segments.iter().any(is_unmarked) {
+            let renamed = listing.deleted_segments.iter().copied().filter(is_unmarked);
+            if let Some(last_deleted) = renamed.max() {
+                // Segments are deleted in order, so that does not explain a later one.
+                let later = listing.missing_listed_segments.range(last_deleted..);
+                lost = (self.find_lost_prefix(&later.copied().collect(), start)).or(lost);
+            } else {
                 // Kafka checkpoints only a start offset above its first segment's base offset.
                 let oldest = match self.read_epoch_checkpoint()? {
                     Some(epochs) => epochs.earliest().map(|it| it.start_offset),

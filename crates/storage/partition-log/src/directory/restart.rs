@@ -54,22 +54,22 @@ impl Restart {
     }
 
     /// Reads both markers, then writes the running marker and removes the clean shutdown marker.
+    /// A `known` kind of restart overrides the markers.
     pub(super) fn detect(
         disk: &dyn Disk,
         path: &Path,
         boot: Option<&str>,
-        is_new: bool,
+        known: Option<Self>,
     ) -> Result<Self, LogError> {
         let clean = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))?;
         let running = read_if_present(disk, &path.join(RUNNING_MARKER))?;
-        let restart = match (clean, running) {
-            _ if is_new => Self::New,
+        let restart = known.unwrap_or_else(|| match (clean, running) {
             (Some(marker), _) => Self::Clean {
                 broker_epoch: parse_clean_shutdown_marker(&marker),
             },
             (None, Some(marker)) => parse_running_marker(&String::from_utf8_lossy(&marker), boot),
             (None, None) => Self::Unclean,
-        };
+        });
         // Write the running marker first. If a crash leaves both markers, the clean one is still
         // correct. After an unclean shutdown, omit the boot ID, so that a crash before the logs are
         // recovered does not count as a warm restart.

@@ -126,6 +126,18 @@ fn interrupted_segment_deletion_is_not_reported_as_loss() {
 }
 
 #[test]
+fn segment_after_deleted_one_is_lost_with_its_start_marker() {
+    let mut fixture = flushed_log(40);
+    let bases = segment_bases(&fixture);
+    fixture.close_clean();
+    let (from, to) = (segment_path(0, "log"), segment_path(0, "log.deleted"));
+    fixture.disk.rename(&from, &to).unwrap();
+    remove_files(&fixture, &format!("{:020}", bases[1]));
+    fixture.open();
+    assert_eq!(fixture.log().log_start_offset(), Offset(bases[1]));
+}
+
+#[test]
 fn lost_directory_is_reported_once() {
     let mut fixture = flushed_log(40);
     fixture.close_clean();
