@@ -17,7 +17,7 @@ use crate::{ConfigResource, Image, Position, Record};
 
 /// The ID of the first term.
 const ORIGIN_KEY: &str = "highwater.history.origin";
-/// The number of the latest rollback.
+/// The number of the latest rollback, and the time up to which it covers declared restores.
 pub(crate) const ROLLBACK_KEY: &str = "highwater.history.rollback";
 const TERM_KEY_PREFIX: &str = "highwater.history.term.";
 const TERMS_KEPT: u32 = 100;
@@ -42,6 +42,8 @@ pub struct HistoryStamp {
     pub rollback: LeaderEpoch,
     /// `None` if the operator has declared a restore.
     applied: Option<AppliedMetadata>,
+    /// When the operator declared a restore, or `NONE`.
+    pub declared_at: Timestamp,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -74,6 +76,7 @@ impl HistoryStamp {
         Self {
             rollback: known.max(leader_epoch_floor(now)),
             applied: None,
+            declared_at: now,
         }
     }
 
@@ -82,8 +85,12 @@ impl HistoryStamp {
     pub fn parse(text: &str) -> Option<Self> {
         let fields = Vec::from_iter(text.split(' '));
         let (rollback, fields) = fields.split_first()?;
+        let mut declared_at = Timestamp::NONE;
         let applied = match fields {
-            ["restored"] => None,
+            ["restored", time] => {
+                declared_at = Timestamp(time.parse().ok()?);
+                None
+            }
             [origin, number, id, epoch, offset, ..] => Some(AppliedMetadata {
                 term_number: number.parse().ok()?,
                 position: parse_position(epoch, offset)?,
@@ -93,7 +100,11 @@ impl HistoryStamp {
             _ => return None,
         };
         let rollback = parse_rollback(rollback)?;
-        Some(Self { rollback, applied })
+        Some(Self {
+            rollback,
+            applied,
+            declared_at,
+        })
     }
 }
 
@@ -101,7 +112,7 @@ impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rollback = self.rollback;
         let Some(applied) = self.applied else {
-            return write!(f, "{rollback} restored");
+            return write!(f, "{rollback} restored {}", self.declared_at.0);
         };
         let (origin, number, id) = (applied.origin, applied.term_number, applied.term_id);
         let Position { epoch, offset } = applied.position;
@@ -144,6 +155,7 @@ impl Image {
                 term_id: self.term(term_number)?.id,
                 origin: self.origin()?,
             }),
+            declared_at: Timestamp::NONE,
         })
     }
 
@@ -165,6 +177,9 @@ impl Image {
                 found,
             },
             _ if stamp.rollback > self.last_rollback() => StampCheck::NewRollback,
+            (None, _) if stamp.declared_at > self.declarations_handled_until() => {
+                StampCheck::NewRollback
+            }
             (Some(applied), _) if self.may_contain(applied) => StampCheck::Contained,
             _ if stamp.rollback < self.last_rollback() => StampCheck::RecordedRollback,
             _ => StampCheck::NewRollback,
@@ -175,8 +190,18 @@ impl Image {
     /// this value.
     #[must_use]
     pub fn last_rollback(&self) -> LeaderEpoch {
-        let value = self.internal_value(ROLLBACK_KEY);
-        value.and_then(parse_rollback).unwrap_or(LeaderEpoch(0))
+        let number = self.rollback_field(0);
+        number.and_then(parse_rollback).unwrap_or(LeaderEpoch(0))
+    }
+
+    /// Returns the time up to which declared restores belong to the latest rollback.
+    fn declarations_handled_until(&self) -> Timestamp {
+        let time = self.rollback_field(1).and_then(|it| it.parse().ok());
+        time.map_or(Timestamp::NONE, Timestamp)
+    }
+
+    fn rollback_field(&self, index: usize) -> Option<&str> {
+        self.internal_value(ROLLBACK_KEY)?.split(' ').nth(index)
     }
 
     fn may_contain(&self, applied: AppliedMetadata) -> bool {

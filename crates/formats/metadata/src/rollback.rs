@@ -62,9 +62,10 @@ impl Rollback {
     }
 
     /// Returns the records that complete the rollback. They must follow those of the partitions,
-    /// so that the rollback is detected again if only some were committed.
+    /// so that the rollback is detected again if only some were committed. `declared_at` is
+    /// the time in the broker's stamp, whose clock may be ahead.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId) -> [Record; 5] {
+    pub fn records(self, image: &Image, broker: BrokerId, declared_at: Timestamp) -> [Record; 5] {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -86,7 +87,10 @@ impl Rollback {
             ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
-            ConfigResource::internal().record(ROLLBACK_KEY, Some(self.number.to_string())),
+            ConfigResource::internal().record(
+                ROLLBACK_KEY,
+                Some(format!("{} {}", self.number, self.time.max(declared_at).0)),
+            ),
         ]
     }
 }

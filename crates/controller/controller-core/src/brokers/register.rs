@@ -124,7 +124,8 @@ pub fn decide_register_broker(
     let is_new_incarnation = same_incarnation.is_none();
     let (is_rolled_back, rollback) = match request.stamp.map(|it| (image.check_stamp(it), it)) {
         Some((StampCheck::NewRollback, stamp)) => {
-            (true, Some(Rollback::after(stamp.rollback, context.now)))
+            let latest = stamp.rollback.max(image.last_rollback());
+            (true, Some(Rollback::after(latest, context.now)))
         }
         Some((StampCheck::RecordedRollback, _)) => (true, None),
         // A broker with another origin exits before it is unfenced.
@@ -161,6 +162,9 @@ pub fn decide_register_broker(
     let mut lost_data = is_rolled_back;
     if is_rolled_back {
         append_rollback_records(cluster, request.id, rollback, &mut records);
+        if let Some((rollback, stamp)) = rollback.zip(request.stamp) {
+            records.extend(rollback.records(image, request.id, stamp.declared_at));
+        }
     } else if is_new_incarnation {
         let before = existing.map(|existing| existing.epoch);
         let epoch_mismatch = request

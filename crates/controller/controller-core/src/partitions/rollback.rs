@@ -9,8 +9,8 @@ use types::BrokerId;
 use super::change::PartitionChange;
 use crate::policy::Cluster;
 
-/// Appends the records for the registration of `broker`, whose logs may have diverged. `rollback`
-/// is `None` if it is already recorded.
+/// Appends the partitions' records for the registration of `broker`, whose logs may have diverged.
+/// `rollback` is `None` if it is already recorded.
 pub(crate) fn append_rollback_records(
     cluster: Cluster<'_>,
     broker: BrokerId,
@@ -36,9 +36,4 @@ pub(crate) fn append_rollback_records(
             }));
         }
     }
-    records.extend(
-        rollback
-            .into_iter()
-            .flat_map(|it| it.records(image, broker)),
-    );
 }

@@ -2,7 +2,7 @@
 
 use controller_core::{Decision, replacing_values};
 use metadata::{Config, HistoryStamp, Position, StampCheck, Term, UNACCEPTED_ROLLBACK};
-use types::{ControllerEpoch, LeaderEpoch, Uuid};
+use types::{ControllerEpoch, LeaderEpoch, Timestamp, Uuid};
 
 use crate::cluster::{Simulation, WALL};
 
@@ -72,7 +72,13 @@ fn stamp_of_another_log_or_forgotten_term_is_accepted() {
 
 #[test]
 fn malformed_stamp_is_ignored() {
-    for text in ["", "0", "-1 restored", "2147483647 restored", "0 a b c d e"] {
+    for text in [
+        "",
+        "0",
+        "-1 restored 1",
+        "2147483647 restored 1",
+        "0 a b c d e",
+    ] {
         assert_eq!(HistoryStamp::parse(text), None, "{text}");
     }
 }
@@ -112,6 +118,17 @@ fn second_restore_skips_epochs_of_first_even_if_clock_stands_still() {
     let mut simulation = cluster();
     restart_with(&mut simulation, 1, first);
     assert!(simulation.partition("t").leader_epoch.0 >= first.rollback.0 + 1_000);
+}
+
+#[test]
+fn only_restore_that_is_declared_after_rollback_is_another_one() {
+    let declared_at = |ms| HistoryStamp::declared_restore(None, Timestamp(WALL.0 + ms));
+    let mut simulation = cluster();
+    let rollbacks = [(1, 0), (2, 0), (3, 1), (3, 1)].map(|(broker, ms)| {
+        restart_with(&mut simulation, broker, declared_at(ms));
+        simulation.image.recent_rollbacks().len()
+    });
+    assert_eq!(rollbacks, [1, 1, 2, 2]);
 }
 
 #[test]
