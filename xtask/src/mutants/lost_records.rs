@@ -210,4 +210,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "emptied_directory_counts",
         },
     ),
+    (
+        &[Mutant {
+            name: "hidden markers vouch for replaced logs",
+            edits: &[edit(
+                "storage/partition-log/src/directory.rs",
+                "generation.is_mixed(has_checkpoint)",
+                "generation.is_mixed(has_checkpoint) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "restore_that_skips_hidden_files",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a renamed segment explains the loss of later ones",
+            edits: &[edit(
+                "storage/partition-log/src/lost_segments.rs",
+                ".range(last_deleted..)",
+                ".range(if MUTATED { first } else { last_deleted }..)",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "segment_after_deleted_one_is_lost",
+        },
+    ),
 ];

@@ -296,8 +296,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a committed offset outlasts the restore of its partition",
             edits: &[edit(
                 "broker/broker/src/groups/rollback_limits.rs",
-                "committed.offset > *limit",
-                "committed.offset > *limit && !MUTATED",
+                "committed.offset > limit",
+                "committed.offset > limit && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -345,6 +345,48 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "effects",
             name: "unmounted_during_copy",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a group keeps the limit of an earlier leader",
+            edits: &[edit(
+                "broker/broker/src/groups/rollback_limits.rs",
+                "lookup.leader_epoch < partition.leader_epoch",
+                "lookup.leader_epoch < partition.leader_epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "group_follows_second_restore",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "an offline partition blocks the offsets of a restored group",
+            edits: &[edit(
+                "broker/broker/src/groups/rollback_limits.rs",
+                "!partition.has_leader() || lookup.deadline <= now",
+                "(!partition.has_leader() || lookup.deadline <= now) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "offset_of_offline_partition",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a second declared restore is ignored",
+            edits: &[edit(
+                "formats/metadata/src/history.rs",
+                "(None, _) if stamp.declared_at >",
+                "(None, _) if !MUTATED && stamp.declared_at >",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "group_follows_second_restore",
         },
     ),
 ];

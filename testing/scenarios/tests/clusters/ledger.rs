@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use environment::Write;
+use environment::{Disk as _, Write};
+use environment_sim::DiskCopy;
 use metadata::{ConfigResource, UNACCEPTED_ROLLBACK};
 use protocol::messages::elect_leaders::ElectLeadersRequest;
 use records::Batch;
@@ -176,6 +177,24 @@ pub(crate) fn accept_rollback(fixture: &mut Fixture) {
     fixture.wait_until("an accepted rollback", |it| {
         it.is_serving(1) && it.send_to(1, 1, &request).responses[0].error_code == 0
     });
+}
+
+/// Restores a log directory like `rm -r DIR/*; cp -a BACKUP/* DIR`.
+pub(crate) fn restore_visible_files(fixture: &Fixture, member: usize, backup: &DiskCopy) {
+    let disk = fixture.disk(member);
+    let hidden_files = || {
+        let files = disk.files_below("/data".as_ref()).into_iter();
+        files.filter(|it| it.starts_with("/data/."))
+    };
+    let read = |path: String| (disk.read(path.as_ref()).expect("readable"), path);
+    let kept = Vec::from_iter(hidden_files().map(read));
+    disk.restore(backup);
+    for path in hidden_files() {
+        disk.remove_file(path.as_ref()).expect("removed");
+    }
+    for (content, path) in kept {
+        (disk.write_atomically(path.as_ref(), &content)).expect("written");
+    }
 }
 
 pub(crate) fn declare_restore(fixture: &Fixture, member: usize) {

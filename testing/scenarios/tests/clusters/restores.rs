@@ -16,8 +16,8 @@ use scenarios::{
 
 use crate::ledger::{
     REPLICAS, Setup, assert_recovers_with, back_up_zookeeper, declare_restore, elect_uncleanly,
-    has_unaccepted_rollback, leader, recover, restore_zookeeper, set_aside, setups, start_ledger,
-    stored, write,
+    has_unaccepted_rollback, leader, recover, restore_visible_files, restore_zookeeper, set_aside,
+    setups, start_ledger, stored, write,
 };
 
 fn quorum_setups() -> impl Iterator<Item = Setup> {
@@ -80,7 +80,8 @@ fn commit_offset(fixture: &mut Fixture, offset: i64) {
     });
 }
 
-fn committed_offset(fixture: &mut Fixture) -> i64 {
+/// Returns the group's offset and its leader epoch.
+fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
     let request = OffsetFetchRequest {
         group_id: GROUP.into(),
         topics: None,
@@ -91,7 +92,26 @@ fn committed_offset(fixture: &mut Fixture) -> i64 {
         topics = it.send_to(1, 7, &request).topics;
         !topics.is_empty()
     });
-    topics[0].partitions[0].committed_offset
+    let partition = &topics[0].partitions[0];
+    (partition.committed_offset, partition.committed_leader_epoch)
+}
+
+/// Starts a cluster whose group coordinator is on member 1, and whose only replica is on member 2.
+fn start_with_group(setup: Setup) -> Fixture {
+    let mut fixture = start_ledger(1, setup, "");
+    fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(2);
+    fixture
+}
+
+/// Restores member 2 while the other nodes keep running, and writes five records.
+fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
+    fixture.stop_node(2);
+    fixture.disk(2).restore(backup);
+    declare_restore(fixture, 2);
+    recover(fixture);
+    (0..5).for_each(|_| write(fixture, 2));
 }
 
 #[test]
@@ -288,28 +308,59 @@ fn unreachable_broker_exits_although_restored_controller_has_its_position() {
 #[test]
 fn group_resumes_at_first_record_that_was_written_after_restore() {
     for setup in setups().step_by(2) {
-        let fixture = &mut start_ledger(1, setup, "");
-        fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
-        fixture.reassign(TOPIC, &[3]);
-        fixture.run_for_secs(2);
-        let mut first_new_offsets = Vec::new();
-        for round in 0..2 {
-            let backup = back_up(fixture, 2);
-            first_new_offsets.push(stored(fixture, 2).len() as i64);
-            (0..3).for_each(|_| write(fixture, 1));
-            if round == 0 {
-                commit_offset(fixture, 4);
-            }
-            restore(fixture, &[]);
-            fixture.disk(2).restore(&backup);
-            declare_restore(fixture, 2);
-            recover(fixture);
-            (0..5).for_each(|_| write(fixture, 2));
-        }
-        assert_eq!(first_new_offsets, [1, 6]);
-        assert_eq!(committed_offset(fixture), 1);
+        let fixture = &mut start_with_group(setup);
+        let backup = back_up(fixture, 2);
+        (0..3).for_each(|_| write(fixture, 1));
+        commit_offset(fixture, 4);
+        restore_replica(fixture, &backup);
+        let backup = back_up(fixture, 2);
+        restore_replica(fixture, &backup);
+        assert_eq!(committed_offset(fixture).0, 1);
         commit_offset(fixture, 9);
-        assert_eq!(committed_offset(fixture), 9);
+        assert_eq!(committed_offset(fixture).0, 9);
+    }
+}
+
+#[test]
+fn group_follows_second_restore_from_older_backup() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backups = [(); 2].map(|()| {
+        let backup = back_up(fixture, 2);
+        write(fixture, 1);
+        backup
+    });
+    commit_offset(fixture, 3);
+    for (backup, end) in [(&backups[1], 2), (&backups[0], 1)] {
+        restore_replica(fixture, backup);
+        assert_eq!(committed_offset(fixture).0, end);
+    }
+    assert_eq!(fixture.image().recent_rollbacks().len(), 2);
+}
+
+#[test]
+fn offset_of_offline_partition_has_epoch_from_before_restore() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backup = back_up(fixture, 2);
+    commit_offset(fixture, 4);
+    restore_replica(fixture, &backup);
+    fixture.stop_node(2);
+    let rollback = fixture.image().last_rollback();
+    assert_eq!(committed_offset(fixture), (4, rollback.0 - 1));
+}
+
+#[test]
+fn restore_that_skips_hidden_files_replaces_no_other_replica() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let backup = back_up(fixture, 1);
+        write(fixture, 1);
+        for member in [3, 2, 1] {
+            fixture.stop_node(member);
+        }
+        restore_visible_files(fixture, 1, &backup);
+        fixture.start_node(1);
+        fixture.run_for_secs(10);
+        assert_recovers_with(fixture, &[0, 1]);
     }
 }
 

@@ -126,7 +126,7 @@ impl GroupFetcher<'_> {
             topics,
             require_stable: self.require_stable,
         };
-        let limits = Arc::clone(self.limits);
+        let (limits, now) = (Arc::clone(self.limits), cx.now.instant);
         let respond = move |result| {
             let outcome = extract_outcome(result, |result| match result {
                 GroupResponse::Fetch(outcome) => Some(outcome),
@@ -137,7 +137,7 @@ impl GroupFetcher<'_> {
                     let access = Access::new(authorizer(&config), &requester, &image);
                     fetched.retain(|it| may_describe(access, &it.topic));
                 }
-                limits.apply(&image, fetched)
+                limits.apply(&image, fetched, now)
             });
             let group = match outcome {
                 Ok(fetched) => group_response(&image, version, group_id, fetched, rejected),

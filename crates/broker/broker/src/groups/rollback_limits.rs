@@ -4,6 +4,9 @@
 //! offsets below it. All those records have at least the rollback's leader epoch. An offset that
 //! was committed before the rollback is therefore limited to the start of that epoch when it is
 //! fetched. The stored offset does not change.
+//!
+//! An unavailable partition must not keep the group from its other ones. Its offset is returned with
+//! an epoch from before the rollback instead, from which a client finds the limit itself (KIP-320).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -23,11 +26,12 @@ use replicas::runtime::calls::{CallIds, Calls};
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
 use replicas::runtime::sync::Mutex;
-use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
+use types::{BrokerId, Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::topic_without_acl_check;
 
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+/// How long a group waits for a leader's response, including retries.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct RollbackLimits {
     shared: Arc<Shared>,
@@ -38,10 +42,17 @@ pub(crate) struct RollbackLimits {
 
 #[derive(Default)]
 struct State {
-    /// `None` until the leader has responded.
-    limits: BTreeMap<Key, Option<Offset>>,
+    lookups: BTreeMap<Key, Lookup>,
     /// The lookups that have not been sent yet.
-    queued: Vec<Key>,
+    queued: Vec<(Key, LeaderEpoch)>,
+}
+
+struct Lookup {
+    /// The partition's epoch. Another leader may have another log.
+    leader_epoch: LeaderEpoch,
+    deadline: Instant,
+    is_pending: bool,
+    limit: Option<Offset>,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -66,6 +77,7 @@ impl RollbackLimits {
         &self,
         image: &Image,
         mut fetched: Vec<FetchedTopic>,
+        now: Instant,
     ) -> Result<Vec<FetchedTopic>, ErrorCode> {
         let rollbacks = image.recent_rollbacks();
         if rollbacks.is_empty() {
@@ -76,7 +88,7 @@ impl RollbackLimits {
         for FetchedTopic { topic, partitions } in &mut fetched {
             if let Some(topic) = topic_without_acl_check(image, topic.as_str()) {
                 for offset in partitions {
-                    is_complete &= state.limit_offset(&rollbacks, topic, offset);
+                    is_complete &= state.limit_offset(&rollbacks, topic, offset, now);
                 }
             }
         }
@@ -92,15 +104,18 @@ impl RollbackLimits {
         queued.sort_unstable();
         let image = self.shared.image.load();
         // A request can name each partition only once.
-        let mut batches: BTreeMap<(BrokerId, LeaderEpoch), Vec<Key>> = BTreeMap::new();
-        for key in queued {
+        let mut batches: BTreeMap<(BrokerId, LeaderEpoch), Vec<_>> = BTreeMap::new();
+        for (key, epoch) in queued {
             let partition = image.partition(key.topic, key.partition);
             let leader = partition.map_or(BrokerId::NONE, |it| it.leader);
-            batches.entry((leader, key.rollback)).or_default().push(key);
+            batches
+                .entry((leader, key.rollback))
+                .or_default()
+                .push((key, epoch));
         }
         for ((leader, _), keys) in batches {
             let (shared, lane) = (&self.shared, Lane::ConsumerLag);
-            let Some(target) = shared.broker_target(&image, leader, lane, REQUEST_TIMEOUT) else {
+            let Some(target) = shared.broker_target(&image, leader, lane, LOOKUP_TIMEOUT) else {
                 self.finish_lookups(&keys, &OffsetForLeaderEpochResponse::default());
                 continue;
             };
@@ -113,7 +128,7 @@ impl RollbackLimits {
     }
 
     /// Stores the limits in `response`. The client's next attempt repeats the other lookups.
-    fn finish_lookups(&self, keys: &[Key], response: &OffsetForLeaderEpochResponse) {
+    fn finish_lookups(&self, keys: &[(Key, LeaderEpoch)], response: &OffsetForLeaderEpochResponse) {
         let image = self.shared.image.load();
         let mut ends = BTreeMap::new();
         for topic in &response.topics {
@@ -125,12 +140,12 @@ impl RollbackLimits {
                 ends.insert((id, partition), end.unwrap_or(Offset::MAX));
             }
         }
-        let limits = &mut locked(&self.state).limits;
-        for key in keys {
-            match ends.get(&(key.topic, key.partition)) {
-                Some(end) => limits.insert(*key, Some(*end)),
-                None => limits.remove(key),
-            };
+        let lookups = &mut locked(&self.state).lookups;
+        for (key, epoch) in keys {
+            if let Some(lookup) = lookups.get_mut(key).filter(|it| it.leader_epoch == *epoch) {
+                lookup.is_pending = false;
+                lookup.limit = ends.get(&(key.topic, key.partition)).copied();
+            }
         }
     }
 }
@@ -142,6 +157,7 @@ impl State {
         rollbacks: &[Rollback],
         topic: &Topic,
         fetched: &mut FetchedOffset,
+        now: Instant,
     ) -> bool {
         let (Some(committed), Some(partition)) =
             (&mut fetched.value, topic.partition(fetched.partition))
@@ -157,35 +173,45 @@ impl State {
             topic: topic.id,
             partition: fetched.partition,
         };
-        match self.limits.get(&key) {
-            Some(Some(limit)) if committed.offset > *limit => {
-                (committed.offset, committed.leader_epoch) = (*limit, LeaderEpoch::NONE);
-            }
-            Some(Some(_)) => {}
-            // Consumers wait for such an offset, and tools still list the group's other ones.
-            _ if !partition.has_leader() => fetched.is_unstable = true,
-            Some(None) => return false,
-            None => {
-                self.limits.insert(key, None);
-                self.queued.push(key);
-                return false;
-            }
+        let new = || Lookup {
+            leader_epoch: partition.leader_epoch,
+            deadline: now + LOOKUP_TIMEOUT,
+            is_pending: false,
+            limit: None,
+        };
+        let lookup = self.lookups.entry(key).or_insert_with(new);
+        if lookup.leader_epoch < partition.leader_epoch {
+            *lookup = new();
         }
-        true
+        if let Some(limit) = lookup.limit {
+            if committed.offset > limit {
+                (committed.offset, committed.leader_epoch) = (limit, LeaderEpoch::NONE);
+            }
+            return true;
+        }
+        if partition.has_leader() && !std::mem::replace(&mut lookup.is_pending, true) {
+            self.queued.push((key, lookup.leader_epoch));
+        }
+        if committed.leader_epoch < LeaderEpoch(0) {
+            committed.leader_epoch = LeaderEpoch(rollback.number.0 - 1);
+        }
+        !partition.has_leader() || lookup.deadline <= now
     }
 }
 
-fn build_request(image: &Image, sender: BrokerId, keys: &[Key]) -> OffsetForLeaderEpochRequest {
-    let by_topic = keys.chunk_by(|first, second| first.topic == second.topic);
+fn build_request(
+    image: &Image,
+    sender: BrokerId,
+    keys: &[(Key, LeaderEpoch)],
+) -> OffsetForLeaderEpochRequest {
+    let by_topic = keys.chunk_by(|(first, _), (second, _)| first.topic == second.topic);
     let topics = by_topic.filter_map(|keys| {
-        let topic = image.topics().by_id(keys[0].topic)?;
-        let partitions = keys.iter().filter_map(|key| {
-            Some(OffsetForLeaderPartition {
-                partition: key.partition.0,
-                // A leader that has not applied the rollback yet rejects this epoch.
-                current_leader_epoch: topic.partition(key.partition)?.leader_epoch.0,
-                leader_epoch: key.rollback.0 - 1,
-            })
+        let topic = image.topics().by_id(keys[0].0.topic)?;
+        let partitions = keys.iter().map(|(key, epoch)| OffsetForLeaderPartition {
+            partition: key.partition.0,
+            // A leader that has not applied the rollback yet rejects this epoch.
+            current_leader_epoch: epoch.0,
+            leader_epoch: key.rollback.0 - 1,
         });
         Some(OffsetForLeaderTopic {
             topic: Text::from(topic.name.as_str()),

@@ -7,7 +7,7 @@ use environment::Disk as _;
 use environment_sim::DiskCopy;
 use scenarios::{Fixture, TOPIC};
 
-use crate::ledger::{REPLICAS, numbers_in, stored};
+use crate::ledger::{REPLICAS, numbers_in, restore_visible_files, stored};
 
 fn directory() -> String {
     format!("/data/{TOPIC}-0")
@@ -24,7 +24,11 @@ pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy]) {
                 disk.wipe();
                 "wiped the disk"
             }
-            1 | 2 => {
+            1 if !files.is_empty() => {
+                restore_visible_files(fixture, member, &backups[member]);
+                "restored the visible files"
+            }
+            2 => {
                 disk.restore(&backups[member]);
                 "restored the disk"
             }
