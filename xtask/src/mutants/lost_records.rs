@@ -198,20 +198,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "an emptied directory counts as corrupt",
-            edits: &[edit(
-                "storage/partition-log/src/open.rs",
-                "if lost_log.is_some()",
-                "if lost_log.is_some() && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "logs",
-            name: "emptied_directory_counts",
-        },
-    ),
-    (
-        &[Mutant {
             name: "hidden markers vouch for replaced logs",
             edits: &[edit(
                 "storage/partition-log/src/directory.rs",
@@ -236,6 +222,62 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "segment_after_deleted_one_is_lost",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a replica leads with offsets whose records it has lost",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "|| log.config().tiered)",
+                "|| log.config().tiered) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "restored_partition_replaces",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a backup on another disk counts as complete",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "|| was_longer_elsewhere",
+                "|| was_longer_elsewhere && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "backup_on_other_disk",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "the log that replaces another topic's counts as complete",
+            edits: &[edit(
+                "storage/partition-log/src/directory.rs",
+                "|| is_replaced",
+                "|| is_replaced && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "foreign_log_replaces",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a log that grew after its clean shutdown counts as complete",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "|| has_grown",
+                "|| has_grown && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "foreign_log_replaces",
         },
     ),
 ];

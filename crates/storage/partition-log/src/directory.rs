@@ -377,8 +377,11 @@ impl LogDirectory {
         now: Now,
     ) -> Result<(PartitionLog, Recovery), LogError> {
         let mut stored_id = self.topic_id_of(partition)?;
+        let mut is_replaced = false;
         if let Some(expected) = topic_id.filter(|id| stored_id != Some(*id)) {
             if let Some(stored) = stored_id {
+                // Either the topic was created again, or another log has replaced its records.
+                is_replaced = self.expected_ends.take(partition) > Offset::ZERO;
                 self.mark_stray(partition, stored, StrayReason::Unassigned, now.wall)?;
             }
             self.handle().reinstate_stray(partition, expected)?;
@@ -395,9 +398,16 @@ impl LogDirectory {
         let lost_end = log.log_end_offset()..self.expected_ends.take(partition);
         if !lost_end.is_empty() {
             recovery.missing_offsets = Some(lost_end);
+        }
+        if recovery.missing_offsets.is_some() || is_replaced {
             log.record_lost_files()?;
         }
         Ok((log, recovery))
+    }
+
+    /// Returns the end that this directory's checkpoints have for a log that is opened elsewhere.
+    pub fn take_expected_end(&self, partition: &TopicPartition) -> Offset {
+        self.expected_ends.take(partition)
     }
 
     /// Discards the log end offsets that were read from the checkpoints at startup to detect lost

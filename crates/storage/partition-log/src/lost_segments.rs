@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use environment::Entry;
-use types::{Offset, Timestamp};
+use types::{Now, Offset, Timestamp};
 
 use crate::corruption::CorruptRange;
 use crate::error::LogError;
@@ -182,6 +182,24 @@ impl PartitionLog {
             }
         }
         Ok(())
+    }
+
+    /// Truncates the missing offsets at the end of the log, and records that files were lost.
+    /// Returns those offsets.
+    pub fn discard_lost_tail(&mut self, now: Now) -> Result<Option<Range<Offset>>, LogError> {
+        let end = self.log_end;
+        let mut start = end;
+        for range in self.corrupt_ranges.iter().rev() {
+            if range.offsets.end == start && range.bytes.is_empty() {
+                start = range.offsets.start;
+            }
+        }
+        if start == end {
+            return Ok(None);
+        }
+        self.record_lost_files()?;
+        self.truncate_to(start, now)?;
+        Ok(Some(start..end))
     }
 
     /// Prepares to repair the range of a lost segment. If `len` more bytes do not fit into the

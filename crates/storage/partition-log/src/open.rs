@@ -16,8 +16,8 @@ use crate::files::LogFiles;
 use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
 use crate::names::{
-    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, PARTITION_METADATA,
-    SEGMENT_LIST_FILE, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
+    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, SWAP_SUFFIX,
+    TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
@@ -73,16 +73,8 @@ impl PartitionLog {
         // A log that was closed cleanly earlier in this run needs no recovery either.
         let clean = restart.is_clean() && checkpointed.state == LogState::Unopened
             || checkpointed.state == LogState::Closed;
-        let mut recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
-        // An emptied directory counts as a missing one. So does that of a tiered log without
-        // segments, which can then continue after its remote records.
-        let has_topic_id = (listing.entries.iter()).any(|it| it.name == PARTITION_METADATA);
-        let is_emptied = log.segments.is_empty() && (log.config.tiered || !has_topic_id);
-        let lost_log =
-            Some(log.log_start..recovery_point).filter(|it| is_emptied && !it.is_empty());
-        if lost_log.is_some() {
-            recovery_point = log.log_start;
-        } else if log.segments.is_empty() && log.log_start < recovery_point {
+        let recovery_point = checkpointed.recovery_point.unwrap_or(Offset::ZERO);
+        if log.segments.is_empty() && log.log_start < recovery_point {
             // The repair writes the lost records to this segment.
             log.files.create(log.log_start, FileKind::Log)?;
             log.segments.push(Segment::new(log.log_start, now.wall));
@@ -105,8 +97,10 @@ impl PartitionLog {
                 ..log.recover(recovery_point, warm)?
             }
         };
-        recovery.missing_offsets = lost_prefix.or(lost_log);
-        if recovery.missing_offsets.is_some() {
+        recovery.missing_offsets = lost_prefix;
+        // A log that has grown since a clean shutdown was replaced by another one.
+        let has_grown = clean && (checkpointed.recovery_point).is_some_and(|it| it < log.log_end);
+        if recovery.missing_offsets.is_some() || has_grown {
             log.record_lost_files()?;
         }
         log.mark_lost_segments(&listing)?;

@@ -40,6 +40,7 @@ mod one_broker;
 mod one_partition;
 mod producing;
 mod replaced_disks;
+mod replaced_partitions;
 mod replication;
 mod restores;
 mod rolling_upgrade;

@@ -247,8 +247,10 @@ impl PartitionState {
             });
         };
         let last = self.log.epochs()?.latest();
-        // A restored cluster may have reused the epoch before it noticed the rollback.
-        let is_suspect = last.is_some_and(|it| it.epoch < self.settings.last_rollback);
+        // A restored cluster may have reused the epoch before it noticed the rollback, and replaced
+        // files may be those of another partition.
+        let is_suspect = self.log.has_lost_files()
+            || last.is_some_and(|it| it.epoch < self.settings.last_rollback);
         let last_batch_crc = match is_suspect && self.checked_leader != Some(leader) {
             true => self.log.batch_crc_before(offsets.log_end)?,
             false => None,

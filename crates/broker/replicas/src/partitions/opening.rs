@@ -231,8 +231,18 @@ fn open_log(
         return Err(LogError::Inconsistent(reason));
     };
     let config = Arc::clone(&new.settings.log);
-    let (mut log, recovery) = directory.open_log(name, Some(new.topic_id), config, now)?;
-    if location.may_lack_records {
+    let (mut log, mut recovery) = directory.open_log(name, Some(new.topic_id), config, now)?;
+    // Missing offsets would count in an election against the logs that have their records. Only a
+    // log without any other copy keeps them, so that they are not reused.
+    if (new.registration.replicas.len() > 1 || log.config().tiered)
+        && let Some(tail) = log.discard_lost_tail(now)?
+    {
+        recovery.corrupt_ranges = log.corrupt_ranges();
+        recovery.missing_offsets = Some(tail);
+    }
+    let mut others = directories.iter().flatten();
+    let was_longer_elsewhere = others.any(|it| it.take_expected_end(name) > log.log_end_offset());
+    if location.may_lack_records || was_longer_elsewhere {
         log.record_lost_files()?;
     }
     log_recovery(name, &recovery);

@@ -85,17 +85,6 @@ fn loss_of_second_segment_with_all_its_files_is_detected() {
 }
 
 #[test]
-fn emptied_directory_counts_as_missing() {
-    let mut fixture = flushed_log(40);
-    fixture.close_clean();
-    remove_files(&fixture, "");
-    fixture.open();
-    assert_eq!(fixture.recovery.corrupt_ranges, []);
-    assert!(fixture.log().has_lost_files());
-    assert_eq!(fixture.log().log_end_offset(), Offset::ZERO);
-}
-
-#[test]
 fn log_that_lost_all_segments_is_repaired() {
     let (mut fixture, mut intact) = (flushed_log(5), flushed_log(5));
     fixture.close_clean();

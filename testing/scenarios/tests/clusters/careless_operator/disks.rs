@@ -14,7 +14,7 @@ fn directory() -> String {
 }
 
 /// Wipes, restores or partly deletes the disks of random replicas.
-pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy]) {
+pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy], may_be_sole_replica: bool) {
     let directory = directory();
     for member in REPLICAS {
         let disk = fixture.disk(member);
@@ -36,7 +36,8 @@ pub(super) fn damage(fixture: &mut Fixture, backups: &[DiskCopy]) {
                 disk.remove_dir_all(Path::new(&directory)).expect("removed");
                 "removed the partition"
             }
-            4 => {
+            // A sole replica would keep the offsets as unreadable until they are deleted.
+            4 if !may_be_sole_replica => {
                 remove_files(fixture, member, &directory);
                 "emptied the partition"
             }

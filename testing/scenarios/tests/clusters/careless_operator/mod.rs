@@ -53,7 +53,7 @@ impl History {
         let mut constant_replicas = self.maybe_move().unwrap_or(REPLICAS.to_vec());
         constant_replicas.retain(|it| first_replicas.contains(it));
         self.stop_all();
-        disks::damage(&mut self.fixture, &backups);
+        disks::damage(&mut self.fixture, &backups, constant_replicas.len() < 2);
         if self.one_in(3) {
             disks::remove_segment(&mut self.fixture, &constant_replicas);
         }
