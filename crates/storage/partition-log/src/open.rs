@@ -100,7 +100,9 @@ impl PartitionLog {
         recovery.missing_offsets = lost_prefix;
         // A log that has grown since a clean shutdown was replaced by another one.
         let has_grown = clean && (checkpointed.recovery_point).is_some_and(|it| it < log.log_end);
-        if recovery.missing_offsets.is_some() || has_grown {
+        // A machine crash can lose the last segment, but the broker then reports that anyway.
+        let has_shrunk = has_lost_end && restart != Restart::Unclean;
+        if recovery.missing_offsets.is_some() || has_grown || has_shrunk {
             log.record_lost_files()?;
         }
         log.mark_lost_segments(&listing)?;

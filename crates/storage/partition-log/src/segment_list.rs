@@ -1,8 +1,9 @@
 //! The list of a log's segments, which reveals one that was removed with all of its indexes.
 //!
 //! The list is only evidence, so it may be lost or outdated. But it must not outlive a deletion
-//! that leaves no other trace: by compaction, or of a segment that has a remote copy. Those remove
-//! it first. So do Kafka and earlier releases when they open the log, because of its name.
+//! that leaves no other trace: by compaction or truncation, or of a segment that has a remote copy.
+//! Those remove it first. So do Kafka and earlier releases when they open the log, because of its
+//! name.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -101,6 +101,9 @@ impl PartitionLog {
         self.move_slot.note_rewrite(base, plan.position);
         self.lower_recovery_point(end)?;
         self.remove_snapshots_from(end.next())?;
+        if self.segments.len() > plan.segment_index + 1 {
+            self.remove_segment_list()?;
+        }
         // Remove segments from the end, so that a crash leaves no gap.
         while self.segments.len() > plan.segment_index + 1
             && let Some(segment) = self.segments.pop()

@@ -5,8 +5,8 @@
 //! was committed before the rollback is therefore limited to the start of that epoch when it is
 //! fetched. The stored offset does not change.
 //!
-//! An unavailable partition must not keep the group from its other ones. Its offset is returned with
-//! an epoch from before the rollback instead, from which a client finds the limit itself (KIP-320).
+//! An unavailable partition must not keep the group from its other ones. Its offset is returned
+//! with an epoch from before the rollback instead, from which a client finds the limit (KIP-320).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

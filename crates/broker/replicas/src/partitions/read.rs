@@ -346,6 +346,10 @@ impl PartitionState {
             return Ok(None);
         }
         let preceding = LeaderEpoch(request.last_fetched_epoch.0 - 1);
+        if preceding < LeaderEpoch(0) {
+            let (epoch, end_offset) = (LeaderEpoch(0), self.log.log_start_offset());
+            return Ok(Some(DivergingEpoch { epoch, end_offset }));
+        }
         let end = self.log.end_of_epoch(preceding)?;
         Ok(end.map(|EpochEnd { epoch, end_offset }| DivergingEpoch { epoch, end_offset }))
     }

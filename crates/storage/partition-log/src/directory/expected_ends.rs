@@ -35,23 +35,16 @@ impl ExpectedEndOffsets {
 
     /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
     pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
-        // A tail was never the partition's directory, so it does not explain a missing one.
-        let tails = environment
-            .strays
-            .find(&**environment.file_cache.disk(), |it| it.tail.is_some());
-        let tails =
-            BTreeSet::from_iter(tails.iter().filter_map(|it| it.path.file_name()?.to_str()));
-        let partitions_of_kind = |kinds: &[DirectoryKind]| -> BTreeSet<&TopicPartition> {
-            let matching = listed
-                .iter()
-                .filter(|it| kinds.contains(&it.kind) && !tails.contains(&*it.name));
+        let partitions_of_kind = |kind: DirectoryKind| -> BTreeSet<&TopicPartition> {
+            let matching = listed.iter().filter(|it| it.kind == kind);
             matching.map(|it| &it.partition).collect()
         };
-        let renamed = partitions_of_kind(&[DirectoryKind::Delete, DirectoryKind::Stray]);
+        // A stray may be much older than the checkpoints, so it does not explain a missing log.
+        let renamed = partitions_of_kind(DirectoryKind::Delete);
         if renamed.is_empty() {
             return;
         }
-        for partition in renamed.difference(&partitions_of_kind(&[DirectoryKind::Log])) {
+        for partition in renamed.difference(&partitions_of_kind(DirectoryKind::Log)) {
             self.take(partition);
             environment.forget_log(partition);
         }

@@ -49,8 +49,8 @@ impl Generation {
         }
     }
 
-    /// Raises the number, once the directory has a checkpoint of its recovery points. Does not flush
-    /// the directory. A lack of space or file descriptors is not an error.
+    /// Raises the number, once the directory has a checkpoint of its recovery points. Does not
+    /// flush the directory. A lack of space or file descriptors is not an error.
     pub(super) fn advance(
         &mut self,
         disk: &dyn Disk,

@@ -143,6 +143,27 @@ fn lost_directory_is_reported_once() {
 }
 
 #[test]
+fn earlier_stray_does_not_explain_lost_directory() {
+    let mut fixture = flushed_log(40);
+    fixture.close_clean();
+    let stray = format!("{}.{}-stray", log_path().display(), "0".repeat(32));
+    fixture.disk.create_dir_all(stray.as_ref()).unwrap();
+    fixture.disk.remove_dir_all(&log_path()).unwrap();
+    fixture.open();
+    assert!(fixture.log().has_lost_files());
+}
+
+#[test]
+fn last_segment_is_lost_although_no_checkpoint_has_its_records() {
+    let mut fixture = flushed_log(40);
+    let last = *segment_bases(&fixture).last().unwrap();
+    fixture.crash_process();
+    remove_files(&fixture, &format!("{last:020}"));
+    fixture.open();
+    assert!(fixture.log().has_lost_files());
+}
+
+#[test]
 fn recreated_log_ignores_checkpoints_of_deleted_log() {
     let mut fixture = flushed_log(40);
     fixture.directory().write_checkpoints().unwrap();
