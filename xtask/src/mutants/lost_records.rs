@@ -201,8 +201,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "hidden markers vouch for replaced logs",
             edits: &[edit(
                 "storage/partition-log/src/directory.rs",
-                "generation.is_mixed(has_checkpoint)",
-                "generation.is_mixed(has_checkpoint) && !MUTATED",
+                "generation.is_mixed(&entries)",
+                "(generation.is_mixed(&entries) && !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -278,6 +278,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "foreign_log_replaces",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a removed last segment counts only if a checkpoint has it",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "|| has_shrunk",
+                "|| has_shrunk && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "last_segment_is_lost_although",
         },
     ),
 ];

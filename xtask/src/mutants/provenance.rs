@@ -389,4 +389,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "group_follows_second_restore",
         },
     ),
+    (
+        &[Mutant {
+            name: "a takeover outlasts a rollback",
+            edits: &[edit(
+                "formats/metadata/src/rollback.rs",
+                ".record(TAKEOVER_SETTING, None)",
+                ".record(if MUTATED { \"none\" } else { TAKEOVER_SETTING }, None)",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "voids_pending_takeover",
+        },
+    ),
 ];

@@ -11,6 +11,10 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
+/// The cluster-wide setting with the time at which the operator took the store over.
+pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
+/// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
+pub const TAKEOVER_ACCEPTS_LOSS_SETTING: &str = "highwater.remote.takeover.accepts.loss";
 
 /// The next producer ID at the time of the latest rollback.
 const PRODUCER_ID_KEY: &str = "highwater.history.rollback.producer.id";
@@ -65,7 +69,7 @@ impl Rollback {
     /// so that the rollback is detected again if only some were committed. `declared_at` is
     /// the time in the broker's stamp, whose clock may be ahead.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId, declared_at: Timestamp) -> [Record; 5] {
+    pub fn records(self, image: &Image, broker: BrokerId, declared_at: Timestamp) -> [Record; 6] {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -83,6 +87,8 @@ impl Rollback {
         );
         [
             producer_ids.into(),
+            // A backup of the setting must not take the store from the original cluster.
+            ConfigResource::all_brokers().record(TAKEOVER_SETTING, None),
             ConfigResource::internal().record(RECENT_KEY, Some(recent.join(" "))),
             ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()

@@ -7,10 +7,6 @@ use types::{PartitionIndex, Uuid};
 pub const PREFIX: &str = ".highwater/";
 /// The topic that a claim's catalogue records name. It cannot be tiered, so Kafka skips them.
 pub const TOPIC: &str = "__remote_log_metadata";
-/// The cluster-wide setting with the time at which the operator took the store over.
-pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
-/// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
-pub const TAKEOVER_ACCEPTS_LOSS_SETTING: &str = "highwater.remote.takeover.accepts.loss";
 
 /// Returns the common prefix of the claims of a cluster and its copies. It ends with `/`.
 pub fn directory(cluster_id: &str) -> String {

@@ -119,21 +119,13 @@ impl LogDirectory {
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
         let mut generation = Generation::load(&entries);
-        let has_checkpoint = entries.iter().any(|it| it.name == RECOVERY_POINTS);
-        let known = if identity.is_new {
-            Some(Restart::New)
-        } else if generation.is_mixed(has_checkpoint) {
-            warnings.push(format!(
-                "files in {} were replaced or deleted since it was last used: its logs may be \
-                 outdated, and count as incomplete",
-                path.display()
-            ));
-            Some(Restart::Unclean)
-        } else {
-            None
+        let known = match identity.is_new {
+            true => Some(Restart::New),
+            false => generation.is_mixed(&entries).then_some(Restart::Unclean),
         };
+        warnings.extend((known == Some(Restart::Unclean)).then(|| generation::warning(path)));
         let restart = Restart::detect(&*disk, path, boot.as_deref(), known)?;
-        generation.advance(&*disk, path, has_checkpoint)?;
+        generation.advance(&*disk, path)?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
 
@@ -396,11 +388,11 @@ impl LogDirectory {
             log.write_topic_id()?;
         }
         let lost_end = log.log_end_offset()..self.expected_ends.take(partition);
+        if !lost_end.is_empty() || is_replaced {
+            log.record_lost_files()?;
+        }
         if !lost_end.is_empty() {
             recovery.missing_offsets = Some(lost_end);
-        }
-        if recovery.missing_offsets.is_some() || is_replaced {
-            log.record_lost_files()?;
         }
         Ok((log, recovery))
     }
@@ -453,13 +445,9 @@ impl LogDirectory {
                 BrokerEpoch::NONE => self.restart.broker_epoch(),
                 epoch => epoch,
             };
-            let (disk, path) = (
-                &**self.environment.file_cache.disk(),
-                &self.environment.path,
-            );
-            let has_checkpoint = disk.exists(&path.join(RECOVERY_POINTS));
-            self.generation.advance(disk, path, has_checkpoint)?;
-            restart::write_clean_shutdown_marker(disk, path, epoch)?;
+            let disk = self.environment.file_cache.disk();
+            self.generation.advance(&**disk, &self.environment.path)?;
+            restart::write_clean_shutdown_marker(self.disk(), self.path(), epoch)?;
         }
         Ok(clean)
     }

@@ -301,6 +301,6 @@ pub(super) const SETTINGS: &[Setting] = &[
     .dynamic_only()
     .doc(
         "Whether `highwater cluster take-store` was run with `--accept-loss`. Otherwise the \
-             brokers claim only a store that has the cluster's objects.",
+         brokers claim only a store that has the cluster's objects.",
     ),
 ];

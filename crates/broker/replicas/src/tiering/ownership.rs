@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use environment::{ObjectInfo, StoreRequest};
-use metadata::ConfigResource;
+use metadata::{ConfigResource, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{RemotePartition, claims};
 use tier_core::{Claimant, Claims, Ownership};
@@ -361,7 +361,7 @@ impl Task {
     fn takeover(&self) -> Option<Uuid> {
         let image = self.shared.image.load();
         let config = image.config(&ConfigResource::all_brokers())?;
-        let time: i64 = config.get(claims::TAKEOVER_SETTING)?.parse().ok()?;
+        let time: i64 = config.get(TAKEOVER_SETTING)?.parse().ok()?;
         let is_recent = time.abs_diff(self.now().wall.0) < TAKEOVER_VALID_MS;
         is_recent.then(|| Uuid::from_u128(time.unsigned_abs().into()))
     }
@@ -369,7 +369,7 @@ impl Task {
     fn takeover_accepts_loss(&self) -> bool {
         let image = self.shared.image.load();
         let config = image.config(&ConfigResource::all_brokers());
-        let value = config.and_then(|it| it.get(claims::TAKEOVER_ACCEPTS_LOSS_SETTING));
+        let value = config.and_then(|it| it.get(TAKEOVER_ACCEPTS_LOSS_SETTING));
         value.is_some_and(|it| it.eq_ignore_ascii_case("true"))
     }
 }

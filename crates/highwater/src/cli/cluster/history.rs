@@ -7,9 +7,8 @@ use std::time::Duration;
 use client::{ChangeMode, Cluster, ConfigChange, Resource};
 use environment::Write;
 use environment_os::OsDisk;
-use metadata::UNACCEPTED_ROLLBACK;
+use metadata::{TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK};
 use partition_log::LogDirectory;
-use remote_format::claims::{TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING};
 use serde_json::json;
 use settings::BrokerConfig;
 

@@ -8,6 +8,7 @@ use std::path::Path;
 
 use environment::{Disk, Entry, OpenMode};
 
+use crate::environment::RECOVERY_POINTS;
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 
@@ -40,7 +41,8 @@ impl Generation {
     }
 
     /// Returns whether the visible files may be older than the restart markers, or missing.
-    pub(super) fn is_mixed(&self, has_checkpoint: bool) -> bool {
+    pub(super) fn is_mixed(&self, entries: &[Entry]) -> bool {
+        let has_checkpoint = entries.iter().any(|it| it.name == RECOVERY_POINTS);
         match (&self.hidden[..], &self.visible[..]) {
             ([], _) => false,
             // A crash can interrupt `advance`.
@@ -51,12 +53,8 @@ impl Generation {
 
     /// Raises the number, once the directory has a checkpoint of its recovery points. Does not
     /// flush the directory. A lack of space or file descriptors is not an error.
-    pub(super) fn advance(
-        &mut self,
-        disk: &dyn Disk,
-        path: &Path,
-        has_checkpoint: bool,
-    ) -> Result<(), LogError> {
+    pub(super) fn advance(&mut self, disk: &dyn Disk, path: &Path) -> Result<(), LogError> {
+        let has_checkpoint = disk.exists(&path.join(RECOVERY_POINTS));
         let highest = self.visible.last().max(self.hidden.last());
         let next = Some(highest.map_or(1, |it| it.saturating_add(1))).filter(|_| has_checkpoint);
         let replaced = replace(disk, path, VISIBLE, &mut self.visible, next)
@@ -66,6 +64,15 @@ impl Generation {
             _ => Ok(()),
         }
     }
+}
+
+/// Describes a directory whose files are [mixed](Generation::is_mixed).
+pub(super) fn warning(path: &Path) -> String {
+    format!(
+        "files in {} were replaced or deleted since it was last used: its logs may be outdated, \
+         and count as incomplete",
+        path.display()
+    )
 }
 
 /// Leaves only the file with the number `next`, or none.

@@ -174,8 +174,7 @@ impl StrayDirectories {
 }
 
 impl DirectoryHandle {
-    /// Makes the newest log that became a stray for lack of an assignment the partition's log
-    /// again. Does nothing if the partition has a directory.
+    /// Renames the partition's newest unassigned log back, unless the partition has a directory.
     pub(super) fn reinstate_stray(
         &self,
         partition: &TopicPartition,

@@ -114,6 +114,20 @@ fn declared_restore_voids_latest_claim() {
 }
 
 #[test]
+fn declared_restore_voids_pending_takeover() {
+    let fixture = &mut start_with_remote_records("", &ConfigSource::Unset);
+    set_store_availability(fixture, StoreAvailability::Down);
+    take_store(fixture);
+    fixture.stop_node(0);
+    set_store_availability(fixture, StoreAvailability::Up);
+    let (directories, now) = (["/data".into()], fixture.cluster.simulation.wall());
+    node::declare_restore(&fixture.disk(0), &directories, now).unwrap();
+    fixture.start();
+    fixture.run_for_secs(10);
+    assert!(problems_of(fixture, REMOTE_LOG_METADATA).contains("Unless this is a drill"));
+}
+
+#[test]
 fn idle_broker_reports_unmounted_store() {
     let fixture = &mut super::recovery::start_with_replicas(scenarios::Store::Kraft, 1, true);
     set_store_availability(fixture, StoreAvailability::Unmounted);
