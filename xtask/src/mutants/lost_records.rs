@@ -151,7 +151,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "logs",
-            name: "truncation_of_log_without_segments",
+            name: "truncation_keeps_the_remote_part",
         },
     ),
     (
