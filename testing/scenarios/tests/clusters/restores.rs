@@ -349,6 +349,19 @@ fn offset_of_offline_partition_has_epoch_from_before_restore() {
 }
 
 #[test]
+fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backup = back_up(fixture, 2);
+    commit_offset(fixture, 4);
+    restore_replica(fixture, &backup);
+    fixture.disconnect(1, 2);
+    assert_eq!(committed_offset(fixture).0, 4);
+    fixture.run_for_secs(30);
+    fixture.heal();
+    assert_eq!(committed_offset(fixture).0, 1);
+}
+
+#[test]
 fn restore_that_skips_hidden_files_replaces_no_other_replica() {
     for setup in setups() {
         let fixture = &mut start_ledger(1, setup, "");

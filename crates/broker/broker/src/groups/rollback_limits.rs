@@ -180,7 +180,9 @@ impl State {
             limit: None,
         };
         let lookup = self.lookups.entry(key).or_insert_with(new);
-        if lookup.leader_epoch < partition.leader_epoch {
+        // A failure long ago does not show that the leader is still unavailable.
+        let has_expired = lookup.limit.is_none() && lookup.deadline + LOOKUP_TIMEOUT <= now;
+        if lookup.leader_epoch < partition.leader_epoch || has_expired {
             *lookup = new();
         }
         if let Some(limit) = lookup.limit {
