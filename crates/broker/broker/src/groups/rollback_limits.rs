@@ -48,7 +48,7 @@ struct State {
 }
 
 struct Lookup {
-    /// The partition's epoch. Another leader may have another log.
+    /// The leader epoch for which `limit` is valid. A later leader's log may be shorter.
     leader_epoch: LeaderEpoch,
     deadline: Instant,
     is_pending: bool,
@@ -98,7 +98,7 @@ impl RollbackLimits {
         }
     }
 
-    /// Asks the leaders for the limits that [`Self::apply`] has lacked.
+    /// Sends the lookups that [`Self::apply`] has queued to the partitions' leaders.
     pub(super) fn send_lookups(&self, cx: &mut Context<'_>) {
         let mut queued = std::mem::take(&mut locked(&self.state).queued);
         queued.sort_unstable();

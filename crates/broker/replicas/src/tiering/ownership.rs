@@ -64,7 +64,7 @@ struct Listing {
 /// Whether the store has the segments that a catalogue partition lists.
 enum Sample {
     Found,
-    /// None was found. Holds the key of one.
+    /// No sampled object exists. Holds the key of the first one.
     Missing(String),
     NoSegments,
 }

@@ -84,7 +84,7 @@ impl History {
         }
         self.pause_and_write();
         for member in REPLICAS {
-            self.set_store(member, StoreAvailability::Up);
+            set_store_availability_for(&mut self.fixture, member, StoreAvailability::Up);
         }
         self.wait_until_healthy();
         self.check_records();
@@ -109,10 +109,16 @@ impl History {
                 }
             }
             Mistake::RemovePartition | Mistake::EmptyPartition => self.delete_replicas(mistake),
-            Mistake::UnmountStore => self.set_store(member, StoreAvailability::Unmounted),
+            Mistake::UnmountStore => {
+                set_store_availability_for(&mut self.fixture, member, StoreAvailability::Unmounted)
+            }
             Mistake::UnmountAllStores => {
                 for member in REPLICAS {
-                    self.set_store(member, StoreAvailability::Unmounted);
+                    set_store_availability_for(
+                        &mut self.fixture,
+                        member,
+                        StoreAvailability::Unmounted,
+                    );
                 }
             }
         }
@@ -144,16 +150,6 @@ impl History {
             0 => self.fixture.stop_node(member),
             _ => self.fixture.cluster.crash(member, Crash::Process),
         }
-    }
-
-    fn set_store(&mut self, member: usize, availability: StoreAvailability) {
-        let faults = StoreFaults {
-            availability,
-            ..StoreFaults::default()
-        };
-        let cluster = &mut self.fixture.cluster;
-        let process = cluster.process(member);
-        cluster.simulation.set_store_faults_of(process, faults);
     }
 
     fn leader(&self) -> Option<usize> {

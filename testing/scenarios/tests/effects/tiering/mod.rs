@@ -100,6 +100,19 @@ fn set_store_availability(fixture: &mut Fixture, availability: StoreAvailability
     });
 }
 
+fn set_store_availability_for(
+    fixture: &mut Fixture,
+    member: usize,
+    availability: StoreAvailability,
+) {
+    let faults = StoreFaults {
+        availability,
+        ..StoreFaults::default()
+    };
+    let process = fixture.cluster.process(member);
+    (fixture.cluster.simulation).set_store_faults_of(process, faults);
+}
+
 /// Sends ListOffsets in the oldest version that has the timestamp, so that it usually has no
 /// timeout of its own. Returns the error code and the offset.
 fn list_offset(fixture: &mut Fixture, topic: &str, timestamp: i64) -> (i16, i64) {

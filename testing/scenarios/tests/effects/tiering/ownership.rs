@@ -227,12 +227,7 @@ fn store_that_is_unmounted_during_copy_loses_no_record() {
 #[test]
 fn broker_reports_wrong_store_in_which_it_made_first_claim() {
     let fixture = &mut Fixture::start_new(Layout::Combined(2), PROPERTIES);
-    let faults = StoreFaults {
-        availability: StoreAvailability::Unmounted,
-        ..StoreFaults::default()
-    };
-    let process = fixture.cluster.process(1);
-    (fixture.cluster.simulation).set_store_faults_of(process, faults);
+    set_store_availability_for(fixture, 1, StoreAvailability::Unmounted);
     fixture.create_assigned_topic(REMOTE_LOG_METADATA, &[&[1], &[2]], &[]);
     fixture.first_broker = 1;
     // The second broker leads both this topic and its catalogue partition.
