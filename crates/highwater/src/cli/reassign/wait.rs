@@ -13,6 +13,8 @@ use crate::cli::progress::{WaitProgress, WaitReason};
 use crate::cli::{Failure, humanize};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How many polls a broker may take to show what the controller has completed.
+const PROPAGATION_POLLS_MAX: u32 = 20;
 
 /// Waits until the reassignments finish, and verifies that each partition has its target replicas.
 pub(super) fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result<(), Failure> {
@@ -34,12 +36,12 @@ pub(super) fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result
         }
         thread::sleep(POLL_INTERVAL);
     }
-    let now = current_assignment(&cluster.describe_topics(Some(&topics))?);
-    let mismatched: Vec<String> = moves
-        .iter()
-        .filter(|(name, replicas)| now.get(name) != Some(replicas))
-        .map(|(name, _)| name.to_string())
-        .collect();
+    let mismatched = find_mismatches(moves, |poll| {
+        if poll > 0 {
+            thread::sleep(POLL_INTERVAL);
+        }
+        Ok(current_assignment(&cluster.describe_topics(Some(&topics))?))
+    })?;
     match mismatched.is_empty() {
         true => Ok(()),
         false => Err(Failure::new(
@@ -49,6 +51,22 @@ pub(super) fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result
              describe` shows the replicas.",
         )),
     }
+}
+
+/// Returns the partitions that no poll finds on their target replicas.
+fn find_mismatches(
+    moves: &Plan,
+    mut poll: impl FnMut(u32) -> Result<Plan, Failure>,
+) -> Result<Vec<String>, Failure> {
+    let mut remaining = moves.clone();
+    for number in 0..PROPAGATION_POLLS_MAX {
+        let current = poll(number)?;
+        remaining.retain(|name, replicas| current.get(name) != Some(replicas));
+        if remaining.is_empty() {
+            break;
+        }
+    }
+    Ok(remaining.keys().map(ToString::to_string).collect())
 }
 
 /// What keeps a reassignment from finishing.
@@ -138,5 +156,20 @@ mod tests {
         let offline_target = reasons(partition(1, &[1, 2], &[]));
         assert!(offline_target[0].contains("offline target replica on broker 3"));
         assert!(reasons(partition(2, &[2, 3], &[])).is_empty());
+    }
+
+    #[test]
+    fn lagging_broker_is_no_cancellation() {
+        let name = PartitionName {
+            topic: "t".into(),
+            index: 0,
+        };
+        let on = |broker| Plan::from([(name.clone(), vec![broker])]);
+        let lagging = |poll| Ok(on(if poll < 3 { 1 } else { 2 }));
+        assert_eq!(find_mismatches(&on(2), lagging).ok(), Some(vec![]));
+        assert_eq!(
+            find_mismatches(&on(3), lagging).ok(),
+            Some(vec!["t-0".into()])
+        );
     }
 }
