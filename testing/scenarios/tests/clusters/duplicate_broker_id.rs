@@ -122,6 +122,15 @@ fn second_controller_with_id_of_voter_gets_no_log() {
             .topic("late")
             .is_none()
     );
+
+    // The next leader has never heard from the real voter.
+    (0..voters).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    (0..2).for_each(|member| fixture.start_node(member));
+    fixture.run_for_secs(30);
+    let leader = fixture.active_controller();
+    fixture.cluster.crash(1 - leader, Crash::Process);
+    fixture.run_for_secs(10);
+    assert!(!fixture.controller(leader).is_active());
 }
 
 /// A Kafka controller exits if its fetch fails with `INVALID_REQUEST`.

@@ -36,8 +36,21 @@ struct Probe {
 pub(super) struct AddressChecks {
     /// The latest probe of each node.
     probes: BTreeMap<BrokerId, Probe>,
-    /// The directory with which each voter of a static quorum fetches.
-    directories: BTreeMap<BrokerId, DirectoryId>,
+    /// The directory with which each voter of a static quorum fetches, and its status.
+    directories: BTreeMap<BrokerId, (DirectoryId, FetcherStatus)>,
+}
+
+/// Whether a process that fetches with a voter's ID is the one at that voter's address.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum FetcherStatus {
+    /// It is, or needs no check.
+    Confirmed,
+    /// It counts until its first probe completes. Waiting would delay every failover.
+    Presumed,
+    /// Its probe has failed. It gets the log, but does not count until a probe succeeds.
+    Unreachable,
+    /// It has an empty log or another directory than before, and gets no log without a probe.
+    Unknown,
 }
 
 fn is_loopback(endpoint: &Endpoint) -> bool {
@@ -87,15 +100,15 @@ impl Embedded {
         self.poll_probe(now, voter.key, endpoint, effects)
     }
 
-    /// Returns whether a fetch has a voter's ID, but an empty log or another directory than before,
-    /// and is not known to come from that voter's address. A static quorum would otherwise count a
-    /// second process with the same `node.id`, from which no later leader can get its records.
-    pub(super) fn is_from_unconfirmed_voter(
+    /// Checks the sender of a fetch. A static quorum would otherwise count a second process with a
+    /// voter's `node.id`, from which no later leader can get its records.
+    pub(super) fn check_fetcher(
         &mut self,
         now: Now,
         fetch: &FetchRequest,
         effects: &mut Effects,
-    ) -> bool {
+    ) -> FetcherStatus {
+        use FetcherStatus::{Confirmed, Presumed, Unknown, Unreachable};
         let is_checked = fetch.stores_log
             && self.log.committed().offset > Offset::ZERO
             && !self.quorum.is_dynamic()
@@ -104,28 +117,28 @@ impl Embedded {
                 FetchPlan::Rejected(_)
             );
         let Some(replica) = fetch.replica.filter(|it| is_checked && it.has_directory()) else {
-            return false;
+            return Confirmed;
         };
-        let is_trusted = match self.address_checks.directories.get(&replica.id) {
-            Some(known) if *known == replica.directory => return false,
-            Some(_) => false,
-            // Waiting for a probe would delay every failover.
-            None => fetch.log_end.offset > Offset::ZERO,
+        let before = match self.address_checks.directories.get(&replica.id) {
+            Some(&(known, status)) if known == replica.directory => status,
+            None if fetch.log_end.offset > Offset::ZERO => Presumed,
+            _ => Unknown,
         };
-        let Some(endpoint) = self.settings.voters.get(&replica.id).cloned() else {
-            return false;
+        let endpoint = self.settings.voters.get(&replica.id);
+        let Some(endpoint) = endpoint.filter(|_| before != Confirmed).cloned() else {
+            return Confirmed;
         };
-        let is_accepted = is_trusted
-            || matches!(
-                self.poll_probe(now, replica, &endpoint, effects),
-                Poll::Ready(Ok(()))
-            );
-        if is_accepted {
+        let status = match self.poll_probe(now, replica, &endpoint, effects) {
+            Poll::Ready(Ok(())) => Confirmed,
+            Poll::Ready(Err(_)) if before == Presumed => Unreachable,
+            _ => before,
+        };
+        if status != Unknown {
             self.address_checks
                 .directories
-                .insert(replica.id, replica.directory);
+                .insert(replica.id, (replica.directory, status));
         }
-        !is_accepted
+        status
     }
 
     fn poll_probe(

@@ -44,10 +44,14 @@ impl StoredHistory {
         }
     }
 
+    fn is_beyond(&self, log_end: Offset) -> bool {
+        self.history.committed().offset > log_end
+    }
+
     /// Returns the history, and logs an error, if the log has lost committed records.
     pub(super) fn beyond_log(&self, directory: &Path, log_end: Offset) -> Option<EpochHistory> {
         let committed = self.history.committed().offset;
-        (committed > log_end).then(|| {
+        self.is_beyond(log_end).then(|| {
             tracing::error!(
                 "the metadata log ends at offset {log_end}, but was committed up to {committed}: \
                  this controller does not vote until it has copied the rest. If no controller has \
@@ -64,7 +68,7 @@ impl StoredHistory {
         directory: &Path,
         log_end: Offset,
     ) -> io::Result<()> {
-        match Self::load(disk, directory)?.history.committed().offset > log_end {
+        match Self::load(disk, directory)?.is_beyond(log_end) {
             true => disk.remove_file(&directory.join(FILE_NAME)),
             false => Ok(()),
         }
