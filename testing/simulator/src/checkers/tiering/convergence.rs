@@ -25,6 +25,7 @@ impl TieringChecker {
         view: &ClusterView<'_>,
         store: &SimStore,
         had_clock_steps: bool,
+        had_unclean_election: bool,
     ) -> Vec<String> {
         let mut problems = self.pending_uploads(view, had_clock_steps);
         let is_postponed =
@@ -39,7 +40,7 @@ impl TieringChecker {
                 && match segment.state {
                     SegmentState::CopyFinished => end > leader.start,
                     // An unclean election has lost its offsets, so no copy can replace it yet.
-                    SegmentState::CopyStarted => end > leader.end,
+                    SegmentState::CopyStarted => had_unclean_election && end > leader.end,
                     SegmentState::DeleteStarted | SegmentState::DeleteFinished => false,
                 };
             if !is_retained

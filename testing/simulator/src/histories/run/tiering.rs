@@ -159,7 +159,10 @@ impl Run {
         let had_clock_steps = faults.any(|(_, it)| matches!(it, Fault::ClockStep(..)));
         self.wait_until_resolved("tiered storage converges", |run| {
             let (view, store) = (run.view(), run.cluster.simulation.store());
-            let pending = |it: &TieringChecker| it.pending_work(&view, store, had_clock_steps);
+            let had_unclean_election = run.checker.unclean_elections() > 0;
+            let pending = |it: &TieringChecker| {
+                it.pending_work(&view, store, had_clock_steps, had_unclean_election)
+            };
             run.tiering_checker.as_ref().map_or_else(Vec::new, pending)
         });
     }
@@ -210,7 +213,10 @@ impl Run {
         if is_catalogue_lost && keys.iter().all(|key| store.get(key).is_none()) {
             self.report_violation(format!("tiering: the only copies are deleted: {keys:?}"));
         }
-        self.increment_counter(LOSS_CHECKED);
+        self.increment_counter(match loss {
+            RemoteLoss::Catalogue => "tiering: records without catalogue entries are read",
+            RemoteLoss::Objects | RemoteLoss::CatalogueAndManifests => LOSS_CHECKED,
+        });
     }
 
     /// Returns the first retained offset and the keys of its copies, if no replica has it on disk.
