@@ -44,7 +44,7 @@ pub struct EndTransaction {
     pub is_commit: bool,
     /// The topics that may have lost records in a restore since the producer got its ID.
     pub restored_topics: Vec<String>,
-    /// Whether the coordinator's log is among them, so that any transaction may have lost a part.
+    /// Whether `restored_topics` has the coordinator's own topic, which affects all transactions.
     pub is_coordinator_restored: bool,
     /// The client's transaction version.
     pub version: TransactionVersion,

@@ -26,6 +26,7 @@ const TOPIC_HASH_VERSION: u8 = 0;
 pub(crate) struct ClusterSnapshot {
     image: Arc<Image>,
     topic_hashes: SortedMap<TopicName, u64>,
+    share_state_elections: (TopicId, i64),
     /// The broker's settings, including dynamic ones.
     config: Arc<BrokerConfig>,
 }
@@ -43,6 +44,7 @@ impl ClusterSnapshot {
         Self {
             image: Arc::new(Image::empty()),
             topic_hashes: SortedMap::default(),
+            share_state_elections: Default::default(),
             config: Arc::clone(config),
         }
     }
@@ -81,6 +83,7 @@ impl ClusterSnapshot {
         Self {
             image: Arc::clone(image),
             topic_hashes,
+            share_state_elections: count_share_state_elections(image),
             config,
         }
     }
@@ -105,6 +108,17 @@ impl ClusterSnapshot {
     }
 }
 
+fn count_share_state_elections(image: &Image) -> (TopicId, i64) {
+    let Some(topic) = image.topic(SHARE_GROUP_STATE) else {
+        return Default::default();
+    };
+    let epochs = topic
+        .partitions
+        .values()
+        .map(|it| i64::from(it.leader_epoch.0));
+    (topic.id, epochs.sum())
+}
+
 impl ClusterView for ClusterSnapshot {
     fn version(&self) -> i64 {
         self.image.position().offset.0
@@ -115,14 +129,7 @@ impl ClusterView for ClusterSnapshot {
     }
 
     fn share_state_elections(&self) -> (TopicId, i64) {
-        let Some(topic) = self.image.topic(SHARE_GROUP_STATE) else {
-            return Default::default();
-        };
-        let epochs = topic
-            .partitions
-            .values()
-            .map(|it| i64::from(it.leader_epoch.0));
-        (topic.id, epochs.sum())
+        self.share_state_elections
     }
 
     fn last_rollback(&self) -> i32 {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use codec::Records;
 use log_state::AbortedTransaction;
-use partition_log::LogError;
 use protocol::ErrorCode;
 use records::BatchHeader;
 use replica_core::Isolation;
@@ -306,12 +305,6 @@ impl Source<'_> {
     fn report(&self, failure: &ReadFailure, turn: &mut Turn<'_, '_>) -> ErrorCode {
         if let ReadFailure::Log(error) = failure {
             turn.cx.effects.note_log_error(&self.hosted, error);
-            if matches!(error, LogError::Corrupt { .. }) {
-                turn.cx
-                    .effects
-                    .corrupt_replicas
-                    .push(Arc::clone(&self.hosted));
-            }
         }
         error_map::read_error(failure)
     }
