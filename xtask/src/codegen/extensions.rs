@@ -53,6 +53,9 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
   YieldsToElr bool 0+ tag=18523@0+
   ReportsLogs bool 0+ tag=18524@0+
   StaticMinIsr int32 0+ tag=18525@0+
+  RemovedLogs []RemovedLogsTopic 0+ null=0+ tag=18526@0+ default=null
+    TopicId uuid 0+
+    Partitions []int32 0+
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.
@@ -63,8 +66,9 @@ const HISTORY_APIS: [(&str, i16); 4] = [
     ("vote", 0),
 ];
 
-/// Adds the fields that let controllers detect and report a second quorum.
-fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
+/// Adds the fields that follow Kafka's last ones. They tell a removed replica of unclean elections,
+/// and let controllers detect and report a second quorum.
+fn add_trailing_fields(schemas: &mut Files) -> Result<(), String> {
     let mut insert = |api: &str, field: &str, next: &str| {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
         let missing = || format!("{path} has no {next:?}");
@@ -73,6 +77,8 @@ fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
         text.insert_str(position + 1, field);
         Ok::<(), String>(())
     };
+    let field = "      LastUncleanEpoch int32 4+ tag=18519@4+ default=-1 ignorable\n";
+    insert("offset_for_leader_epoch", field, "\n")?;
     for (api, first) in HISTORY_APIS {
         let field = format!("  EpochHistory bytes {first}+ tag=18600@{first}+ ignorable\n");
         insert(api, &field, "\n\nresponse ")?;
@@ -91,7 +97,7 @@ pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
         let position = text.find(next).ok_or_else(missing)?;
         text.insert_str(position, fields);
     }
-    add_quorum_fields(schemas)?;
+    add_trailing_fields(schemas)?;
     add_share_fields(schemas)
 }
 

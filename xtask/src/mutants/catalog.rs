@@ -185,6 +185,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::lost_records::TABLES)
         .chain(super::provenance::TABLES)
         .chain(super::surviving_copies::TABLES)
+        .chain(super::removed_logs::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
     (1..).zip(mutants).map(|(number, (mutant, finder))| {
         let own = FEATURES_BY_NAME

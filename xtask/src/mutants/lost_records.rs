@@ -382,9 +382,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a reinstated log inherits another topic's checkpoints",
             edits: &[edit(
-                "storage/partition-log/src/directory.rs",
-                "&& stored_id.is_some()",
-                "&& stored_id.is_some() && !MUTATED",
+                "storage/partition-log/src/directory/strays/reinstatement.rs",
+                "replaced_topic.is_some()",
+                "replaced_topic.is_some() && !MUTATED",
             )],
         }],
         Finder::Test {

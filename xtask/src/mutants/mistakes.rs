@@ -10,8 +10,8 @@ pub(super) const MODEL: &[Mutant] = &[Mutant {
     name: "mistakes: without the ELR, the last ISR member counts as complete after losing its disk",
     edits: &[edit(
         "controller/controller-core/src/partitions/change.rs",
-        "if self.replicas.len() > 1 {",
-        "if self.replicas.len() > 1 && !MUTATED {",
+        "if self.replicas.len() > 1",
+        "if self.replicas.len() > 1 && !MUTATED",
     )],
 }];
 
@@ -42,7 +42,7 @@ pub(super) const RESTORES: &[Mutant] = &[
     Mutant {
         name: "a log stays a stray although it is assigned again",
         edits: &[edit(
-            "storage/partition-log/src/directory/strays.rs",
+            "storage/partition-log/src/directory/strays/reinstatement.rs",
             "&& it.is_unassigned",
             "&& it.is_unassigned && !MUTATED",
         )],
@@ -92,8 +92,8 @@ pub(super) const RESTORES: &[Mutant] = &[
         edits: &[
             edit(
                 "broker/replicas/src/partitions/unassigned.rs",
-                "if !was_rolled_back",
-                "if MUTATED || !was_rolled_back",
+                "match is_rolled_back",
+                "match !MUTATED && is_rolled_back",
             ),
             edit(
                 "broker/replicas/src/partitions/removal.rs",

@@ -19,6 +19,7 @@ mod min_isr;
 mod mistakes;
 mod permissions;
 mod provenance;
+mod removed_logs;
 mod search;
 mod share_and_streams;
 mod surviving_copies;

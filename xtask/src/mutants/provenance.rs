@@ -407,9 +407,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "a stray is reinstated only to follow a leader",
             edits: &[edit(
-                "storage/partition-log/src/directory/strays.rs",
-                "!follows_leader",
-                "!follows_leader || MUTATED",
+                "storage/partition-log/src/directory/strays/reinstatement.rs",
+                "!expected.follows_leader",
+                "!expected.follows_leader || MUTATED",
             )],
         }],
         Finder::Test {
@@ -423,8 +423,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[
                 edit(
                     "broker/replicas/src/partitions/unassigned.rs",
-                    "_ => directory.mark_stray",
-                    "None if MUTATED => Ok(()), _ => directory.mark_stray",
+                    "None => directory.mark_stray",
+                    "None if MUTATED => Ok(()), None => directory.mark_stray",
                 ),
                 edit(
                     "broker/replicas/src/partitions/removal.rs",

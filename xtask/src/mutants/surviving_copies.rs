@@ -9,8 +9,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a corrupt leader releases a removed log",
             edits: &[edit(
                 "broker/replicas/src/disks/missing_files.rs",
-                "has_segments && !hosted.needs_repair()",
-                "MUTATED || has_segments && !hosted.needs_repair()",
+                "if !has_all_segments() {",
+                "if MUTATED { return Ok(LeaderEpoch::NONE); } if !has_all_segments() {",
             )],
         }],
         Finder::Test {
@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a shorter leader releases a removed log",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "epoch == LeaderEpoch::NONE",
-                "MUTATED || epoch == LeaderEpoch::NONE",
+                "it.epoch == LeaderEpoch::NONE",
+                "MUTATED || it.epoch == LeaderEpoch::NONE",
             )],
         }],
         Finder::Test {
@@ -43,7 +43,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "clusters",
-            name: "lost_move_is_repeated",
+            name: "records_of_lost_move",
         },
     ),
     (
@@ -247,8 +247,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a voter without its segments votes",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/history_file.rs",
-                "committed > log_end",
-                "committed > log_end && !MUTATED",
+                "self.is_beyond(log_end).then",
+                "(self.is_beyond(log_end) && !MUTATED).then",
             )],
         }],
         Finder::Test {
@@ -275,8 +275,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a cancellation deletes a reinstated log",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
-                "if start == end",
-                "if start == end || MUTATED",
+                "if start == log.log_end_offset()",
+                "if start == log.log_end_offset() || MUTATED",
             )],
         }],
         Finder::Test {
@@ -360,7 +360,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
                 "log.record_removal();",
-                "if start < end || !MUTATED { log.record_removal(); }",
+                "if log.size_bytes() > 0 || !MUTATED { log.record_removal(); }",
             )],
         }],
         Finder::Test {
@@ -387,8 +387,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a former disk counts as a voter",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/address_checks.rs",
-                "Some(_) => false",
-                "Some(_) => MUTATED && fetch.log_end.offset > Offset::ZERO",
+                "None if fetch.log_end",
+                "known if (MUTATED || known.is_none()) && fetch.log_end",
             )],
         }],
         Finder::Test {
@@ -401,8 +401,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a reinstated log expires",
             edits: &[edit(
                 "broker/replicas/src/partitions/opening.rs",
-                "|_| recovery.was_reinstated",
-                "|_| recovery.was_reinstated && !MUTATED",
+                "Some(stray) => stray",
+                "Some(_) if MUTATED => Offset::ZERO, Some(stray) => stray",
             )],
         }],
         Finder::Test {
@@ -471,8 +471,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a recovered voter waits for its lost records",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/history_file.rs",
-                ".history.committed().offset > log_end {",
-                ".history.committed().offset > log_end && !MUTATED {",
+                "?.is_beyond(log_end) {",
+                "?.is_beyond(log_end) && !MUTATED {",
             )],
         }],
         Finder::Test {
@@ -499,8 +499,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a crash lets a reinstated log expire",
             edits: &[edit(
                 "broker/replicas/src/partitions/opening.rs",
-                "if recovery.was_reinstated {",
-                "if recovery.was_reinstated && !MUTATED {",
+                "in self.online_directories()",
+                "in self.online_directories().into_iter().filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -526,9 +526,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "copies: a reinstated log counts as closed",
             edits: &[edit(
-                "storage/partition-log/src/directory/strays.rs",
-                "self.environment.require_recovery(partition);",
-                "if !MUTATED { self.environment.require_recovery(partition); }",
+                "storage/partition-log/src/directory/strays/reinstatement.rs",
+                "environment.require_recovery(partition, stray.recovery_point);",
+                "if !MUTATED { environment.require_recovery(partition, stray.recovery_point); }",
             )],
         }],
         Finder::Test {
@@ -548,6 +548,48 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "is_not_duplicated",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a new leader counts a former disk",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/address_checks.rs",
+                "if before == Presumed",
+                "if before == Presumed && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "id_of_voter_gets_no_log",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a returned segment stays missing",
+            edits: &[edit(
+                "storage/partition-log/src/missing_files.rs",
+                "it.base > base && it.size > 0",
+                "it.base > base && it.size > 0 && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "once_it_is_put_back",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a truncation fails a scrub",
+            edits: &[edit(
+                "storage/partition-log/src/scrub.rs",
+                "if error.is_missing_file()",
+                "if error.is_missing_file() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "truncation_during_scrub",
         },
     ),
 ];

@@ -39,7 +39,7 @@ pub struct Replicas {
     pub(crate) shared: Arc<Shared>,
     pub partitions: PartitionTable,
     pub deferred_logs: DeferredLogs,
-    pub(crate) removed_logs: RemovedLogs,
+    pub removed_logs: RemovedLogs,
     /// The log directories in the order of `log.dirs`, with `None` for those that have failed or
     /// are closed. The lock is held during disk I/O, so requests and timers use
     /// [`Self::online_directories`] instead.

@@ -238,10 +238,10 @@ impl PartitionRegistration {
         self.leader = BrokerId::NONE;
     }
 
-    /// Changes the partition to [have no complete replica](Self::has_no_complete_replica), unless
-    /// it has only one. The caller must raise the epochs.
+    /// Changes the partition to [have no complete replica](Self::has_no_complete_replica). The
+    /// caller must raise the epochs.
     pub fn require_log_comparison(&mut self, is_elr_enabled: bool) {
-        if self.replicas.len() < 2 || self.has_no_complete_replica() {
+        if self.has_no_complete_replica() {
             return;
         }
         let last_leader = Vec::from_iter(self.last_leader());

@@ -324,7 +324,7 @@ impl LogDirectory {
         wall: Timestamp,
     ) -> Result<(), LogError> {
         self.expected_ends.take(partition);
-        mark_stray(&self.environment, partition, topic_id, reason, wall)
+        strays::mark_stray(&self.environment, partition, topic_id, reason, wall)
     }
 
     /// Records that a metadata record removed a topic. Its stray directories may be deleted after
@@ -364,27 +364,17 @@ impl LogDirectory {
         let mut expected = expected.into();
         expected.end_min = expected.end_min.max(self.take_expected_end(partition));
         let found_id = self.topic_id_of(partition)?;
-        let (mut stored_id, mut was_reinstated) = (found_id, false);
+        let (mut stored_id, mut reinstated) = (found_id, None);
         if let Some(topic_id) = expected.topic_id.filter(|id| found_id != Some(*id)) {
             if let Some(found) = found_id {
                 self.mark_stray(partition, found, StrayReason::Unassigned, now.wall)?;
             }
-            let handle = self.handle();
-            was_reinstated =
-                handle.reinstate_stray(partition, topic_id, expected.follows_leader)?;
-            stored_id = self.topic_id_of(partition)?;
-            if found_id.is_some() && stored_id.is_some() {
-                // The checkpoints describe the other topic's log.
-                self.environment.forget_checkpoints(partition)?;
-            }
+            reinstated = self.reinstate_stray(partition, topic_id, expected, found_id)?;
+            stored_id = reinstated.as_ref().and_then(|it| it.topic_id);
         }
-        let restart = match was_reinstated {
-            // The log was not closed, and has no checkpoints.
-            true => Restart::Warm {
-                broker_epoch: BrokerEpoch::NONE,
-            },
-            false => self.restart,
-        };
+        let restart = reinstated
+            .as_ref()
+            .map_or(self.restart, |_| Restart::Unclean);
         expected.topic_id = expected.topic_id.or(stored_id);
         let environment = Arc::clone(&self.environment);
         let (log, mut recovery) =
@@ -393,7 +383,7 @@ impl LogDirectory {
             // The log was written by a Kafka version without topic IDs.
             log.write_topic_id()?;
         }
-        recovery.was_reinstated = was_reinstated;
+        recovery.reinstated = reinstated;
         recovery.had_other_topic = found_id.is_some() && found_id != expected.topic_id;
         if recovery.had_other_topic {
             // The checkpoints may describe a deleted topic of the same name.
@@ -548,18 +538,6 @@ pub(crate) fn read_if_present(disk: &dyn Disk, path: &Path) -> Result<Option<Vec
             error,
         )),
     }
-}
-
-pub(crate) fn mark_stray(
-    environment: &DirectoryState,
-    partition: &TopicPartition,
-    topic_id: TopicId,
-    reason: StrayReason,
-    wall: Timestamp,
-) -> Result<(), LogError> {
-    let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Stray)?;
-    let disk = &**environment.file_cache.disk();
-    environment.strays.add(disk, &path, partition, reason, wall)
 }
 
 /// Renames a partition's directory with the suffix for `kind`, and returns the new path.

@@ -10,30 +10,37 @@ use std::time::Duration;
 use types::Instant;
 
 use crate::error::{IoContext as _, LogError};
+use crate::files::LogFiles;
 use crate::log::PartitionLog;
 use crate::names::{FileKind, file_name};
 
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
-impl PartitionLog {
-    /// Returns whether the file of each segment exists, and is long enough.
-    pub fn has_all_segments(&self) -> Result<bool, LogError> {
-        let sizes = self.sizes_on_disk()?;
-        let stored = |base| sizes.get(&file_name(base, FileKind::Log));
-        Ok(self
-            .segments
-            .iter()
-            .all(|it| stored(it.base) >= Some(&it.size)))
-    }
-
+impl LogFiles {
     /// Returns the size of each file by its name. A missing directory has no files.
     pub(crate) fn sizes_on_disk(&self) -> Result<BTreeMap<String, u64>, LogError> {
-        let directory = self.files.directory();
-        let entries = match self.files.disk().list(&directory) {
+        let directory = self.directory();
+        let entries = match self.disk().list(&directory) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
             entries => entries.context(|| format!("listing {}", directory.display()))?,
         };
         Ok(entries.into_iter().map(|it| (it.name, it.len)).collect())
+    }
+}
+
+impl PartitionLog {
+    /// Returns a check that each segment's file exists and is long enough. It lists the directory,
+    /// so run it without the partition lock. It also fails if a segment is deleted meanwhile.
+    pub fn segment_check(&self) -> impl FnOnce() -> bool + use<> {
+        let files = self.files.clone();
+        let segments = Vec::from_iter(self.segments.iter().map(|it| (it.base, it.size)));
+        move || {
+            let sizes = files.sizes_on_disk().unwrap_or_default();
+            let stored = |base| sizes.get(&file_name(base, FileKind::Log));
+            segments
+                .iter()
+                .all(|(base, size)| stored(*base) >= Some(size))
+        }
     }
 
     /// If a check is due, fails unless the active segment's file has the segment's size plus the

@@ -100,8 +100,8 @@ impl PartitionLog {
                 || self.sealed_end() > self.recovery_point)
     }
 
-    /// Returns whether all records that may be corrupt are flushed, so that a scrub covers them.
-    /// Otherwise a flush becomes due, after which the caller must ask again.
+    /// Makes a flush due if suspect records are unflushed, because a scrub would skip them. Returns
+    /// whether the scrub can start now.
     pub fn prepare_scrub(&mut self) -> bool {
         self.flush_state.suspect_end.get_or_insert(self.log_end);
         let is_ready = !self.has_unflushed_suspects();

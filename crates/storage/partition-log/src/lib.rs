@@ -71,7 +71,7 @@ pub use append::{AppendInfo, LeaderBatch};
 pub use compaction::{CleanableRange, Cleaning, CleaningOptions, CleaningProgress, CleaningStats};
 pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
-pub use directory::strays::{Disposal, Stray, StrayReason, StrayTail, TailCause};
+pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, ListedDirectory,
     LogDirectory, OfflineDirectory, OpenedDirectories, Restart,

@@ -15,8 +15,8 @@ use crate::compaction::ClaimSlot;
 use crate::config::LogConfig;
 use crate::corruption::CorruptRange;
 use crate::deletion::Deletion;
-use crate::directory::strays::StrayReason;
-use crate::directory::{mark_stray, rename_partition_directory};
+use crate::directory::rename_partition_directory;
+use crate::directory::strays::{Stray, StrayReason, mark_stray};
 use crate::environment::LogState;
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
@@ -35,8 +35,8 @@ pub struct Recovery {
     pub foreign_partition: Option<PartitionIndex>,
     /// Whether the directory had another topic ID, and is now a stray.
     pub had_other_topic: bool,
-    /// Whether the log was a stray until now.
-    pub was_reinstated: bool,
+    /// The stray that the log was until now.
+    pub reinstated: Option<Stray>,
     /// Whether recovery scanned the log. False if the log was closed cleanly.
     pub scanned: bool,
     /// Size of the torn or incomplete unflushed tail that was truncated.
@@ -197,7 +197,7 @@ pub struct PartitionLog {
 pub(crate) struct AppendState {
     /// Disk space preallocated beyond the end of the segment.
     pub(crate) reservation: Option<Reservation>,
-    /// From when on an append checks that the segment's file is still in place.
+    /// When an append next checks that the segment's file is still in place.
     pub(crate) next_file_check: Instant,
     /// The bytes of the append that was checked last.
     pub(crate) checked_bytes: Range<u64>,

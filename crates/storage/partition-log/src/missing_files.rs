@@ -30,7 +30,7 @@ impl PartitionLog {
         if !self.exists {
             return Ok(Vec::new());
         }
-        let sizes = self.sizes_on_disk()?;
+        let sizes = self.files.sizes_on_disk()?;
         self.replace_directory_files(&sizes)?;
         self.insert_segments_of_missing_ranges(self.log_start..self.log_end, now.wall);
         let (mut lost, mut lacks_aborts) = (Vec::new(), false);
@@ -214,6 +214,12 @@ impl PartitionLog {
             {
                 bases.push(base);
             }
+            // A segment that was missing at startup is listed as the end of the preceding one.
+            let returned = self
+                .segments
+                .iter()
+                .filter(|it| it.base > base && it.size > 0 && range.offsets.contains(&it.base));
+            bases.extend(returned.flat_map(|it| [base, it.base]));
         }
         Ok(bases)
     }

@@ -7,8 +7,7 @@
 use environment::{Entry, OpenMode};
 use types::{PartitionIndex, Timestamp, TopicId};
 
-use crate::directory::mark_stray;
-use crate::directory::strays::StrayReason;
+use crate::directory::strays::{StrayReason, mark_stray};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 

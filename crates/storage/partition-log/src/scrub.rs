@@ -162,6 +162,8 @@ impl Job for ScrubJob {
                 *self.outcome() = Some(checked);
                 Ok(())
             }
+            // The segment was truncated during the read.
+            Err(error) if error.is_missing_file() => Ok(()),
             Err(LogError::Storage { source, .. }) => Err(source),
             // Reading should cause no other error. If it does, the next fetch reports it.
             Err(_) => Ok(()),

@@ -263,7 +263,8 @@ impl PartitionLog {
             since: Some(now.wall),
             expires: false,
             is_unassigned: false,
-            required_end: None,
+            recovery_point: Offset::ZERO,
+            removal: None,
             tail: Some(tail),
         }
     }

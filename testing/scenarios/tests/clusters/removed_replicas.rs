@@ -7,8 +7,8 @@ use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, reassign_request};
 
 use crate::ledger::{
-    SHORT_RETENTION, elect_uncleanly, leader, read_all, recover, set_aside, setups, start_ledger,
-    stored, write,
+    REPLICAS, SHORT_RETENTION, Setup, accept_rollback, elect_uncleanly, leader, read_all, recover,
+    set_aside, setups, start_ledger, stored, write,
 };
 use crate::restores::restore;
 
@@ -72,7 +72,7 @@ fn log_of_broker_that_was_drained_without_its_volume_is_kept() {
 }
 
 #[test]
-fn partition_stays_offline_until_lost_move_is_repeated() {
+fn records_of_lost_move_return_to_assigned_brokers() {
     for (setup, former) in setups()
         .take(2)
         .flat_map(|it| [(it, &[2][..]), (it, &[2, 4])])
@@ -84,19 +84,98 @@ fn partition_stays_offline_until_lost_move_is_repeated() {
         write(fixture, 1);
         for backups in [&[backup][..], &[]] {
             restore(fixture, backups);
-            fixture.start_nodes();
+            [0, 1, 3].into_iter().for_each(|it| fixture.start_node(it));
             fixture.run_for_secs(30);
             assert_eq!(leader(fixture), None);
         }
-        assert!(fixture.strays_report(2, TOPIC).contains("topic reassign"));
-        move_to(fixture, &[3]);
-        write(fixture, 2);
-        assert_eq!(read_all(fixture, 2), [0, 1, 2]);
+        // The former brokers know that they gave their logs away.
+        accept_rollback(fixture);
+        fixture.run_for_secs(5);
+        assert_eq!(leader(fixture), None);
+        assert_returns_to_member_1(fixture, &[0, 1]);
     }
 }
 
-/// Moves the only replica from member 3 to member 2, and restores the metadata from before.
-fn lose_move() -> Fixture {
+#[track_caller]
+fn assert_returns_to_member_1(fixture: &mut Fixture, numbers: &[u8]) {
+    fixture.start_nodes();
+    fixture.wait_until("the move", |it| leader(it) == Some(1));
+    fixture.run_for_secs(5);
+    assert_eq!(read_all(fixture, 1), numbers);
+    assert!(set_aside(fixture, 2).is_empty());
+}
+
+/// Restores the brokers from before a move from member 2 to member 1, and leaves member 2 stopped.
+fn restore_brokers_from_before_move(setup: Setup, is_replaced: bool) -> Fixture {
+    let mut fixture = start_ledger(1, setup, "");
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[3]], &[("flush.messages", "1")]);
+    write(&mut fixture, 1);
+    fixture.run_for_secs(6);
+    let backups = REPLICAS.map(|it| (it, fixture.disk(it).copy()));
+    move_to(&mut fixture, &[2]);
+    restore(&mut fixture, &[]);
+    for (member, backup) in backups {
+        fixture.disk(member).restore(&backup);
+        fixture.declare_restore(member);
+    }
+    if is_replaced {
+        fixture.disk(1).wipe();
+    }
+    for member in if is_replaced { [0, 3, 1] } else { [0, 1, 3] } {
+        fixture.start_node(member);
+        fixture.run_for_secs(30);
+    }
+    assert_eq!(leader(&fixture), None);
+    fixture
+}
+
+#[test]
+fn empty_log_waits_for_broker_whose_backup_predates_move() {
+    for (setup, is_replaced) in setups().flat_map(|it| [(it, false), (it, true)]) {
+        let fixture = &mut restore_brokers_from_before_move(setup, is_replaced);
+        assert_returns_to_member_1(fixture, &[1]);
+    }
+}
+
+#[test]
+fn accepted_rollback_ends_wait_for_other_brokers() {
+    for setup in setups().take(2) {
+        let fixture = &mut restore_brokers_from_before_move(setup, false);
+        accept_rollback(fixture);
+        write(fixture, 2);
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        assert!(fixture.strays_report(2, TOPIC).contains("former log"));
+    }
+}
+
+#[test]
+fn uncommitted_tail_of_drained_leader_expires() {
+    for setup in setups().step_by(2) {
+        let fixture = &mut start_ledger(1, setup, SHORT_RETENTION);
+        move_to(fixture, &[4]);
+        move_to(fixture, &[4, 2]);
+        let request = produce_request(TOPIC, 0, fixture.batch(None, Some(&[1])));
+        let _write = fixture.begin_send(3, 9, &request);
+        while stored(fixture, 3).len() < 2 {
+            fixture.run_for(Duration::from_micros(10));
+        }
+        fixture.cluster.crash(3, Crash::Process);
+        fixture.wait_until("the failover", |it| leader(it) == Some(1));
+        move_to(fixture, &[2]);
+        assert_eq!(stored(fixture, 1), [0]);
+        // The next controller starts with a snapshot.
+        fixture.stop_node(0);
+        fixture.start_nodes();
+        fixture.run_for_secs(70);
+        assert!(set_aside(fixture, 3).is_empty());
+    }
+}
+
+/// Moves the only replica from member 3 to member 2, and restores the metadata from before. Starts
+/// only `member` of those two.
+fn lose_move(member: usize) -> Fixture {
     let properties =
         format!("{SHORT_RETENTION}metadata.log.max.record.bytes.between.snapshots=1000");
     let mut fixture = start_ledger(1, setups().next().expect("a setup"), &properties);
@@ -104,20 +183,22 @@ fn lose_move() -> Fixture {
     let backup = fixture.disk(0).copy();
     move_to(&mut fixture, &[3]);
     restore(&mut fixture, &[backup]);
-    (0..3).for_each(|member| fixture.start_node(member));
+    [0, 1, member]
+        .into_iter()
+        .for_each(|it| fixture.start_node(it));
     fixture.run_for_secs(30);
     fixture
 }
 
 #[test]
 fn former_log_outlasts_cancellation_and_replaces_retired_broker() {
-    let fixture = &mut lose_move();
+    let fixture = &mut lose_move(2);
     start_move(fixture, &[3]);
     let mut cancellation = reassign_request(TOPIC, &[0], &[]);
     cancellation.topics[0].partitions[0].replicas = None;
     fixture.send_to(1, 0, &cancellation);
     fixture.run_for_secs(70);
-    assert_eq!(set_aside(fixture, 2), [0]);
+    assert_eq!(stored(fixture, 2), [0]);
     start_move(fixture, &[3]);
     elect_uncleanly(fixture, 1);
     write(fixture, 1);
@@ -156,8 +237,10 @@ fn lost_move_of_empty_log_elects_no_leader() {
     move_to(fixture, &[3]);
     write(fixture, 1);
     restore(fixture, &[backup]);
-    fixture.start_nodes();
+    [0, 1, 3].into_iter().for_each(|it| fixture.start_node(it));
     fixture.run_for_secs(30);
+    accept_rollback(fixture);
+    fixture.run_for_secs(5);
     assert_eq!(leader(fixture), None);
     // Neither does a move to a broker that never had the partition.
     start_move(fixture, &[4]);
@@ -182,10 +265,10 @@ fn removed_leader_keeps_no_uncommitted_tail() {
 
 #[test]
 fn reinstated_log_that_loses_election_never_expires() {
-    let fixture = &mut lose_move();
+    let fixture = &mut lose_move(3);
+    elect_uncleanly(fixture, 1);
     fixture.start_nodes();
     fixture.run_for_secs(10);
-    elect_uncleanly(fixture, 1);
     write(fixture, 1);
     // A snapshot hides that election from the next process.
     (0..20).for_each(|it| fixture.create_topic(&format!("other-{it}"), 1, &[]));

@@ -408,6 +408,9 @@ fn log_of_lost_move_is_reported_and_never_expires() {
     fixture.reassign(TOPIC, &[3]);
     restore(fixture, &[backup]);
     assert_eq!(stored(fixture, 2), [0]);
+    [0, 1, 3].into_iter().for_each(|it| fixture.start_node(it));
+    fixture.run_for_secs(20);
+    elect_uncleanly(fixture, 1);
     for _ in 0..2 {
         fixture.start_nodes();
         fixture.run_for_secs(70);
@@ -418,7 +421,6 @@ fn log_of_lost_move_is_reported_and_never_expires() {
     }
     fixture.start_nodes();
     fixture.run_for_secs(20);
-    elect_uncleanly(fixture, 1);
     write(fixture, 1);
     assert_eq!(fixture.try_delete_records(TOPIC, 1), 0);
     for replica in [3, 2] {

@@ -1,6 +1,8 @@
 //! Handles OffsetForLeaderEpoch, with which followers and consumers detect log divergence (KIP-101,
 //! KIP-320).
 
+use std::sync::Arc;
+
 use environment::Reply;
 use protocol::ErrorCode;
 use protocol::messages::offset_for_leader_epoch::{
@@ -39,14 +41,7 @@ pub(crate) fn offset_for_leader_epoch(
                 }
             };
             match resolved {
-                Ok(resolved) => {
-                    let end = end_of_epoch(replicas, resolved.id, requested);
-                    let needs_check = is_broker && body.requires_intact_log && end.error_code == 0;
-                    match needs_check.then(|| replicas.check_log_intact(cx, resolved.id, index)) {
-                        Some(Err(error)) => undefined_end_offset(requested, error),
-                        _ => end,
-                    }
-                }
+                Ok(resolved) => end_of_epoch(replicas, resolved.id, requested),
                 Err(error) => undefined_end_offset(requested, error),
             }
         });
@@ -55,11 +50,41 @@ pub(crate) fn offset_for_leader_epoch(
             partitions: partitions.collect(),
         }
     });
-    let topics = topics.collect();
-    request.reply(&OffsetForLeaderEpochResponse {
-        topics,
+    let mut response = OffsetForLeaderEpochResponse {
+        topics: topics.collect(),
         ..OffsetForLeaderEpochResponse::default()
-    })
+    };
+    if !(is_broker && body.requires_intact_log) {
+        return request.reply(&response);
+    }
+    let (to, image) = (request.to, Arc::clone(&image));
+    replicas.offload(cx, move |replicas, cx| {
+        for topic in &mut response.topics {
+            if let Some(resolved) = topic_without_acl_check(&image, &topic.topic) {
+                check_logs(replicas, cx, resolved.id, &mut topic.partitions);
+            }
+        }
+        to.send(&response, cx.out);
+    });
+    Reply::Later
+}
+
+/// Completes the results for a removed replica, which deletes its log if they have no error.
+fn check_logs(
+    replicas: &Replicas,
+    cx: &mut Context<'_>,
+    topic: TopicId,
+    results: &mut [EpochEndOffset],
+) {
+    for result in results
+        .iter_mut()
+        .filter(|it| it.error_code == ErrorCode::None.code())
+    {
+        match replicas.check_log_intact(cx, topic, PartitionIndex(result.partition)) {
+            Ok(last_unclean) => result.last_unclean_epoch = last_unclean.0,
+            Err(error) => result.error_code = error.code(),
+        }
+    }
 }
 
 fn end_of_epoch(
@@ -94,7 +119,6 @@ fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) 
     EpochEndOffset {
         error_code: error.code(),
         partition: requested.partition,
-        leader_epoch: -1,
-        end_offset: -1,
+        ..EpochEndOffset::default()
     }
 }

@@ -5,38 +5,50 @@ use std::sync::Arc;
 
 use protocol::ErrorCode;
 use replica_core::ReplicaEffects;
-use types::{PartitionIndex, TopicId};
+use types::{LeaderEpoch, PartitionIndex, TopicId};
 
 use crate::Replicas;
 use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 
 impl Replicas {
-    /// Checks that a log has all its segments, and no known or suspected corruption.
+    /// Checks that a log has all its segments, and no known or suspected corruption (blocking).
+    /// Returns the epoch of the last unclean election that this broker has seen.
     pub fn check_log_intact(
         &self,
         cx: &mut Context<'_>,
         topic: TopicId,
         index: PartitionIndex,
-    ) -> Result<(), ErrorCode> {
+    ) -> Result<LeaderEpoch, ErrorCode> {
         let Some(hosted) = self.partitions.get(topic, index) else {
             return Err(ErrorCode::NotLeaderOrFollower);
         };
-        let has_segments = hosted.lock().log.has_all_segments().is_ok_and(|it| it);
-        if !has_segments {
+        let (has_all_segments, is_suspect, has_remote_part) = {
+            let log = &hosted
+                .lock_unless_stalled()
+                .ok_or(ErrorCode::OffsetNotAvailable)?
+                .log;
+            let has_remote_part = log.log_start_offset() < log.local_start_offset();
+            (log.segment_check(), log.is_suspect(), has_remote_part)
+        };
+        if !has_all_segments() {
             cx.effects.check_files(&hosted);
+            return Err(ErrorCode::OffsetNotAvailable);
         }
-        if hosted.lock().log.is_suspect() {
+        if is_suspect {
             cx.effects.corrupt_replicas.push(hosted);
             return Err(ErrorCode::CorruptMessage);
         }
-        let is_in_doubt = self.scrubber.was_suspected(&hosted, cx.now.instant)
-            || self.lacks_remote_records(&hosted);
-        match has_segments && !hosted.needs_repair() && !is_in_doubt {
-            true if self.awaits_inventory(&hosted) => Err(ErrorCode::OffsetNotAvailable),
-            true => Ok(()),
-            false => Err(ErrorCode::CorruptMessage),
+        if hosted.needs_repair()
+            || self.scrubber.was_suspected(&hosted, cx.now.instant)
+            || self.lacks_remote_records(&hosted)
+        {
+            return Err(ErrorCode::CorruptMessage);
         }
+        if has_remote_part && self.awaits_inventory(&hosted) {
+            return Err(ErrorCode::OffsetNotAvailable);
+        }
+        Ok(self.losses.elections(topic, index).last_unclean)
     }
 
     /// Replaces the missing files of a replica, and starts the repair of their records.

@@ -51,7 +51,7 @@ impl Replicas {
                 ". If no replica has them, add this broker to the replicas with `highwater topic \
                  reassign`"
             }
-            false if stray.required_end.is_some() => return None,
+            false if stray.removal.is_some_and(|it| !it.is_pinned) => return None,
             false => "",
         };
         Some(format!(

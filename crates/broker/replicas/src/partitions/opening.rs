@@ -15,6 +15,7 @@ use super::origin::{LogOrigin, is_declared_restored};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
+use crate::disks::checkpoints::on_checkpoint_error;
 use crate::disks::directories::HostingError;
 use crate::runtime::context::Context;
 
@@ -57,6 +58,11 @@ impl Replicas {
         for replica in &new {
             if let Err(error) = self.host_replica(cx.now, replica) {
                 self.on_hosting_error(replica.topic_id, &replica.name, error, &mut cx.effects);
+            }
+        }
+        for (index, directory) in self.online_directories() {
+            if let Err(error) = directory.checkpoint_reinstated_logs() {
+                on_checkpoint_error(&mut cx.effects, index, &error);
             }
         }
     }
@@ -255,7 +261,6 @@ fn open_log(
             || is_declared_restored(directory),
         follows_leader: partition.has_leader() && partition.leader != local,
     };
-    let former = directory.handle().former_log(new.topic_id, name.partition);
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
         log.record_lost_files()?;
@@ -264,23 +269,20 @@ fn open_log(
     if log.was_removed() && !partition.adding_replicas.contains(&local) {
         tracing::error!(partition = %name,
             "this replica was moved to another broker, and the metadata has lost that move: if the \
-             partition stays offline, repeat it with `highwater topic reassign`");
+             partition stays offline, start that broker");
     }
     // A crash can bring back truncated records in the unflushed tail, so cap the high watermark at
     // the flushed offset. The leader will supply the current value.
     let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
     let checkpointed = directory.checkpointed_high_watermark(name);
-    let high_watermark = match former.filter(|_| recovery.was_reinstated) {
+    let high_watermark = match &recovery.reinstated {
         // The records that were kept as a stray must be set aside again if the leader lacks them.
         Some(stray) => stray
-            .required_end
-            .map_or(log.log_end_offset(), |it| it.end_offset),
+            .removal
+            .map_or(Offset::MAX, |it| it.committed.end_offset)
+            .min(log.log_end_offset()),
         None => checkpointed.unwrap_or(Offset::ZERO).min(trusted_end),
     };
-    if recovery.was_reinstated {
-        log.record_high_watermark(high_watermark);
-        directory.write_high_watermarks()?;
-    }
     let may_lack_records =
         log.size_bytes() == 0 || log.has_lost_files() || !recovery.corrupt_ranges.is_empty();
     let producers = log.producers_mut()?;

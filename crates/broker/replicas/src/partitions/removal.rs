@@ -3,16 +3,19 @@
 //! A reassignment completes when the remaining replicas are in sync, but their logs may be corrupt,
 //! or may descend from an empty one. The removed log therefore waits as a stray until the leader
 //! has confirmed, in an OffsetForLeaderEpoch response, that its own is intact and reaches as far.
+//! Meanwhile heartbeats list it, so that the controller can recall it for an election.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use codec::Text;
 use log_state::EpochEnd;
 use metadata::Image;
-use partition_log::{Disposal, LogError, PartitionLog, Stray};
+use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, Stray};
 use protocol::ErrorCode;
+use protocol::messages::broker_heartbeat::RemovedLogsTopic;
 use protocol::messages::offset_for_leader_epoch::{
     EpochEndOffset, OffsetForLeaderEpochRequest, OffsetForLeaderEpochResponse,
     OffsetForLeaderPartition, OffsetForLeaderTopic,
@@ -20,6 +23,7 @@ use protocol::messages::offset_for_leader_epoch::{
 use types::{BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
 
 use crate::disks::checkpoints::on_checkpoint_error;
+use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
@@ -35,9 +39,14 @@ const CHECK_EVENT: TimerEvent = TimerEvent::Task(Task::RemovedLogs);
 
 type PartitionKey = (TopicId, PartitionIndex);
 
-/// The logs that await a confirmation, by their paths. A leaf lock.
+/// The logs that await a confirmation.
 #[derive(Debug, Default)]
-pub(crate) struct RemovedLogs(Mutex<BTreeMap<PathBuf, RemovedLog>>);
+pub struct RemovedLogs {
+    /// A leaf lock.
+    by_path: Mutex<BTreeMap<PathBuf, RemovedLog>>,
+    /// Whether the logs that were found at startup have been added.
+    is_complete: AtomicBool,
+}
 
 #[derive(Clone, Debug)]
 struct RemovedLog {
@@ -45,7 +54,7 @@ struct RemovedLog {
     /// Index of the log directory.
     directory: usize,
     key: PartitionKey,
-    required_end: EpochEnd,
+    removal: PendingRemoval,
     /// What becomes of the log after the confirmation.
     disposal: Disposal,
     /// [`Instant::NEVER`] while a request is in flight.
@@ -57,25 +66,43 @@ struct RemovedLog {
 impl RemovedLogs {
     /// Adds a stray if it awaits a confirmation.
     pub(super) fn add(&self, directory: usize, stray: Stray, disposal: Disposal) {
-        let (Some(topic), Some(required_end)) = (stray.topic_id, stray.required_end) else {
+        let (Some(topic), Some(removal)) = (stray.topic_id, stray.removal) else {
             return;
         };
         let log = RemovedLog {
             path: stray.path.clone(),
             directory,
             key: (topic, stray.name.partition),
-            required_end,
+            removal,
             disposal,
             next_attempt: Instant(0),
             backoff: BACKOFF_MIN,
             is_leader_corrupt: false,
         };
-        locked(&self.0).insert(stray.path, log);
+        locked(&self.by_path).insert(stray.path, log);
+    }
+
+    pub(super) fn mark_complete(&self) {
+        self.is_complete.store(true, Ordering::SeqCst);
+    }
+
+    /// Returns the partitions for a heartbeat, or `None` until all of them are known.
+    pub fn report(&self) -> Option<Vec<RemovedLogsTopic>> {
+        self.is_complete.load(Ordering::SeqCst).then(|| {
+            let keys = Vec::from_iter(locked(&self.by_path).values().map(|it| it.key));
+            let topics = keys
+                .chunk_by(|a, b| a.0 == b.0)
+                .map(|keys| RemovedLogsTopic {
+                    topic_id: keys[0].0,
+                    partitions: keys.iter().map(|(_, index)| index.0).collect(),
+                });
+            topics.collect()
+        })
     }
 
     /// Returns whether the partition's leader may need a removed log to repair its own.
     pub(crate) fn is_needed(&self, key: PartitionKey) -> bool {
-        locked(&self.0)
+        locked(&self.by_path)
             .values()
             .any(|it| it.key == key && it.is_leader_corrupt)
     }
@@ -93,20 +120,19 @@ impl Replicas {
     ) -> Result<(), LogError> {
         let topic = log.topic_id().unwrap_or_default();
         let elections = self.losses.elections(topic, log.partition().partition);
-        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        let is_pinned = disposal == Disposal::KeepFrom(Offset::ZERO);
         log.record_removal();
-        if start == end {
+        // Even without records, a pinned log may be the only one that knows the next offset.
+        let start = if is_pinned {
+            Offset::ZERO
+        } else {
+            log.log_start_offset()
+        };
+        if start == log.log_end_offset() {
             return log.delete(now.instant);
         }
-        let (epochs, high_watermark) = (log.epochs()?, high_watermark.clamp(start, end));
-        // The high watermark may be outdated. But if every later leader took over from within the
-        // ISR, any record above it that the leader lacks was never committed.
-        let is_tail_safe =
-            epochs.epoch_for_offset(high_watermark) >= Some(elections.last_unverified);
-        let end_offset = if is_tail_safe { high_watermark } else { end };
-        let epoch = epochs.epoch_for_offset(Offset(end_offset.0 - 1));
-        let epoch = epoch.unwrap_or(LeaderEpoch::NONE);
-        let stray = log.mark_removed(EpochEnd { epoch, end_offset }, now.wall)?;
+        let removal = plan_removal(log, high_watermark, elections, is_pinned)?;
+        let stray = log.mark_removed(removal, now.wall)?;
         self.removed_logs.add(directory, stray, disposal);
         Ok(())
     }
@@ -114,7 +140,7 @@ impl Replicas {
     /// Schedules a check if one is due for any log.
     pub(super) fn schedule_removal_checks(&self, cx: &mut Context<'_>) {
         let now = cx.now.instant;
-        if locked(&self.removed_logs.0)
+        if locked(&self.removed_logs.by_path)
             .values()
             .any(|it| it.next_attempt <= now)
         {
@@ -126,7 +152,7 @@ impl Replicas {
     pub fn check_removed_logs(&self, cx: &mut Context<'_>) {
         let image = self.shared.image.load();
         let mut by_leader: BTreeMap<BrokerId, BTreeMap<PartitionKey, RemovedLog>> = BTreeMap::new();
-        for log in locked(&self.removed_logs.0).values_mut() {
+        for log in locked(&self.removed_logs.by_path).values_mut() {
             let partition = image.partition(log.key.0, log.key.1);
             let batch = by_leader
                 .entry(partition.map_or(BrokerId::NONE, |it| it.leader))
@@ -148,7 +174,9 @@ impl Replicas {
                     let request = build_request(&image, self.shared.id, &logs);
                     self.calls
                         .send(cx, to, request, move |replicas, cx, result| {
-                            replicas.on_removals_checked(cx, logs, &result.unwrap_or_default());
+                            replicas.offload(cx, |replicas, cx| {
+                                replicas.on_removals_checked(cx, logs, &result.unwrap_or_default());
+                            });
                         });
                 }
                 None => self.on_removals_checked(cx, logs, &Default::default()),
@@ -167,10 +195,10 @@ impl Replicas {
         let mut retries = BTreeSet::new();
         for mut log in logs {
             // The replica may have been added and removed again in the meantime.
-            let current = locked(&self.removed_logs.0)
+            let current = locked(&self.removed_logs.by_path)
                 .get(&log.path)
-                .map(|it| it.required_end);
-            if current != Some(log.required_end) {
+                .map(|it| it.removal);
+            if current != Some(log.removal) {
                 continue;
             }
             let topics = response.topics.iter();
@@ -188,7 +216,7 @@ impl Replicas {
             log.next_attempt = cx.now.instant + log.backoff;
             retries.insert(log.next_attempt);
             log.backoff = (log.backoff * 2).min(BACKOFF_MAX);
-            locked(&self.removed_logs.0).insert(log.path.clone(), log);
+            locked(&self.removed_logs.by_path).insert(log.path.clone(), log);
         }
         for at in retries {
             self.shared.deadlines.schedule(at, CHECK_EVENT, cx.out);
@@ -214,12 +242,23 @@ impl Replicas {
         log: &RemovedLog,
         leader: &EpochEndOffset,
     ) -> Disposal {
-        let EpochEnd { epoch, end_offset } = log.required_end;
-        // No record is required, or the records predate leader epochs.
-        if epoch == LeaderEpoch::NONE
-            || leader.leader_epoch == epoch.0 && leader.end_offset >= end_offset.0
-        {
+        let PendingRemoval {
+            end,
+            committed,
+            is_pinned,
+        } = log.removal;
+        let reaches = |it: EpochEnd| {
+            let is_same_history = [it.epoch.0, end.epoch.0].contains(&leader.leader_epoch);
+            // Without an epoch, no record is required, or the records predate leader epochs.
+            it.epoch == LeaderEpoch::NONE || is_same_history && leader.end_offset >= it.end_offset.0
+        };
+        if is_pinned {
+            return Disposal::KeepFrom(Offset::ZERO);
+        } else if reaches(end) {
             return log.disposal;
+        } else if reaches(committed) && leader.last_unclean_epoch <= end.epoch.0 {
+            // A follower would set this tail aside as a precaution.
+            return Disposal::Expire;
         }
         tracing::warn!(name: "a leader lacks the records of a removed replica",
             "the leader lacks records of a removed replica that may have been committed: read \
@@ -228,7 +267,7 @@ impl Replicas {
         let settings = topic.map(|it| self.shared.partition_settings(image, it.name.as_str()));
         match settings.is_some_and(|it| it.topic.unclean_leader_election_enable) {
             true => Disposal::Expire,
-            false if leader.leader_epoch == epoch.0 => {
+            false if leader.leader_epoch == end.epoch.0 => {
                 Disposal::KeepFrom(Offset(leader.end_offset))
             }
             false => Disposal::KeepFrom(Offset::ZERO),
@@ -238,7 +277,7 @@ impl Replicas {
     /// Ends the wait for the logs of a deleted topic.
     pub(super) fn release_removed_logs(&self, cx: &mut Context<'_>, topic: TopicId) {
         let logs = Vec::from_iter(
-            locked(&self.removed_logs.0)
+            locked(&self.removed_logs.by_path)
                 .values()
                 .filter(|it| it.key.0 == topic)
                 .cloned(),
@@ -250,9 +289,11 @@ impl Replicas {
 
     /// Returns `false` if this must be repeated.
     fn dispose_of(&self, cx: &mut Context<'_>, log: &RemovedLog, disposal: Disposal) -> bool {
-        locked(&self.removed_logs.0).remove(&log.path);
+        locked(&self.removed_logs.by_path).remove(&log.path);
         let directory = self.online_directory(log.directory);
-        if let Some(Err(error)) = directory.map(|it| it.dispose_of(&log.path, disposal)) {
+        if let Some(Err(error)) =
+            directory.map(|it| it.dispose_of(&log.path, log.removal, disposal))
+        {
             tracing::warn!(%error, "cannot dispose of the log of a removed replica");
             return false;
         }
@@ -263,6 +304,37 @@ impl Replicas {
         }
         true
     }
+}
+
+/// Classifies the records of a removed log as [`super::divergence`] does those of a follower.
+fn plan_removal(
+    log: &mut PartitionLog,
+    high_watermark: Offset,
+    elections: Elections,
+    is_pinned: bool,
+) -> Result<PendingRemoval, LogError> {
+    let (start, end) = (log.log_start_offset(), log.log_end_offset());
+    let (epochs, high_watermark) = (log.epochs()?, high_watermark.clamp(start, end));
+    let up_to = |end_offset: Offset| EpochEnd {
+        epoch: epochs
+            .epoch_for_offset(Offset(end_offset.0 - 1))
+            .unwrap_or(LeaderEpoch::NONE),
+        end_offset,
+    };
+    let is_tail_safe = epochs.epoch_for_offset(high_watermark) >= Some(elections.last_unverified);
+    let (committed, end) = if is_pinned || up_to(end).epoch < elections.last_unclean {
+        (end, end)
+    } else if is_tail_safe {
+        (high_watermark, high_watermark)
+    } else {
+        // A leader that lacks even the first record has probably started with an empty log.
+        (high_watermark.max(start.next()), end)
+    };
+    Ok(PendingRemoval {
+        end: up_to(end),
+        committed: up_to(committed),
+        is_pinned,
+    })
 }
 
 /// `logs` must be sorted by topic.
@@ -278,7 +350,7 @@ fn build_request(
                 partition: log.key.1.0,
                 // A leader that has not applied the removal yet rejects this epoch.
                 current_leader_epoch: topic.partition(log.key.1)?.leader_epoch.0,
-                leader_epoch: log.required_end.epoch.0,
+                leader_epoch: log.removal.end.epoch.0,
             })
         });
         Some(OffsetForLeaderTopic {

@@ -2,7 +2,7 @@
 
 use metadata::Image;
 use partition_log::{DirectoryKind, Disposal, LogDirectory, LogError, StrayReason};
-use types::{BrokerId, Now, TopicId, TopicPartition};
+use types::{BrokerId, Now, Offset, TopicId, TopicPartition};
 
 use super::origin::is_rolled_back;
 use crate::Replicas;
@@ -23,10 +23,13 @@ impl Replicas {
             let Some(directory) = directory else {
                 continue;
             };
-            for stray in directory.handle().strays(|it| it.required_end.is_some()) {
+            for stray in directory.handle().strays(|it| it.removal.is_some()) {
                 self.removed_logs.add(index, stray, Disposal::Expire);
             }
-            let was_rolled_back = is_rolled_back(directory, &image);
+            let disposal = match is_rolled_back(directory, &image) {
+                true => Disposal::KeepFrom(Offset::ZERO),
+                false => Disposal::Expire,
+            };
             let listed = directory.listed_directories().iter();
             let logs = listed
                 .filter(|it| it.kind == DirectoryKind::Log)
@@ -42,10 +45,10 @@ impl Replicas {
                     "a replica is no longer assigned to this broker: moving its log to a -stray \
                      directory");
                 let marked = match image.partition(topic, name.partition) {
-                    Some(_) if !was_rolled_back => {
-                        self.remove_unopened_log(now, &image, (index, directory), name)
+                    Some(_) => {
+                        self.remove_unopened_log(now, &image, (index, directory), name, disposal)
                     }
-                    _ => directory.mark_stray(name, topic, StrayReason::Unassigned, now.wall),
+                    None => directory.mark_stray(name, topic, StrayReason::Unassigned, now.wall),
                 };
                 if let Err(error) = marked {
                     tracing::error!(partition = %name, %error,
@@ -54,6 +57,7 @@ impl Replicas {
                 self.directories.note_progress();
             });
         }
+        self.removed_logs.mark_complete();
         self.schedule_removal_checks(cx);
     }
 
@@ -63,13 +67,14 @@ impl Replicas {
         image: &Image,
         (index, directory): (usize, &LogDirectory),
         name: &TopicPartition,
+        disposal: Disposal,
     ) -> Result<(), LogError> {
         let settings = self.shared.partition_settings(image, name.topic.as_str());
         let (mut log, _) = directory.open_log(name, None, settings.log, now)?;
         let high_watermark = directory
             .checkpointed_high_watermark(name)
             .unwrap_or_default();
-        self.remove_log(now, (index, &mut log), high_watermark, Disposal::Expire)
+        self.remove_log(now, (index, &mut log), high_watermark, disposal)
     }
 }
 

@@ -32,7 +32,8 @@ impl TieredReplica<'_> {
         }
         self.summarize(lineage)?;
         // Uploads and reads report a failing store, and retention must not wait for it.
-        let interval = match self.take_inventory(term, lineage).await {
+        let result = self.take_inventory(term, lineage).await;
+        let interval = match result {
             Ok(true) => tiering.settings().orphan_scan_interval,
             Ok(false) | Err(_) => task
                 .shared
@@ -42,7 +43,9 @@ impl TieredReplica<'_> {
                 .saturating_mul(RETRY_INTERVALS),
         };
         let next = task.now().instant + interval;
-        tiering.with_partition(self.hosted, |it| it.next_inventory = next);
+        tiering.with_partition(self.hosted, |it| {
+            (it.next_inventory, it.has_inventory) = (next, result.is_ok())
+        });
         Ok(())
     }
 

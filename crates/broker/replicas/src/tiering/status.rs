@@ -186,6 +186,8 @@ pub(super) struct PartitionTier {
     pub(super) rejected_copy: Option<(Term, Uuid)>,
     /// When the store is next compared with the catalogue.
     pub(super) next_inventory: Instant,
+    /// Whether the last comparison could read the store.
+    pub(super) has_inventory: bool,
     /// The end offset and the key of the first segment that the last comparison did not find.
     pub(super) missing_object: Option<(Offset, String)>,
     /// Why the maintenance keeps failing.
@@ -302,14 +304,10 @@ impl Replicas {
         problem.is_some_and(|it| it.is_loss())
     }
 
-    /// Returns whether a leader has remote records that it has not looked for in the store yet.
+    /// Returns whether a leader has yet to compare the store with the catalogue.
     pub(crate) fn awaits_inventory(&self, hosted: &HostedPartition) -> bool {
-        let state = hosted.lock();
         self.shared.config.tiering.enabled
-            && state.log.log_start_offset() < state.log.local_start_offset()
-            && self
-                .tiering
-                .with_partition(hosted, |it| it.next_inventory == Instant::default())
+            && !self.tiering.with_partition(hosted, |it| it.has_inventory)
     }
 
     /// Returns `None` if the partition is not tiered, or its disk is stalled. Does no I/O.

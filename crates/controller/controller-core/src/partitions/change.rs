@@ -214,7 +214,8 @@ impl<'a> PartitionChange<'a> {
             in_sync: &self.in_sync,
             eligible_leaders: &self.eligible_leaders,
             leader: self.before.leader,
-            needs_comparison: self.leader_recovery_state == LeaderRecoveryState::Recovering,
+            needs_comparison: self.leader_recovery_state == LeaderRecoveryState::Recovering
+                || self.cluster.image.has_unaccepted_rollback(),
             is_up: &is_up,
         };
         let elected = candidates.elect(self.election);
@@ -258,7 +259,7 @@ impl<'a> PartitionChange<'a> {
             self.in_sync = intact;
         } else if let Some(&last) = lost.first() {
             self.in_sync = vec![last];
-            if self.replicas.len() > 1 {
+            if self.replicas.len() > 1 || self.cluster.image.has_unaccepted_rollback() {
                 self.leader_recovery_state = LeaderRecoveryState::Recovering;
             }
         }

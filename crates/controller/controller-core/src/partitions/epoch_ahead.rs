@@ -42,7 +42,9 @@ impl LogsAhead {
             let partition = image.partition(topic, index);
             let partition = partition.filter(|it| applies_to(it, report))?;
             partition.replacement_record((topic, index), |after| {
-                after.require_log_comparison(image.eligible_leader_replicas_enabled());
+                if after.replicas.len() > 1 {
+                    after.require_log_comparison(image.eligible_leader_replicas_enabled());
+                }
                 after.leader_epoch = unused_leader_epoch(report.last_epoch, now);
             })
         })

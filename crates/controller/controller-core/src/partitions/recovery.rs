@@ -8,16 +8,17 @@
 //! Reports are not persisted. Brokers repeat them until the partition has a leader, so a new
 //! controller simply starts over.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use metadata::{Image, PartitionRegistration, Record, unused_leader_epoch};
+use metadata::{Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch};
 use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
 use super::comparison::{LogReport, most_complete_replica};
 use super::election::Election;
 use super::epoch_ahead::LogsAhead;
+use super::recall::RemovedLogs;
 use super::sweep::SweepOutcome;
 use crate::brokers::restored::restored_brokers;
 use crate::decision::Decision;
@@ -28,11 +29,12 @@ pub const REPORT_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub(super) type PartitionKey = (TopicId, PartitionIndex);
 
-/// The leaderless partitions that have a live replica. Soft state of the active controller.
+/// The leaderless partitions that have a live log. Soft state of the active controller.
 #[derive(Clone, Debug, Default)]
 pub struct Recoveries {
     partitions: BTreeMap<PartitionKey, Recovery>,
     logs_ahead: LogsAhead,
+    removed_logs: RemovedLogs,
     /// The registrations of brokers that may never report: Kafka, and releases before 0.4.0.
     silent_brokers: BTreeMap<BrokerId, BrokerEpoch>,
 }
@@ -61,7 +63,9 @@ impl Recoveries {
         match record {
             Record::Partition(it) => is_leaderless(it.topic_id, it.partition_id),
             Record::PartitionChange(it) => is_leaderless(it.topic_id, it.partition_id),
+            Record::Config(it) => &*it.name == UNACCEPTED_ROLLBACK,
             Record::RegisterBroker(_)
+            | Record::UnregisterBroker(_)
             | Record::BrokerRegistrationChange(_)
             | Record::FeatureLevel(_) => true,
             _ => false,
@@ -76,7 +80,11 @@ impl Recoveries {
         for topic in cluster.image.topics().iter() {
             for (&index, partition) in topic.partitions.iter().filter(|it| !it.1.has_leader()) {
                 let live = Vec::from_iter(live_replicas(cluster, partition));
-                if live.is_empty() {
+                let recalled = || {
+                    self.removed_logs
+                        .brokers_to_recall(cluster.image, (topic.id, index), partition)
+                };
+                if live.is_empty() && recalled().is_empty() {
                     continue;
                 }
                 let mut recovery = before
@@ -123,7 +131,18 @@ impl Recoveries {
 
     /// Records that a broker may never report its logs. Returns whether this needs a decision.
     pub fn add_silent_broker(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
+        self.removed_logs.set(broker, epoch, BTreeSet::new());
         self.silent_brokers.insert(broker, epoch) != Some(epoch) && !self.is_empty()
+    }
+
+    /// Stores the list of a broker's removed logs. Returns whether this needs a decision.
+    pub fn set_removed_logs(
+        &mut self,
+        broker: BrokerId,
+        epoch: BrokerEpoch,
+        logs: BTreeSet<PartitionKey>,
+    ) -> bool {
+        self.removed_logs.set(broker, epoch, logs)
     }
 
     #[must_use]
@@ -186,14 +205,24 @@ pub fn decide_recoveries(
         }
         let topic = cluster.image.topics().by_id(key.0)?;
         let policy = cluster.topic_policy(topic);
+        let mut change = PartitionChange::new(cluster, policy, key.0, key.1, partition);
+        let (image, removed_logs) = (cluster.image, &recoveries.removed_logs);
+        let recalled = removed_logs.brokers_to_recall(image, key, partition);
+        if !recalled.is_empty() {
+            change.replicas.extend(&recalled);
+            change.removing_replicas.extend(recalled);
+            change.election = Election::Online;
+            return Some((change.build()?.into(), false));
+        }
         let mut winner = comparison.recovery_winner(now.instant);
-        if comparison.are_all_logs_lost() {
+        let awaits_other_brokers = winner.is_some_and(|id| comparison.may_have_moved(id))
+            && removed_logs.may_exist(image, key, partition);
+        if comparison.are_all_logs_lost() || awaits_other_brokers {
             winner = None;
         }
         if policy.unclean_leader_election {
             winner = winner.or_else(|| comparison.unclean_winner(now.instant));
         }
-        let mut change = PartitionChange::new(cluster, policy, key.0, key.1, partition);
         change.election = winner.map_or(Election::Online, Election::Compared);
         let record = change.build()?;
         new_leader(&record).map(|_| (Record::from(record), winner.is_some()))
@@ -247,6 +276,15 @@ impl Comparison<'_> {
             self.report(*id)
                 .is_some_and(|it| (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO)
         })
+    }
+
+    /// Returns whether the best log suggests that a restore has left the records on other brokers.
+    fn may_have_moved(&self, best: BrokerId) -> bool {
+        let is_empty = self
+            .report(best)
+            .is_some_and(|it| it.end_offset == Offset::ZERO);
+        self.cluster.image.has_unaccepted_rollback()
+            && (is_empty || self.partition.removing_replicas.contains(&best))
     }
 
     /// Returns the winner under `unclean.leader.election.enable`. See [`Election::Unclean`].

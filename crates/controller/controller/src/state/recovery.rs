@@ -19,6 +19,20 @@ impl State {
         if !heartbeat.reports_logs && self.recoveries.add_silent_broker(broker, broker_epoch) {
             self.next_recovery_check = now.instant;
         }
+        if let Some(topics) = &heartbeat.removed_logs {
+            let logs = topics.iter().flat_map(|topic| {
+                topic
+                    .partitions
+                    .iter()
+                    .map(|index| (topic.topic_id, PartitionIndex(*index)))
+            });
+            if self
+                .recoveries
+                .set_removed_logs(broker, broker_epoch, logs.collect())
+            {
+                self.next_recovery_check = now.instant;
+            }
+        }
         for log in &heartbeat.log_ends {
             let partition = (log.topic_id, PartitionIndex(log.partition_index));
             let report = LogReport {

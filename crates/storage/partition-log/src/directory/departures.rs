@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use environment::{Entry, OpenMode};
 use fail_stop::{Mutex, MutexGuard};
-use types::{DirectoryId, Instant, PartitionIndex, Timestamp, TopicId, TopicPartition};
+use types::{DirectoryId, Instant, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
 use super::strays::StrayReason;
 use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
@@ -171,7 +171,14 @@ impl DirectoryHandle {
         let stray = self.rename_future(partition, path, "-stray")?;
         self.environment.sync()?;
         let strays = &self.environment.strays;
-        strays.add(self.disk(), &stray, partition, StrayReason::Duplicate, wall)?;
+        strays.add(
+            self.disk(),
+            &stray,
+            partition,
+            StrayReason::Duplicate,
+            Offset::ZERO,
+            wall,
+        )?;
         Ok(Some(stray))
     }
 

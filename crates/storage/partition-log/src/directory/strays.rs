@@ -8,21 +8,22 @@
 //! An operator may delete a stray directory while the broker runs.
 
 mod files;
+mod reinstatement;
 mod removal;
 
 use std::path::{Path, PathBuf};
+use std::sync::atomic::AtomicBool;
 
 use environment::Disk;
 use fail_stop::Mutex;
-use types::{PartitionIndex, Timestamp, TopicId, TopicPartition};
+use types::{Offset, Timestamp, TopicId, TopicPartition};
 
 pub use files::{Stray, StrayTail, TailCause};
-pub use removal::Disposal;
+pub use removal::{Disposal, PendingRemoval};
 
-use self::files::STATE_FILE;
-use super::{DirectoryHandle, ListedDirectory};
-use crate::error::{IoContext as _, LogError};
-use crate::files::allow_missing;
+use super::{DirectoryHandle, ListedDirectory, rename_partition_directory};
+use crate::environment::DirectoryState;
+use crate::error::LogError;
 use crate::names::DirectoryKind;
 
 /// Why a whole log becomes a stray.
@@ -36,9 +37,16 @@ pub enum StrayReason {
     Foreign,
 }
 
-/// The stray directories of one log directory. A leaf lock, never held during I/O.
+/// The stray directories of one log directory.
 #[derive(Debug, Default)]
-pub(crate) struct StrayDirectories(Mutex<State>);
+pub(crate) struct StrayDirectories {
+    /// A leaf lock, never held during I/O.
+    state: Mutex<State>,
+    /// Held while a removed log is disposed of or reinstated.
+    rename_lock: Mutex<()>,
+    /// Whether the checkpoints may lack a log that was reinstated.
+    needs_checkpoint: AtomicBool,
+}
 
 #[derive(Debug, Default)]
 struct State {
@@ -56,10 +64,10 @@ impl StrayDirectories {
     ) -> Result<Self, LogError> {
         let strays = listed.iter().filter(|it| it.kind == DirectoryKind::Stray);
         let strays = strays.map(|it| Stray::load(disk, path.join(&it.name), &it.partition));
-        Ok(Self(Mutex::new(State {
-            strays: strays.collect::<Result<_, _>>()?,
-            reserved_bytes: 0,
-        })))
+        let loaded = Self::default();
+        let strays = strays.collect::<Result<_, _>>()?;
+        loaded.state.lock().strays = strays;
+        Ok(loaded)
     }
 
     /// Adds a log that was just marked as stray.
@@ -69,25 +77,27 @@ impl StrayDirectories {
         path: &Path,
         partition: &TopicPartition,
         reason: StrayReason,
+        recovery_point: Offset,
         wall: Timestamp,
     ) -> Result<(), LogError> {
         let mut stray = Stray::load(disk, path.to_owned(), partition)?;
         // The directory may be a former stray that an operator has put back.
         (stray.since, stray.tail) = (Some(wall), None);
-        (stray.expires, stray.required_end) = (false, None);
+        (stray.expires, stray.removal) = (false, None);
+        stray.recovery_point = recovery_point;
         stray.is_unassigned = reason == StrayReason::Unassigned;
         self.store(disk, stray)
     }
 
     /// Adds or replaces a stray whose state file is already written.
     pub(crate) fn insert(&self, stray: Stray) {
-        let strays = &mut self.0.lock().strays;
+        let strays = &mut self.state.lock().strays;
         strays.retain(|it| it.path != stray.path);
         strays.push(stray);
     }
 
     fn forget(&self, path: &Path) {
-        self.0.lock().strays.retain(|it| it.path != path);
+        self.state.lock().strays.retain(|it| it.path != path);
     }
 
     fn store(&self, disk: &dyn Disk, stray: Stray) -> Result<(), LogError> {
@@ -100,7 +110,7 @@ impl StrayDirectories {
     pub(crate) fn find(&self, disk: &dyn Disk, matches: impl Fn(&Stray) -> bool) -> Vec<Stray> {
         let mut found = Vec::new();
         found.extend(
-            self.0
+            self.state
                 .lock()
                 .strays
                 .iter()
@@ -142,7 +152,7 @@ impl StrayDirectories {
             self.store(disk, stray)?;
         }
         let is_old = |since: Timestamp| wall.0.saturating_sub(since.0) >= kept_ms;
-        let strays = &mut self.0.lock().strays;
+        let strays = &mut self.state.lock().strays;
         let due = strays.extract_if(.., |it| it.expires && it.since.is_some_and(is_old));
         Ok(due.map(|it| it.path).collect())
     }
@@ -156,7 +166,7 @@ impl StrayDirectories {
         limit: u64,
     ) -> Result<Vec<PathBuf>, u64> {
         self.find(disk, |it| it.tail.is_some());
-        let mut state = self.0.lock();
+        let mut state = self.state.lock();
         let size = |it: &Stray| it.tail.as_ref().map_or(0, |tail| tail.bytes);
         let kept = state.strays.iter().filter(|it| !it.expires).map(size);
         let available = limit.saturating_sub(kept.fold(state.reserved_bytes, u64::saturating_add));
@@ -174,7 +184,7 @@ impl StrayDirectories {
 
     /// Ends a reservation.
     pub(crate) fn release(&self, bytes: u64) {
-        self.0.lock().reserved_bytes -= bytes;
+        self.state.lock().reserved_bytes -= bytes;
     }
 }
 
@@ -183,37 +193,23 @@ impl DirectoryHandle {
     pub fn strays(&self, matches: impl Fn(&Stray) -> bool) -> Vec<Stray> {
         self.environment.strays.find(self.disk(), matches)
     }
+}
 
-    /// Returns the partition's newest unassigned log that does not expire.
-    #[must_use]
-    pub fn former_log(&self, topic_id: TopicId, index: PartitionIndex) -> Option<Stray> {
-        let matching = self.strays(|it| {
-            (it.topic_id, it.name.partition) == (Some(topic_id), index)
-                && it.is_unassigned
-                && !it.expires
-        });
-        matching.into_iter().max_by_key(|it| it.since)
-    }
-
-    /// Renames the former log back, unless the partition has a directory. Returns whether it did.
-    pub(super) fn reinstate_stray(
-        &self,
-        partition: &TopicPartition,
-        topic_id: TopicId,
-        follows_leader: bool,
-    ) -> Result<bool, LogError> {
-        let (disk, path) = (self.disk(), self.path().join(partition.to_string()));
-        let former = self.former_log(topic_id, partition.partition);
-        // A corrupt leader can repair its log from one that awaits its confirmation.
-        let former = former.filter(|it| !follows_leader || it.required_end.is_some());
-        let Some(stray) = former.filter(|_| !disk.exists(&path)) else {
-            return Ok(false);
-        };
-        let renamed = disk.rename(&stray.path, &path);
-        let renamed =
-            renamed.and_then(|()| allow_missing(disk.remove_file(&path.join(STATE_FILE))));
-        renamed.context(|| format!("renaming {}", stray.path.display()))?;
-        self.environment.require_recovery(partition);
-        Ok(true)
-    }
+/// Renames a partition's directory to `-stray`.
+pub(crate) fn mark_stray(
+    environment: &DirectoryState,
+    partition: &TopicPartition,
+    topic_id: TopicId,
+    reason: StrayReason,
+    wall: Timestamp,
+) -> Result<(), LogError> {
+    let flushed = environment
+        .log_offsets(partition)
+        .recovery_point
+        .unwrap_or_default();
+    let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Stray)?;
+    let disk = &**environment.file_cache.disk();
+    environment
+        .strays
+        .add(disk, &path, partition, reason, flushed, wall)
 }

@@ -15,8 +15,8 @@ use std::sync::Arc;
 use types::{Now, Offset};
 
 use super::{LogMove, MoveError, MoveSlot};
-use crate::directory::strays::StrayReason;
-use crate::directory::{departures, mark_stray};
+use crate::directory::departures;
+use crate::directory::strays::{StrayReason, mark_stray};
 use crate::environment::{LogOffsets, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;

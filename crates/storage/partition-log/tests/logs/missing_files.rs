@@ -179,17 +179,25 @@ fn oldest_segments_are_lost_if_all_other_files_are_removed_too() {
 
 #[test]
 fn missing_segment_is_readable_once_it_is_put_back() {
-    let mut fixture = flushed_log(40);
-    let (values, now) = (fixture.values(), fixture.now);
-    let path = log_path().join(format!("{:020}.log", segment_bases(&fixture)[1]));
-    let content = fixture.disk.read(&path).unwrap();
-    fixture.disk.remove_file(&path).unwrap();
-    fixture.log().isolate_missing_files(now).unwrap();
-    fixture.close_clean();
-    fixture.disk.write_atomically(&path, &content).unwrap();
-    fixture.open();
-    assert_eq!(fixture.log().corrupt_ranges(), []);
-    assert_eq!(fixture.values(), values);
+    for is_running in [true, false] {
+        let mut fixture = flushed_log(40);
+        let (values, now) = (fixture.values(), fixture.now);
+        let path = log_path().join(format!("{:020}.log", segment_bases(&fixture)[1]));
+        let content = fixture.disk.read(&path).unwrap();
+        if is_running {
+            fixture.disk.remove_file(&path).unwrap();
+            fixture.log().isolate_missing_files(now).unwrap();
+        } else {
+            fixture.close_clean();
+            fixture.disk.remove_file(&path).unwrap();
+            fixture.open();
+        }
+        fixture.close_clean();
+        fixture.disk.write_atomically(&path, &content).unwrap();
+        fixture.open();
+        assert_eq!(fixture.log().corrupt_ranges(), []);
+        assert_eq!(fixture.values(), values);
+    }
 }
 
 #[test]
@@ -215,14 +223,17 @@ fn reinstated_log_is_recovered() {
     fixture.directory().write_checkpoints().unwrap();
     fixture.append(9, &["unflushed"]);
     let (epoch, end_offset) = (types::LeaderEpoch(9), fixture.log().log_end_offset());
-    let wall = fixture.now.wall;
-    fixture
-        .log()
-        .mark_removed(log_state::EpochEnd { epoch, end_offset }, wall)
-        .unwrap();
+    let (wall, end) = (fixture.now.wall, log_state::EpochEnd { epoch, end_offset });
+    let removal = partition_log::PendingRemoval {
+        end,
+        committed: end,
+        is_pinned: false,
+    };
+    fixture.log().mark_removed(removal, wall).unwrap();
     let directory = fixture.directory.take().unwrap();
     fixture.try_open_log(directory).unwrap();
-    assert!(fixture.log().flushed_end() < end_offset);
+    // Only the unflushed records are scanned, and a machine crash may have torn them.
+    assert_eq!(fixture.recovery.flushed_end, Some(Offset(80)));
     assert_eq!(
         fixture
             .log()
@@ -230,5 +241,24 @@ fn reinstated_log_is_recovered() {
             .unwrap()
             .epoch_for_offset(Offset(end_offset.0 - 1)),
         Some(epoch)
+    );
+}
+
+#[test]
+fn truncation_during_scrub_is_no_disk_failure() {
+    let mut fixture = flushed_log(40);
+    let slice = fixture.log().begin_scrub(None, 700).unwrap().unwrap();
+    fixture
+        .disk
+        .has_short_reads
+        .store(true, std::sync::atomic::Ordering::Relaxed);
+    environment::Job::run(&slice).unwrap();
+    assert_eq!(
+        fixture
+            .log()
+            .finish_scrub(&slice)
+            .unwrap()
+            .new_corrupt_offsets,
+        None
     );
 }

@@ -9,8 +9,7 @@ mod disks;
 mod health;
 
 use environment_sim::{Crash, DiskCopy};
-use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, seeds};
-use types::BrokerId;
+use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, seeds};
 
 use crate::ledger::{
     REPLICAS, Setup, accept_rollback, leader, recover, set_aside, setups, start_ledger, stored,
@@ -203,7 +202,7 @@ impl History {
     }
 
     /// Frees the disks, starts all nodes and assigns all replicas. Nothing else may be necessary,
-    /// unless the logs of all assigned replicas are gone.
+    /// unless all logs are gone.
     fn repair_and_check(&mut self, logs: &[Vec<u8>; 3]) {
         for member in REPLICAS {
             self.fixture.disk(member).set_free_space(1 << 30);
@@ -211,9 +210,7 @@ impl History {
         }
         self.fixture.start_nodes();
         self.fixture.wait_until("a leader", |it| {
-            let is_gone = |id: &BrokerId| logs[member_index(*id) - REPLICAS[0]].is_empty();
-            let partition = it.find_partition(TOPIC, 0);
-            if partition.is_some_and(|it| it.replicas.iter().all(is_gone)) && it.is_serving(1) {
+            if logs.iter().all(Vec::is_empty) && it.is_serving(1) {
                 try_elect_uncleanly(it, 1);
             }
             leader(it).is_some()

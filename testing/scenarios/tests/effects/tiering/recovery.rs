@@ -236,3 +236,18 @@ fn removed_replica_keeps_its_log_while_an_object_is_missing() {
     fixture.run_for_secs(70);
     assert!(fixture.strays_report(2, TOPIC).contains("former log"));
 }
+
+#[test]
+fn removed_replica_keeps_its_log_until_leader_can_list_store() {
+    let fixture = &mut start_with_replicas(Store::Kraft, 2, true);
+    let has_stray = |it: &Fixture| {
+        let files = it.disk(1).files_below("/data".as_ref());
+        files.iter().any(|path| path.contains("-stray/"))
+    };
+    set_store_availability(fixture, StoreAvailability::Down);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(120);
+    assert!(has_stray(fixture));
+    set_store_availability(fixture, StoreAvailability::Up);
+    fixture.wait_until("the deletion", |it| !has_stray(it));
+}

@@ -231,6 +231,7 @@ impl Lifecycle {
             true => self.replicas.log_reports.next_batch(),
             false => (Vec::new(), false),
         };
+        let removed_logs = self.replicas.removed_logs.report();
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
         let unreachable = self.replicas.leader_probes.unreachable();
         let metadata_offset = self.metadata_log.applied_offset();
@@ -253,6 +254,7 @@ impl Lifecycle {
                 offline_log_dirs,
                 cordoned_log_dirs,
                 log_ends,
+                removed_logs,
                 unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
                 heartbeat_interval_ms: i32::try_from(self.heartbeat_interval.as_millis())
                     .unwrap_or(i32::MAX),

@@ -1,6 +1,6 @@
 //! The BrokerHeartbeat API, key 63.
 
-pub use request::{BrokerHeartbeatRequest, LogEnd};
+pub use request::{BrokerHeartbeatRequest, LogEnd, RemovedLogsTopic};
 pub use response::BrokerHeartbeatResponse;
 
 pub mod request {
@@ -37,6 +37,8 @@ pub mod request {
         pub reports_logs: bool,
         /// `StaticMinIsr`, int32, versions 0+, tag 18525.
         pub static_min_isr: i32,
+        /// `RemovedLogs`, array of RemovedLogsTopic, versions 0+, nullable 0+, tag 18526, default null.
+        pub removed_logs: Option<Vec<RemovedLogsTopic>>,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -56,6 +58,7 @@ pub mod request {
                 yields_to_elr: false,
                 reports_logs: false,
                 static_min_isr: 0,
+                removed_logs: None,
             }
         }
     }
@@ -104,6 +107,14 @@ pub mod request {
                     }
                     18525 => {
                         value.static_min_isr = reader.i32("BrokerHeartbeatRequest.StaticMinIsr")?
+                    }
+                    18526 => {
+                        value.removed_logs = reader.nullable_structs(
+                            "BrokerHeartbeatRequest.RemovedLogs",
+                            true,
+                            18,
+                            version,
+                        )?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -186,6 +197,16 @@ pub mod request {
                 writer.i32(self.static_min_isr);
                 writer.end_tag(start);
             }
+            if self.removed_logs.is_some() {
+                let start = writer.begin_tag(&count, 18526);
+                writer.nullable_structs(
+                    "BrokerHeartbeatRequest.RemovedLogs",
+                    true,
+                    self.removed_logs.as_ref(),
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
 
             Ok(())
         }
@@ -239,6 +260,32 @@ pub mod request {
                 writer.end_tag(start);
             }
 
+            Ok(())
+        }
+    }
+
+    /// The struct `RemovedLogsTopic`, versions 0-2.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct RemovedLogsTopic {
+        /// `TopicId`, uuid, versions 0+.
+        pub topic_id: Uuid,
+        /// `Partitions`, array of int32, versions 0+.
+        pub partitions: Vec<i32>,
+    }
+
+    impl Struct for RemovedLogsTopic {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.topic_id = reader.uuid("RemovedLogsTopic.TopicId")?;
+            value.partitions = reader.values("RemovedLogsTopic.Partitions", true)?;
+            reader.skip_tags("RemovedLogsTopic")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.uuid(self.topic_id);
+            writer.values("RemovedLogsTopic.Partitions", true, &self.partitions)?;
+            writer.empty_tags();
             Ok(())
         }
     }

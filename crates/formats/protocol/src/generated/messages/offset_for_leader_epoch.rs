@@ -240,6 +240,8 @@ pub mod response {
         pub leader_epoch: i32,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
+        /// `LastUncleanEpoch`, int32, versions 4+, tag 18519, default -1, ignorable.
+        pub last_unclean_epoch: i32,
     }
 
     impl Default for EpochEndOffset {
@@ -249,6 +251,7 @@ pub mod response {
                 partition: 0,
                 leader_epoch: -1,
                 end_offset: -1,
+                last_unclean_epoch: -1,
             }
         }
     }
@@ -261,7 +264,18 @@ pub mod response {
             value.partition = reader.i32("EpochEndOffset.Partition")?;
             value.leader_epoch = reader.i32("EpochEndOffset.LeaderEpoch")?;
             value.end_offset = reader.i64("EpochEndOffset.EndOffset")?;
-            reader.skip_tags_if(flexible, "EpochEndOffset")?;
+            if flexible {
+                let mut tags = reader.tags("EpochEndOffset")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18519 => {
+                            value.last_unclean_epoch =
+                                reader.i32("EpochEndOffset.LastUncleanEpoch")?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -271,7 +285,14 @@ pub mod response {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
             writer.i64(self.end_offset);
-            writer.empty_tags_if(flexible);
+            if flexible {
+                let count = writer.begin_tags();
+                if self.last_unclean_epoch != -1 {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.i32(self.last_unclean_epoch);
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }

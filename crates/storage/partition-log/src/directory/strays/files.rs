@@ -8,6 +8,7 @@ use log_state::EpochEnd;
 use records::Batch;
 use types::{LeaderEpoch, Offset, Timestamp, TopicId, TopicPartition};
 
+use super::PendingRemoval;
 use crate::directory::read_if_present;
 use crate::error::{IoContext, LogError};
 use crate::names::{
@@ -34,8 +35,10 @@ pub struct Stray {
     pub expires: bool,
     /// Whether this is a whole log that was in use until the metadata no longer assigned it.
     pub is_unassigned: bool,
-    /// For the log of a removed replica, how far the leader's log must reach before it is deleted.
-    pub required_end: Option<EpochEnd>,
+    /// For a whole log, the offset below which it was flushed.
+    pub(crate) recovery_point: Offset,
+    /// Set while the log of a removed replica awaits the leader's confirmation.
+    pub removal: Option<PendingRemoval>,
     /// `None` if the directory is a whole log.
     pub tail: Option<StrayTail>,
 }
@@ -112,7 +115,8 @@ impl Stray {
             since: since.map(Timestamp),
             expires: find_property(&state, "removed") == Some("true"),
             is_unassigned: find_property(&state, "cause") == Some(UNASSIGNED),
-            required_end: parse_required_end(&state),
+            recovery_point: parse_offset(&state, "recovery.point").unwrap_or_default(),
+            removal: parse_removal(&state),
             tail: parse_tail(&state),
         })
     }
@@ -144,7 +148,10 @@ impl Stray {
             ("removed", &self.expires.to_string()),
         ]);
         if self.is_unassigned {
-            content.extend(write_properties(&[("cause", UNASSIGNED)]));
+            content.extend(write_properties(&[
+                ("cause", UNASSIGNED),
+                ("recovery.point", &self.recovery_point.to_string()),
+            ]));
         }
         if let Some(tail) = &self.tail {
             content.extend(write_properties(&[
@@ -154,8 +161,16 @@ impl Stray {
                 ("bytes", &tail.bytes.to_string()),
             ]));
         }
-        if let Some(end) = self.required_end {
+        if let Some(PendingRemoval {
+            end,
+            committed,
+            is_pinned,
+        }) = self.removal
+        {
             content.extend(write_properties(&[
+                ("pinned", &is_pinned.to_string()),
+                ("committed.offset", &committed.end_offset.to_string()),
+                ("committed.epoch", &committed.epoch.to_string()),
                 ("required.offset", &end.end_offset.to_string()),
                 ("required.epoch", &end.epoch.to_string()),
             ]));
@@ -228,10 +243,21 @@ impl Stray {
     }
 }
 
-fn parse_required_end(state: &str) -> Option<EpochEnd> {
-    Some(EpochEnd {
-        epoch: LeaderEpoch(find_property(state, "required.epoch")?.parse().ok()?),
-        end_offset: Offset(find_property(state, "required.offset")?.parse().ok()?),
+fn parse_offset(state: &str, key: &str) -> Option<Offset> {
+    find_property(state, key)?.parse().ok().map(Offset)
+}
+
+fn parse_removal(state: &str) -> Option<PendingRemoval> {
+    let parse_end = |epoch_key, offset_key| {
+        Some(EpochEnd {
+            epoch: LeaderEpoch(find_property(state, epoch_key)?.parse().ok()?),
+            end_offset: parse_offset(state, offset_key)?,
+        })
+    };
+    Some(PendingRemoval {
+        end: parse_end("required.epoch", "required.offset")?,
+        committed: parse_end("committed.epoch", "committed.offset")?,
+        is_pinned: find_property(state, "pinned")?.parse().ok()?,
     })
 }
 

@@ -13,6 +13,17 @@ use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::DirectoryKind;
 
+/// What the leader must have before the log of a removed replica is deleted.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct PendingRemoval {
+    /// The end of the records that may have been committed.
+    pub end: EpochEnd,
+    /// The end of the records that count as committed.
+    pub committed: EpochEnd,
+    /// Whether the whole log stays, because no response could show that it is redundant.
+    pub is_pinned: bool,
+}
+
 /// What becomes of the log of a removed replica.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Disposal {
@@ -28,10 +39,11 @@ impl PartitionLog {
     /// Nothing is flushed: a stray that loses its state is kept. Afterwards the log is empty.
     pub fn mark_removed(
         &mut self,
-        required_end: EpochEnd,
+        removal: PendingRemoval,
         wall: Timestamp,
     ) -> Result<Stray, LogError> {
         let (files, topic_id) = (self.files.clone(), self.topic_id);
+        let recovery_point = self.recovery_point;
         self.abandon();
         let (environment, id) = (&files.environment, topic_id.unwrap_or(TopicId::ZERO));
         let stray = Stray {
@@ -46,7 +58,8 @@ impl PartitionLog {
             since: Some(wall),
             expires: false,
             is_unassigned: true,
-            required_end: Some(required_end),
+            recovery_point,
+            removal: Some(removal),
             tail: None,
         };
         environment.strays.insert(stray.clone());
@@ -59,18 +72,25 @@ impl PartitionLog {
 }
 
 impl DirectoryHandle {
-    /// Ends the wait of the removed log at `path`. Does nothing if it is no longer there.
-    pub fn dispose_of(&self, path: &Path, disposal: Disposal) -> Result<(), LogError> {
+    /// Ends the wait of the removed log at `path`. Does nothing if that log no longer awaits
+    /// `removal` (blocking).
+    pub fn dispose_of(
+        &self,
+        path: &Path,
+        removal: PendingRemoval,
+        disposal: Disposal,
+    ) -> Result<(), LogError> {
         let (disk, environment) = (self.disk(), &self.environment);
+        let _guard = environment.strays.rename_lock.lock();
         let Some(mut stray) = self
-            .strays(|it| it.path == path && it.required_end.is_some())
+            .strays(|it| it.path == path && it.removal == Some(removal))
             .pop()
         else {
             return Ok(());
         };
         let topic_id = stray.topic_id.unwrap_or(TopicId::ZERO);
         let Disposal::DeleteAt(due) = disposal else {
-            stray.required_end = None;
+            stray.removal = None;
             stray.expires |= disposal == Disposal::Expire;
             let redundant = match disposal {
                 Disposal::KeepFrom(offset) => stray.segments_below(disk, offset)?,

@@ -54,6 +54,8 @@ pub struct MemoryDisk {
     pub has_read_failure: Arc<AtomicBool>,
     /// If this is `n > 0`, the `n`th read from now fails.
     pub reads_until_failure: Arc<AtomicU64>,
+    /// Makes reads end early, as if their file had just been truncated.
+    pub has_short_reads: Arc<AtomicBool>,
     /// Can block the flush of a directory.
     pub flush_gate: Arc<flush_gate::FlushGate>,
     open_count: Arc<AtomicU64>,
@@ -439,6 +441,7 @@ impl External for MemoryFile {
         let content = self.content.lock().unwrap();
         let start = usize::try_from(position).unwrap();
         let bytes = content.data.get(start..start + buffer.len());
+        let bytes = bytes.filter(|_| !self.disk.has_short_reads.load(Ordering::Relaxed));
         buffer.copy_from_slice(bytes.ok_or(io::ErrorKind::UnexpectedEof)?);
         Ok(())
     }

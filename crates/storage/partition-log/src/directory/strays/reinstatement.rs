@@ -1,0 +1,74 @@
+//! Puts an unassigned log back when its partition is assigned to the broker again.
+
+use std::sync::atomic::Ordering;
+
+use types::{PartitionIndex, TopicId, TopicPartition};
+
+use super::Stray;
+use super::files::STATE_FILE;
+use crate::directory::{DirectoryHandle, LogDirectory};
+use crate::error::{IoContext as _, LogError};
+use crate::expectation::ExpectedLog;
+use crate::files::allow_missing;
+
+impl DirectoryHandle {
+    /// Returns the partition's newest unassigned log that does not expire.
+    #[must_use]
+    pub fn former_log(&self, topic_id: TopicId, index: PartitionIndex) -> Option<Stray> {
+        let matching = self.strays(|it| {
+            (it.topic_id, it.name.partition) == (Some(topic_id), index)
+                && it.is_unassigned
+                && !it.expires
+        });
+        matching.into_iter().max_by_key(|it| it.since)
+    }
+
+    /// Writes the checkpoints if a log was reinstated since the last call (blocking).
+    pub fn checkpoint_reinstated_logs(&self) -> Result<(), LogError> {
+        if self
+            .environment
+            .strays
+            .needs_checkpoint
+            .swap(false, Ordering::SeqCst)
+        {
+            self.environment.write_high_watermarks()?;
+            self.environment.write_checkpoints()?;
+        }
+        Ok(())
+    }
+}
+
+impl LogDirectory {
+    /// Renames the former log back and returns it, unless the partition has a directory. The caller
+    /// must recover the log, which was neither flushed nor closed.
+    pub(in crate::directory) fn reinstate_stray(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+        expected: ExpectedLog,
+        replaced_topic: Option<TopicId>,
+    ) -> Result<Option<Stray>, LogError> {
+        let (disk, environment) = (self.disk(), &self.environment);
+        let _guard = environment.strays.rename_lock.lock();
+        let former = self.handle().former_log(topic_id, partition.partition);
+        // A corrupt leader can repair its log from one that awaits its confirmation.
+        let former = former.filter(|it| !expected.follows_leader || it.removal.is_some());
+        let Some(stray) = former.filter(|_| !self.has_log(partition)) else {
+            return Ok(None);
+        };
+        if replaced_topic.is_some() {
+            // The checkpoints describe that topic's log.
+            environment.forget_checkpoints(partition)?;
+        }
+        let path = self.path().join(partition.to_string());
+        disk.rename(&stray.path, &path)
+            .and_then(|()| allow_missing(disk.remove_file(&path.join(STATE_FILE))))
+            .context(|| format!("renaming {}", stray.path.display()))?;
+        environment.require_recovery(partition, stray.recovery_point);
+        environment
+            .strays
+            .needs_checkpoint
+            .store(true, Ordering::SeqCst);
+        Ok(Some(stray))
+    }
+}
