@@ -8,7 +8,7 @@ use codec::Records;
 use environment::{CallError, CallId, JobId, Output, Response, ZookeeperEvent};
 use metadata::{Position, Record};
 use quorum_core::{FetchPlan, LogPosition};
-use types::{BrokerEpoch, BrokerId, ControllerEpoch, Instant, Now, Offset, Timestamp};
+use types::{BrokerEpoch, BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
 
 /// Identifies a commit. The controller chooses the value.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -112,6 +112,8 @@ pub struct LogFetch {
     pub bytes_max: u64,
     /// The encoded epoch history of a controller that fetches, or nothing.
     pub history: Bytes,
+    /// The directory that the metadata has for the fetcher, if it is a voter of a static quorum.
+    pub recorded_directory: Option<DirectoryId>,
 }
 
 /// The response to a [`LogFetch`].

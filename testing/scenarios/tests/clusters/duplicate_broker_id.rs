@@ -133,6 +133,23 @@ fn second_controller_with_id_of_voter_gets_no_log() {
     assert!(!fixture.controller(leader).is_active());
 }
 
+#[test]
+fn known_voter_counts_although_leader_cannot_connect_to_it() {
+    let (nodes, voters) = (3, 3);
+    let mut fixture = Fixture::start_new(scenarios::Layout::Mixed { nodes, voters }, "");
+    (0..voters).for_each(|member| fixture.cluster.crash(member, Crash::Process));
+    (0..2).for_each(|member| fixture.start_node(member));
+    fixture.run_for_secs(10);
+    let leader = fixture.active_controller();
+    let [from, to] = [leader, 2].map(|it| fixture.cluster.process(it));
+    fixture.cluster.simulation.block_connections(from, to);
+    fixture.start_node(2);
+    fixture.run_for_secs(10);
+    fixture.cluster.crash(1 - leader, Crash::Process);
+    fixture.run_for_secs(10);
+    assert!(fixture.controller(leader).is_active());
+}
+
 /// A Kafka controller exits if its fetch fails with `INVALID_REQUEST`.
 #[test]
 fn unconfirmed_voter_gets_error_that_kafka_retries() {

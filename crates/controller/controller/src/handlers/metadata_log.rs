@@ -39,11 +39,8 @@ pub(super) fn fetch(
             ..FetchResponse::default()
         });
     }
-    let parked = ParkedFetch::new(to, parsed, now.instant);
-    let fetched = state
-        .store
-        .as_store_mut()
-        .fetch(now, &parked.request.fetch, effects);
+    let mut parked = ParkedFetch::new(to, parsed, now.instant);
+    let fetched = state.fetch_log(now, &mut parked.request.fetch, effects);
     let fetched = state.check_fetcher_history(&parked.request, fetched);
     if state.publisher.is_due(&parked, &fetched, now.instant) || state.publisher.is_full() {
         if matches!(fetched.outcome, FetchPlan::Rejected(_)) {

@@ -15,6 +15,7 @@ pub(crate) mod registration;
 mod sessions;
 mod stopping;
 mod store_events;
+mod voter_directories;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -12,13 +12,13 @@ use quorum_core::{
     BeginQuorumEpochRequest, FetchPlan, FetchRequest, LogView as _, QuorumError, ReplicaKey,
     Request,
 };
-use types::{BrokerId, DirectoryId, Instant, Now, Offset};
+use types::{BrokerId, Instant, Now, Offset};
 
 use super::missing_voters::describe_failure;
 use super::{ChangeRejection, Embedded, Voter, wire};
-use crate::Effects;
+use crate::{Effects, LogFetch};
 
-const PROBE_TIMEOUT: Duration = Duration::from_millis(1500);
+const PROBE_TIMEOUT_MIN: Duration = Duration::from_millis(1500);
 /// How long a result is used. A voter that reports a new address retries within this time.
 const RESULT_EXPIRY: Duration = Duration::from_secs(10);
 
@@ -36,21 +36,6 @@ struct Probe {
 pub(super) struct AddressChecks {
     /// The latest probe of each node.
     probes: BTreeMap<BrokerId, Probe>,
-    /// The directory with which each voter of a static quorum fetches, and its status.
-    directories: BTreeMap<BrokerId, (DirectoryId, FetcherStatus)>,
-}
-
-/// Whether a process that fetches with a voter's ID is the one at that voter's address.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum FetcherStatus {
-    /// It is, or needs no check.
-    Confirmed,
-    /// It counts until its first probe completes. Waiting would delay every failover.
-    Presumed,
-    /// Its probe has failed. It gets the log, but does not count until a probe succeeds.
-    Unreachable,
-    /// It has an empty log or another directory than before, and gets no log without a probe.
-    Unknown,
 }
 
 fn is_loopback(endpoint: &Endpoint) -> bool {
@@ -100,45 +85,48 @@ impl Embedded {
         self.poll_probe(now, voter.key, endpoint, effects)
     }
 
-    /// Checks the sender of a fetch. A static quorum would otherwise count a second process with a
-    /// voter's `node.id`, from which no later leader can get its records.
-    pub(super) fn check_fetcher(
+    /// Returns the sender of a fetch if it has the ID of a static quorum's voter, and a directory.
+    #[must_use]
+    pub fn static_voter(&self, fetch: &FetchRequest) -> Option<ReplicaKey> {
+        let is_voter =
+            |it: &ReplicaKey| it.has_directory() && self.settings.voters.contains_key(&it.id);
+        fetch
+            .replica
+            .filter(|it| fetch.stores_log && !self.quorum.is_dynamic() && is_voter(it))
+    }
+
+    /// Returns the ID and the directory with which this member fetches.
+    #[must_use]
+    pub fn own_key(&self) -> ReplicaKey {
+        self.quorum.settings().key()
+    }
+
+    /// Returns whether a fetch has a voter's ID, but a new directory, and is not known to come from
+    /// that voter's address. A static quorum would otherwise count a second process with the same
+    /// `node.id`, from which no later leader can get its records.
+    pub(super) fn is_from_unconfirmed_voter(
         &mut self,
         now: Now,
-        fetch: &FetchRequest,
+        fetch: &LogFetch,
         effects: &mut Effects,
-    ) -> FetcherStatus {
-        use FetcherStatus::{Confirmed, Presumed, Unknown, Unreachable};
-        let is_checked = fetch.stores_log
-            && self.log.committed().offset > Offset::ZERO
-            && !self.quorum.is_dynamic()
-            && !matches!(
-                self.quorum.plan_fetch_response(fetch, &self.log),
-                FetchPlan::Rejected(_)
-            );
-        let Some(replica) = fetch.replica.filter(|it| is_checked && it.has_directory()) else {
-            return Confirmed;
+    ) -> bool {
+        let request = &fetch.request;
+        let is_new = |voter: &ReplicaKey| match fetch.recorded_directory {
+            Some(recorded) => recorded != voter.directory,
+            None => request.log_end.offset == Offset::ZERO,
         };
-        let before = match self.address_checks.directories.get(&replica.id) {
-            Some(&(known, status)) if known == replica.directory => status,
-            None if fetch.log_end.offset > Offset::ZERO => Presumed,
-            _ => Unknown,
+        let Some(voter) = self.static_voter(request).filter(is_new) else {
+            return false;
         };
-        let endpoint = self.settings.voters.get(&replica.id);
-        let Some(endpoint) = endpoint.filter(|_| before != Confirmed).cloned() else {
-            return Confirmed;
-        };
-        let status = match self.poll_probe(now, replica, &endpoint, effects) {
-            Poll::Ready(Ok(())) => Confirmed,
-            Poll::Ready(Err(_)) if before == Presumed => Unreachable,
-            _ => before,
-        };
-        if status != Unknown {
-            self.address_checks
-                .directories
-                .insert(replica.id, (replica.directory, status));
+        let plan = self.quorum.plan_fetch_response(request, &self.log);
+        if self.log.committed().offset <= Offset::ZERO || matches!(plan, FetchPlan::Rejected(_)) {
+            return false;
         }
-        status
+        let endpoint = self.settings.voters[&voter.id].clone();
+        !matches!(
+            self.poll_probe(now, voter, &endpoint, effects),
+            Poll::Ready(Ok(()))
+        )
     }
 
     fn poll_probe(
@@ -168,7 +156,7 @@ impl Embedded {
                 to,
                 Lane::Voters,
                 request,
-                now.instant + PROBE_TIMEOUT,
+                now.instant + PROBE_TIMEOUT_MIN.max(self.settings.fetch_timeout),
                 effects,
             ),
             result: Poll::Pending,

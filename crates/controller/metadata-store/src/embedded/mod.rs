@@ -44,7 +44,7 @@ use quorum_core::{EpochHistory, LogPosition, Quorum, QuorumDescription, State, V
 use types::{BrokerId, ControllerEpoch, DirectoryId, Instant, Now, Offset, Timestamp};
 
 use crate::{Effects, FetchedLog, LogFetch, Store, StoreEvent, Ticket};
-use address_checks::{AddressChecks, FetcherStatus};
+use address_checks::AddressChecks;
 use addresses::Addresses;
 use calls::PendingRequest;
 pub use change_error::ChangeRejection;
@@ -312,16 +312,13 @@ impl Store for Embedded {
             return rejection;
         }
         if !self.failed {
-            let status = self.check_fetcher(now, &fetch.request, effects);
-            if status == FetcherStatus::Unknown {
+            if self.is_from_unconfirmed_voter(now, fetch, effects) {
                 // Kafka retries after this error, but exits after INVALID_REQUEST.
                 return self.reject_fetch(fetch, quorum_core::QuorumError::VoterKey);
             }
             let mut actions = Vec::new();
-            if status != FetcherStatus::Unreachable {
-                self.quorum
-                    .on_fetch(now.instant, &fetch.request, &self.log, &mut actions);
-            }
+            let quorum = &mut self.quorum;
+            quorum.on_fetch(now.instant, &fetch.request, &self.log, &mut actions);
             self.resign_if_flush_hangs(now, &mut actions);
             self.execute_actions(now, actions, effects);
         }

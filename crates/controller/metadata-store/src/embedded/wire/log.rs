@@ -254,6 +254,7 @@ pub fn read_fetch_request(
     };
     Some(MetadataFetchRequest {
         fetch: LogFetch {
+            recorded_directory: None,
             request: parsed,
             history: Bytes::copy_from_slice(&request.epoch_history),
             bytes_max: u64::from(bytes.unsigned_abs()),
