@@ -1,7 +1,7 @@
 //! Converts an image into the records of a snapshot.
 
 use codec::Text;
-use types::{BrokerId, PartitionIndex, ProducerId, TopicId};
+use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, TopicId};
 
 use crate::image::brokers::{BrokerRegistration, ControllerRegistration};
 use crate::image::topics::{LeaderRecoveryState, PartitionRegistration};
@@ -216,6 +216,7 @@ impl PartitionRegistration {
             partition_epoch: self.partition_epoch.0,
             directories: self.directories.clone(),
             eligible_leader_replicas: unless_empty(&self.eligible_leaders),
+            last_unclean_epoch: self.last_unclean_epoch.unwrap_or(LeaderEpoch::NONE).0,
             last_known_elr: unless_empty(&self.last_known_eligible_leaders),
         }
     }

@@ -86,16 +86,11 @@ pub(crate) fn stray_keys(fixture: &Fixture, member: usize) -> Vec<bytes::Bytes> 
     keys
 }
 
-/// Returns the old leader's entries for a pseudo setting.
 #[test]
 fn lost_records_are_kept_despite_old_checkpoint() {
-    // With ZooKeeper, a restarted broker cannot see which elections it has missed.
-    for (layout, cause) in [
-        (QUORUM, TailCause::LostElection),
-        (Layout::Zookeeper(3), TailCause::Precaution),
-    ] {
+    for layout in [QUORUM, Layout::Zookeeper(3)] {
         let mut fixture = lose_election(layout, "");
-        if cause == TailCause::Precaution {
+        if matches!(layout, Layout::Zookeeper(_)) {
             // A new controller has only the current state.
             let controller = fixture.active_controller();
             fixture.stop_node(controller);
@@ -109,7 +104,7 @@ fn lost_records_are_kept_despite_old_checkpoint() {
             "{layout:?}"
         );
         let stray = strays(&fixture, OLD_LEADER).remove(0);
-        assert_eq!(stray.tail.unwrap().cause, cause);
+        assert_eq!(stray.tail.unwrap().cause, TailCause::LostElection);
         let reported = fixture.strays_report(OLD_LEADER, TOPIC);
         assert!(
             reported.contains("offsets 1 to 3") && reported.ends_with(stray.path.to_str().unwrap())

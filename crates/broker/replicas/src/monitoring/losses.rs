@@ -137,9 +137,10 @@ impl Losses {
                         .entry((*topic, *index))
                         .or_insert(Elections::NONE);
                     known.last_unverified = after.leader_epoch;
-                    if is_unclean {
-                        known.last_unclean = after.leader_epoch;
-                    }
+                    let last = is_unclean
+                        .then_some(after.leader_epoch)
+                        .or(after.last_unclean_epoch);
+                    known.last_unclean = known.last_unclean.max(last.unwrap_or(LeaderEpoch::NONE));
                 }
             }
         }

@@ -44,6 +44,9 @@ pub struct PartitionRegistration {
     /// Incremented whenever a leader is set, even the same one.
     pub leader_epoch: LeaderEpoch,
     pub leader_recovery_state: LeaderRecoveryState,
+    /// The leader epoch of the last unclean election. Kafka and releases before 0.4.0 omit it from
+    /// their snapshots.
+    pub last_unclean_epoch: Option<LeaderEpoch>,
     /// Incremented on every change to the partition.
     pub partition_epoch: PartitionEpoch,
 }

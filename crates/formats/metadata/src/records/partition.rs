@@ -31,6 +31,8 @@ pub struct PartitionRecord {
     pub eligible_leader_replicas: Option<Vec<i32>>,
     /// `LastKnownElr`, array of int32, versions 2+, nullable 2+, tag 2, default null.
     pub last_known_elr: Option<Vec<i32>>,
+    /// `LastUncleanEpoch`, int32, versions 0+, tag 18519, default -1.
+    pub last_unclean_epoch: i32,
 }
 
 impl Default for PartitionRecord {
@@ -49,6 +51,7 @@ impl Default for PartitionRecord {
             directories: Default::default(),
             eligible_leader_replicas: None,
             last_known_elr: None,
+            last_unclean_epoch: -1,
         }
     }
 }
@@ -82,6 +85,9 @@ impl Struct for PartitionRecord {
                 2 if version >= 2 => {
                     value.last_known_elr =
                         reader.nullable_values("PartitionRecord.LastKnownElr", true)?
+                }
+                18519 => {
+                    value.last_unclean_epoch = reader.i32("PartitionRecord.LastUncleanEpoch")?
                 }
                 _ => tags.skip(reader)?,
             }
@@ -140,6 +146,11 @@ impl Struct for PartitionRecord {
                 true,
                 self.last_known_elr.as_ref(),
             )?;
+            writer.end_tag(start);
+        }
+        if self.last_unclean_epoch != -1 {
+            let start = writer.begin_tag(&count, 18519);
+            writer.i32(self.last_unclean_epoch);
             writer.end_tag(start);
         }
 

@@ -272,6 +272,7 @@ impl ImageBuilder {
                 .as_deref()
                 .map(broker_ids)
                 .unwrap_or_default(),
+            last_unclean_epoch: Some(LeaderEpoch(record.last_unclean_epoch)).filter(|it| it.0 >= 0),
             last_known_eligible_leaders: record
                 .last_known_elr
                 .as_deref()
@@ -500,6 +501,8 @@ impl PartitionRegistration {
             -1 => self.leader_recovery_state,
             state => recovery_state(state)?,
         };
+        let is_unclean =
+            record.leader >= 0 && leader_recovery_state == LeaderRecoveryState::Recovering;
         Ok(Self {
             replicas,
             directories,
@@ -514,6 +517,9 @@ impl PartitionRegistration {
             leader,
             leader_epoch,
             leader_recovery_state,
+            last_unclean_epoch: is_unclean
+                .then_some(leader_epoch)
+                .or(self.last_unclean_epoch),
             partition_epoch: self.partition_epoch.next(),
         })
     }

@@ -354,12 +354,16 @@ pub(crate) fn read_topic_extras(data: &[u8]) -> ParseResult<TopicId> {
 /// Encodes `/highwater/topics/T/P`, which holds the partition fields that Kafka's `state` znode
 /// lacks.
 pub(crate) fn encode_partition_extras(partition: &PartitionRegistration) -> Bytes {
-    json_bytes(&json!({
+    let mut extras = json!({
         "version": 1,
         "directories": uuid_strings(&partition.directories),
         "eligible_leaders": raw_ids(&partition.eligible_leaders),
         "last_known_eligible_leaders": raw_ids(&partition.last_known_eligible_leaders),
-    }))
+    });
+    if let Some(epoch) = partition.last_unclean_epoch {
+        extras["last_unclean_epoch"] = epoch.0.into();
+    }
+    json_bytes(&extras)
 }
 
 /// The partition fields that Kafka's `state` znode lacks.
@@ -368,6 +372,7 @@ pub(crate) struct PartitionExtras {
     pub(crate) directories: Vec<Uuid>,
     pub(crate) eligible_leaders: Vec<BrokerId>,
     pub(crate) last_known_eligible_leaders: Vec<BrokerId>,
+    pub(crate) last_unclean_epoch: Option<i32>,
 }
 
 pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras> {
@@ -376,6 +381,10 @@ pub(crate) fn read_partition_extras(data: &[u8]) -> ParseResult<PartitionExtras>
         directories: uuid_list_field(&object, "directories")?,
         eligible_leaders: broker_list_field(&object, "eligible_leaders")?,
         last_known_eligible_leaders: broker_list_field(&object, "last_known_eligible_leaders")?,
+        last_unclean_epoch: object
+            .get("last_unclean_epoch")
+            .map(|it| parse_integer(it, "last_unclean_epoch"))
+            .transpose()?,
     })
 }
 

@@ -438,6 +438,7 @@ fn partition_record(
         directories,
         eligible_leader_replicas: unless_empty(eligible_leaders),
         last_known_elr: unless_empty(last_known),
+        last_unclean_epoch: extras.last_unclean_epoch.unwrap_or(-1),
     }
 }
 
