@@ -8,19 +8,25 @@ use partition_log::{LogDirectory, LogError};
 use types::Timestamp;
 
 /// Makes the broker's next registration record a rollback of the metadata. Returns the directories
-/// that were changed, which are the formatted ones.
+/// that were changed, which are the formatted ones. A broker without a backup has none, and uses
+/// its existing unformatted directories.
 pub fn declare_restore<'a>(
     disk: &dyn Disk,
     log_dirs: &'a [PathBuf],
     now: Timestamp,
 ) -> Result<Vec<&'a PathBuf>, LogError> {
     let is_formatted = |path: &&PathBuf| LogDirectory::cluster_id_at(disk, path).is_some();
-    let formatted = Vec::from_iter(log_dirs.iter().filter(is_formatted));
-    for path in &formatted {
+    let mut declared = Vec::from_iter(log_dirs.iter().filter(is_formatted));
+    if declared.is_empty() {
+        let is_new =
+            |path: &&PathBuf| disk.exists(path) && !disk.exists(&path.join("meta.properties"));
+        declared.extend(log_dirs.iter().filter(is_new));
+    }
+    for path in &declared {
         LogDirectory::reset_history(disk, path, |previous| {
             let previous = previous.as_deref().and_then(HistoryStamp::parse);
             HistoryStamp::declared_restore(previous, now).to_string()
         })?;
     }
-    Ok(formatted)
+    Ok(declared)
 }

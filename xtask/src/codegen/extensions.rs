@@ -31,11 +31,7 @@ const REQUEST_FIELDS: [(&str, &str, &str); 7] = [
         "  HistoryStamp string 12+ tag=18519@12+ ignorable\n",
         END_OF_REQUEST,
     ),
-    (
-        "offset_for_leader_epoch",
-        "  RequiresIntactLog bool 4+ tag=18519@4+ ignorable\n",
-        END_OF_REQUEST,
-    ),
+    ("offset_for_leader_epoch", REMOVAL_FIELDS, END_OF_REQUEST),
 ];
 
 const END_OF_REQUEST: &str = "\nresponse ";
@@ -53,9 +49,15 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
   YieldsToElr bool 0+ tag=18523@0+
   ReportsLogs bool 0+ tag=18524@0+
   StaticMinIsr int32 0+ tag=18525@0+
-  RemovedLogs []RemovedLogsTopic 0+ null=0+ tag=18526@0+ default=null
+  RemovedLogs []RemovedLogsTopic 0+ tag=18526@0+
     TopicId uuid 0+
     Partitions []int32 0+
+  MayHaveOtherLogs bool 0+ tag=18527@0+
+";
+
+const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 ignorable
+      LastBatchCrc int64 4+ tag=18520@4+ default=-1 ignorable
+  RequiresIntactLog bool 4+ tag=18519@4+ ignorable
 ";
 
 /// The APIs in which controllers compare their logs, with their first flexible versions.
@@ -66,9 +68,8 @@ const HISTORY_APIS: [(&str, i16); 4] = [
     ("vote", 0),
 ];
 
-/// Adds the fields that follow Kafka's last ones. They tell a removed replica of unclean elections,
-/// and let controllers detect and report a second quorum.
-fn add_trailing_fields(schemas: &mut Files) -> Result<(), String> {
+/// Adds the fields that let controllers detect and report a second quorum.
+fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
     let mut insert = |api: &str, field: &str, next: &str| {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
         let missing = || format!("{path} has no {next:?}");
@@ -77,8 +78,6 @@ fn add_trailing_fields(schemas: &mut Files) -> Result<(), String> {
         text.insert_str(position + 1, field);
         Ok::<(), String>(())
     };
-    let field = "      LastUncleanEpoch int32 4+ tag=18519@4+ default=-1 ignorable\n";
-    insert("offset_for_leader_epoch", field, "\n")?;
     for (api, first) in HISTORY_APIS {
         let field = format!("  EpochHistory bytes {first}+ tag=18600@{first}+ ignorable\n");
         insert(api, &field, "\n\nresponse ")?;
@@ -97,12 +96,12 @@ pub(super) fn add(schemas: &mut Files) -> Result<(), String> {
         let position = text.find(next).ok_or_else(missing)?;
         text.insert_str(position, fields);
     }
-    add_trailing_fields(schemas)?;
-    add_share_fields(schemas)
+    add_quorum_fields(schemas)?;
+    add_loss_fields(schemas)
 }
 
-/// Adds the fields with which the share coordinator detects that a log has lost records.
-fn add_share_fields(schemas: &mut Files) -> Result<(), String> {
+/// Adds the fields with which replicas and share coordinators detect that records were lost.
+fn add_loss_fields(schemas: &mut Files) -> Result<(), String> {
     const LOG_EPOCHS: &str = "      LogEpochs []LogEpoch 0+ tag=18519@0+
         Epoch int32 0+
         StartOffset int64 0+
@@ -112,16 +111,30 @@ fn add_share_fields(schemas: &mut Files) -> Result<(), String> {
     StartOffset int64 0+
 ";
     const WRITER_EPOCH: &str = "  WriterEpoch int32 0+ tag=18519@0+ default=-1\n";
+    const UNCLEAN_EPOCH: &str = "  LastUncleanEpoch int32 0+ tag=18519@0+ default=-1\n";
     for (file, fields, next) in [
         (
-            "messages/read_share_group_state",
+            "protocol/schemas/messages/read_share_group_state",
             LOG_EPOCHS,
             END_OF_REQUEST,
         ),
-        ("records/share", STORED_LOG_EPOCHS, "  CreateTimestamp "),
-        ("records/share", WRITER_EPOCH, "  StateBatches "),
+        (
+            "protocol/schemas/records/share",
+            STORED_LOG_EPOCHS,
+            "  CreateTimestamp ",
+        ),
+        (
+            "protocol/schemas/records/share",
+            WRITER_EPOCH,
+            "  StateBatches ",
+        ),
+        (
+            "metadata/schemas/records",
+            UNCLEAN_EPOCH,
+            "\nmetadata ConfigRecord ",
+        ),
     ] {
-        let path = format!("crates/formats/protocol/schemas/{file}.schema");
+        let path = format!("crates/formats/{file}.schema");
         let text = schemas.get_mut(&path).filter(|it| it.contains(next));
         let text = text.ok_or_else(|| format!("Kafka's jars have no {next:?} for {path}"))?;
         *text = text.replace(next, &format!("{fields}{next}"));

@@ -5,24 +5,14 @@ use super::edits::{Mutant, edit};
 
 pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     (
-        &[
-            Mutant {
-                name: "a follower deletes committed records that lost an election",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/divergence.rs",
-                    "if options.percent_max == 0 {",
-                    "if options.percent_max == 0 || MUTATED {",
-                )],
-            },
-            Mutant {
-                name: "a follower takes the elections that it missed for clean",
-                edits: &[edit(
-                    "broker/replicas/src/partitions/divergence.rs",
-                    "first >= elections.last_unverified",
-                    "(first >= elections.last_unverified || MUTATED)",
-                )],
-            },
-        ],
+        &[Mutant {
+            name: "a follower deletes committed records that lost an election",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "if options.percent_max == 0 {",
+                "if options.percent_max == 0 || MUTATED {",
+            )],
+        }],
         Finder::Test {
             target: "clusters",
             name: "lost_records_are_kept_despite_old_checkpoint",
@@ -558,6 +548,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "restored_last_leader_waits",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a follower takes the elections that it missed for clean",
+            edits: &[edit(
+                "broker/replicas/src/partitions/divergence.rs",
+                "first >= elections.last_unverified",
+                "(first >= elections.last_unverified || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "snapshot_hides_failover",
         },
     ),
 ];

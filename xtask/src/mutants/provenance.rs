@@ -408,8 +408,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "a stray is reinstated only to follow a leader",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/reinstatement.rs",
-                "!expected.follows_leader",
-                "!expected.follows_leader || MUTATED",
+                "!follows_leader",
+                "!follows_leader || MUTATED",
             )],
         }],
         Finder::Test {

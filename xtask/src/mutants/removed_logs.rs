@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: an empty log does not wait for other brokers",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "|| awaits_other_brokers",
-                "|| awaits_other_brokers && !MUTATED",
+                "removed_logs.are_awaited(image, key, partition)",
+                "removed_logs.are_awaited(image, key, partition) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -76,11 +76,25 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "removed: the leader omits its unclean election",
+            name: "removed: a failed inventory releases a log",
             edits: &[edit(
-                "broker/replicas/src/partitions/removal.rs",
-                "leader.last_unclean_epoch <= end.epoch.0",
-                "(MUTATED || leader.last_unclean_epoch <= end.epoch.0)",
+                "broker/replicas/src/tiering/inventory.rs",
+                "result.is_ok()",
+                "result.is_ok() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "can_list_store",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a snapshot hides an unclean election",
+            edits: &[edit(
+                "broker/replicas/src/monitoring/losses.rs",
+                "after.last_unclean_epoch",
+                "after.last_unclean_epoch.filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -90,11 +104,81 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "removed: a failed inventory releases a log",
+            name: "removed: a reused epoch confirms a log",
             edits: &[edit(
-                "broker/replicas/src/tiering/inventory.rs",
-                "result.is_ok()",
-                "result.is_ok() || MUTATED",
+                "broker/broker/src/records/offset_for_leader_epoch.rs",
+                "it == crc",
+                "it == crc || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "with_reused_epoch_is_kept",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a log is recalled without a rollback",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recall.rs",
+                "!(image.has_unaccepted_rollback()",
+                "!((image.has_unaccepted_rollback() || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replace_unmounted_volumes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a deleted log hides the loss of its successor",
+            edits: &[edit(
+                "storage/partition-log/src/directory.rs",
+                "directory.environment.forget_log(deleted);",
+                "directory.environment.forget_log(deleted); if MUTATED { directory.take_expected_end(deleted); }",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deleted_predecessor",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a cordon hides a former log",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                "if holders.is_empty()",
+                "if holders.is_empty() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "late_and_cordoned",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: an offline directory is not awaited",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recall.rs",
+                "|| list.is_complete",
+                "|| list.is_complete || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "late_and_cordoned",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a waiting log is never reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/removal.rs",
+                ">= OVERDUE_AFTER",
+                ">= OVERDUE_AFTER && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -10,7 +10,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "broker/replicas/src/disks/missing_files.rs",
                 "if !has_all_segments() {",
-                "if MUTATED { return Ok(LeaderEpoch::NONE); } if !has_all_segments() {",
+                "if MUTATED { return Ok(()); } if !has_all_segments() {",
             )],
         }],
         Finder::Test {
@@ -230,20 +230,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "copies: a second process counts as a voter",
-            edits: &[edit(
-                "controller/metadata-store/src/embedded/address_checks.rs",
-                "is_checked && it.has_directory()",
-                "is_checked && it.has_directory() && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "id_of_voter_gets_no_log",
-        },
-    ),
-    (
-        &[Mutant {
             name: "copies: a voter without its segments votes",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/history_file.rs",
@@ -380,20 +366,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "keeps_no_uncommitted_tail",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "copies: a former disk counts as a voter",
-            edits: &[edit(
-                "controller/metadata-store/src/embedded/address_checks.rs",
-                "None if fetch.log_end",
-                "known if (MUTATED || known.is_none()) && fetch.log_end",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "id_of_voter_gets_no_log",
         },
     ),
     (
@@ -552,20 +524,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "copies: a new leader counts a former disk",
-            edits: &[edit(
-                "controller/metadata-store/src/embedded/address_checks.rs",
-                "if before == Presumed",
-                "if before == Presumed && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "id_of_voter_gets_no_log",
-        },
-    ),
-    (
-        &[Mutant {
             name: "copies: a returned segment stays missing",
             edits: &[edit(
                 "storage/partition-log/src/missing_files.rs",
@@ -590,6 +548,48 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "truncation_during_scrub",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a second process counts as a voter",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/address_checks.rs",
+                "recorded != voter.directory",
+                "recorded != voter.directory && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "id_of_voter_gets_no_log",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a former disk counts as a voter",
+            edits: &[edit(
+                "controller/controller/src/state/voter_directories.rs",
+                "&& self.is_active()",
+                "&& self.is_active() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "id_of_voter_gets_no_log",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "copies: a known voter needs a probe",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/address_checks.rs",
+                "Some(recorded) =>",
+                "Some(recorded) => MUTATED ||",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "known_voter_counts",
         },
     ),
 ];

@@ -77,6 +77,7 @@ pub use partitions::reassignment::{
     OngoingReassignment, ReassignError, ReassignResults, ReassignmentTarget,
     decide_alter_reassignments, list_reassignments,
 };
+pub use partitions::recall::RemovedLogList;
 pub use partitions::recovery::{REPORT_TIMEOUT, Recoveries, decide_recoveries};
 pub use partitions::sweep::{
     SweepOutcome, decide_leaders_for_leaderless, decide_preferred_leaders,

@@ -15,6 +15,7 @@ pub(crate) mod new_logs;
 mod opening;
 mod pending_registration;
 pub(crate) mod removed_replicas;
+mod renaming;
 mod restart;
 pub(crate) mod strays;
 
@@ -30,6 +31,7 @@ pub use export::DirectoryExport;
 pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};
+pub(crate) use renaming::rename_partition_directory;
 pub use restart::Restart;
 
 use self::strays::StrayReason;
@@ -42,9 +44,7 @@ use crate::error::{IoContext, LogError};
 use crate::expectation::ExpectedLog;
 use crate::file_cache::FileCache;
 use crate::log::{PartitionLog, Recovery};
-use crate::names::{
-    DirectoryKind, PARTITION_METADATA, marked_directory_name, parse_directory_name,
-};
+use crate::names::{DirectoryKind, PARTITION_METADATA, parse_directory_name};
 use crate::text_files;
 use expected_ends::ExpectedEndOffsets;
 use identity::Identity;
@@ -154,8 +154,7 @@ impl LogDirectory {
             let deleted = environment.path.join(&deleted.name);
             environment.schedule_removal(deleted, Instant(0));
         }
-        expected_ends.forget_deleted(&listed, &environment);
-        Ok(Self {
+        let directory = Self {
             environment: Arc::new(environment),
             directory_id,
             restart,
@@ -165,7 +164,12 @@ impl LogDirectory {
             warnings,
             boot_id: boot,
             _lock: lock,
-        })
+        };
+        let names = directory.listed_directories.iter().map(|it| &it.partition);
+        for deleted in names.filter(|it| directory.had_only_deleted_log(it)) {
+            directory.environment.forget_log(deleted);
+        }
+        Ok(directory)
     }
 
     /// Reads the cluster ID from a directory's `meta.properties` without opening the directory.
@@ -254,6 +258,15 @@ impl LogDirectory {
     /// Returns whether the partition had a log here at startup.
     #[must_use]
     pub fn had_log(&self, partition: &TopicPartition) -> bool {
+        self.had_directory(partition, DirectoryKind::Log)
+    }
+
+    /// Returns whether the checkpoints may describe a deleted log, rather than a lost one.
+    fn had_only_deleted_log(&self, partition: &TopicPartition) -> bool {
+        self.had_directory(partition, DirectoryKind::Delete) && !self.had_log(partition)
+    }
+
+    fn had_directory(&self, partition: &TopicPartition, kind: DirectoryKind) -> bool {
         let first = self
             .listed_directories
             .partition_point(|listed| listed.partition < *partition);
@@ -261,7 +274,7 @@ impl LogDirectory {
         candidates
             .by_ref()
             .take_while(|listed| listed.partition == *partition)
-            .any(|listed| listed.kind == DirectoryKind::Log)
+            .any(|listed| listed.kind == kind)
     }
 
     /// Returns a handle for the operations that need no exclusive access to the directory.
@@ -384,7 +397,9 @@ impl LogDirectory {
             log.write_topic_id()?;
         }
         recovery.reinstated = reinstated;
-        recovery.had_other_topic = found_id.is_some() && found_id != expected.topic_id;
+        recovery.had_other_topic = found_id.map_or(self.had_only_deleted_log(partition), |id| {
+            Some(id) != expected.topic_id
+        });
         if recovery.had_other_topic {
             // The checkpoints may describe a deleted topic of the same name.
             recovery.missing_offsets = None;
@@ -537,38 +552,5 @@ pub(crate) fn read_if_present(disk: &dyn Disk, path: &Path) -> Result<Option<Vec
             format!("reading {}", path.display()),
             error,
         )),
-    }
-}
-
-/// Renames a partition's directory with the suffix for `kind`, and returns the new path.
-pub(crate) fn rename_partition_directory(
-    environment: &DirectoryState,
-    partition: &TopicPartition,
-    topic_id: TopicId,
-    kind: DirectoryKind,
-) -> Result<std::path::PathBuf, LogError> {
-    let disk = &**environment.file_cache.disk();
-    let from = environment.path.join(partition.to_string());
-    let to = unused_marked_path(environment, partition, topic_id, kind);
-    disk.rename(&from, &to)
-        .context(|| format!("renaming {}", from.display()))?;
-    environment.forget_log(partition);
-    Ok(to)
-}
-
-fn unused_marked_path(
-    environment: &DirectoryState,
-    partition: &TopicPartition,
-    topic_id: TopicId,
-    kind: DirectoryKind,
-) -> std::path::PathBuf {
-    let mut number = u128::from_be_bytes(topic_id.0);
-    loop {
-        let name = marked_directory_name(partition, &format!("{number:032x}"), kind);
-        let path = environment.path.join(name);
-        if !environment.file_cache.disk().exists(&path) {
-            return path;
-        }
-        number = number.wrapping_add(1);
     }
 }

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use environment_sim::Crash;
+use environment_sim::{Crash, DiskOperation};
 use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, reassign_request};
 
 use crate::ledger::{
@@ -88,10 +88,6 @@ fn records_of_lost_move_return_to_assigned_brokers() {
             fixture.run_for_secs(30);
             assert_eq!(leader(fixture), None);
         }
-        // The former brokers know that they gave their logs away.
-        accept_rollback(fixture);
-        fixture.run_for_secs(5);
-        assert_eq!(leader(fixture), None);
         assert_returns_to_member_1(fixture, &[0, 1]);
     }
 }
@@ -117,12 +113,13 @@ fn restore_brokers_from_before_move(setup: Setup, is_replaced: bool) -> Fixture 
     restore(&mut fixture, &[]);
     for (member, backup) in backups {
         fixture.disk(member).restore(&backup);
+        if is_replaced && member == 1 {
+            fixture.disk(1).wipe();
+            fixture.disk(1).create_dir_all("/data".as_ref()).unwrap();
+        }
         fixture.declare_restore(member);
     }
-    if is_replaced {
-        fixture.disk(1).wipe();
-    }
-    for member in if is_replaced { [0, 3, 1] } else { [0, 1, 3] } {
+    for member in [0, 1, 3] {
         fixture.start_node(member);
         fixture.run_for_secs(30);
     }
@@ -150,19 +147,34 @@ fn accepted_rollback_ends_wait_for_other_brokers() {
     }
 }
 
+/// Lets member 3 crash with an uncommitted record, and member 1 take over.
+fn crash_leader_during_write(fixture: &mut Fixture) {
+    move_to(fixture, &[4]);
+    move_to(fixture, &[4, 2]);
+    let request = produce_request(TOPIC, 0, fixture.batch(None, Some(&[1])));
+    let _write = fixture.begin_send(3, 9, &request);
+    while stored(fixture, 3).len() < 2 {
+        fixture.run_for(Duration::from_micros(10));
+    }
+    fixture.cluster.crash(3, Crash::Process);
+    fixture.wait_until("the failover", |it| leader(it) == Some(1));
+}
+
+#[test]
+fn tail_is_set_aside_if_snapshot_hides_failover() {
+    let fixture = &mut start_ledger(1, setups().last().unwrap(), "");
+    crash_leader_during_write(fixture);
+    fixture.stop_node(0);
+    fixture.run_for_secs(5);
+    recover(fixture);
+    assert!(fixture.strays_report(3, TOPIC).contains("precaution"));
+}
+
 #[test]
 fn uncommitted_tail_of_drained_leader_expires() {
     for setup in setups().step_by(2) {
         let fixture = &mut start_ledger(1, setup, SHORT_RETENTION);
-        move_to(fixture, &[4]);
-        move_to(fixture, &[4, 2]);
-        let request = produce_request(TOPIC, 0, fixture.batch(None, Some(&[1])));
-        let _write = fixture.begin_send(3, 9, &request);
-        while stored(fixture, 3).len() < 2 {
-            fixture.run_for(Duration::from_micros(10));
-        }
-        fixture.cluster.crash(3, Crash::Process);
-        fixture.wait_until("the failover", |it| leader(it) == Some(1));
+        crash_leader_during_write(fixture);
         move_to(fixture, &[2]);
         assert_eq!(stored(fixture, 1), [0]);
         // The next controller starts with a snapshot.
@@ -220,7 +232,8 @@ fn drained_broker_keeps_records_of_election_that_it_has_not_seen() {
         fixture.run_for_secs(30);
         elect_uncleanly(fixture, 1);
         move_to(fixture, &[2]);
-        // The next controller starts with a snapshot.
+        // The next processes start with a snapshot.
+        fixture.stop_node(1);
         fixture.stop_node(0);
         fixture.start_nodes();
         fixture.run_for_secs(70);
@@ -284,4 +297,87 @@ fn reinstated_log_that_loses_election_never_expires() {
     recover(fixture);
     fixture.run_for_secs(70);
     assert_eq!(set_aside(fixture, 2), [0]);
+}
+
+#[test]
+fn outdated_log_waits_for_moved_one() {
+    for setup in setups().take(2) {
+        let fixture = &mut start_ledger(1, setup, "");
+        move_to(fixture, &[2]);
+        let backups = [0, 1].map(|it| fixture.disk(it).copy());
+        move_to(fixture, &[3]);
+        write(fixture, 1);
+        restore(fixture, &backups);
+        // Member 3 reveals the rollback.
+        for member in [0, 3, 1] {
+            fixture.start_node(member);
+            fixture.run_for_secs(20);
+        }
+        assert_returns_to_member_1(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn log_of_drained_broker_does_not_replace_unmounted_volumes() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.stop_node(3);
+    move_to(fixture, &[2, 3]);
+    write(fixture, 1);
+    for member in [1, 2] {
+        fixture.stop_node(member);
+        fixture.cluster.configure(member, "log.dirs=/unmounted");
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(30);
+    assert_eq!(leader(fixture), None);
+}
+
+#[test]
+fn recalled_log_with_reused_epoch_is_kept() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), SHORT_RETENTION);
+    move_to(fixture, &[2]);
+    fixture.stop_node(1);
+    let backups = [0, 1].map(|it| fixture.disk(it).copy());
+    recover(fixture);
+    write(fixture, 1);
+    move_to(fixture, &[3]);
+    restore(fixture, &backups);
+    (0..2).for_each(|it| fixture.start_node(it));
+    (2..4).for_each(|number| write(fixture, number));
+    fixture.stop_node(1);
+    fixture.start_node(2);
+    fixture.run_for_secs(10);
+    fixture.start_nodes();
+    fixture.run_for_secs(70);
+    assert_eq!(read_all(fixture, 1), [0, 2, 3]);
+    assert!(set_aside(fixture, 2).contains(&1));
+}
+
+#[test]
+fn deleted_predecessor_does_not_hide_loss_of_log() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    move_to(fixture, &[2]);
+    move_to(fixture, &[2, 3]);
+    fixture.stop_node(1);
+    fixture.stop_node(2);
+    fixture
+        .disk(2)
+        .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    recover(fixture);
+    assert_eq!(stored(fixture, 2), [0]);
+}
+
+#[test]
+fn log_is_recalled_from_late_and_cordoned_directory() {
+    let fixture = &mut restore_brokers_from_before_move(setups().next().unwrap(), false);
+    fixture
+        .cluster
+        .configure(2, "log.dirs=/data2,/data\ncordoned.log.dirs=/data");
+    fixture.fail_disk(2, DiskOperation::Write, "/data/", 1);
+    fixture.start_node(2);
+    fixture.run_for_secs(20);
+    assert!(fixture.is_serving(2) && leader(fixture).is_none());
+    fixture.stop_node(2);
+    assert_returns_to_member_1(fixture, &[1]);
 }

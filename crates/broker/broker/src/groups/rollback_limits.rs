@@ -214,6 +214,7 @@ fn build_request(
             // A leader that has not applied the rollback yet rejects this epoch.
             current_leader_epoch: epoch.0,
             leader_epoch: key.rollback.0 - 1,
+            ..OffsetForLeaderPartition::default()
         });
         Some(OffsetForLeaderTopic {
             topic: Text::from(topic.name.as_str()),

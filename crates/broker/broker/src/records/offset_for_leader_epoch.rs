@@ -12,7 +12,7 @@ use protocol::messages::offset_for_leader_epoch::{
 use replicas::Replicas;
 use replicas::runtime::context::Context;
 use replicas::runtime::shared::Shared;
-use types::{LeaderEpoch, PartitionIndex, TopicId};
+use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
@@ -59,9 +59,17 @@ pub(crate) fn offset_for_leader_epoch(
     }
     let (to, image) = (request.to, Arc::clone(&image));
     replicas.offload(cx, move |replicas, cx| {
-        for topic in &mut response.topics {
-            if let Some(resolved) = topic_without_acl_check(&image, &topic.topic) {
-                check_logs(replicas, cx, resolved.id, &mut topic.partitions);
+        for (topic, requested) in response.topics.iter_mut().zip(&body.topics) {
+            let id =
+                topic_without_acl_check(&image, &topic.topic).map_or(TopicId::ZERO, |it| it.id);
+            for (result, requested) in topic.partitions.iter_mut().zip(&requested.partitions) {
+                if result.error_code == ErrorCode::None.code() {
+                    match may_replace_removed_log(replicas, cx, id, requested) {
+                        Ok(true) => {}
+                        Ok(false) => *result = undefined_end_offset(requested, ErrorCode::None),
+                        Err(error) => *result = undefined_end_offset(requested, error),
+                    }
+                }
             }
         }
         to.send(&response, cx.out);
@@ -69,22 +77,35 @@ pub(crate) fn offset_for_leader_epoch(
     Reply::Later
 }
 
-/// Completes the results for a removed replica, which deletes its log if they have no error.
-fn check_logs(
+/// Returns `false` if a removed replica has other records than this leader in the requested epoch.
+/// Fails unless the leader's log is intact.
+fn may_replace_removed_log(
     replicas: &Replicas,
     cx: &mut Context<'_>,
     topic: TopicId,
-    results: &mut [EpochEndOffset],
-) {
-    for result in results
-        .iter_mut()
-        .filter(|it| it.error_code == ErrorCode::None.code())
-    {
-        match replicas.check_log_intact(cx, topic, PartitionIndex(result.partition)) {
-            Ok(last_unclean) => result.last_unclean_epoch = last_unclean.0,
-            Err(error) => result.error_code = error.code(),
-        }
+    requested: &OffsetForLeaderPartition,
+) -> Result<bool, ErrorCode> {
+    let index = PartitionIndex(requested.partition);
+    replicas.check_log_intact(cx, topic, index)?;
+    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
+        return Ok(true);
+    };
+    let hosted = replicas
+        .partitions
+        .get(topic, index)
+        .ok_or(ErrorCode::NotLeaderOrFollower)?;
+    let mut state = hosted
+        .lock_unless_stalled()
+        .ok_or(ErrorCode::OffsetNotAvailable)?;
+    let end = Offset(requested.end_offset);
+    if end > state.log.log_end_offset() {
+        return Ok(false);
     }
+    let own = state
+        .log
+        .batch_crc_before(end)
+        .map_err(|it| error_map::log_error(&it))?;
+    Ok(own.is_none_or(|it| it == crc))
 }
 
 fn end_of_epoch(
@@ -119,6 +140,7 @@ fn undefined_end_offset(requested: &OffsetForLeaderPartition, error: ErrorCode) 
     EpochEndOffset {
         error_code: error.code(),
         partition: requested.partition,
-        ..EpochEndOffset::default()
+        leader_epoch: -1,
+        end_offset: -1,
     }
 }

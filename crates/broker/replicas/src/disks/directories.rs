@@ -222,6 +222,18 @@ impl Replicas {
                 Err(error) => return Err(HostingError::Log(*index, error)),
             }
         }
+        if holders.is_empty() {
+            let follows_leader = registration.has_leader() && registration.leader != self.shared.id;
+            let former = open.iter().filter_map(|(index, it)| {
+                Some((
+                    it.handle()
+                        .former_log(topic, name.partition, follows_leader)?
+                        .since,
+                    *index,
+                ))
+            });
+            holders.extend(former.max().map(|(_, index)| index));
+        }
         if let Some(index) =
             assigned_index.filter(|index| holders.is_empty() || holders.contains(index))
         {
@@ -241,10 +253,6 @@ impl Replicas {
             return Err(HostingError::Offline);
         }
         let requested = self.requested_directories.take(topic, name.partition);
-        let former = open
-            .iter()
-            .find(|(_, it)| it.handle().former_log(topic, name.partition).is_some());
-        let requested = requested.or(former.map(|(index, _)| *index));
         // If all directories are cordoned, one is used anyway: the replica is already assigned.
         let preferred = open.iter().min_by_key(|(index, directory)| {
             let count = self.partitions.count_in_directory(*index);

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use protocol::ErrorCode;
 use replica_core::ReplicaEffects;
-use types::{LeaderEpoch, PartitionIndex, TopicId};
+use types::{PartitionIndex, TopicId};
 
 use crate::Replicas;
 use crate::runtime::context::Context;
@@ -13,13 +13,12 @@ use crate::runtime::shared::ImageView;
 
 impl Replicas {
     /// Checks that a log has all its segments, and no known or suspected corruption (blocking).
-    /// Returns the epoch of the last unclean election that this broker has seen.
     pub fn check_log_intact(
         &self,
         cx: &mut Context<'_>,
         topic: TopicId,
         index: PartitionIndex,
-    ) -> Result<LeaderEpoch, ErrorCode> {
+    ) -> Result<(), ErrorCode> {
         let Some(hosted) = self.partitions.get(topic, index) else {
             return Err(ErrorCode::NotLeaderOrFollower);
         };
@@ -48,7 +47,7 @@ impl Replicas {
         if has_remote_part && self.awaits_inventory(&hosted) {
             return Err(ErrorCode::OffsetNotAvailable);
         }
-        Ok(self.losses.elections(topic, index).last_unclean)
+        Ok(())
     }
 
     /// Replaces the missing files of a replica, and starts the repair of their records.

@@ -51,6 +51,9 @@ impl Replicas {
                 ". If no replica has them, add this broker to the replicas with `highwater topic \
                  reassign`"
             }
+            false if self.removed_logs.is_overdue(&stray.path) => {
+                " until the leader confirms them: see that broker's warnings"
+            }
             false if stray.removal.is_some_and(|it| !it.is_pinned) => return None,
             false => "",
         };

@@ -1,7 +1,7 @@
 //! What the state of a log directory at startup says about the logs in it.
 
 use metadata::{HistoryStamp, Image, PartitionRegistration, StampCheck};
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, Restart};
 use types::{BrokerId, DirectoryId, LeaderEpoch, Offset, Timestamp};
 
 use super::PartitionState;
@@ -30,7 +30,9 @@ impl LogOrigin {
         assigned: Option<DirectoryId>,
     ) -> Self {
         let was_elsewhere = assigned.is_some_and(|it| !it.is_reserved() && it != directory.id());
-        if was_elsewhere && !log.exists() && directory.initial_history_stamp().is_none() {
+        let is_new =
+            directory.restart() == Restart::New || directory.initial_history_stamp().is_none();
+        if was_elsewhere && !log.exists() && is_new {
             Self::Substitute
         } else if recovery.had_other_topic && log.size_bytes() == 0 {
             Self::Recreated

@@ -6,7 +6,7 @@
 //! Meanwhile heartbeats list it, so that the controller can recall it for an election.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
@@ -35,6 +35,7 @@ const PARTITIONS_PER_REQUEST_MAX: usize = 100;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
+const OVERDUE_AFTER: Duration = Duration::from_secs(120);
 const CHECK_EVENT: TimerEvent = TimerEvent::Task(Task::RemovedLogs);
 
 type PartitionKey = (TopicId, PartitionIndex);
@@ -44,7 +45,7 @@ type PartitionKey = (TopicId, PartitionIndex);
 pub struct RemovedLogs {
     /// A leaf lock.
     by_path: Mutex<BTreeMap<PathBuf, RemovedLog>>,
-    /// Whether the logs that were found at startup have been added.
+    /// Whether all log directories have been searched.
     is_complete: AtomicBool,
 }
 
@@ -59,7 +60,8 @@ struct RemovedLog {
     disposal: Disposal,
     /// [`Instant::NEVER`] while a request is in flight.
     next_attempt: Instant,
-    backoff: Duration,
+    /// The sum of the backoffs so far.
+    waited: Duration,
     is_leader_corrupt: bool,
 }
 
@@ -76,7 +78,7 @@ impl RemovedLogs {
             removal,
             disposal,
             next_attempt: Instant(0),
-            backoff: BACKOFF_MIN,
+            waited: Duration::ZERO,
             is_leader_corrupt: false,
         };
         locked(&self.by_path).insert(stray.path, log);
@@ -86,18 +88,24 @@ impl RemovedLogs {
         self.is_complete.store(true, Ordering::SeqCst);
     }
 
-    /// Returns the partitions for a heartbeat, or `None` until all of them are known.
-    pub fn report(&self) -> Option<Vec<RemovedLogsTopic>> {
-        self.is_complete.load(Ordering::SeqCst).then(|| {
-            let keys = Vec::from_iter(locked(&self.by_path).values().map(|it| it.key));
-            let topics = keys
-                .chunk_by(|a, b| a.0 == b.0)
-                .map(|keys| RemovedLogsTopic {
-                    topic_id: keys[0].0,
-                    partitions: keys.iter().map(|(_, index)| index.0).collect(),
-                });
-            topics.collect()
-        })
+    /// Returns the partitions for a heartbeat, and whether the list is complete.
+    pub fn report(&self) -> (Vec<RemovedLogsTopic>, bool) {
+        let is_complete = self.is_complete.load(Ordering::SeqCst);
+        let keys = Vec::from_iter(locked(&self.by_path).values().map(|it| it.key));
+        let topics = keys
+            .chunk_by(|a, b| a.0 == b.0)
+            .map(|keys| RemovedLogsTopic {
+                topic_id: keys[0].0,
+                partitions: keys.iter().map(|(_, index)| index.0).collect(),
+            });
+        (topics.collect(), is_complete)
+    }
+
+    /// Returns whether the log at `path` has waited for unusually long.
+    pub(crate) fn is_overdue(&self, path: &Path) -> bool {
+        locked(&self.by_path)
+            .get(path)
+            .is_some_and(|it| it.waited >= OVERDUE_AFTER)
     }
 
     /// Returns whether the partition's leader may need a removed log to repair its own.
@@ -131,7 +139,10 @@ impl Replicas {
         if start == log.log_end_offset() {
             return log.delete(now.instant);
         }
-        let removal = plan_removal(log, high_watermark, elections, is_pinned)?;
+        let mut removal = plan_removal(log, high_watermark, elections, is_pinned)?;
+        if removal.end.epoch < self.shared.image.load().last_rollback() {
+            removal.last_batch_crc = log.batch_crc_before(removal.end.end_offset)?;
+        }
         let stray = log.mark_removed(removal, now.wall)?;
         self.removed_logs.add(directory, stray, disposal);
         Ok(())
@@ -213,9 +224,10 @@ impl Replicas {
             }
             log.is_leader_corrupt |=
                 result.is_some_and(|it| it.error_code == ErrorCode::CorruptMessage.code());
-            log.next_attempt = cx.now.instant + log.backoff;
+            let backoff = log.waited.clamp(BACKOFF_MIN, BACKOFF_MAX);
+            log.next_attempt = cx.now.instant + backoff;
             retries.insert(log.next_attempt);
-            log.backoff = (log.backoff * 2).min(BACKOFF_MAX);
+            log.waited += backoff;
             locked(&self.removed_logs.by_path).insert(log.path.clone(), log);
         }
         for at in retries {
@@ -246,6 +258,7 @@ impl Replicas {
             end,
             committed,
             is_pinned,
+            ..
         } = log.removal;
         let reaches = |it: EpochEnd| {
             let is_same_history = [it.epoch.0, end.epoch.0].contains(&leader.leader_epoch);
@@ -256,7 +269,9 @@ impl Replicas {
             return Disposal::KeepFrom(Offset::ZERO);
         } else if reaches(end) {
             return log.disposal;
-        } else if reaches(committed) && leader.last_unclean_epoch <= end.epoch.0 {
+        } else if reaches(committed)
+            && self.losses.elections(log.key.0, log.key.1).last_unclean <= end.epoch
+        {
             // A follower would set this tail aside as a precaution.
             return Disposal::Expire;
         }
@@ -333,6 +348,7 @@ fn plan_removal(
     Ok(PendingRemoval {
         end: up_to(end),
         committed: up_to(committed),
+        last_batch_crc: None,
         is_pinned,
     })
 }
@@ -351,6 +367,8 @@ fn build_request(
                 // A leader that has not applied the removal yet rejects this epoch.
                 current_leader_epoch: topic.partition(log.key.1)?.leader_epoch.0,
                 leader_epoch: log.removal.end.epoch.0,
+                end_offset: log.removal.end.end_offset.0,
+                last_batch_crc: log.removal.last_batch_crc.map_or(-1, i64::from),
             })
         });
         Some(OffsetForLeaderTopic {

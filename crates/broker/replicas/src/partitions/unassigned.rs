@@ -57,7 +57,9 @@ impl Replicas {
                 self.directories.note_progress();
             });
         }
-        self.removed_logs.mark_complete();
+        if self.offline_directories.paths().is_empty() {
+            self.removed_logs.mark_complete();
+        }
         self.schedule_removal_checks(cx);
     }
 

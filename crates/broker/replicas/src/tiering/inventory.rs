@@ -33,6 +33,10 @@ impl TieredReplica<'_> {
         self.summarize(lineage)?;
         // Uploads and reads report a failing store, and retention must not wait for it.
         let result = self.take_inventory(term, lineage).await;
+        if let Err(problem) = &result {
+            tracing::warn!(partition = %self.hosted.name,
+                "cannot compare the store with the catalogue: {}", problem.message);
+        }
         let interval = match result {
             Ok(true) => tiering.settings().orphan_scan_interval,
             Ok(false) | Err(_) => task

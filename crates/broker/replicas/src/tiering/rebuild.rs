@@ -210,6 +210,7 @@ async fn end_of_epoch(
                 partition: replica.partition.partition.0,
                 current_leader_epoch: fetch.leader_epoch.0,
                 leader_epoch: epoch.0,
+                ..OffsetForLeaderPartition::default()
             }],
         }],
     };

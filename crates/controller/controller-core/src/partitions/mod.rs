@@ -11,7 +11,7 @@ pub(crate) mod isr;
 pub(crate) mod leadership;
 pub(crate) mod min_isr;
 pub(crate) mod reassignment;
-mod recall;
+pub(crate) mod recall;
 pub(crate) mod recovery;
 pub(crate) mod rollback;
 pub(crate) mod sweep;

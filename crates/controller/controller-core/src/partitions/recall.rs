@@ -1,4 +1,4 @@
-//! Lets the logs of removed replicas take part in a comparison.
+//! Lets the logs of removed replicas take part in the comparisons after a rollback.
 //!
 //! If the metadata and the brokers are restored from different times, the records of a partition
 //! may be on brokers to which it is not assigned. The controller adds such a broker as a replica
@@ -12,19 +12,23 @@ use types::{BrokerEpoch, BrokerId};
 
 use super::recovery::PartitionKey;
 
-/// The removed logs that each broker keeps until a leader confirms that it has their records.
+/// The removed logs that a broker keeps until a leader confirms that it has their records.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RemovedLogList {
+    pub broker_epoch: BrokerEpoch,
+    pub partitions: BTreeSet<PartitionKey>,
+    /// Whether the broker has searched all its log directories.
+    pub is_complete: bool,
+}
+
+/// The latest list of each broker.
 #[derive(Clone, Debug, Default)]
-pub(super) struct RemovedLogs(BTreeMap<BrokerId, (BrokerEpoch, BTreeSet<PartitionKey>)>);
+pub(super) struct RemovedLogs(BTreeMap<BrokerId, RemovedLogList>);
 
 impl RemovedLogs {
     /// Replaces the list of a broker, and returns whether it has changed.
-    pub(super) fn set(
-        &mut self,
-        broker: BrokerId,
-        epoch: BrokerEpoch,
-        logs: BTreeSet<PartitionKey>,
-    ) -> bool {
-        let previous = self.0.insert(broker, (epoch, logs));
+    pub(super) fn set(&mut self, broker: BrokerId, list: RemovedLogList) -> bool {
+        let previous = self.0.insert(broker, list);
         previous.as_ref() != self.0.get(&broker)
     }
 
@@ -35,7 +39,7 @@ impl RemovedLogs {
         key: PartitionKey,
         partition: &PartitionRegistration,
     ) -> Vec<BrokerId> {
-        if !partition.has_no_complete_replica() {
+        if !(image.has_unaccepted_rollback() && partition.has_no_complete_replica()) {
             return Vec::new();
         }
         let holders =
@@ -46,20 +50,24 @@ impl RemovedLogs {
             .collect()
     }
 
-    /// Returns whether a broker that is not a replica has a log of the partition, or may have one.
-    pub(super) fn may_exist(
+    /// Returns whether a comparison must wait for another broker that may have a log.
+    pub(super) fn are_awaited(
         &self,
         image: &Image,
         key: PartitionKey,
         partition: &PartitionRegistration,
     ) -> bool {
-        other_brokers(image, partition).any(|it| self.has_log(it, key) != Some(false))
+        image.has_unaccepted_rollback()
+            && other_brokers(image, partition).any(|it| self.has_log(it, key) != Some(false))
     }
 
-    /// Returns `None` if the broker has sent no list since it registered.
+    /// Returns `None` if the broker has not said so since it registered.
     fn has_log(&self, broker: &BrokerRegistration, key: PartitionKey) -> Option<bool> {
-        let (epoch, logs) = self.0.get(&broker.id)?;
-        (*epoch == broker.epoch).then(|| logs.contains(&key))
+        let list = self
+            .0
+            .get(&broker.id)
+            .filter(|it| it.broker_epoch == broker.epoch)?;
+        Some(list.partitions.contains(&key)).filter(|is_listed| *is_listed || list.is_complete)
     }
 }
 

@@ -8,7 +8,7 @@
 //! Reports are not persisted. Brokers repeat them until the partition has a leader, so a new
 //! controller simply starts over.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use metadata::{Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch};
@@ -18,7 +18,7 @@ use super::change::{PartitionChange, new_leader};
 use super::comparison::{LogReport, most_complete_replica};
 use super::election::Election;
 use super::epoch_ahead::LogsAhead;
-use super::recall::RemovedLogs;
+use super::recall::{RemovedLogList, RemovedLogs};
 use super::sweep::SweepOutcome;
 use crate::brokers::restored::restored_brokers;
 use crate::decision::Decision;
@@ -131,18 +131,12 @@ impl Recoveries {
 
     /// Records that a broker may never report its logs. Returns whether this needs a decision.
     pub fn add_silent_broker(&mut self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
-        self.removed_logs.set(broker, epoch, BTreeSet::new());
         self.silent_brokers.insert(broker, epoch) != Some(epoch) && !self.is_empty()
     }
 
-    /// Stores the list of a broker's removed logs. Returns whether this needs a decision.
-    pub fn set_removed_logs(
-        &mut self,
-        broker: BrokerId,
-        epoch: BrokerEpoch,
-        logs: BTreeSet<PartitionKey>,
-    ) -> bool {
-        self.removed_logs.set(broker, epoch, logs)
+    /// Stores the list of a broker's removed logs, and returns whether it has changed.
+    pub fn set_removed_logs(&mut self, broker: BrokerId, list: RemovedLogList) -> bool {
+        self.removed_logs.set(broker, list)
     }
 
     #[must_use]
@@ -215,9 +209,7 @@ pub fn decide_recoveries(
             return Some((change.build()?.into(), false));
         }
         let mut winner = comparison.recovery_winner(now.instant);
-        let awaits_other_brokers = winner.is_some_and(|id| comparison.may_have_moved(id))
-            && removed_logs.may_exist(image, key, partition);
-        if comparison.are_all_logs_lost() || awaits_other_brokers {
+        if comparison.are_all_logs_lost() || removed_logs.are_awaited(image, key, partition) {
             winner = None;
         }
         if policy.unclean_leader_election {
@@ -276,15 +268,6 @@ impl Comparison<'_> {
             self.report(*id)
                 .is_some_and(|it| (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO)
         })
-    }
-
-    /// Returns whether the best log suggests that a restore has left the records on other brokers.
-    fn may_have_moved(&self, best: BrokerId) -> bool {
-        let is_empty = self
-            .report(best)
-            .is_some_and(|it| it.end_offset == Offset::ZERO);
-        self.cluster.image.has_unaccepted_rollback()
-            && (is_empty || self.partition.removing_replicas.contains(&best))
     }
 
     /// Returns the winner under `unclean.leader.election.enable`. See [`Election::Unclean`].

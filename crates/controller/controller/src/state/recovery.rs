@@ -1,6 +1,6 @@
 //! Collects log reports from heartbeats, and schedules the elections of unclean recovery.
 
-use controller_core::{Cluster, LogReport, REPORT_TIMEOUT, Recoveries};
+use controller_core::{Cluster, LogReport, REPORT_TIMEOUT, Recoveries, RemovedLogList};
 use environment::Reply;
 use metadata::Record;
 use protocol::ErrorCode;
@@ -19,19 +19,19 @@ impl State {
         if !heartbeat.reports_logs && self.recoveries.add_silent_broker(broker, broker_epoch) {
             self.next_recovery_check = now.instant;
         }
-        if let Some(topics) = &heartbeat.removed_logs {
-            let logs = topics.iter().flat_map(|topic| {
-                topic
-                    .partitions
-                    .iter()
-                    .map(|index| (topic.topic_id, PartitionIndex(*index)))
-            });
-            if self
-                .recoveries
-                .set_removed_logs(broker, broker_epoch, logs.collect())
-            {
-                self.next_recovery_check = now.instant;
-            }
+        let partitions = heartbeat.removed_logs.iter().flat_map(|topic| {
+            topic
+                .partitions
+                .iter()
+                .map(|index| (topic.topic_id, PartitionIndex(*index)))
+        });
+        let list = RemovedLogList {
+            broker_epoch,
+            partitions: partitions.collect(),
+            is_complete: !heartbeat.may_have_other_logs,
+        };
+        if self.recoveries.set_removed_logs(broker, list) && self.image.has_unaccepted_rollback() {
+            self.next_recovery_check = now.instant;
         }
         for log in &heartbeat.log_ends {
             let partition = (log.topic_id, PartitionIndex(log.partition_index));

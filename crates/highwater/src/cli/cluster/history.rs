@@ -42,11 +42,18 @@ pub(crate) fn declare_restore(
         return Err(Failure::new(
             FAILED,
             "no directory of log.dirs has a readable meta.properties",
-            "Restore the broker's directories first, and run the command as its user.",
+            "Restore the broker's directories first, or create them if it has no backup, and run \
+             the command as its user.",
         ));
     }
     let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
-    let text = format!("declared the restore in {}", paths.join(", "));
+    let mut text = format!("declared the restore in {}", paths.join(", "));
+    if changed
+        .iter()
+        .all(|it| LogDirectory::cluster_id_at(&OsDisk, it).is_none())
+    {
+        text.push_str(". This broker has no data: if you restore it, run the command again");
+    }
     output.print_result(&text, &json!({"directories": paths}))
 }
 

@@ -1,13 +1,11 @@
 //! The minimum log end offsets implied by the checkpoints at startup, used to detect lost files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use fail_stop::{Mutex, MutexGuard};
 use types::{Offset, TopicPartition};
 
-use super::{ListedDirectory, Restart};
-use crate::environment::DirectoryState;
-use crate::names::DirectoryKind;
+use super::Restart;
 
 /// The minimum end offset of each log when it is first opened. No other lock is taken while this
 /// one is held.
@@ -31,23 +29,6 @@ impl ExpectedEndOffsets {
     /// of the same name belongs to another topic.
     pub(super) fn take(&self, partition: &TopicPartition) -> Offset {
         self.lock().remove(partition).unwrap_or(Offset::ZERO)
-    }
-
-    /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
-    pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
-        let partitions_of_kind = |kind: DirectoryKind| -> BTreeSet<&TopicPartition> {
-            let matching = listed.iter().filter(|it| it.kind == kind);
-            matching.map(|it| &it.partition).collect()
-        };
-        // A stray may be much older than the checkpoints, so it does not explain a missing log.
-        let renamed = partitions_of_kind(DirectoryKind::Delete);
-        if renamed.is_empty() {
-            return;
-        }
-        for partition in renamed.difference(&partitions_of_kind(DirectoryKind::Log)) {
-            self.take(partition);
-            environment.forget_log(partition);
-        }
     }
 
     pub(super) fn retain(&self, is_kept: impl Fn(&TopicPartition) -> bool) {

@@ -227,6 +227,7 @@ fn reinstated_log_is_recovered() {
     let removal = partition_log::PendingRemoval {
         end,
         committed: end,
+        last_batch_crc: None,
         is_pinned: false,
     };
     fixture.log().mark_removed(removal, wall).unwrap();

@@ -246,8 +246,8 @@ fn removed_replica_keeps_its_log_until_leader_can_list_store() {
     };
     set_store_availability(fixture, StoreAvailability::Down);
     fixture.reassign(TOPIC, &[3]);
-    fixture.run_for_secs(120);
-    assert!(has_stray(fixture));
+    fixture.run_for_secs(140);
+    assert!(fixture.strays_report(1, TOPIC).contains("until the leader"));
     set_store_availability(fixture, StoreAvailability::Up);
     fixture.wait_until("the deletion", |it| !has_stray(it));
 }

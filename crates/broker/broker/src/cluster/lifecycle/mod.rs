@@ -231,7 +231,7 @@ impl Lifecycle {
             true => self.replicas.log_reports.next_batch(),
             false => (Vec::new(), false),
         };
-        let removed_logs = self.replicas.removed_logs.report();
+        let (removed_logs, is_complete) = self.replicas.removed_logs.report();
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
         let unreachable = self.replicas.leader_probes.unreachable();
         let metadata_offset = self.metadata_log.applied_offset();
@@ -255,6 +255,7 @@ impl Lifecycle {
                 cordoned_log_dirs,
                 log_ends,
                 removed_logs,
+                may_have_other_logs: !is_complete,
                 unreachable_brokers: unreachable.iter().map(|id| id.0).collect(),
                 heartbeat_interval_ms: i32::try_from(self.heartbeat_interval.as_millis())
                     .unwrap_or(i32::MAX),

@@ -37,8 +37,10 @@ pub mod request {
         pub reports_logs: bool,
         /// `StaticMinIsr`, int32, versions 0+, tag 18525.
         pub static_min_isr: i32,
-        /// `RemovedLogs`, array of RemovedLogsTopic, versions 0+, nullable 0+, tag 18526, default null.
-        pub removed_logs: Option<Vec<RemovedLogsTopic>>,
+        /// `RemovedLogs`, array of RemovedLogsTopic, versions 0+, tag 18526.
+        pub removed_logs: Vec<RemovedLogsTopic>,
+        /// `MayHaveOtherLogs`, bool, versions 0+, tag 18527.
+        pub may_have_other_logs: bool,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -58,7 +60,8 @@ pub mod request {
                 yields_to_elr: false,
                 reports_logs: false,
                 static_min_isr: 0,
-                removed_logs: None,
+                removed_logs: Default::default(),
+                may_have_other_logs: false,
             }
         }
     }
@@ -109,12 +112,16 @@ pub mod request {
                         value.static_min_isr = reader.i32("BrokerHeartbeatRequest.StaticMinIsr")?
                     }
                     18526 => {
-                        value.removed_logs = reader.nullable_structs(
+                        value.removed_logs = reader.structs(
                             "BrokerHeartbeatRequest.RemovedLogs",
                             true,
                             18,
                             version,
                         )?
+                    }
+                    18527 => {
+                        value.may_have_other_logs =
+                            reader.bool("BrokerHeartbeatRequest.MayHaveOtherLogs")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -197,14 +204,19 @@ pub mod request {
                 writer.i32(self.static_min_isr);
                 writer.end_tag(start);
             }
-            if self.removed_logs.is_some() {
+            if !self.removed_logs.is_empty() {
                 let start = writer.begin_tag(&count, 18526);
-                writer.nullable_structs(
+                writer.structs(
                     "BrokerHeartbeatRequest.RemovedLogs",
                     true,
-                    self.removed_logs.as_ref(),
+                    &self.removed_logs,
                     version,
                 )?;
+                writer.end_tag(start);
+            }
+            if self.may_have_other_logs {
+                let start = writer.begin_tag(&count, 18527);
+                writer.bool(self.may_have_other_logs);
                 writer.end_tag(start);
             }
 

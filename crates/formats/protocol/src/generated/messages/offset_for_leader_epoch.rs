@@ -117,6 +117,10 @@ pub mod request {
         pub current_leader_epoch: i32,
         /// `LeaderEpoch`, int32, versions 0+.
         pub leader_epoch: i32,
+        /// `EndOffset`, int64, versions 4+, tag 18519, default -1, ignorable.
+        pub end_offset: i64,
+        /// `LastBatchCrc`, int64, versions 4+, tag 18520, default -1, ignorable.
+        pub last_batch_crc: i64,
     }
 
     impl Default for OffsetForLeaderPartition {
@@ -125,6 +129,8 @@ pub mod request {
                 partition: 0,
                 current_leader_epoch: -1,
                 leader_epoch: 0,
+                end_offset: -1,
+                last_batch_crc: -1,
             }
         }
     }
@@ -137,7 +143,21 @@ pub mod request {
             value.current_leader_epoch =
                 reader.i32("OffsetForLeaderPartition.CurrentLeaderEpoch")?;
             value.leader_epoch = reader.i32("OffsetForLeaderPartition.LeaderEpoch")?;
-            reader.skip_tags_if(flexible, "OffsetForLeaderPartition")?;
+            if flexible {
+                let mut tags = reader.tags("OffsetForLeaderPartition")?;
+                while let Some(tag) = tags.next(reader)? {
+                    match tag {
+                        18519 => {
+                            value.end_offset = reader.i64("OffsetForLeaderPartition.EndOffset")?
+                        }
+                        18520 => {
+                            value.last_batch_crc =
+                                reader.i64("OffsetForLeaderPartition.LastBatchCrc")?
+                        }
+                        _ => tags.skip(reader)?,
+                    }
+                }
+            }
             Ok(value)
         }
 
@@ -146,7 +166,19 @@ pub mod request {
             writer.i32(self.partition);
             writer.i32(self.current_leader_epoch);
             writer.i32(self.leader_epoch);
-            writer.empty_tags_if(flexible);
+            if flexible {
+                let count = writer.begin_tags();
+                if self.end_offset != -1 {
+                    let start = writer.begin_tag(&count, 18519);
+                    writer.i64(self.end_offset);
+                    writer.end_tag(start);
+                }
+                if self.last_batch_crc != -1 {
+                    let start = writer.begin_tag(&count, 18520);
+                    writer.i64(self.last_batch_crc);
+                    writer.end_tag(start);
+                }
+            }
             Ok(())
         }
     }
@@ -240,8 +272,6 @@ pub mod response {
         pub leader_epoch: i32,
         /// `EndOffset`, int64, versions 0+, default -1.
         pub end_offset: i64,
-        /// `LastUncleanEpoch`, int32, versions 4+, tag 18519, default -1, ignorable.
-        pub last_unclean_epoch: i32,
     }
 
     impl Default for EpochEndOffset {
@@ -251,7 +281,6 @@ pub mod response {
                 partition: 0,
                 leader_epoch: -1,
                 end_offset: -1,
-                last_unclean_epoch: -1,
             }
         }
     }
@@ -264,18 +293,7 @@ pub mod response {
             value.partition = reader.i32("EpochEndOffset.Partition")?;
             value.leader_epoch = reader.i32("EpochEndOffset.LeaderEpoch")?;
             value.end_offset = reader.i64("EpochEndOffset.EndOffset")?;
-            if flexible {
-                let mut tags = reader.tags("EpochEndOffset")?;
-                while let Some(tag) = tags.next(reader)? {
-                    match tag {
-                        18519 => {
-                            value.last_unclean_epoch =
-                                reader.i32("EpochEndOffset.LastUncleanEpoch")?
-                        }
-                        _ => tags.skip(reader)?,
-                    }
-                }
-            }
+            reader.skip_tags_if(flexible, "EpochEndOffset")?;
             Ok(value)
         }
 
@@ -285,14 +303,7 @@ pub mod response {
             writer.i32(self.partition);
             writer.i32(self.leader_epoch);
             writer.i64(self.end_offset);
-            if flexible {
-                let count = writer.begin_tags();
-                if self.last_unclean_epoch != -1 {
-                    let start = writer.begin_tag(&count, 18519);
-                    writer.i32(self.last_unclean_epoch);
-                    writer.end_tag(start);
-                }
-            }
+            writer.empty_tags_if(flexible);
             Ok(())
         }
     }

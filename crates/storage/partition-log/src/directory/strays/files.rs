@@ -164,10 +164,15 @@ impl Stray {
         if let Some(PendingRemoval {
             end,
             committed,
+            last_batch_crc,
             is_pinned,
         }) = self.removal
         {
             content.extend(write_properties(&[
+                (
+                    "required.crc",
+                    &last_batch_crc.map_or(-1, i64::from).to_string(),
+                ),
                 ("pinned", &is_pinned.to_string()),
                 ("committed.offset", &committed.end_offset.to_string()),
                 ("committed.epoch", &committed.epoch.to_string()),
@@ -257,6 +262,7 @@ fn parse_removal(state: &str) -> Option<PendingRemoval> {
     Some(PendingRemoval {
         end: parse_end("required.epoch", "required.offset")?,
         committed: parse_end("committed.epoch", "committed.offset")?,
+        last_batch_crc: find_property(state, "required.crc")?.parse().ok(),
         is_pinned: find_property(state, "pinned")?.parse().ok()?,
     })
 }

@@ -12,15 +12,22 @@ use crate::expectation::ExpectedLog;
 use crate::files::allow_missing;
 
 impl DirectoryHandle {
-    /// Returns the partition's newest unassigned log that does not expire.
+    /// Returns the unassigned log that opening the partition would put back.
     #[must_use]
-    pub fn former_log(&self, topic_id: TopicId, index: PartitionIndex) -> Option<Stray> {
+    pub fn former_log(
+        &self,
+        topic_id: TopicId,
+        index: PartitionIndex,
+        follows_leader: bool,
+    ) -> Option<Stray> {
         let matching = self.strays(|it| {
             (it.topic_id, it.name.partition) == (Some(topic_id), index)
                 && it.is_unassigned
                 && !it.expires
         });
-        matching.into_iter().max_by_key(|it| it.since)
+        let newest = matching.into_iter().max_by_key(|it| it.since);
+        // A corrupt leader can repair its log from one that awaits its confirmation.
+        newest.filter(|it| !follows_leader || it.removal.is_some())
     }
 
     /// Writes the checkpoints if a log was reinstated since the last call (blocking).
@@ -50,9 +57,9 @@ impl LogDirectory {
     ) -> Result<Option<Stray>, LogError> {
         let (disk, environment) = (self.disk(), &self.environment);
         let _guard = environment.strays.rename_lock.lock();
-        let former = self.handle().former_log(topic_id, partition.partition);
-        // A corrupt leader can repair its log from one that awaits its confirmation.
-        let former = former.filter(|it| !expected.follows_leader || it.removal.is_some());
+        let former =
+            self.handle()
+                .former_log(topic_id, partition.partition, expected.follows_leader);
         let Some(stray) = former.filter(|_| !self.has_log(partition)) else {
             return Ok(None);
         };

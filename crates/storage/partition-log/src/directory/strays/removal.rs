@@ -8,7 +8,8 @@ use types::{Instant, Offset, Timestamp, TopicId};
 
 use super::Stray;
 use super::files::STATE_FILE;
-use crate::directory::{DirectoryHandle, rename_partition_directory, unused_marked_path};
+use crate::directory::DirectoryHandle;
+use crate::directory::renaming::{rename_partition_directory, unused_marked_path};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 use crate::names::DirectoryKind;
@@ -20,6 +21,8 @@ pub struct PendingRemoval {
     pub end: EpochEnd,
     /// The end of the records that count as committed.
     pub committed: EpochEnd,
+    /// The checksum of the batch before `end`, if a restore may have reused its epoch.
+    pub last_batch_crc: Option<u32>,
     /// Whether the whole log stays, because no response could show that it is redundant.
     pub is_pinned: bool,
 }

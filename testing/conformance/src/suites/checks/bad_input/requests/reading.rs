@@ -304,6 +304,7 @@ fn leader_epoch_cases(recorder: &mut Recorder) -> Result<(), Failure> {
                 partition,
                 current_leader_epoch,
                 leader_epoch,
+                ..OffsetForLeaderPartition::default()
             };
             let topic = OffsetForLeaderTopic {
                 topic: text(topic),
