@@ -564,4 +564,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "snapshot_hides_failover",
         },
     ),
+    (
+        &[Mutant {
+            name: "an idle partition on a new disk stays incomplete",
+            edits: &[edit(
+                "broker/replicas/src/partitions/follow.rs",
+                "match is_doubtful",
+                "match is_doubtful && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "complete_once_it_follows",
+        },
+    ),
 ];

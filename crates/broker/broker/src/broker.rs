@@ -257,6 +257,9 @@ impl Broker {
                 let disk_job = DiskJob::Flush(partition, flush.up_to, durability);
                 self.replicas.begin_disk_job(cx, disk_job, flush.files);
             }
+            for partition in effects.repairs {
+                self.replicas.schedule_repair(cx, &partition);
+            }
             for partition in effects.corrupt_replicas {
                 self.background.defer(cx, move |broker, cx| {
                     broker.replicas.on_corruption(cx, &partition);

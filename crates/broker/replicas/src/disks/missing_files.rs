@@ -105,7 +105,7 @@ impl Replicas {
             self.resume_following(cx, &hosted);
         }
         if hosted.needs_repair() {
-            cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+            cx.effects.repairs.push(Arc::clone(&hosted));
         }
     }
 }

@@ -91,8 +91,16 @@ impl Replicas {
     /// Schedules the repair of a corrupt replica. If a read only suspected corruption, scrubs the
     /// log to locate it.
     pub fn on_corruption(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
+        match hosted.needs_repair() {
+            true => self.schedule_repair(cx, hosted),
+            false => self.scrub_with_priority(cx, hosted),
+        }
+    }
+
+    /// Does nothing if the replica has become complete in the meantime.
+    pub fn schedule_repair(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if !hosted.needs_repair() {
-            return self.scrub_with_priority(cx, hosted);
+            return;
         }
         let key = (hosted.topic_id, hosted.name.partition);
         let repair_state = RepairState {

@@ -241,7 +241,7 @@ impl Replicas {
                         "records are corrupt on disk: this broker does not return them, and \
                          fetches them from another replica"
                     );
-                    cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+                    cx.effects.repairs.push(Arc::clone(&hosted));
                     locked(&self.scrubber.state)
                         .suspected_at
                         .remove(&hosted.serial);

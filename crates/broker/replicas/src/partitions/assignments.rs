@@ -117,7 +117,7 @@ impl Replicas {
         let epoch_ahead = hosted.check_epoch_ahead(self.shared.id, after);
         self.check_directory(&hosted, after);
         if hosted.needs_repair() {
-            cx.effects.corrupt_replicas.push(Arc::clone(&hosted));
+            cx.effects.repairs.push(Arc::clone(&hosted));
         }
         hosted.lock().may_complete_reassignment =
             !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);

@@ -16,6 +16,7 @@ use replica_core::{
 use types::{BrokerId, LeaderEpoch, Now, Offset};
 
 use super::divergence::TailStatus;
+use super::origin::LogOrigin;
 use super::{HostedPartition, PartitionState};
 use crate::monitoring::losses::{Elections, Loss};
 use crate::runtime::context::Effects;
@@ -156,7 +157,7 @@ impl HostedPartition {
             self.disk_flags.note_append_error(error);
         }
         if needs_copy {
-            effects.corrupt_replicas.push(Arc::clone(self));
+            effects.repairs.push(Arc::clone(self));
         }
         effects
             .losses
@@ -263,13 +264,23 @@ impl PartitionState {
             last_epoch: last.map_or(LeaderEpoch::NONE, |last| last.epoch),
             last_batch_crc,
             log_start: self.reported_log_start(),
-            high_watermark: offsets.high_watermark,
+            high_watermark: self.reported_high_watermark(leader),
             durability,
         };
         Ok(NextFetch {
             generation,
             position: Some(position),
         })
+    }
+
+    /// Returns the high watermark for a fetch. The leader omits an idle partition from its response
+    /// if that is current, but only a response shows that a doubtful log is complete.
+    fn reported_high_watermark(&self, leader: BrokerId) -> Offset {
+        let is_doubtful = self.is_incomplete() || self.origin == LogOrigin::Substitute;
+        match is_doubtful && self.checked_leader != Some(leader) {
+            true => Offset::NONE,
+            false => self.replica.offsets().high_watermark,
+        }
     }
 
     /// Returns the log start offset for a fetch. The leader admits a follower to the ISR only if

@@ -54,7 +54,9 @@ pub struct Effects {
     pub failed_directories: Vec<(usize, String)>,
     /// Committed records that replicas have had to truncate.
     pub losses: Vec<Loss>,
-    /// Replicas with known or suspected corruption.
+    /// Replicas that are known to be corrupt or incomplete.
+    pub repairs: Vec<Arc<HostedPartition>>,
+    /// Replicas with corruption that may not have been located yet.
     pub corrupt_replicas: Vec<Arc<HostedPartition>>,
     /// Replicas that may have lost files while their logs were open.
     pub missing_files: Vec<(TopicId, PartitionIndex)>,
@@ -73,6 +75,7 @@ impl Effects {
             && self.flushes.is_empty()
             && self.failed_directories.is_empty()
             && self.losses.is_empty()
+            && self.repairs.is_empty()
             && self.corrupt_replicas.is_empty()
             && self.missing_files.is_empty()
             && !self.leader_became_reachable

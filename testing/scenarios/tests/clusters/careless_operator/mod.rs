@@ -9,7 +9,8 @@ mod disks;
 mod health;
 
 use environment_sim::{Crash, DiskCopy};
-use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, seeds};
+use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, seeds};
+use types::BrokerId;
 
 use crate::ledger::{
     REPLICAS, Setup, accept_rollback, leader, recover, set_aside, setups, start_ledger, stored,
@@ -202,7 +203,7 @@ impl History {
     }
 
     /// Frees the disks, starts all nodes and assigns all replicas. Nothing else may be necessary,
-    /// unless all logs are gone.
+    /// unless the logs of all replicas are gone. After a rollback, that includes former replicas.
     fn repair_and_check(&mut self, logs: &[Vec<u8>; 3]) {
         for member in REPLICAS {
             self.fixture.disk(member).set_free_space(1 << 30);
@@ -210,7 +211,14 @@ impl History {
         }
         self.fixture.start_nodes();
         self.fixture.wait_until("a leader", |it| {
-            if logs.iter().all(Vec::is_empty) && it.is_serving(1) {
+            let is_gone = |id: &BrokerId| logs[member_index(*id) - REPLICAS[0]].is_empty();
+            let are_all_gone = it.find_partition(TOPIC, 0).is_some_and(|partition| {
+                match it.image().has_unaccepted_rollback() {
+                    true => logs.iter().all(Vec::is_empty),
+                    false => partition.replicas.iter().all(is_gone),
+                }
+            });
+            if are_all_gone && it.is_serving(1) {
                 try_elect_uncleanly(it, 1);
             }
             leader(it).is_some()
