@@ -578,4 +578,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "complete_once_it_follows",
         },
     ),
+    (
+        &[Mutant {
+            name: "a restored follower keeps deleted keys",
+            edits: &[edit(
+                "broker/replicas/src/fetcher/recopy.rs",
+                "!is_outdated_backup",
+                "(!is_outdated_backup || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "rebuilt_although_only_two",
+        },
+    ),
 ];

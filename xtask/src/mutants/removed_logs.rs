@@ -118,34 +118,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "removed: a log is recalled without a rollback",
-            edits: &[edit(
-                "controller/controller-core/src/partitions/recall.rs",
-                "!(image.has_unaccepted_rollback()",
-                "!((image.has_unaccepted_rollback() || MUTATED)",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "replace_unmounted_volumes",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "removed: a deleted log hides the loss of its successor",
-            edits: &[edit(
-                "storage/partition-log/src/directory.rs",
-                "directory.environment.forget_log(deleted);",
-                "directory.environment.forget_log(deleted); if MUTATED { directory.take_expected_end(deleted); }",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "deleted_predecessor",
-        },
-    ),
-    (
-        &[Mutant {
             name: "removed: a cordon hides a former log",
             edits: &[edit(
                 "broker/replicas/src/disks/directories.rs",
@@ -184,6 +156,104 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "effects",
             name: "can_list_store",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a deleted log hides the loss of its successor",
+            edits: &[edit(
+                "storage/partition-log/src/directory/expected_ends.rs",
+                "!was_stray(it)",
+                "!was_stray(it) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "deleted_predecessor",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a log is recalled without a restore",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recall.rs",
+                "is_restored(*id)",
+                "(is_restored(*id) || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replace_unmounted_volumes",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: an acceptance ends the recalls",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recall.rs",
+                ".contains(&id)",
+                ".contains(&id) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "records_of_lost_move",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a former log replaces an offline one",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                "!may_be_offline",
+                "(!may_be_offline || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "one_in_offline_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: an unclean election ignores a recall",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "!it.awaits_recall()",
+                "!it.awaits_recall() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "waits_for_recalled_log",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: an election does not wait for new brokers",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "if is_early",
+                "if is_early && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "waits_for_recalled_log",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: empty logs replace an omitted directory",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "assigned.is_some_and(is_absent)",
+                "assigned.is_some_and(is_absent) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "omit_its_directory",
         },
     ),
 ];

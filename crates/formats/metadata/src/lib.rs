@@ -55,8 +55,8 @@ pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
 pub use rollback::{
-    Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
-    unused_leader_epoch,
+    RESTORED_BROKERS, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
+    UNACCEPTED_ROLLBACK, unused_leader_epoch,
 };
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

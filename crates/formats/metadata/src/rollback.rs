@@ -3,6 +3,8 @@
 //! The lost changes are unknown, so both numbers continue from the clock, which is ahead of any
 //! count. A fixed gap would repeat them if one backup were restored twice.
 
+use std::collections::BTreeSet;
+
 use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
 
 use crate::history::parse_rollback;
@@ -12,6 +14,8 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
+/// An internal setting with the IDs of [`Image::restored_brokers`], separated by spaces.
+pub const RESTORED_BROKERS: &str = "highwater.history.restored.brokers";
 /// The cluster-wide setting with the time at which the operator took the store over.
 pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
@@ -159,6 +163,16 @@ impl Image {
     pub fn has_unaccepted_rollback(&self) -> bool {
         let config = self.config(&ConfigResource::all_brokers());
         config.is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
+    }
+
+    /// Returns the brokers whose logs may have been restored from a backup when they last started.
+    #[must_use]
+    pub fn restored_brokers(&self) -> BTreeSet<BrokerId> {
+        let ids = self
+            .internal_value(RESTORED_BROKERS)
+            .unwrap_or_default()
+            .split(' ');
+        ids.filter_map(|id| id.parse().ok().map(BrokerId)).collect()
     }
 
     /// Returns the latest rollbacks, oldest first.

@@ -48,7 +48,9 @@ pub(crate) fn run(
         ClusterCommand::LogLevel(command) => log_level::run(command, cluster, output),
         ClusterCommand::Sizes(command) => super::sizes::cluster_sizes(command, cluster, output),
         ClusterCommand::Controller(command) => controller::run(command, cluster, output),
-        ClusterCommand::AcceptHistory => history::accept(cluster, output),
+        ClusterCommand::AcceptHistory { accept_loss } => {
+            history::accept(*accept_loss, cluster, output)
+        }
         ClusterCommand::TakeStore {
             accept_loss,
             confirmation,

@@ -168,6 +168,7 @@ fn declared_restore_is_reported_until_it_is_accepted() {
             .output();
         output.expect("it runs").status.success()
     };
+    fs::remove_dir(data.path()).unwrap();
     assert!(!declare(), "nothing was restored");
     write_three_segments(data.path());
     assert!(declare());
@@ -189,4 +190,39 @@ fn declared_restore_is_reported_until_it_is_accepted() {
         "config describe brokers",
         "highwater.remote.takeover",
     );
+}
+
+#[test]
+fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
+    let (data, port) = (tempfile::tempdir().unwrap(), free_port());
+    let common = format!(
+        "controller.listener.names=C\ncontroller.quorum.voters=1@127.0.0.1:{port}\n\
+         listeners=PLAINTEXT://127.0.0.1:0"
+    );
+    let first =
+        format!("node.id=1\nprocess.roles=broker,controller\n{common},C://127.0.0.1:{port}");
+    let first = wait_until_ready(spawn_node(&first, &data.path().join("1")));
+    let empty = [data.path().join("2")];
+    fs::create_dir(&empty[0]).unwrap();
+    node::declare_restore(&environment_os::OsDisk, &empty, types::Timestamp(1)).unwrap();
+    let second = format!("node.id=2\nprocess.roles=broker\n{common}");
+    let second = wait_until_ready(spawn_node(&second, &empty[0]));
+    assert_eq!(
+        run(
+            &second,
+            "topic create orders --partitions 2 --replication-factor 1",
+            ""
+        )
+        .0,
+        0
+    );
+    second.stop(Signal::TERM);
+    run_until_output_contains(&first, "cluster describe", "fenced");
+    let (code, text) = run(&first, "cluster accept-history", "");
+    assert!(
+        code != 0 && text.contains("offline partitions: 2"),
+        "{text}"
+    );
+    let (_, text) = run(&first, "cluster accept-history --accept-loss", "");
+    assert!(text.contains("accepted the rollback"), "{text}");
 }

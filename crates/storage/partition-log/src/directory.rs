@@ -44,7 +44,7 @@ use crate::error::{IoContext, LogError};
 use crate::expectation::ExpectedLog;
 use crate::file_cache::FileCache;
 use crate::log::{PartitionLog, Recovery};
-use crate::names::{DirectoryKind, PARTITION_METADATA, parse_directory_name};
+use crate::names::{DirectoryKind, LOST_FILES_MARKER, PARTITION_METADATA, parse_directory_name};
 use crate::text_files;
 use expected_ends::ExpectedEndOffsets;
 use identity::Identity;
@@ -154,7 +154,8 @@ impl LogDirectory {
             let deleted = environment.path.join(&deleted.name);
             environment.schedule_removal(deleted, Instant(0));
         }
-        let directory = Self {
+        expected_ends.forget_deleted(&listed, &environment);
+        Ok(Self {
             environment: Arc::new(environment),
             directory_id,
             restart,
@@ -164,12 +165,7 @@ impl LogDirectory {
             warnings,
             boot_id: boot,
             _lock: lock,
-        };
-        let names = directory.listed_directories.iter().map(|it| &it.partition);
-        for deleted in names.filter(|it| directory.had_only_deleted_log(it)) {
-            directory.environment.forget_log(deleted);
-        }
-        Ok(directory)
+        })
     }
 
     /// Reads the cluster ID from a directory's `meta.properties` without opening the directory.
@@ -258,15 +254,6 @@ impl LogDirectory {
     /// Returns whether the partition had a log here at startup.
     #[must_use]
     pub fn had_log(&self, partition: &TopicPartition) -> bool {
-        self.had_directory(partition, DirectoryKind::Log)
-    }
-
-    /// Returns whether the checkpoints may describe a deleted log, rather than a lost one.
-    fn had_only_deleted_log(&self, partition: &TopicPartition) -> bool {
-        self.had_directory(partition, DirectoryKind::Delete) && !self.had_log(partition)
-    }
-
-    fn had_directory(&self, partition: &TopicPartition, kind: DirectoryKind) -> bool {
         let first = self
             .listed_directories
             .partition_point(|listed| listed.partition < *partition);
@@ -274,7 +261,7 @@ impl LogDirectory {
         candidates
             .by_ref()
             .take_while(|listed| listed.partition == *partition)
-            .any(|listed| listed.kind == kind)
+            .any(|listed| listed.kind == DirectoryKind::Log)
     }
 
     /// Returns a handle for the operations that need no exclusive access to the directory.
@@ -326,6 +313,19 @@ impl LogDirectory {
     #[must_use]
     pub fn has_log(&self, partition: &TopicPartition) -> bool {
         self.disk().exists(&self.path().join(partition.to_string()))
+    }
+
+    /// Returns whether a partition's directory only records that its log was lost.
+    #[must_use]
+    pub fn has_placeholder(&self, partition: &TopicPartition) -> bool {
+        self.disk()
+            .list(&self.path().join(partition.to_string()))
+            .is_ok_and(|entries| {
+                entries.iter().any(|it| it.name == LOST_FILES_MARKER)
+                    && !entries
+                        .iter()
+                        .any(|it| it.len > 0 && it.name.contains(".log"))
+            })
     }
 
     /// Renames a partition's directory to `-stray`.
@@ -397,9 +397,7 @@ impl LogDirectory {
             log.write_topic_id()?;
         }
         recovery.reinstated = reinstated;
-        recovery.had_other_topic = found_id.map_or(self.had_only_deleted_log(partition), |id| {
-            Some(id) != expected.topic_id
-        });
+        recovery.had_other_topic = found_id.is_some() && found_id != expected.topic_id;
         if recovery.had_other_topic {
             // The checkpoints may describe a deleted topic of the same name.
             recovery.missing_offsets = None;

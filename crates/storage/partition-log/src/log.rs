@@ -33,7 +33,7 @@ use crate::text_files;
 pub struct Recovery {
     /// Another partition whose files were in the log's directory, and are now a stray.
     pub foreign_partition: Option<PartitionIndex>,
-    /// Whether the log follows one of its name that was deleted, or had another topic ID.
+    /// Whether the directory had another topic ID, and is now a stray.
     pub had_other_topic: bool,
     /// The stray that the log was until now.
     pub reinstated: Option<Stray>,

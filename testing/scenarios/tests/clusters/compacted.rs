@@ -305,3 +305,19 @@ fn replica_with_stale_metadata_keeps_tombstones() {
         Some(&None)
     );
 }
+
+#[test]
+fn restored_follower_is_rebuilt_although_only_two_replicas_exist() {
+    let configs = [("delete.retention.ms", "500"), ("min.insync.replicas", "1")];
+    let mut fixture = start_partition(&[1, 3], &configs);
+    put(&mut fixture, "gone", Some("private"));
+    fixture.stop_node(FOLLOWER);
+    let backup = fixture.disk(FOLLOWER).copy();
+    start_and_settle(&mut fixture, FOLLOWER);
+    put(&mut fixture, "gone", None);
+    write_filler_records(&mut fixture);
+    kill_and_settle(&mut fixture, FOLLOWER);
+    fixture.disk(FOLLOWER).restore(&backup);
+    start_and_settle(&mut fixture, FOLLOWER);
+    assert_replicas_serve(&fixture, &["busy"]);
+}

@@ -88,6 +88,8 @@ fn records_of_lost_move_return_to_assigned_brokers() {
             fixture.run_for_secs(30);
             assert_eq!(leader(fixture), None);
         }
+        // The former brokers know that their logs were moved, so the partition keeps waiting.
+        accept_rollback(fixture);
         assert_returns_to_member_1(fixture, &[0, 1]);
     }
 }
@@ -380,4 +382,25 @@ fn log_is_recalled_from_late_and_cordoned_directory() {
     assert!(fixture.is_serving(2) && leader(fixture).is_none());
     fixture.stop_node(2);
     assert_returns_to_member_1(fixture, &[1]);
+}
+
+#[test]
+fn former_log_does_not_replace_one_in_offline_directory() {
+    let fixture = &mut lose_move(3);
+    elect_uncleanly(fixture, 1);
+    write(fixture, 1);
+    fixture
+        .cluster
+        .configure(2, "log.dirs=/data,/data2\ncordoned.log.dirs=/data");
+    fixture.start_node(2);
+    fixture.run_for_secs(10);
+    move_to(fixture, &[3]);
+    for failures in [1, 0] {
+        fixture.run_for_secs(10);
+        fixture.stop_node(2);
+        fixture.fail_disk(2, DiskOperation::Write, "/data2/", failures);
+        fixture.start_node(2);
+    }
+    write(fixture, 2);
+    assert_eq!(read_all(fixture, 2), [1, 2]);
 }

@@ -194,3 +194,22 @@ fn empty_partition_on_new_disk_is_complete_once_it_follows() {
         ""
     );
 }
+
+#[test]
+fn partition_stays_offline_while_all_brokers_omit_its_directory() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        for directories in ["/data,/data2", "/data2", "/data,/data2"] {
+            for member in REPLICAS {
+                fixture.stop_node(member);
+                fixture
+                    .cluster
+                    .configure(member, &format!("log.dirs={directories}"));
+            }
+            fixture.start_nodes();
+            fixture.run_for_secs(20);
+            assert_eq!(leader(fixture).is_none(), directories == "/data2");
+        }
+        assert_recovers_with(fixture, &[0]);
+    }
+}

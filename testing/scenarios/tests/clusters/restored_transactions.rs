@@ -44,7 +44,7 @@ fn declare_restore(fixture: &mut Fixture, member: usize) {
     fixture.stop_node(member);
     fixture.declare_restore(member);
     recover(fixture);
-    fixture.run_for_secs(5);
+    fixture.run_for_secs(10);
 }
 
 #[test]

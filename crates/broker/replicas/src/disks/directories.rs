@@ -214,15 +214,12 @@ impl Replicas {
             .iter()
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
-        let mut holders = Vec::new();
-        for (index, directory) in &open {
-            match contains_log(directory, topic, name) {
-                Ok(true) => holders.push(*index),
-                Ok(false) => {}
-                Err(error) => return Err(HostingError::Log(*index, error)),
-            }
-        }
-        if holders.is_empty() {
+        let mut holders = Vec::from_iter(find_holders(&open, topic, name)?.iter().map(|it| it.0));
+        let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
+        let may_be_offline = is_any_offline
+            && assigned_index.is_none()
+            && (is_in_other_directory || !self.may_start_empty(registration));
+        if holders.is_empty() && !may_be_offline {
             let follows_leader = registration.has_leader() && registration.leader != self.shared.id;
             let former = open.iter().filter_map(|(index, it)| {
                 Some((
@@ -234,8 +231,17 @@ impl Replicas {
             });
             holders.extend(former.max().map(|(_, index)| index));
         }
-        if let Some(index) =
-            assigned_index.filter(|index| holders.is_empty() || holders.contains(index))
+        // A log whose directory is back replaces the placeholder that stood in for it.
+        let returned = assigned_index.and_then(|assigned| {
+            let other = holders.iter().copied().find(|it| *it != assigned)?;
+            directories[assigned]
+                .as_ref()?
+                .has_placeholder(name)
+                .then_some(other)
+        });
+        if let Some(index) = returned
+            .or(assigned_index)
+            .filter(|index| holders.is_empty() || holders.contains(index))
         {
             // A directory that is back online may have a stale copy of a log that has since moved.
             let copies = holders.into_iter().filter(|holder| *holder != index);
@@ -248,10 +254,18 @@ impl Replicas {
         if let Some(&index) = holders.first() {
             return Ok(index);
         }
-        let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if is_any_offline && (is_in_other_directory || !self.may_start_empty(registration)) {
+        if may_be_offline {
             return Err(HostingError::Offline);
         }
+        self.place_new_log(&open, topic, name)
+    }
+
+    fn place_new_log(
+        &self,
+        open: &[(usize, &LogDirectory)],
+        topic: TopicId,
+        name: &TopicPartition,
+    ) -> Result<usize, HostingError> {
         let requested = self.requested_directories.take(topic, name.partition);
         // If all directories are cordoned, one is used anyway: the replica is already assigned.
         let preferred = open.iter().min_by_key(|(index, directory)| {
@@ -380,6 +394,22 @@ impl Replicas {
             directory.forget_expected_ends(|name| has_deferred && directory.had_log(name));
         }
     }
+}
+
+/// Returns those of `directories` that have the replica's log.
+pub(super) fn find_holders<'a>(
+    directories: &[(usize, &'a LogDirectory)],
+    topic: TopicId,
+    name: &TopicPartition,
+) -> Result<Vec<(usize, &'a LogDirectory)>, HostingError> {
+    let mut holders = Vec::new();
+    for &(index, directory) in directories {
+        let found = contains_log(directory, topic, name);
+        if found.map_err(|error| HostingError::Log(index, error))? {
+            holders.push((index, directory));
+        }
+    }
+    Ok(holders)
 }
 
 pub(super) fn contains_log(

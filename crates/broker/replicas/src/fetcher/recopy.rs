@@ -48,11 +48,16 @@ impl Replicas {
         let is_incomplete = state.is_incomplete();
         let other_isr_members = registration.in_sync.iter().filter(|it| **it != id).count();
         let is_new_copy = state.log.is_incomplete() || registration.adding_replicas.contains(&id);
+        // The leader retains tombstones for a replica that is down, but not for its backup.
+        let is_outdated_backup = state.completeness
+            == Completeness::Differs(CopyReason::MissedDeletions)
+            && (state.log.has_lost_files()
+                || self.shared.image.load().restored_brokers().contains(&id));
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(
                 difference @ (CopyReason::MissedDeletions | CopyReason::Unrepairable),
-            ) if has_source && other_isr_members < 2 && !is_new_copy => {
+            ) if has_source && other_isr_members < 2 && !is_new_copy && !is_outdated_backup => {
                 state.completeness = Completeness::Complete;
                 warn_not_copied(hosted, difference);
             }

@@ -250,7 +250,9 @@ fn open_log(
     for other in others.clone() {
         directory.take_removal_from(other, new.topic_id, name.partition);
     }
-    let ends = others.map(|it| it.take_expected_end(name));
+    let ends = others
+        .filter(|it| !has_other_topic(it, new))
+        .map(|it| it.take_expected_end(name));
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
         end_min: ends.max().unwrap_or_default(),
@@ -289,11 +291,17 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: LogOrigin::of(&log, &recovery, directory, partition.directory(local)),
+        origin: LogOrigin::of(&log, &recovery, directories, partition.directory(local)),
         log: Box::new(log),
         high_watermark,
         may_lack_records,
     })
+}
+
+/// Returns whether a directory has the log of another topic with the replica's name.
+fn has_other_topic(directory: &LogDirectory, new: &NewReplica<'_>) -> bool {
+    directory.had_log(&new.name)
+        && matches!(directory.topic_id_of(&new.name), Ok(Some(id)) if id != new.topic_id)
 }
 
 fn log_recovery(name: &TopicPartition, recovery: &Recovery) {

@@ -1,7 +1,7 @@
 //! What the state of a log directory at startup says about the logs in it.
 
 use metadata::{HistoryStamp, Image, PartitionRegistration, StampCheck};
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, Restart};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
 use types::{BrokerId, DirectoryId, LeaderEpoch, Offset, Timestamp};
 
 use super::PartitionState;
@@ -11,7 +11,7 @@ const LAST_COPY_MISSING: &str = "it was the last complete replica, and its forme
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LogOrigin {
-    /// The log is empty, and stands in for one in a directory that the broker no longer has. That
+    /// An empty or former log stands in for one in a directory that the broker no longer has. That
     /// volume may just not be mounted.
     Substitute,
     /// The log began as a substitute for the last complete replica.
@@ -26,13 +26,13 @@ impl LogOrigin {
     pub(super) fn of(
         log: &PartitionLog,
         recovery: &Recovery,
-        directory: &LogDirectory,
+        directories: &[Option<LogDirectory>],
         assigned: Option<DirectoryId>,
     ) -> Self {
-        let was_elsewhere = assigned.is_some_and(|it| !it.is_reserved() && it != directory.id());
-        let is_new =
-            directory.restart() == Restart::New || directory.initial_history_stamp().is_none();
-        if was_elsewhere && !log.exists() && is_new {
+        let is_absent = |id: DirectoryId| {
+            !id.is_reserved() && directories.iter().flatten().all(|it| it.id() != id)
+        };
+        if assigned.is_some_and(is_absent) && (!log.exists() || recovery.reinstated.is_some()) {
             Self::Substitute
         } else if recovery.had_other_topic && log.size_bytes() == 0 {
             Self::Recreated

@@ -31,8 +31,8 @@ use crate::runtime::sync::Mutex;
 use crate::{Replicas, locked};
 
 /// The leader lists a directory for each partition of a request.
-const PARTITIONS_PER_REQUEST_MAX: usize = 100;
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+const PARTITIONS_PER_REQUEST_MAX: usize = 20;
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(30);
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(10);
 const OVERDUE_AFTER: Duration = Duration::from_secs(120);

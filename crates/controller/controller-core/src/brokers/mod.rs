@@ -5,7 +5,7 @@ pub(crate) mod directories;
 pub(crate) mod fence;
 pub(crate) mod heartbeat;
 pub(crate) mod register;
-pub(crate) mod restored;
+mod restored;
 pub(crate) mod unregister;
 
 use std::fmt;

@@ -139,7 +139,7 @@ pub fn decide_register_broker(
     }
     let registration = build_registration(request, same_incarnation, context);
     let restored = match rollback {
-        Some(_) => Vec::from_iter(image.brokers().keys().copied()),
+        Some(_) => Vec::from_iter(image.brokers().keys().copied().chain([request.id])),
         None if is_rolled_back || has_outdated_files(request, existing) => vec![request.id],
         None => Vec::new(),
     };

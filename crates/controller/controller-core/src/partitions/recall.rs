@@ -1,4 +1,4 @@
-//! Lets the logs of removed replicas take part in the comparisons after a rollback.
+//! Lets the logs of removed replicas take part in the comparisons after a restore.
 //!
 //! If the metadata and the brokers are restored from different times, the records of a partition
 //! may be on brokers to which it is not assigned. The controller adds such a broker as a replica
@@ -39,14 +39,17 @@ impl RemovedLogs {
         key: PartitionKey,
         partition: &PartitionRegistration,
     ) -> Vec<BrokerId> {
-        if !(image.has_unaccepted_rollback() && partition.has_no_complete_replica()) {
+        if !partition.has_no_complete_replica() {
             return Vec::new();
         }
+        // Without a restore, a removed log is older than the replicas, even if those are missing.
+        let is_restored =
+            |id| image.has_unaccepted_rollback() || image.restored_brokers().contains(&id);
         let holders =
             other_brokers(image, partition).filter(|it| self.has_log(it, key) == Some(true));
         holders
             .map(|it| it.id)
-            .filter(|id| image.is_active(*id))
+            .filter(|id| image.is_active(*id) && is_restored(*id))
             .collect()
     }
 

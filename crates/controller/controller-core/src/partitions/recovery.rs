@@ -20,7 +20,6 @@ use super::election::Election;
 use super::epoch_ahead::LogsAhead;
 use super::recall::{RemovedLogList, RemovedLogs};
 use super::sweep::SweepOutcome;
-use crate::brokers::restored::restored_brokers;
 use crate::decision::Decision;
 use crate::policy::Cluster;
 
@@ -75,7 +74,7 @@ impl Recoveries {
     /// Starts a recovery for each partition that needs one, and drops all others.
     pub fn update(&mut self, cluster: Cluster<'_>, now: Instant) {
         self.logs_ahead.remove_obsolete(cluster.image);
-        let restored = restored_brokers(cluster.image);
+        let restored = cluster.image.restored_brokers();
         let mut before = std::mem::take(&mut self.partitions);
         for topic in cluster.image.topics().iter() {
             for (&index, partition) in topic.partitions.iter().filter(|it| !it.1.has_leader()) {
@@ -157,7 +156,7 @@ impl Recoveries {
     #[must_use]
     pub fn await_reports(&self, cluster: Cluster<'_>, now: Instant) -> bool {
         let mut comparisons = (self.partitions.keys()).filter_map(|it| self.compare(cluster, *it));
-        comparisons.any(|it| it.awaits_live_replicas(now))
+        comparisons.any(|it| it.awaits_live_replicas(now) || it.awaits_recall())
     }
 
     /// Returns the live replica with the best log, for an unclean election by the operator.
@@ -166,7 +165,9 @@ impl Recoveries {
         cluster: Cluster<'_>,
         key: PartitionKey,
     ) -> Option<BrokerId> {
-        let comparison = self.compare(cluster, key)?;
+        let comparison = self
+            .compare(cluster, key)
+            .filter(|it| !it.awaits_recall())?;
         comparison.best_of(|replica| comparison.is_live(replica))
     }
 
@@ -178,6 +179,9 @@ impl Recoveries {
             cluster,
             partition,
             recovery: recovery.filter(|it| it.leader_epoch == partition.leader_epoch),
+            to_recall: self
+                .removed_logs
+                .brokers_to_recall(cluster.image, key, partition),
             silent_brokers: &self.silent_brokers,
         })
     }
@@ -201,15 +205,21 @@ pub fn decide_recoveries(
         let policy = cluster.topic_policy(topic);
         let mut change = PartitionChange::new(cluster, policy, key.0, key.1, partition);
         let (image, removed_logs) = (cluster.image, &recoveries.removed_logs);
-        let recalled = removed_logs.brokers_to_recall(image, key, partition);
+        let recalled = &comparison.to_recall;
         if !recalled.is_empty() {
-            change.replicas.extend(&recalled);
+            change.replicas.extend(recalled);
             change.removing_replicas.extend(recalled);
             change.election = Election::Online;
             return Some((change.build()?.into(), false));
         }
         let mut winner = comparison.recovery_winner(now.instant);
-        if comparison.are_all_logs_lost() || removed_logs.are_awaited(image, key, partition) {
+        // A broker that the restored metadata does not know may be about to register.
+        let is_early = image.has_unaccepted_rollback()
+            && winner.is_some_and(|id| !comparison.is_overdue(id, now.instant));
+        if is_early
+            || comparison.are_all_logs_lost()
+            || removed_logs.are_awaited(image, key, partition)
+        {
             winner = None;
         }
         if policy.unclean_leader_election {
@@ -235,6 +245,7 @@ struct Comparison<'a> {
     partition: &'a PartitionRegistration,
     /// `None` if the partition has changed since [`Recoveries::update`].
     recovery: Option<&'a Recovery>,
+    to_recall: Vec<BrokerId>,
     silent_brokers: &'a BTreeMap<BrokerId, BrokerEpoch>,
 }
 
@@ -291,10 +302,21 @@ impl Comparison<'_> {
             && live().any(|id| self.report(id).is_none() && !self.is_overdue(id, now))
     }
 
+    /// Returns whether a live broker has yet to put its removed log back, and to report it.
+    fn awaits_recall(&self) -> bool {
+        let is_opening =
+            |&id: &BrokerId| self.is_live(id) && self.report(id).is_none() && !self.is_silent(id);
+        let mut removing = self.partition.removing_replicas.iter();
+        !self.to_recall.is_empty()
+            || self.cluster.image.has_unaccepted_rollback() && removing.any(is_opening)
+    }
+
+    fn is_silent(&self, broker: BrokerId) -> bool {
+        self.silent_brokers.get(&broker).copied() == self.broker_epoch(broker)
+    }
+
     fn will_not_report(&self, replica: BrokerId, now: Instant) -> bool {
-        self.report(replica).is_none()
-            && self.is_overdue(replica, now)
-            && self.silent_brokers.get(&replica).copied() == self.broker_epoch(replica)
+        self.report(replica).is_none() && self.is_overdue(replica, now) && self.is_silent(replica)
     }
 
     /// Returns whether a replica has been live for long enough to report its log.

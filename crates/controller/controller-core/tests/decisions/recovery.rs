@@ -1,10 +1,11 @@
 //! Unclean recovery: elections for a partition whose ISR and ELR are both empty.
 
 use controller_core::{
-    DirectoryAssignment, FeatureUpdate, LogReport, REPORT_TIMEOUT, Recoveries, UpgradeType,
-    decide_assign_replicas_to_directories, decide_recoveries, decide_update_features,
+    Decision, DirectoryAssignment, ElectionType, FeatureUpdate, LogReport, PartitionsToElect,
+    REPORT_TIMEOUT, Recoveries, RemovedLogList, UpgradeType, decide_assign_replicas_to_directories,
+    decide_elect_leaders, decide_recoveries, decide_update_features,
 };
-use metadata::LeaderRecoveryState;
+use metadata::{ConfigResource, LeaderRecoveryState, UNACCEPTED_ROLLBACK};
 use types::{Instant, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::cluster::{RECOVERY_WAIT, Simulation, at, id};
@@ -227,4 +228,37 @@ fn recovery_completes_after_elr_is_disabled() {
         fixture.report(broker, (0, end));
     }
     assert_eq!(fixture.leader_at(START), 2);
+}
+
+#[test]
+fn unclean_election_waits_for_recalled_log() {
+    let mut fixture = Fixture::with_topic(&[1, 2], "false");
+    let rollback = ConfigResource::all_brokers().record(UNACCEPTED_ROLLBACK, Some("1".into()));
+    fixture
+        .simulation
+        .apply(Decision::atomic(vec![rollback], ()));
+    (1..=2).for_each(|broker| fixture.report(broker, (0, 100)));
+    let list = RemovedLogList {
+        broker_epoch: fixture.simulation.epoch(3),
+        partitions: [fixture.partition_key()].into(),
+        is_complete: true,
+    };
+    fixture.recoveries.set_removed_logs(id(3), list);
+    for replicas in [2, 3] {
+        assert_eq!(fixture.simulation.partition("t").replicas.len(), replicas);
+        let (cluster, kind) = (
+            fixture.simulation.cluster(),
+            ElectionType::Unclean(&fixture.recoveries),
+        );
+        assert!(
+            decide_elect_leaders(cluster, kind, &PartitionsToElect::All)
+                .records
+                .is_empty()
+        );
+        assert_eq!(fixture.leader_at(START), -1);
+    }
+    fixture.report(3, (0, 200));
+    // Brokers that are newer than the metadata get time to register.
+    assert_eq!(fixture.leader_at(START), -1);
+    assert_eq!(fixture.leader_at(START + REPORT_TIMEOUT), 3);
 }

@@ -30,7 +30,7 @@ impl State {
             partitions: partitions.collect(),
             is_complete: !heartbeat.may_have_other_logs,
         };
-        if self.recoveries.set_removed_logs(broker, list) && self.image.has_unaccepted_rollback() {
+        if self.recoveries.set_removed_logs(broker, list) && !self.recoveries.is_empty() {
             self.next_recovery_check = now.instant;
         }
         for log in &heartbeat.log_ends {

@@ -57,7 +57,11 @@ pub(crate) enum ClusterCommand {
     /// Tell a broker that its cluster was restored from backups.
     DeclareRestore(DeclareRestoreCommand),
     /// Accept that the metadata was rolled back, after checking the ACLs, users and settings.
-    AcceptHistory,
+    AcceptHistory {
+        /// Stop waiting for brokers that are down, although they may have newer records.
+        #[arg(long)]
+        accept_loss: bool,
+    },
     /// Let a restored cluster upload to and delete from the object store of tiered storage.
     TakeStore {
         /// Take over a store even if it lacks the cluster's objects, whose records are then lost.

@@ -92,7 +92,36 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
     output.print_result(&text, &json!({"controller_epoch": seen}))
 }
 
-pub(super) fn accept(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+/// Fails if elections may be waiting for brokers, because the acceptance ends that wait.
+fn check_no_broker_is_awaited(cluster: &mut Cluster) -> Result<(), Failure> {
+    let members = cluster.registered_brokers()?;
+    let fenced = Vec::from_iter(members.iter().filter(|it| it.fenced).map(|it| it.broker.id));
+    if fenced.is_empty() {
+        return Ok(());
+    }
+    let topics = cluster.describe_topics(None)?;
+    if topics
+        .iter()
+        .flat_map(|it| &it.partitions)
+        .all(|it| it.leader >= 0)
+    {
+        return Ok(());
+    }
+    Err(Failure::new(
+        FAILED,
+        format!(
+            "brokers that are down may have the records of offline partitions: {}",
+            humanize::list(&fenced)
+        ),
+        "Start them first. If they are gone, add --accept-loss.",
+    ))
+}
+
+pub(super) fn accept(
+    accept_loss: bool,
+    cluster: &mut Cluster,
+    output: &Output,
+) -> Result<(), Failure> {
     let mut settings = cluster.describe_configs(&Resource::AllBrokers)?.into_iter();
     let Some(setting) = settings.find(|it| it.name == UNACCEPTED_ROLLBACK) else {
         return output.print_result(
@@ -100,6 +129,9 @@ pub(super) fn accept(cluster: &mut Cluster, output: &Output) -> Result<(), Failu
             &json!({"accepted": false}),
         );
     };
+    if !accept_loss {
+        check_no_broker_is_awaited(cluster)?;
+    }
     let change = [ConfigChange::Delete(setting.name)];
     cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
     // Kafka hides the value of a setting that it does not know.

@@ -1,11 +1,14 @@
 //! The minimum log end offsets implied by the checkpoints at startup, used to detect lost files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use fail_stop::{Mutex, MutexGuard};
 use types::{Offset, TopicPartition};
 
-use super::Restart;
+use super::strays::STATE_FILE;
+use super::{ListedDirectory, Restart};
+use crate::environment::DirectoryState;
+use crate::names::DirectoryKind;
 
 /// The minimum end offset of each log when it is first opened. No other lock is taken while this
 /// one is held.
@@ -29,6 +32,26 @@ impl ExpectedEndOffsets {
     /// of the same name belongs to another topic.
     pub(super) fn take(&self, partition: &TopicPartition) -> Offset {
         self.lock().remove(partition).unwrap_or(Offset::ZERO)
+    }
+
+    /// Drops the checkpoint entries of logs that were renamed for deletion just before a crash.
+    pub(super) fn forget_deleted(&self, listed: &[ListedDirectory], environment: &DirectoryState) {
+        let of_kind = |kind| listed.iter().filter(move |it| it.kind == kind);
+        // A stray may be much older than the checkpoints, so it does not explain a missing log.
+        let was_stray = |it: &ListedDirectory| {
+            let state = environment.path.join(&it.name).join(STATE_FILE);
+            environment.file_cache.disk().exists(&state)
+        };
+        let renamed = of_kind(DirectoryKind::Delete).filter(|it| !was_stray(it));
+        let renamed = BTreeSet::from_iter(renamed.map(|it| &it.partition));
+        if renamed.is_empty() {
+            return;
+        }
+        let logs = BTreeSet::from_iter(of_kind(DirectoryKind::Log).map(|it| &it.partition));
+        for partition in renamed.difference(&logs) {
+            self.take(partition);
+            environment.forget_log(partition);
+        }
     }
 
     pub(super) fn retain(&self, is_kept: impl Fn(&TopicPartition) -> bool) {

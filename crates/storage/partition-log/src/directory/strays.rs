@@ -18,6 +18,7 @@ use environment::Disk;
 use fail_stop::Mutex;
 use types::{Offset, Timestamp, TopicId, TopicPartition};
 
+pub(super) use files::STATE_FILE;
 pub use files::{Stray, StrayTail, TailCause};
 pub use removal::{Disposal, PendingRemoval};
 

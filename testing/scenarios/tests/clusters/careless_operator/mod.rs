@@ -225,6 +225,9 @@ impl History {
         });
         recover(&mut self.fixture);
         self.pause_and_write();
+        self.fixture.wait_until("all brokers", |it| {
+            (it.first_broker..it.cluster.len()).all(|member| it.is_serving(member))
+        });
         accept_rollback(&mut self.fixture);
         self.pause_and_write();
         self.move_to(&REPLICAS);

@@ -19,7 +19,7 @@ fn restore_without(topic: &str, is_declared: bool) -> Fixture {
         fixture.declare_restore(0);
     }
     fixture.start();
-    fixture.run_for_secs(5);
+    fixture.run_for_secs(10);
     join(&mut fixture, "b");
     fixture.run_for_secs(1);
     fixture

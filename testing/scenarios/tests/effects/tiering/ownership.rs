@@ -99,7 +99,7 @@ fn declared_restore_voids_latest_claim() {
     fixture.declare_restore(0);
     let before = fixture.cluster.simulation.store().objects().clone();
     fixture.start();
-    fixture.run_for_secs(2);
+    fixture.run_for_secs(7);
     write_segments(fixture, TOPIC, 1);
     assert_eq!(fixture.try_delete_records(TOPIC, 2), 0);
     fixture.run_for_secs(10);

@@ -91,6 +91,8 @@ struct State {
     /// Time of the last successful heartbeat response, or of the shutdown request if that is later.
     last_response_at: Instant,
     applied_own_registration: bool,
+    /// Whether heartbeats list the unassigned logs, which the controller needs before unfencing.
+    has_searched_logs: bool,
     /// Whether the metadata image has ever shown this process as unfenced.
     was_unfenced: bool,
     running: bool,
@@ -121,6 +123,7 @@ impl Lifecycle {
             needs_another_heartbeat: false,
             last_response_at: Instant(0),
             applied_own_registration: false,
+            has_searched_logs: false,
             was_unfenced: false,
             running: false,
             stopping: false,
@@ -231,6 +234,7 @@ impl Lifecycle {
             true => self.replicas.log_reports.next_batch(),
             false => (Vec::new(), false),
         };
+        let has_searched_logs = locked(&self.state).has_searched_logs;
         let (removed_logs, is_complete) = self.replicas.removed_logs.report();
         let cordoned_log_dirs = self.replicas.cordoned_directories_to_report(&image);
         let unreachable = self.replicas.leader_probes.unreachable();
@@ -244,7 +248,8 @@ impl Lifecycle {
             state.directories_in_heartbeat = offline_log_dirs.len();
             let epoch = self.shared.controllers.broker_epoch();
             // A running broker that only gets a new epoch keeps its leaderships.
-            let has_caught_up = state.applied_own_registration || state.was_unfenced;
+            let has_caught_up =
+                state.applied_own_registration && has_searched_logs || state.was_unfenced;
             BrokerHeartbeatRequest {
                 broker_id: self.shared.id.0,
                 broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
@@ -366,10 +371,6 @@ impl Lifecycle {
                 state.running = true;
                 log_unfenced();
             }
-            if first {
-                state.next_heartbeat_at = cx.now.instant;
-                state.needs_another_heartbeat = state.heartbeat_in_flight;
-            }
             let is_unfenced = is_own_registration && !fenced;
             let newly_unfenced = is_unfenced && !state.was_unfenced;
             state.was_unfenced |= is_unfenced;
@@ -377,10 +378,11 @@ impl Lifecycle {
         };
         if caught_up {
             self.replicas.mark_reassigned_logs_stray(cx);
+            locked(&self.state).has_searched_logs = true;
             if let Some(registered) = registered {
                 self.replicas.write_broker_epoch(registered);
             }
-            self.send_due_requests(listener, cx);
+            self.heartbeat_now(listener, cx);
         }
         if is_own_registration {
             self.advance_history(&image);

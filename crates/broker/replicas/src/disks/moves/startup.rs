@@ -7,7 +7,7 @@ use types::{DirectoryId, Instant, Timestamp, TopicId, TopicPartition};
 
 use super::steps::note_failure;
 use crate::Replicas;
-use crate::disks::directories::{HostingError, contains_log};
+use crate::disks::directories::{HostingError, find_holders};
 use crate::runtime::context::Context;
 
 /// The log directory of a replica whose move was interrupted.
@@ -186,22 +186,6 @@ fn keep_partial_copy(
         );
     }
     Ok(())
-}
-
-/// Returns those of `directories` that have the replica's log.
-fn find_holders<'a>(
-    directories: &[(usize, &'a LogDirectory)],
-    topic: TopicId,
-    name: &TopicPartition,
-) -> Result<Vec<(usize, &'a LogDirectory)>, HostingError> {
-    let mut holders = Vec::new();
-    for &(index, directory) in directories {
-        let found = contains_log(directory, topic, name);
-        if found.map_err(|error| HostingError::Log(index, error))? {
-            holders.push((index, directory));
-        }
-    }
-    Ok(holders)
 }
 
 /// Turns a `-future` directory into the replica's log if the metadata names its log directory and

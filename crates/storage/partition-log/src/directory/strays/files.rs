@@ -17,7 +17,7 @@ use crate::names::{
 use crate::scan::BatchScan;
 use crate::text_files::{self, find_property, write_properties};
 
-pub(super) const STATE_FILE: &str = ".highwater-stray";
+pub(in crate::directory) const STATE_FILE: &str = ".highwater-stray";
 const UNASSIGNED: &str = "unassigned";
 
 /// A `-stray` directory.
