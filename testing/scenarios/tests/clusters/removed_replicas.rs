@@ -117,7 +117,10 @@ fn restore_brokers_from_before_move(setup: Setup, is_replaced: bool) -> Fixture 
         fixture.disk(member).restore(&backup);
         if is_replaced && member == 1 {
             fixture.disk(1).wipe();
-            fixture.disk(1).create_dir_all("/data".as_ref()).unwrap();
+            fixture
+                .disk(1)
+                .create_dir_all("/data".as_ref())
+                .expect("created");
         }
         fixture.declare_restore(member);
     }
