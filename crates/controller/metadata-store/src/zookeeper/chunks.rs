@@ -11,6 +11,9 @@ use super::znodes::{ExistingPaths, ImageChange, WritePlan, plan_writes};
 const WRITE_BYTES_MAX: usize = 512 << 10;
 /// Maximum size of a write that cannot be split further. Larger changes cannot be stored.
 pub(super) const UNSPLITTABLE_WRITE_BYTES_MAX: usize = 1_000_000;
+/// Maximum size of a group of independent writes. The session times out unless each group arrives
+/// within a third of its timeout, so this suits links of 20 kB/s and more.
+const GROUP_BYTES_MAX: usize = 32 << 10;
 /// Estimated size of one znode operation, excluding its path and data.
 const OPERATION_OVERHEAD_BYTES: usize = 48;
 
@@ -92,7 +95,7 @@ pub(super) fn split_by_size(writes: Vec<Write>) -> Vec<Vec<Write>> {
         let size = estimated_size(&write);
         bytes += size;
         match groups.last_mut() {
-            Some(group) if bytes <= WRITE_BYTES_MAX => group.push(write),
+            Some(group) if bytes <= GROUP_BYTES_MAX => group.push(write),
             _ => {
                 bytes = size;
                 groups.push(vec![write]);
@@ -110,4 +113,25 @@ fn estimated_size(write: &Write) -> usize {
         Write::Delete { .. } | Write::Check { .. } => 0,
     };
     OPERATION_OVERHEAD_BYTES + write.path().len() + data
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_group_passes_slow_link_before_session_times_out() {
+        let (bytes_per_second, session_timeout_secs) = (20_000, 6);
+        let writes = Vec::from_iter((0..5_000).map(|index| Write::Set {
+            path: format!("/brokers/topics/orders/partitions/{index}/state"),
+            data: vec![0; 100].into(),
+            version: None,
+        }));
+        let groups = split_by_size(writes.clone());
+        assert_eq!(groups.concat(), writes);
+        for group in groups {
+            let bytes: usize = group.iter().map(estimated_size).sum();
+            assert!(bytes < bytes_per_second * session_timeout_secs / 3);
+        }
+    }
 }
