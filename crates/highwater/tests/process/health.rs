@@ -160,21 +160,24 @@ fn declared_restore_is_reported_until_it_is_accepted() {
         format!("node.id=1\nlog.dirs={}\n", data.path().display()),
     )
     .unwrap();
-    let declare = || {
+    let declare = |options: &[&str]| {
         let mut command = nodes::highwater();
         let output = command
             .args(["cluster", "declare-restore"])
+            .args(options)
             .arg(&file)
             .output();
         output.expect("it runs").status.success()
     };
-    fs::remove_dir(data.path()).unwrap();
-    assert!(!declare(), "nothing was restored");
+    assert!(!declare(&[]), "nothing was restored");
+    assert!(declare(&["--allow-empty"]));
+    fs::remove_dir_all(data.path()).unwrap();
+    assert!(!declare(&["--allow-empty"]), "the directory is missing");
     write_three_segments(data.path());
-    assert!(declare());
+    assert!(declare(&[]));
 
     let node = single_node(data.path());
-    assert!(!declare(), "the node is running");
+    assert!(!declare(&[]), "the node is running");
     let (code, text) = run_until_output_contains(&node, "cluster health", "rolled back");
     assert!(
         code == 1 && text.contains("ACLs and users may be back"),

@@ -94,6 +94,9 @@ pub(crate) struct DeclareRestoreCommand {
     /// Let a cluster continue after only ZooKeeper was restored. The brokers may keep running.
     #[arg(long)]
     pub(crate) zookeeper_only: bool,
+    /// Accept log directories for which there is no backup.
+    #[arg(long, conflicts_with = "zookeeper_only")]
+    pub(crate) allow_empty: bool,
 }
 
 #[derive(Args, Debug)]

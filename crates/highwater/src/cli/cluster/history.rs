@@ -35,25 +35,30 @@ pub(crate) fn declare_restore(
         let text = "a controller needs no declaration: run the command on every broker";
         return output.print_result(text, &json!({"directories": []}));
     }
+    let mut directories = config.log_dirs.iter();
+    if !command.allow_empty
+        && let Some(path) =
+            directories.find(|it| LogDirectory::cluster_id_at(&OsDisk, it).is_none())
+    {
+        return Err(Failure::new(
+            FAILED,
+            format!("{} has no readable meta.properties", path.display()),
+            "Mount the volume, copy the contents of the backup into it, and run the command as the \
+             broker's user. If this directory has no backup, add --allow-empty.",
+        ));
+    }
     let now = offline_environment(Arc::new(OsDisk)).now.wall;
     let changed = node::declare_restore(&OsDisk, &config.log_dirs, now);
     let changed = changed.map_err(|error| Failure::new(FAILED, error.to_string(), ""))?;
     if changed.is_empty() {
         return Err(Failure::new(
             FAILED,
-            "no directory of log.dirs has a readable meta.properties",
-            "Restore the broker's directories first, or create them if it has no backup, and run \
-             the command as its user.",
+            "no directory of log.dirs exists and is readable",
+            "Create the directories, and run the command as the broker's user.",
         ));
     }
     let paths = Vec::from_iter(changed.iter().map(|it| it.display().to_string()));
-    let mut text = format!("declared the restore in {}", paths.join(", "));
-    if changed
-        .iter()
-        .all(|it| LogDirectory::cluster_id_at(&OsDisk, it).is_none())
-    {
-        text.push_str(". This broker has no data: if you restore it, run the command again");
-    }
+    let text = format!("declared the restore in {}", paths.join(", "));
     output.print_result(&text, &json!({"directories": paths}))
 }
 
