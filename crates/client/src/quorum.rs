@@ -27,6 +27,8 @@ pub struct Quorum {
     pub observers: Vec<QuorumReplica>,
     /// Controllers whose metadata log belongs to a second quorum. Only Highwater reports them.
     pub conflicting: Vec<i32>,
+    /// Voters to which the leader cannot connect. Only Highwater reports them.
+    pub unreachable: Vec<i32>,
     /// Controller addresses by node ID.
     pub addresses: BTreeMap<i32, String>,
     /// The name of the active controller's first listener, if reported.
@@ -95,6 +97,7 @@ fn read_quorum(response: &DescribeQuorumResponse) -> Result<Quorum, ClientError>
         voters: partition.current_voters.iter().map(replica).collect(),
         observers: partition.observers.iter().map(replica).collect(),
         conflicting: response.conflicting_controllers.clone(),
+        unreachable: response.unreachable_voters.clone(),
         addresses: addresses.collect(),
     })
 }

@@ -276,7 +276,10 @@ fn sample(quorum: &Quorum) -> QuorumSample {
     let voter = |voter: &QuorumReplica| VoterSample {
         id: BrokerId(voter.id),
         log_end_offset: voter.log_end_offset,
-        last_fetch_ms: voter.last_fetch,
+        last_fetch_ms: match quorum.unreachable.contains(&voter.id) {
+            true => -1,
+            false => voter.last_fetch,
+        },
     };
     QuorumSample {
         leader: BrokerId(quorum.leader),

@@ -68,7 +68,7 @@ const HISTORY_APIS: [(&str, i16); 4] = [
     ("vote", 0),
 ];
 
-/// Adds the fields that let controllers detect and report a second quorum.
+/// Adds the fields that let controllers detect and report a second quorum or a wrong address.
 fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
     let mut insert = |api: &str, field: &str, next: &str| {
         let path = format!("crates/formats/protocol/schemas/messages/{api}.schema");
@@ -83,8 +83,10 @@ fn add_quorum_fields(schemas: &mut Files) -> Result<(), String> {
         insert(api, &field, "\n\nresponse ")?;
         insert(api, &field, "\n")?;
     }
-    let field = "  ConflictingControllers []int32 0+ tag=18600@0+\n";
-    insert("describe_quorum", field, "\n  struct ")
+    let fields = "  ConflictingControllers []int32 0+ tag=18600@0+
+  UnreachableVoters []int32 0+ tag=18601@0+
+";
+    insert("describe_quorum", fields, "\n  struct ")
 }
 
 /// Adds the fields to schemas that were read from Kafka's jars.

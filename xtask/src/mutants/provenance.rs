@@ -536,4 +536,46 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "moved_voter_that_lists",
         },
     ),
+    (
+        &[Mutant {
+            name: "an unreachable voter is not reported",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/address_checks.rs",
+                "*purpose == Purpose::Monitoring",
+                "*purpose == Purpose::Monitoring && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "accepts_no_connections",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "an unformatted voter chooses the cluster ID",
+            edits: &[edit(
+                "controller/quorum-core/src/vote.rs",
+                "request.cluster_id.is_none()",
+                "request.cluster_id.is_none() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "unformatted_voters_adopt",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "a passive quorum counts as a controller",
+            edits: &[edit(
+                "controller/controller/src/handlers/quorum.rs",
+                "state.is_passive()",
+                "state.is_passive() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "unfinished_rollback_has",
+        },
+    ),
 ];

@@ -239,10 +239,14 @@ pub(crate) trait Job: Send + Debug {
     }
 
     /// Returns where to send the response. `None` for internal jobs.
-    fn reply_to(&self) -> Option<ReplyTo>;
+    fn reply_to(&self) -> Option<ReplyTo> {
+        None
+    }
 
     /// Returns the error response for a job that cannot be decided.
-    fn error_reply(&self, error: ErrorCode) -> Option<Reply>;
+    fn error_reply(&self, _error: ErrorCode) -> Option<Reply> {
+        None
+    }
 }
 
 pub(crate) struct Outcome<R> {

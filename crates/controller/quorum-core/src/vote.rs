@@ -31,7 +31,10 @@ impl Quorum {
             self.become_unattached(now, request.epoch, start_at, out);
         }
         let is_up_to_date = request.log_end >= log.end();
+        // Such a candidate would choose a new cluster ID, and this member would reject it.
+        let is_unformatted = request.cluster_id.is_none() && request.log_end.offset == Offset::ZERO;
         let granted = is_up_to_date
+            && !(is_unformatted && self.membership.is_cluster_id_committed)
             && self.has_right_to_vote_for(request.log_end, log)
             && if request.pre_vote {
                 self.would_grant_pre_vote()

@@ -227,7 +227,9 @@ impl Image {
         key.strip_prefix(TERM_KEY_PREFIX)?.parse().ok()
     }
 
-    pub(crate) fn internal_value(&self, key: &str) -> Option<&str> {
+    /// Returns a setting of [`ConfigResource::internal`].
+    #[must_use]
+    pub fn internal_value(&self, key: &str) -> Option<&str> {
         Some(&**self.config(&ConfigResource::internal())?.get(key)?)
     }
 }

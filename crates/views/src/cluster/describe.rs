@@ -4,7 +4,6 @@ use client::{Cluster, Quorum, QuorumReplica, RegisteredBroker, TopicState};
 use schemars::JsonSchema;
 use serde::Serialize;
 
-use super::quorum::voters_in;
 use super::{
     ClusterStatus, PartitionCounts, QuorumStatus, SessionProbe, VoterState, ZookeeperInfo, balancer,
 };
@@ -141,8 +140,7 @@ impl QuorumDescription {
         let describe = |replica: &QuorumReplica, role| {
             let end_offset = Some(replica.log_end_offset).filter(|it| *it >= 0);
             let has_caught_up = replica.id != quorum.leader && replica.last_caught_up >= 0;
-            let mut states =
-                [VoterState::Current, VoterState::Silent, VoterState::Lagging].into_iter();
+            let voter = quorum.voters.iter().find(|it| it.id == replica.id);
             QuorumMember {
                 node: replica.id,
                 role,
@@ -150,7 +148,7 @@ impl QuorumDescription {
                 end_offset,
                 lag: end.zip(end_offset).map(|(end, offset)| end - offset),
                 caught_up: has_caught_up.then(|| humanize::timestamp(replica.last_caught_up)),
-                voter_state: states.find(|&state| voters_in(quorum, state).contains(&replica.id)),
+                voter_state: voter.map(|it| VoterState::of(it, quorum)),
             }
         };
         let voters = quorum.voters.iter().map(|it| match it.id == quorum.leader {

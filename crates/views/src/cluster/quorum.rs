@@ -121,6 +121,8 @@ pub enum VoterState {
     Silent,
     /// Fetching, but missing committed records.
     Lagging,
+    /// Fetching, but not accepting connections at its address, so it cannot vote.
+    Unreachable,
 }
 
 /// Describes the controllers that belong to a second quorum, if there are any.
@@ -135,20 +137,28 @@ pub(super) fn conflict_finding(quorum: &Quorum) -> Option<String> {
     })
 }
 
+impl VoterState {
+    pub(super) fn of(voter: &QuorumReplica, quorum: &Quorum) -> Self {
+        let now = leader_time(quorum);
+        let is_old = |time: i64| now.is_some_and(|now| time < now.saturating_sub(VOTER_TIMEOUT_MS));
+        if voter.log_end_offset < 0 || is_old(voter.last_fetch) {
+            Self::Silent
+        } else if voter.log_end_offset < quorum.high_watermark && is_old(voter.last_caught_up) {
+            Self::Lagging
+        } else if quorum.unreachable.contains(&voter.id) {
+            Self::Unreachable
+        } else {
+            Self::Current
+        }
+    }
+}
+
 /// Returns the IDs of the voters in `state`.
 pub(super) fn voters_in(quorum: &Quorum, state: VoterState) -> Vec<i32> {
-    let now = leader_time(quorum);
-    let is_old = |time: i64| now.is_some_and(|now| time < now.saturating_sub(VOTER_TIMEOUT_MS));
-    let state_of = |voter: &QuorumReplica| {
-        if voter.log_end_offset < 0 || is_old(voter.last_fetch) {
-            VoterState::Silent
-        } else if voter.log_end_offset < quorum.high_watermark && is_old(voter.last_caught_up) {
-            VoterState::Lagging
-        } else {
-            VoterState::Current
-        }
-    };
-    let voters = quorum.voters.iter().filter(|it| state_of(it) == state);
+    let voters = quorum
+        .voters
+        .iter()
+        .filter(|it| VoterState::of(it, quorum) == state);
     voters.map(|voter| voter.id).collect()
 }
 

@@ -3,11 +3,11 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::{
-    BrokerReports, ClientError, Cluster, FailureTolerance, LogDirectoryState, RegisteredBroker,
-    ReplicaProblem, TopicState,
+    BrokerReports, ClientError, Cluster, FailureTolerance, LogDirectoryState, PartitionName,
+    RegisteredBroker, ReplicaProblem, TopicState,
 };
 
 use super::certificate_expiry;
@@ -89,11 +89,21 @@ impl Findings {
         text
     }
 
-    fn add_replica_problems(&mut self, broker: i32, all: &[ReplicaProblem]) {
+    fn add_replica_problems(
+        &mut self,
+        broker: i32,
+        all: &[ReplicaProblem],
+        moved: &BTreeSet<&PartitionName>,
+    ) {
         let (mut set_aside, problems): (Vec<_>, Vec<_>) =
             all.iter().cloned().partition(ReplicaProblem::is_set_aside);
-        // A precaution can follow any crash, and expires by itself.
-        set_aside.retain(|it| it.kind != "set_aside_precaution");
+        set_aside.retain(|it| match it.kind.as_str() {
+            // A precaution can follow any crash, and expires by itself.
+            "set_aside_precaution" | "set_aside_moved" => false,
+            // A partition that was never written has no log in any backup either.
+            "set_aside_backup" => moved.contains(&it.partition),
+            _ => true,
+        });
         self.problems.extend(replica_findings(broker, &problems));
         self.warnings.extend(replica_findings(broker, &set_aside));
     }
@@ -217,6 +227,7 @@ impl ClusterStatus {
                 for (state, label) in [
                     (VoterState::Silent, "silent"),
                     (VoterState::Lagging, "lagging"),
+                    (VoterState::Unreachable, "not reachable at its address"),
                 ] {
                     let voters = voters_in(quorum, state);
                     if !voters.is_empty() {
@@ -236,6 +247,15 @@ impl ClusterStatus {
 
     fn check_brokers(&self, findings: &mut Findings) {
         let mut unsupported = Vec::new();
+        let problems = self
+            .reports
+            .values()
+            .flatten()
+            .flat_map(|it| it.problems.iter().flatten().flatten());
+        let moved = problems
+            .filter(|it| it.kind == "set_aside_moved")
+            .map(|it| &it.partition)
+            .collect();
         for (&id, report) in &self.reports {
             let report = match report {
                 Ok(report) => report,
@@ -274,7 +294,7 @@ impl ClusterStatus {
                 Err(error) => findings.add_unknown(&format!("the listeners of broker {id}"), error),
             }
             match &report.problems {
-                Ok(Some(problems)) => findings.add_replica_problems(id, problems),
+                Ok(Some(problems)) => findings.add_replica_problems(id, problems, &moved),
                 Ok(None) => unsupported.push(id),
                 Err(error) if error.is_denied() && self.min_in_sync_error.is_some() => {}
                 Err(error) => findings.add_unknown(&format!("the replicas of broker {id}"), error),

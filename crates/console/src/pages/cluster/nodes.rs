@@ -74,6 +74,7 @@ fn voters(quorum: &QuorumDescription) -> Markup {
     let voters = quorum.replicas.iter().filter_map(|voter| {
         let badge = match voter.voter_state? {
             VoterState::Silent => ui::badge(Tone::Bad, "not responding"),
+            VoterState::Unreachable => ui::badge(Tone::Bad, "unreachable"),
             VoterState::Lagging => ui::badge(Tone::Warning, "lagging"),
             VoterState::Current if voter.node == quorum.leader => ui::badge(Tone::Info, "active"),
             VoterState::Current => ui::badge(Tone::Good, "standby"),

@@ -10,32 +10,17 @@ use controller_core::{
     decide_register_controller, decide_remove_expired_delegation_tokens,
     decide_unreachable_leaders, initial_mode_record, supported_features,
 };
-use environment::Reply;
 use metadata::{BrokerRegistration, Endpoint, Image, Term};
 use metadata_store::{SessionEpoch, migration_id};
-use protocol::ErrorCode;
 use timeline::Trigger;
 use timeline_core::Cause;
 use types::{BrokerId, Uuid};
 
 use crate::job::{DecisionContext, FollowUp, Job, JobResult, Sweep};
-use crate::reply::ReplyTo;
 use crate::settings::ControllerSettings;
 
 /// Maximum number of elections per sweep job.
 const ELECTIONS_PER_SWEEP: usize = 1_000;
-
-macro_rules! silent {
-    () => {
-        fn reply_to(&self) -> Option<ReplyTo> {
-            None
-        }
-
-        fn error_reply(&self, _error: ErrorCode) -> Option<Reply> {
-            None
-        }
-    };
-}
 
 /// The first job of a newly active controller.
 #[derive(Debug)]
@@ -49,8 +34,6 @@ impl Job for Activation {
         records.extend(context.image.term_records(new_term(context)));
         JobResult::without_reply(records, FollowUp::Activated)
     }
-
-    silent!();
 }
 
 fn new_term(context: &DecisionContext<'_>) -> Term {
@@ -99,8 +82,6 @@ impl Job for SelfRegistration {
         let decision = decide_register_controller(context.cluster(), self.0.clone());
         JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
-
-    silent!();
 }
 
 /// Fences brokers whose sessions have ended.
@@ -116,8 +97,6 @@ impl Job for Fencing {
         let decision = decide_fence(context.cluster(), &self.0);
         JobResult::without_reply(decision.records, FollowUp::Fenced(self.0.clone()))
     }
-
-    silent!();
 }
 
 /// Fences brokers whose store sessions have ended, unless they have registered with new ones.
@@ -152,8 +131,6 @@ impl Job for SessionEnded {
         }
         Fencing(ended, Cause::ZookeeperSessionEnded).decide(context)
     }
-
-    silent!();
 }
 
 /// Handles a broker's report of leaders that it cannot reach.
@@ -181,8 +158,6 @@ impl Job for UnreachableLeaders {
         }
         JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
-
-    silent!();
 }
 
 #[derive(Debug)]
@@ -197,8 +172,6 @@ impl Job for RemoveExpiredTokens {
         }
         JobResult::without_reply(decision.records, FollowUp::Nothing)
     }
-
-    silent!();
 }
 
 /// Commits those steps of a plan that are still valid.
@@ -220,8 +193,6 @@ impl Job for BalancerSteps {
         let decision = decide_balancer_steps(context.cluster(), &context.connectivity(), &self.0);
         JobResult::without_reply(decision.records, FollowUp::BalancerStepsDecided)
     }
-
-    silent!();
 }
 
 /// Runs the next batch of a sweep's elections.
@@ -266,6 +237,4 @@ impl Job for SweepPartitions {
         };
         JobResult::without_reply(decision.records, after)
     }
-
-    silent!();
 }

@@ -112,7 +112,10 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
         return to.reply(&unknown_partition_response(&request));
     }
     let (epoch, leader) = state.leader();
+    // A broker's client expects the active controller, which a passive quorum does not have.
+    let lacks_controller = to.envelope.is_some() && state.is_passive();
     let description = match state.store.embedded() {
+        Some(_) if lacks_controller => None,
         Some(store) => store.describe(now),
         None => state.describe_sessions(),
     };
@@ -139,12 +142,11 @@ pub(super) fn describe_quorum(state: &mut State, incoming: IncomingRequest<'_>) 
         true => describe_nodes(state, &partition.observers),
         false => Vec::new(),
     };
-    let conflicting = state
-        .store
-        .embedded()
-        .map(|it| it.conflicting_controllers());
+    let store = state.store.embedded().map(|it| &*it);
+    let ids = |all: Option<Vec<BrokerId>>| all.iter().flatten().map(|it| it.0).collect();
     to.reply(&DescribeQuorumResponse {
-        conflicting_controllers: conflicting.iter().flatten().map(|it| it.0).collect(),
+        conflicting_controllers: ids(store.map(|it| it.conflicting_controllers())),
+        unreachable_voters: ids(store.map(|it| it.unreachable_voters())),
         topics: vec![TopicData {
             topic_name: CLUSTER_METADATA.into(),
             partitions: vec![partition],

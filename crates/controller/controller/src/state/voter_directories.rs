@@ -1,16 +1,13 @@
 //! Records the directory of each voter of a static quorum, whose voter set has only IDs. A later
 //! leader can then tell a voter from its former disk, even while the voter is down.
 
-use environment::Reply;
 use metadata::{ConfigResource, Image};
 use metadata_store::{Effects, FetchedLog, LogFetch};
-use protocol::ErrorCode;
 use quorum_core::{FetchPlan, ReplicaKey};
 use types::{BrokerId, DirectoryId, Now};
 
 use super::State;
 use crate::job::{DecisionContext, FollowUp, Job, JobResult};
-use crate::reply::ReplyTo;
 
 impl State {
     /// Passes a new fetch to the store, and records the directory of a voter that it accepts.
@@ -25,10 +22,11 @@ impl State {
         fetch.recorded_directory =
             voters.and_then(|[it, _]| recorded_directory(&self.image, it.id));
         let fetched = self.store.as_store_mut().fetch(now, fetch, effects);
-        if let Some(voters) = voters
+        if let Some(voters @ [sender, own]) = voters
             && self.is_active()
             && !matches!(fetched.outcome, FetchPlan::Rejected(_))
-            && !voters.iter().all(|it| is_recorded(&self.image, it))
+            && (fetch.recorded_directory != Some(sender.directory)
+                || !is_recorded(&self.image, &own))
         {
             self.driver
                 .push(Box::new(RecordDirectories(voters)), now.instant);
@@ -48,14 +46,6 @@ impl Job for RecordDirectories {
         });
         JobResult::without_reply(records.collect(), FollowUp::Nothing)
     }
-
-    fn reply_to(&self) -> Option<ReplyTo> {
-        None
-    }
-
-    fn error_reply(&self, _error: ErrorCode) -> Option<Reply> {
-        None
-    }
 }
 
 fn setting_name(voter: BrokerId) -> String {
@@ -63,11 +53,7 @@ fn setting_name(voter: BrokerId) -> String {
 }
 
 fn recorded_directory(image: &Image, voter: BrokerId) -> Option<DirectoryId> {
-    image
-        .config(&ConfigResource::internal())?
-        .get(setting_name(voter).as_str())?
-        .parse()
-        .ok()
+    image.internal_value(&setting_name(voter))?.parse().ok()
 }
 
 fn is_recorded(image: &Image, voter: &ReplicaKey) -> bool {

@@ -1,4 +1,5 @@
-//! Tests a controller's address before it enters the voter set, or copies the log as a voter.
+//! Tests a controller's address before it enters the voter set or copies the log as a voter, and
+//! periodically while it is a voter.
 //!
 //! The leader sends BeginQuorumEpoch to the address, which only the replica that it names accepts.
 
@@ -21,6 +22,18 @@ use crate::{Effects, LogFetch};
 const PROBE_TIMEOUT_MIN: Duration = Duration::from_millis(1500);
 /// How long a result is used. A voter that reports a new address retries within this time.
 const RESULT_EXPIRY: Duration = Duration::from_secs(10);
+/// How soon a voter is probed again after a failure.
+const MONITORING_BACKOFF: Duration = Duration::from_secs(1);
+/// The consecutive failures after which a voter is reported. A restart can cause one.
+const FAILURES_TO_REPORT: u32 = 2;
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+enum Purpose {
+    /// A change or a fetch waits for the result.
+    Admission,
+    /// The result is only reported.
+    Monitoring,
+}
 
 #[derive(Debug)]
 struct Probe {
@@ -30,12 +43,13 @@ struct Probe {
     expires_at: Instant,
     /// Whether the previous probe found its connection closed.
     is_retry: bool,
+    consecutive_failures: u32,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct AddressChecks {
-    /// The latest probe of each node.
-    probes: BTreeMap<BrokerId, Probe>,
+    /// The latest probes of each node.
+    probes: BTreeMap<(BrokerId, Purpose), Probe>,
 }
 
 fn is_loopback(endpoint: &Endpoint) -> bool {
@@ -82,7 +96,7 @@ impl Embedded {
                 return Poll::Ready(Err(ChangeRejection::unreachable(id, endpoint, reason)));
             }
         }
-        self.poll_probe(now, voter.key, endpoint, effects)
+        self.poll_probe(now, Purpose::Admission, voter.key, endpoint, effects)
     }
 
     /// Returns the sender of a fetch if it has the ID of a static quorum's voter, and a directory.
@@ -124,21 +138,49 @@ impl Embedded {
         }
         let endpoint = self.settings.voters[&voter.id].clone();
         !matches!(
-            self.poll_probe(now, voter, &endpoint, effects),
+            self.poll_probe(now, Purpose::Admission, voter, &endpoint, effects),
             Poll::Ready(Ok(()))
         )
+    }
+
+    /// Probes the sender of a fetch if it is a voter. One that accepts no connections keeps up with
+    /// this leader, but could not take part in the next election.
+    pub(super) fn monitor_voter(&mut self, now: Now, fetch: &FetchRequest, effects: &mut Effects) {
+        if let Some(voter) = fetch.replica
+            && fetch.stores_log
+            && self.quorum.established_epoch() == Some(fetch.leader_epoch)
+            && self.voter_set().contains(voter)
+            && let Some(endpoint) = self.voters().get(&voter.id)
+        {
+            let _ = self.poll_probe(now, Purpose::Monitoring, voter, endpoint, effects);
+        }
+    }
+
+    /// Returns the voters that were not at their addresses when they last fetched.
+    #[must_use]
+    pub fn unreachable_voters(&self) -> Vec<BrokerId> {
+        let failed = self
+            .address_checks
+            .probes
+            .iter()
+            .filter(|((_, purpose), probe)| {
+                *purpose == Purpose::Monitoring && probe.consecutive_failures >= FAILURES_TO_REPORT
+            });
+        failed.map(|((id, _), _)| *id).collect()
     }
 
     fn poll_probe(
         &mut self,
         now: Now,
+        purpose: Purpose,
         key: ReplicaKey,
         endpoint: &Endpoint,
         effects: &mut Effects,
     ) -> Poll<Result<(), ChangeRejection>> {
         let (id, target) = (key.id, (key, endpoint.clone()));
         let is_current = |it: &&Probe| it.target == target && now.instant < it.expires_at;
-        if let Some(probe) = self.address_checks.probes.get(&id).filter(is_current) {
+        let previous = self.address_checks.probes.get(&(id, purpose));
+        if let Some(probe) = previous.filter(is_current) {
             return probe.result.clone();
         }
         let request = Request::BeginQuorumEpoch(BeginQuorumEpochRequest {
@@ -148,9 +190,9 @@ impl Embedded {
             epoch: self.quorum.epoch(),
         });
         let (to, request) = ((id, endpoint.clone()), self.encode_request(&request, id));
-        let previous = self.address_checks.probes.get(&id);
         let probe = Probe {
             is_retry: previous.is_some_and(|it| it.result.is_pending()),
+            consecutive_failures: previous.map_or(0, |it| it.consecutive_failures),
             target,
             call: self.call(
                 to,
@@ -162,7 +204,7 @@ impl Embedded {
             result: Poll::Pending,
             expires_at: Instant::NEVER,
         };
-        self.address_checks.probes.insert(id, probe);
+        self.address_checks.probes.insert((id, purpose), probe);
         Poll::Pending
     }
 
@@ -174,7 +216,7 @@ impl Embedded {
         result: &Result<Response, CallError>,
     ) -> bool {
         let mut probes = self.address_checks.probes.iter_mut();
-        let Some((&id, probe)) = probes.find(|(_, it)| it.call == call) else {
+        let Some((&(id, purpose), probe)) = probes.find(|(_, it)| it.call == call) else {
             return false;
         };
         if matches!(result, Err(CallError::Disconnected)) && !probe.is_retry {
@@ -192,13 +234,20 @@ impl Embedded {
             Err(error) => Some(describe_failure(error)),
         };
         let rejection = failure.map(|it| ChangeRejection::unreachable(id, &probe.target.1, it));
-        if let Some(reason) = &rejection {
+        probe.consecutive_failures =
+            failure.map_or(0, |_| probe.consecutive_failures.saturating_add(1));
+        if let Some(reason) = &rejection
+            && (purpose == Purpose::Admission || probe.consecutive_failures == FAILURES_TO_REPORT)
+        {
             tracing::warn!(%reason,
                 "a controller is not at its address: check its listeners, and that no other \
                  node has its node.id");
         }
         probe.result = Poll::Ready(rejection.map_or(Ok(()), Err));
-        probe.expires_at = now.instant + RESULT_EXPIRY;
+        probe.expires_at = match (purpose, failure) {
+            (Purpose::Monitoring, Some(_)) => now.instant + MONITORING_BACKOFF,
+            _ => now.instant + RESULT_EXPIRY,
+        };
         true
     }
 }

@@ -113,7 +113,8 @@ fn dynamic_quorum_warning(status: QuorumStatus, missing: &[String]) -> String {
              format`"
         }
         (false, false) => {
-            "This controller is not a voter. Check controller.quorum.bootstrap.servers"
+            "This controller is not a voter. Check controller.quorum.bootstrap.servers. A log from \
+             a static quorum needs controller.quorum.voters instead"
         }
     };
     let missing = String::from_iter(missing.iter().map(|it| format!("; {it}")));

@@ -321,6 +321,7 @@ impl Store for Embedded {
             quorum.on_fetch(now.instant, &fetch.request, &self.log, &mut actions);
             self.resign_if_flush_hangs(now, &mut actions);
             self.execute_actions(now, actions, effects);
+            self.monitor_voter(now, &fetch.request, effects);
         }
         self.handle_fetch(fetch, effects)
     }

@@ -112,6 +112,7 @@ mod tests {
         Quorum {
             listener_name: None,
             conflicting: Vec::new(),
+            unreachable: Vec::new(),
             leader: 2,
             epoch: 5,
             high_watermark: 90,

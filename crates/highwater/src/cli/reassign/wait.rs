@@ -53,7 +53,7 @@ pub(super) fn wait_for_completion(moves: &Plan, cluster: &mut Cluster) -> Result
     }
 }
 
-/// Returns the partitions that no poll finds on their target replicas.
+/// Polls the assignments, and returns the partitions that never match their targets.
 fn find_mismatches(
     moves: &Plan,
     mut poll: impl FnMut(u32) -> Result<Plan, Failure>,

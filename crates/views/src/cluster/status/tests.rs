@@ -22,6 +22,7 @@ fn quorum(fetch_ages: &[i64]) -> Quorum {
     Quorum {
         listener_name: None,
         conflicting: Vec::new(),
+        unreachable: Vec::new(),
         leader: 1,
         epoch: 5,
         high_watermark: 90,
@@ -184,6 +185,19 @@ fn unsupported_checks_do_not_make_cluster_unhealthy() {
 }
 
 #[test]
+fn unreachable_voter_does_not_count() {
+    let mut quorum = quorum(&[0, 0, 0]);
+    quorum.unreachable = vec![3];
+    let status = status([Ok(report(Ok(quorum)))]);
+    assert_findings(
+        &status,
+        Verdict::Unhealthy,
+        &["not reachable at its address: controller 3"],
+    );
+    assert_eq!(status.quorum.failures_tolerated(), Some(0));
+}
+
+#[test]
 fn second_quorum_is_unhealthy() {
     let mut quorum = quorum(&[0]);
     quorum.conflicting = vec![2, 3];
@@ -245,6 +259,9 @@ fn records_that_were_set_aside_cause_only_a_warning() {
     let values = [
         "0 set_aside kept in /a",
         "1 set_aside_precaution kept in /b",
+        "2 set_aside_backup empty",
+        "3 set_aside_backup empty",
+        "3 set_aside_moved moved",
     ];
     let problems = values
         .iter()
@@ -256,7 +273,10 @@ fn records_that_were_set_aside_cause_only_a_warning() {
     assert_eq!(status.findings().verdict(), Verdict::Healthy);
     assert_eq!(
         status.findings().warnings,
-        ["set aside: t-0 on broker 4; kept in /a (`highwater explain t-0`)"]
+        [
+            "set aside: t-0 on broker 4; kept in /a (`highwater explain t-0`)",
+            "set aside backup: t-3 on broker 4; empty (`highwater explain t-3`)"
+        ]
     );
 }
 

@@ -5,6 +5,8 @@ mod checker;
 mod histories;
 mod steps;
 
+use std::time::Duration;
+
 use bytes::Bytes;
 use environment::Write;
 use environment_sim::Crash;
@@ -20,6 +22,7 @@ use scenarios::{
     set_quota_request,
 };
 
+use crate::voters::steps::describe_request;
 use steps::{
     BROKERS, CONTROLLERS, QUORUM_AUTHORIZER, assert_healthy, controller_properties, current_phase,
     reach, restart, restart_without_zookeeper, start_brokers, start_quorum, submit, znodes,
@@ -281,4 +284,28 @@ fn no_encrypted_password_outlives_the_migration() {
             .concat()
             .contains("encryptedPassword")
     );
+}
+
+#[test]
+fn unfinished_rollback_has_no_active_controller() {
+    let mut fixture = start_with_acls(1);
+    reach(&mut fixture, Migrate, Phase::OnQuorum);
+    let has_controller = |fixture: &mut Fixture| {
+        let response = fixture.send_to(0, 2, &describe_request());
+        response
+            .topics
+            .first()
+            .is_some_and(|it| it.partitions[0].error_code == 0)
+    };
+    assert!(has_controller(&mut fixture));
+    let leader = fixture.active_controller();
+    submit(&mut fixture, Rollback).unwrap();
+    while fixture.controller(leader).is_active() {
+        fixture.run_for(Duration::from_micros(100));
+    }
+    fixture
+        .cluster
+        .simulation
+        .with_zookeeper(|it, now| it.set_majority(now, false));
+    assert!(!has_controller(&mut fixture));
 }

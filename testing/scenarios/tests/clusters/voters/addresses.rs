@@ -121,3 +121,25 @@ fn moved_voter_that_lists_only_itself_uses_recorded_addresses() {
     fixture.start_node(0);
     assert_eq!(fixture.controller(0).voters()[&broker_id(1)].port, 1);
 }
+
+#[test]
+fn voter_that_accepts_no_connections_is_reported() {
+    for start in [start_static, start_dynamic] {
+        let mut fixture = start(1, 3, 3, "");
+        let leader = wait_for_leader(&mut fixture);
+        let voter = (leader + 1) % 3;
+        let unreachable = |fixture: &mut Fixture| {
+            fixture.run_for_secs(20);
+            fixture
+                .send_to(leader, 2, &describe_request())
+                .unreachable_voters
+        };
+        fixture.stop_node(voter);
+        let [from, to] = [leader, voter].map(|it| fixture.cluster.process(it));
+        fixture.cluster.simulation.block_connections(from, to);
+        fixture.start_node(voter);
+        assert_eq!(unreachable(&mut fixture), [broker_id(voter).0]);
+        fixture.heal();
+        assert!(unreachable(&mut fixture).is_empty());
+    }
+}

@@ -5,17 +5,19 @@ mod careless_operator;
 mod earlier_release;
 mod moved_log;
 mod second_quorum;
-mod steps;
+pub(crate) mod steps;
 
 use environment_sim::Crash;
+use node::InitialVoters;
 use protocol::ErrorCode;
 use protocol::messages::create_topics::CreateTopicsRequest;
-use scenarios::{Fixture, PendingRequest, broker_id, create_topic_request};
+use scenarios::{Fixture, Layout, PendingRequest, broker_id, create_topic_request};
+use types::Uuid;
 
 use steps::{
-    Rejection, add_request, add_voter, directory_id, joining_properties, remove_request,
-    remove_voter, replace_disk, send_add, send_remove, set_kraft_version, start_dynamic,
-    start_static, voter_ids, wait_for_leader,
+    Rejection, add_request, add_voter, directory_id, joining_properties, offline_node,
+    remove_request, remove_voter, replace_disk, send_add, send_remove, set_kraft_version,
+    start_dynamic, start_static, voter_ids, wait_for_leader,
 };
 
 const SNAPSHOTS: &str = "metadata.log.max.record.bytes.between.snapshots=1000\n";
@@ -335,5 +337,27 @@ fn broker_with_ids_of_voter_does_not_count_towards_majority() {
         fixture.wait_until("the broker", |it| it.broker(broker).has_started());
         fixture.cluster.crash(third, Crash::Process);
         fixture.wait_until("a resignation", |it| it.find_active_controller().is_none());
+    }
+}
+
+#[test]
+fn unformatted_voters_adopt_cluster_id_of_formatted_ones() {
+    for formatted in [0..1, 1..3, 2..3] {
+        let mut fixture = Fixture::new(Layout::Combined(3), "");
+        for member in formatted {
+            let properties = format!("node.id={}\nlog.dirs=/data", member + 1);
+            let (config, environment) = offline_node(&mut fixture, member, &properties);
+            let cluster_id = Uuid::from_u128(2_000).to_string();
+            node::format_storage(
+                &config,
+                &environment,
+                &cluster_id,
+                &InitialVoters::None,
+                false,
+            )
+            .unwrap();
+        }
+        fixture.start();
+        assert!((0..3).all(|member| fixture.is_serving(member)));
     }
 }

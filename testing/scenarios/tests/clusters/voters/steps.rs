@@ -172,7 +172,7 @@ pub(super) fn remove_voter(fixture: &mut Fixture, member: usize) -> Result<(), R
     send_remove(fixture, &remove_request(fixture, member))
 }
 
-pub(super) fn describe_request() -> DescribeQuorumRequest {
+pub(crate) fn describe_request() -> DescribeQuorumRequest {
     DescribeQuorumRequest {
         topics: vec![TopicData {
             topic_name: "__cluster_metadata".into(),

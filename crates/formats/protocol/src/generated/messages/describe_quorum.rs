@@ -95,6 +95,8 @@ pub mod response {
         pub nodes: Vec<Node>,
         /// `ConflictingControllers`, array of int32, versions 0+, tag 18600.
         pub conflicting_controllers: Vec<i32>,
+        /// `UnreachableVoters`, array of int32, versions 0+, tag 18601.
+        pub unreachable_voters: Vec<i32>,
     }
 
     impl Default for DescribeQuorumResponse {
@@ -105,6 +107,7 @@ pub mod response {
                 topics: Default::default(),
                 nodes: Default::default(),
                 conflicting_controllers: Default::default(),
+                unreachable_voters: Default::default(),
             }
         }
     }
@@ -127,6 +130,10 @@ pub mod response {
                     18600 => {
                         value.conflicting_controllers =
                             reader.values("DescribeQuorumResponse.ConflictingControllers", true)?
+                    }
+                    18601 => {
+                        value.unreachable_voters =
+                            reader.values("DescribeQuorumResponse.UnreachableVoters", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -156,6 +163,15 @@ pub mod response {
                     "DescribeQuorumResponse.ConflictingControllers",
                     true,
                     &self.conflicting_controllers,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.unreachable_voters.is_empty() {
+                let start = writer.begin_tag(&count, 18601);
+                writer.values(
+                    "DescribeQuorumResponse.UnreachableVoters",
+                    true,
+                    &self.unreachable_voters,
                 )?;
                 writer.end_tag(start);
             }
