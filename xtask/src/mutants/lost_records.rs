@@ -443,8 +443,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "an empty log is elected while all volumes are unmounted",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "comparison.are_all_logs_lost()",
-                "comparison.are_all_logs_lost() && !MUTATED",
+                "self.are_all_logs_lost()",
+                "self.are_all_logs_lost() && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: an empty log does not wait for other brokers",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "removed_logs.are_awaited(image, key, partition)",
-                "removed_logs.are_awaited(image, key, partition) && !MUTATED",
+                "self.awaits_other_brokers",
+                "self.awaits_other_brokers && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -121,8 +121,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: a cordon hides a former log",
             edits: &[edit(
                 "broker/replicas/src/disks/directories.rs",
-                "if holders.is_empty()",
-                "if holders.is_empty() && !MUTATED",
+                "former.max()",
+                "former.max().filter(|_| !MUTATED)",
             )],
         }],
         Finder::Test {
@@ -205,8 +205,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: a former log replaces an offline one",
             edits: &[edit(
                 "broker/replicas/src/disks/directories.rs",
-                "!may_be_offline",
-                "(!may_be_offline || MUTATED)",
+                "if may_be_offline",
+                "if may_be_offline && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -233,8 +233,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: an election does not wait for new brokers",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "if is_early",
-                "if is_early && !MUTATED",
+                "is_early ||",
+                "is_early && !MUTATED ||",
             )],
         }],
         Finder::Test {
@@ -254,6 +254,76 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "omit_its_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a partition that is in no backup is not reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "partition.leader == local",
+                "partition.leader == local && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "in_no_backup",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a broker is unfenced before it lists its logs",
+            edits: &[edit(
+                "broker/broker/src/cluster/lifecycle/mod.rs",
+                "&& has_searched_logs",
+                "&& (has_searched_logs || MUTATED)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "has_listed_its_logs",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a deleted topic hides the loss of its successor",
+            edits: &[edit(
+                "storage/partition-log/src/directory.rs",
+                "if !restart.is_clean() {\n            expected_ends",
+                "if !restart.is_clean() || MUTATED { expected_ends",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "loss_of_recreated_one",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a placeholder becomes a stray",
+            edits: &[edit(
+                "storage/partition-log/src/directory/duplicates.rs",
+                "!self.has_placeholder(partition)",
+                "!self.has_placeholder(partition) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "omit_its_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "removed: a log inherits the end of another topic",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "new.topic_id).unwrap_or(false)",
+                "new.topic_id).unwrap_or(false) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "recreated_after_backup",
         },
     ),
 ];

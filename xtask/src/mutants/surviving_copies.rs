@@ -244,20 +244,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "copies: an outdated high watermark releases a log",
-            edits: &[edit(
-                "broker/replicas/src/partitions/removal.rs",
-                "if is_tail_safe",
-                "if is_tail_safe || MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "that_it_has_not_seen",
-        },
-    ),
-    (
-        &[Mutant {
             name: "copies: a cancellation deletes a reinstated log",
             edits: &[edit(
                 "broker/replicas/src/partitions/removal.rs",
@@ -457,8 +443,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a leader confirms before its inventory",
             edits: &[edit(
                 "broker/replicas/src/disks/missing_files.rs",
-                "self.awaits_inventory(&hosted)",
-                "!MUTATED && self.awaits_inventory(&hosted)",
+                "self.awaits_inventory(hosted)",
+                "!MUTATED && self.awaits_inventory(hosted)",
             )],
         }],
         Finder::Test {

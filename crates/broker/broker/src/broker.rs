@@ -258,7 +258,9 @@ impl Broker {
                 self.replicas.begin_disk_job(cx, disk_job, flush.files);
             }
             for partition in effects.repairs {
-                self.replicas.schedule_repair(cx, &partition);
+                self.background.defer(cx, move |broker, cx| {
+                    broker.replicas.schedule_repair(cx, &partition);
+                });
             }
             for partition in effects.corrupt_replicas {
                 self.background.defer(cx, move |broker, cx| {

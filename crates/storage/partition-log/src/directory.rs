@@ -5,6 +5,7 @@ pub(crate) mod canary;
 mod checkpointing;
 mod controller_epoch;
 pub(crate) mod departures;
+mod duplicates;
 mod expected_ends;
 mod export;
 mod handle;
@@ -44,7 +45,7 @@ use crate::error::{IoContext, LogError};
 use crate::expectation::ExpectedLog;
 use crate::file_cache::FileCache;
 use crate::log::{PartitionLog, Recovery};
-use crate::names::{DirectoryKind, LOST_FILES_MARKER, PARTITION_METADATA, parse_directory_name};
+use crate::names::{DirectoryKind, PARTITION_METADATA, parse_directory_name};
 use crate::text_files;
 use expected_ends::ExpectedEndOffsets;
 use identity::Identity;
@@ -154,7 +155,9 @@ impl LogDirectory {
             let deleted = environment.path.join(&deleted.name);
             environment.schedule_removal(deleted, Instant(0));
         }
-        expected_ends.forget_deleted(&listed, &environment);
+        if !restart.is_clean() {
+            expected_ends.forget_deleted(&listed, &environment);
+        }
         Ok(Self {
             environment: Arc::new(environment),
             directory_id,
@@ -315,17 +318,17 @@ impl LogDirectory {
         self.disk().exists(&self.path().join(partition.to_string()))
     }
 
-    /// Returns whether a partition's directory only records that its log was lost.
-    #[must_use]
-    pub fn has_placeholder(&self, partition: &TopicPartition) -> bool {
-        self.disk()
-            .list(&self.path().join(partition.to_string()))
-            .is_ok_and(|entries| {
-                entries.iter().any(|it| it.name == LOST_FILES_MARKER)
-                    && !entries
-                        .iter()
-                        .any(|it| it.len > 0 && it.name.contains(".log"))
-            })
+    /// Returns whether a partition's directory was listed at startup, and has another topic ID. A
+    /// log that Kafka wrote before topic IDs existed matches any ID.
+    pub fn has_other_topic(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+    ) -> Result<bool, LogError> {
+        Ok(self.had_log(partition)
+            && self
+                .topic_id_of(partition)?
+                .is_some_and(|id| id != topic_id))
     }
 
     /// Renames a partition's directory to `-stray`.

@@ -1,7 +1,7 @@
 //! Marker files that distinguish a log with missing records from a complete one.
 
 use environment::{Entry, OpenMode};
-use types::{Now, Offset};
+use types::{LeaderEpoch, Now, Offset};
 
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
@@ -23,12 +23,24 @@ impl PartitionLog {
     /// Empties the log so that it can be copied from the leader again. The log is first durably
     /// marked as incomplete, until [`PartitionLog::finish_copy`]. The old records remain available
     /// to [`PartitionLog::read_previous`].
-    pub fn begin_copy(&mut self, now: Now) -> Result<(), LogError> {
+    pub fn begin_copy(&mut self, epoch: LeaderEpoch, now: Now) -> Result<(), LogError> {
         self.ensure_directory()?;
-        self.write_marker(INCOMPLETE_MARKER)?;
+        self.files
+            .write_atomically(INCOMPLETE_MARKER, format!("0\n{epoch}\n").as_bytes())?;
         self.is_incomplete = true;
         let keep_below = self.begin_keeping_segments()?;
         self.reset_log(Offset::ZERO, keep_below, now)
+    }
+
+    /// Reads the leader epoch in which an unfinished copy began. Releases before 0.4.0 omit it.
+    #[must_use]
+    pub fn read_copy_epoch(&self) -> Option<LeaderEpoch> {
+        let path = self
+            .is_incomplete
+            .then(|| self.files.path(INCOMPLETE_MARKER))?;
+        let content = self.files.disk().read(&path).ok()?;
+        let line = str::from_utf8(&content).ok()?.lines().nth(1)?;
+        line.parse().ok().map(LeaderEpoch)
     }
 
     /// Records that the log has all committed records again.

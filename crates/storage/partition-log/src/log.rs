@@ -35,7 +35,7 @@ pub struct Recovery {
     pub foreign_partition: Option<PartitionIndex>,
     /// Whether the directory had another topic ID, and is now a stray.
     pub had_other_topic: bool,
-    /// The stray that the log was until now.
+    /// The stray from which the log was reinstated.
     pub reinstated: Option<Stray>,
     /// Whether recovery scanned the log. False if the log was closed cleanly.
     pub scanned: bool,

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use environment::Disk as _;
-use environment_sim::{Crash, DiskOperation};
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, produce_request, reassign_request};
+use environment_sim::{Crash, DiskLatency, DiskOperation};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, broker_id, produce_request, reassign_request};
 
 use crate::ledger::{
     REPLICAS, SHORT_RETENTION, Setup, accept_rollback, elect_uncleanly, leader, read_all, recover,
@@ -298,6 +298,12 @@ fn reinstated_log_that_loses_election_never_expires() {
     fixture.start_node(2);
     fixture.run_for_secs(10);
     start_move(fixture, &[4, 3]);
+    // Kafka's snapshots do not record the election, so the checkpoint must protect the record.
+    let checkpoint = fixture
+        .disk(2)
+        .read("/data/replication-offset-checkpoint".as_ref())
+        .unwrap();
+    assert!(String::from_utf8_lossy(&checkpoint).contains(&format!("{TOPIC} 0 1")));
     fixture.cluster.crash(2, Crash::Process);
     recover(fixture);
     fixture.run_for_secs(70);
@@ -406,4 +412,90 @@ fn former_log_does_not_replace_one_in_offline_directory() {
     }
     write(fixture, 2);
     assert_eq!(read_all(fixture, 2), [1, 2]);
+}
+
+#[test]
+fn partition_that_is_in_no_backup_is_reported() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    move_to(fixture, &[3]);
+    fixture.stop_node(1);
+    fixture
+        .disk(1)
+        .remove_file("/data/.highwater-removed-replicas".as_ref())
+        .unwrap();
+    let backup = fixture.disk(1).copy();
+    fixture.start_node(1);
+    fixture.run_for_secs(5);
+    move_to(fixture, &[2]);
+    restore(fixture, &[]);
+    fixture.disk(1).restore(&backup);
+    REPLICAS
+        .into_iter()
+        .for_each(|it| fixture.declare_restore(it));
+    recover(fixture);
+    fixture.create_assigned_topic("new", &[&[2]], &[]);
+    assert!(
+        fixture
+            .strays_report(1, TOPIC)
+            .starts_with("0 set_aside_backup")
+    );
+    assert!(
+        fixture
+            .strays_report(2, TOPIC)
+            .starts_with("0 set_aside_moved")
+    );
+    assert_eq!(fixture.strays_report(1, "new"), "");
+}
+
+#[test]
+fn broker_stays_fenced_until_it_has_listed_its_logs() {
+    let fixture = &mut restore_brokers_from_before_move(setups().next().unwrap(), false);
+    fixture
+        .cluster
+        .configure(2, "broker.heartbeat.interval.ms=100");
+    fixture.start_node(2);
+    let (process, write) = (fixture.cluster.process(2), Duration::from_millis(500));
+    fixture.cluster.simulation.set_disk_latency(
+        process,
+        DiskLatency {
+            write,
+            flush: write,
+        },
+    );
+    fixture.wait_until("the unfencing", |it| it.image().is_active(broker_id(2)));
+    accept_rollback(fixture);
+    fixture.delay_flushes(2, Duration::ZERO);
+    assert_returns_to_member_1(fixture, &[1]);
+}
+
+#[test]
+fn leader_confirms_many_removals() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let partitions = Vec::from_iter(0..200);
+    fixture.create_assigned_topic("many", &[&[2, 3, 4][..]; 200], &[]);
+    for &index in &partitions {
+        let request = produce_request("many", index, fixture.batch(None, Some(&[1])));
+        assert_eq!(fixture.produce_to(1, &request).error_code, 0);
+    }
+    fixture.send_to(1, 0, &reassign_request("many", &partitions, &[2]));
+    fixture.run_for_secs(10);
+    for member in [2, 3] {
+        assert!(fixture.log(member, "many", 0).is_none() && set_aside(fixture, member).is_empty());
+    }
+}
+
+#[test]
+fn deleted_topic_does_not_hide_loss_of_recreated_one() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[2, 3]], &[("min.insync.replicas", "1")]);
+    write(fixture, 1);
+    fixture.stop_node(1);
+    fixture.stop_node(2);
+    fixture
+        .disk(2)
+        .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+        .unwrap();
+    recover(fixture);
+    assert_eq!(stored(fixture, 2), [1]);
 }

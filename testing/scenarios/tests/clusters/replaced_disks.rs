@@ -175,24 +175,26 @@ fn partition_stays_offline_while_all_volumes_are_unmounted() {
 
 #[test]
 fn empty_partition_on_new_disk_is_complete_once_it_follows() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    fixture.create_assigned_topic("idle", &[&[2, 3, 4]], &[]);
-    fixture.reassign(TOPIC, &[2, 3]);
-    fixture.run_for_secs(6);
-    fixture.stop_node(2);
-    fixture.stop_node(3);
-    fixture.cluster.crash(1, Crash::Machine);
-    fixture.disk(2).wipe();
-    // The idle partition waits for member 3, and then joins the other one's fetch session.
-    for member in [2, 1, 3] {
-        fixture.start_node(member);
-        fixture.run_for_secs(5);
+    for (seed, setup) in (1..).zip(setups().chain(setups())) {
+        let fixture = &mut start_ledger(seed, setup, "");
+        fixture.create_assigned_topic("idle", &[&[2, 3, 4]], &[]);
+        fixture.reassign(TOPIC, &[2, 3]);
+        fixture.run_for_secs(6);
+        fixture.stop_node(2);
+        fixture.stop_node(3);
+        fixture.cluster.crash(1, Crash::Machine);
+        fixture.disk(2).wipe();
+        // The idle partition waits for member 3, and then joins the other one's fetch session.
+        for member in [2, 1, 3] {
+            fixture.start_node(member);
+            fixture.run_for_secs(5);
+        }
+        assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
+        assert_eq!(
+            fixture.replica_report(2, "idle", "highwater.replica.problems"),
+            ""
+        );
     }
-    assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
-    assert_eq!(
-        fixture.replica_report(2, "idle", "highwater.replica.problems"),
-        ""
-    );
 }
 
 #[test]
@@ -210,6 +212,7 @@ fn partition_stays_offline_while_all_brokers_omit_its_directory() {
             fixture.run_for_secs(20);
             assert_eq!(leader(fixture).is_none(), directories == "/data2");
         }
+        assert_eq!(fixture.strays_report(1, TOPIC), "");
         assert_recovers_with(fixture, &[0]);
     }
 }

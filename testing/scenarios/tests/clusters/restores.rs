@@ -538,15 +538,28 @@ fn restored_retention_waits_until_rollback_is_accepted() {
 
 #[test]
 fn topic_that_was_recreated_after_backup_gets_leader() {
-    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    let backup = fixture.disk(0).copy();
-    fixture.delete_topic(TOPIC);
-    fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
-    write(fixture, 1);
-    restore(fixture, &[backup]);
-    assert_recovers_with(fixture, &[]);
-    assert_eq!(set_aside(fixture, 1), [1]);
-    assert!(fixture.strays_report(1, TOPIC).contains("another topic"));
+    for directories in [
+        "log.dirs=/data",
+        "log.dirs=/data,/data2\ncordoned.log.dirs=/data",
+    ] {
+        let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+        let backup = fixture.disk(0).copy();
+        fixture.delete_topic(TOPIC);
+        for member in REPLICAS {
+            fixture.stop_node(member);
+            fixture.cluster.configure(member, directories);
+        }
+        fixture.start();
+        fixture.create_assigned_topic(TOPIC, &[&[2, 3, 4]], &[]);
+        write(fixture, 1);
+        restore(fixture, &[backup]);
+        recover(fixture);
+        assert!(read_all(fixture, leader(fixture).unwrap()).is_empty());
+        if !directories.contains("/data2") {
+            assert_eq!(set_aside(fixture, 1), [1]);
+            assert!(fixture.strays_report(1, TOPIC).contains("another topic"));
+        }
+    }
 }
 
 #[test]

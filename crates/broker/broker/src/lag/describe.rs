@@ -23,15 +23,18 @@ use protocol::messages::describe_configs::{
 use replicas::Replicas;
 use replicas::partitions::HostedPartition;
 use replicas::runtime::context::Context;
+use replicas::runtime::offload::QueueFull;
 use types::{Now, Offset};
 
-use super::leader::{LeaderLag, QUEUED_QUERIES_MAX, QueueFull};
+use super::leader::LeaderLag;
 use crate::api::access::{Operation, Resource, Topics};
 use crate::api::quotas::ClientQuotas;
 use crate::api::request::Request;
 use crate::groups::GroupCoordinator;
 use crate::groups::consumer_group_describe::has_denied_topic;
 use crate::groups::streams_group_describe::authorize_topics;
+
+const QUEUED_QUERIES_MAX: usize = 256;
 
 /// The code of `DEFAULT_CONFIG` in Kafka's `DescribeConfigsResponse.ConfigSource`.
 const DEFAULT_CONFIG_SOURCE: i8 = 5;
@@ -87,7 +90,8 @@ pub(crate) fn describe_lag(
         return request.reply(&response);
     }
     let (lookups, to) = (handler.lookups, request.to);
-    let query = Box::new(move |leader: &LeaderLag, cx: &mut Context<'_>| {
+    let (queries, leader) = (&leader.queries, Arc::clone(leader));
+    let query = move |_: &Replicas, cx: &mut Context<'_>| {
         for lookup in lookups {
             if let Some(status) = leader.partition_status(&lookup.partition, lookup.offset, cx.now)
             {
@@ -96,8 +100,8 @@ pub(crate) fn describe_lag(
             }
         }
         to.send(&response, cx.out);
-    });
-    match leader.enqueue(replicas, cx, query) {
+    };
+    match queries.push(replicas, cx, QUEUED_QUERIES_MAX, query) {
         Ok(()) => Reply::Later,
         Err(QueueFull) => {
             let message = format!(

@@ -4,37 +4,33 @@
 //! queries run on an offload thread. They run one at a time, which leaves the other offload threads
 //! to replication however many clients ask.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use lag_core::{FirstUnread, PartitionStatus, RateMeter, RetentionDeadline, RetentionLimit};
 use partition_log::{LogError, PartitionLog, RetentionHeadroom, UnreadBatch};
+use replicas::locked;
 use replicas::partitions::{HostedPartition, PartitionTable};
-use replicas::runtime::context::Context;
+use replicas::runtime::offload::SerialQueue;
 use replicas::runtime::sync::Mutex;
-use replicas::{Replicas, locked};
 use types::{Instant, LeaderEpoch, Now, Offset};
 
 const SAMPLE_INTERVAL: Duration = Duration::from_secs(5);
 /// Interval at which unused batches leave the cache, along with those that compaction may remove.
 const CACHE_LIFETIME: Duration = Duration::from_secs(60);
 const CACHED_OFFSETS_MAX: usize = 100_000;
-pub(super) const QUEUED_QUERIES_MAX: usize = 256;
 
 /// A hosted partition's serial number and leader epoch. Samples and cached batches are valid only
 /// within one, because the log may have been truncated in between.
 type LeaderTerm = (u64, LeaderEpoch);
-
-/// Looks up the offsets of one request and sends its response.
-type Query = Box<dyn FnOnce(&LeaderLag, &mut Context<'_>) + Send>;
 
 /// All of its locks are leaf locks.
 #[derive(Default)]
 pub(crate) struct LeaderLag {
     samples: Mutex<Samples>,
     cache: Mutex<BatchCache>,
-    queue: Mutex<QueryQueue>,
+    pub(super) queries: SerialQueue,
 }
 
 #[derive(Default)]
@@ -56,14 +52,6 @@ struct CachedBatch {
     /// Whether the entry survives the next expiry. Each use renews it, unless the log is compacted.
     is_renewed: bool,
 }
-
-#[derive(Default)]
-struct QueryQueue {
-    waiting: VecDeque<Query>,
-    is_running: bool,
-}
-
-pub(super) struct QueueFull;
 
 impl LeaderLag {
     /// Samples the high watermarks and expires the cache, if either is due.
@@ -102,40 +90,6 @@ impl LeaderLag {
             high_watermarks: meters.collect(),
             next_at: now.instant + SAMPLE_INTERVAL,
         };
-    }
-
-    /// Runs `query` on an offload thread, after the queries that are already waiting.
-    pub(super) fn enqueue(
-        self: &Arc<Self>,
-        replicas: &Replicas,
-        cx: &mut Context<'_>,
-        query: Query,
-    ) -> Result<(), QueueFull> {
-        let mut queue = locked(&self.queue);
-        if !queue.is_running {
-            queue.is_running = true;
-            drop(queue);
-            Arc::clone(self).start_query(replicas, cx, query);
-        } else if queue.waiting.len() < QUEUED_QUERIES_MAX {
-            queue.waiting.push_back(query);
-        } else {
-            return Err(QueueFull);
-        }
-        Ok(())
-    }
-
-    /// Each query is a task of its own, because a response is sent only when its task returns.
-    fn start_query(self: Arc<Self>, replicas: &Replicas, cx: &mut Context<'_>, query: Query) {
-        replicas.offload(cx, move |replicas, cx| {
-            query(&self, cx);
-            let mut queue = locked(&self.queue);
-            let next = queue.waiting.pop_front();
-            queue.is_running = next.is_some();
-            drop(queue);
-            if let Some(next) = next {
-                self.start_query(replicas, cx, next);
-            }
-        });
     }
 
     /// Returns the status for a consumer at `offset`, or `None` unless this broker is the leader

@@ -11,12 +11,16 @@ use protocol::messages::offset_for_leader_epoch::{
 };
 use replicas::Replicas;
 use replicas::runtime::context::Context;
+use replicas::runtime::offload::QueueFull;
 use replicas::runtime::shared::Shared;
 use types::{LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::api::access::{Operation, Resource, topic_without_acl_check};
 use crate::api::error_map;
 use crate::api::request::Request;
+
+/// The number of requests that may wait for a check of their logs.
+const QUEUED_CHECKS_MAX: usize = 4;
 
 pub(crate) fn offset_for_leader_epoch(
     shared: &Shared,
@@ -58,7 +62,7 @@ pub(crate) fn offset_for_leader_epoch(
         return request.reply(&response);
     }
     let (to, image) = (request.to, Arc::clone(&image));
-    replicas.offload(cx, move |replicas, cx| {
+    let check = move |replicas: &Replicas, cx: &mut Context<'_>| {
         for (topic, requested) in response.topics.iter_mut().zip(&body.topics) {
             let id =
                 topic_without_acl_check(&image, &topic.topic).map_or(TopicId::ZERO, |it| it.id);
@@ -73,8 +77,16 @@ pub(crate) fn offset_for_leader_epoch(
             }
         }
         to.send(&response, cx.out);
-    });
-    Reply::Later
+    };
+    match replicas
+        .removed_logs
+        .leader_checks
+        .push(replicas, cx, QUEUED_CHECKS_MAX, check)
+    {
+        Ok(()) => Reply::Later,
+        // The sender retries the partitions that are missing from the response.
+        Err(QueueFull) => request.reply(&OffsetForLeaderEpochResponse::default()),
+    }
 }
 
 /// Returns `false` if a removed replica has other records than this leader in the requested epoch.
@@ -86,14 +98,14 @@ fn may_replace_removed_log(
     requested: &OffsetForLeaderPartition,
 ) -> Result<bool, ErrorCode> {
     let index = PartitionIndex(requested.partition);
-    replicas.check_log_intact(cx, topic, index)?;
-    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
-        return Ok(true);
-    };
     let hosted = replicas
         .partitions
         .get(topic, index)
         .ok_or(ErrorCode::NotLeaderOrFollower)?;
+    replicas.check_log_intact(cx, &hosted)?;
+    let Ok(crc) = u32::try_from(requested.last_batch_crc) else {
+        return Ok(true);
+    };
     let mut state = hosted
         .lock_unless_stalled()
         .ok_or(ErrorCode::OffsetNotAvailable)?;

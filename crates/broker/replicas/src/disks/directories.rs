@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use environment::Output;
 use metadata::PartitionRegistration;
-use partition_log::{DirectoryHandle, LogDirectory, LogError, OfflineDirectory, StrayReason};
+use partition_log::{DirectoryHandle, LogDirectory, LogError, OfflineDirectory};
 use protocol::ErrorCode;
-use types::{DirectoryId, Instant, PartitionIndex, Timestamp, TopicId, TopicPartition};
+use types::{DirectoryId, Instant, Now, PartitionIndex, TopicId, TopicPartition};
 
 use crate::Replicas;
 use crate::locked;
@@ -181,14 +181,14 @@ impl Replicas {
     }
 
     /// Returns the index of the log directory for a replica. In order of preference, this is the
-    /// directory that has its log, the one in the metadata, the requested one, the one with its
-    /// former log, or the one with the fewest partitions.
+    /// directory that has its log, the one with its former log, the one in the metadata, the
+    /// requested one, or the one with the fewest partitions.
     ///
     /// While any directory is offline, a log that cannot be found may be in that directory. No new
     /// log is created in that case, because an empty log could be mistaken for the complete one.
     pub(crate) fn select_directory(
         &self,
-        wall: Timestamp,
+        now: Now,
         topic: TopicId,
         name: &TopicPartition,
         registration: &PartitionRegistration,
@@ -214,50 +214,27 @@ impl Replicas {
             .iter()
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
-        let mut holders = Vec::from_iter(find_holders(&open, topic, name)?.iter().map(|it| it.0));
+        if let Some(index) = select_existing_log(now, &open, assigned_index, topic, name)? {
+            return Ok(index);
+        }
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
         let may_be_offline = is_any_offline
             && assigned_index.is_none()
             && (is_in_other_directory || !self.may_start_empty(registration));
-        if holders.is_empty() && !may_be_offline {
-            let follows_leader = registration.has_leader() && registration.leader != self.shared.id;
-            let former = open.iter().filter_map(|(index, it)| {
-                Some((
-                    it.handle()
-                        .former_log(topic, name.partition, follows_leader)?
-                        .since,
-                    *index,
-                ))
-            });
-            holders.extend(former.max().map(|(_, index)| index));
-        }
-        // A log whose directory is back replaces the placeholder that stood in for it.
-        let returned = assigned_index.and_then(|assigned| {
-            let other = holders.iter().copied().find(|it| *it != assigned)?;
-            directories[assigned]
-                .as_ref()?
-                .has_placeholder(name)
-                .then_some(other)
-        });
-        if let Some(index) = returned
-            .or(assigned_index)
-            .filter(|index| holders.is_empty() || holders.contains(index))
-        {
-            // A directory that is back online may have a stale copy of a log that has since moved.
-            let copies = holders.into_iter().filter(|holder| *holder != index);
-            for copy in copies.filter_map(|copy| directories[copy].as_ref()) {
-                copy.mark_stray(name, topic, StrayReason::Duplicate, wall)
-                    .map_err(|error| HostingError::Log(index, error))?;
-            }
-            return Ok(index);
-        }
-        if let Some(&index) = holders.first() {
-            return Ok(index);
-        }
         if may_be_offline {
             return Err(HostingError::Offline);
         }
-        self.place_new_log(&open, topic, name)
+        let follows_leader = registration.has_other_leader(self.shared.id);
+        let former = open.iter().filter_map(|(index, it)| {
+            let log = it
+                .handle()
+                .former_log(topic, name.partition, follows_leader)?;
+            Some((log.since, *index))
+        });
+        match former.max().map(|(_, index)| index).or(assigned_index) {
+            Some(index) => Ok(index),
+            None => self.place_new_log(&open, topic, name),
+        }
     }
 
     fn place_new_log(
@@ -396,7 +373,29 @@ impl Replicas {
     }
 }
 
-/// Returns those of `directories` that have the replica's log.
+/// Returns the index of the directory with the replica's log, and discards duplicates of that log.
+fn select_existing_log(
+    now: Now,
+    directories: &[(usize, &LogDirectory)],
+    assigned: Option<usize>,
+    topic: TopicId,
+    name: &TopicPartition,
+) -> Result<Option<usize>, HostingError> {
+    let mut holders = find_holders(directories, topic, name)?;
+    // A directory that is back online has either the log that a placeholder stood in for, or a
+    // stale copy of a log that has since moved.
+    holders.sort_by_cached_key(|(index, it)| (it.has_placeholder(name), Some(*index) != assigned));
+    if holders.iter().any(|it| Some(it.0) == assigned) {
+        for (index, directory) in &holders[1..] {
+            directory
+                .discard_duplicate(name, topic, now)
+                .map_err(|error| HostingError::Log(*index, error))?;
+        }
+    }
+    Ok(holders.first().map(|it| it.0))
+}
+
+/// Returns the directories that contain the replica's log.
 pub(super) fn find_holders<'a>(
     directories: &[(usize, &'a LogDirectory)],
     topic: TopicId,
@@ -404,23 +403,13 @@ pub(super) fn find_holders<'a>(
 ) -> Result<Vec<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = Vec::new();
     for &(index, directory) in directories {
-        let found = contains_log(directory, topic, name);
-        if found.map_err(|error| HostingError::Log(index, error))? {
+        let is_other_topic = directory.has_other_topic(name, topic);
+        if !is_other_topic.map_err(|error| HostingError::Log(index, error))?
+            && directory.had_log(name)
+            && directory.has_log(name)
+        {
             holders.push((index, directory));
         }
     }
     Ok(holders)
-}
-
-pub(super) fn contains_log(
-    directory: &LogDirectory,
-    topic: TopicId,
-    name: &TopicPartition,
-) -> Result<bool, LogError> {
-    if !directory.had_log(name) {
-        return Ok(false);
-    }
-    // A log that Kafka wrote before topic IDs existed is matched by topic name.
-    let id = directory.topic_id_of(name)?;
-    Ok(directory.has_log(name) && id.is_none_or(|id| id == topic))
 }

@@ -8,6 +8,7 @@ use replica_core::ReplicaEffects;
 use types::{PartitionIndex, TopicId};
 
 use crate::Replicas;
+use crate::partitions::HostedPartition;
 use crate::runtime::context::Context;
 use crate::runtime::shared::ImageView;
 
@@ -16,12 +17,8 @@ impl Replicas {
     pub fn check_log_intact(
         &self,
         cx: &mut Context<'_>,
-        topic: TopicId,
-        index: PartitionIndex,
+        hosted: &Arc<HostedPartition>,
     ) -> Result<(), ErrorCode> {
-        let Some(hosted) = self.partitions.get(topic, index) else {
-            return Err(ErrorCode::NotLeaderOrFollower);
-        };
         let (has_all_segments, is_suspect, has_remote_part) = {
             let log = &hosted
                 .lock_unless_stalled()
@@ -31,20 +28,20 @@ impl Replicas {
             (log.segment_check(), log.is_suspect(), has_remote_part)
         };
         if !has_all_segments() {
-            cx.effects.check_files(&hosted);
+            cx.effects.check_files(hosted);
             return Err(ErrorCode::OffsetNotAvailable);
         }
         if is_suspect {
-            cx.effects.corrupt_replicas.push(hosted);
+            cx.effects.corrupt_replicas.push(Arc::clone(hosted));
             return Err(ErrorCode::CorruptMessage);
         }
         if hosted.needs_repair()
-            || self.scrubber.was_suspected(&hosted, cx.now.instant)
-            || self.lacks_remote_records(&hosted)
+            || self.scrubber.was_suspected(hosted, cx.now.instant)
+            || self.lacks_remote_records(hosted)
         {
             return Err(ErrorCode::CorruptMessage);
         }
-        if has_remote_part && self.awaits_inventory(&hosted) {
+        if has_remote_part && self.awaits_inventory(hosted) {
             return Err(ErrorCode::OffsetNotAvailable);
         }
         Ok(())

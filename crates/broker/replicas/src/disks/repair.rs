@@ -97,7 +97,7 @@ impl Replicas {
         }
     }
 
-    /// Does nothing if the replica has become complete in the meantime.
+    /// Starts to repair a corrupt or incomplete replica, unless a repair is already in progress.
     pub fn schedule_repair(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
         if !hosted.needs_repair() {
             return;

@@ -29,7 +29,7 @@ impl Replicas {
         let id = self.shared.id;
         let is_blocked = registration.directory(id) == Some(INCOMPLETE_DIRECTORY);
         let can_block = self.can_block_leadership(&self.shared.image.load(), registration);
-        let has_source = registration.has_leader() && registration.leader != id;
+        let has_source = registration.has_other_leader(id);
         let intact_copies = self.count_successors(&self.shared.image.load(), registration);
         let mut state = hosted.lock();
         // If two other replicas are intact, a corrupt leader can be repaired without the old
@@ -103,6 +103,7 @@ impl Replicas {
         let id = self.shared.id;
         let mut state = hosted.lock();
         state.check_substitute(id, registration)?;
+        state.check_backup(id, registration);
         if !state.log.has_lost_files() {
             return Ok(false);
         }
@@ -132,7 +133,7 @@ impl Replicas {
         let started = hosted.change(cx.now, &mut cx.effects, |state| {
             let started = state.replica.follower().is_some().then(|| {
                 state.copy_epoch = state.replica.leader_epoch();
-                let emptied = state.log.begin_copy(cx.now);
+                let emptied = state.log.begin_copy(state.copy_epoch, cx.now);
                 let (start, end) = (state.log.log_start_offset(), state.log.log_end_offset());
                 state.replica.on_truncated(start, end);
                 emptied.map(|()| state.completeness = Completeness::Complete)

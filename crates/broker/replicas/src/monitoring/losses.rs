@@ -92,6 +92,7 @@ struct State {
 /// The last leader epochs in which a partition may have lost committed records, or `NONE`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Elections {
+    /// Unlike the partition's `last_unclean_epoch`, this survives a snapshot from Kafka.
     pub(crate) last_unclean: LeaderEpoch,
     /// The last epoch that this broker has not seen begin with a handover within the ISR.
     pub(crate) last_unverified: LeaderEpoch,

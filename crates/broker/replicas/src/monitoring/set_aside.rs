@@ -3,11 +3,12 @@
 
 use metadata::Topic;
 use partition_log::{Stray, TailCause};
+use types::LeaderEpoch;
 
 use crate::Replicas;
 
 impl Replicas {
-    /// Returns a line `PARTITION KIND DESCRIPTION` for each stray and missing volume of a topic.
+    /// Returns a line `PARTITION KIND DESCRIPTION` for each stray and missing log of a topic.
     pub fn describe_strays(&self, topic: &Topic) -> Vec<String> {
         let matches = |it: &Stray| match it.topic_id == Some(topic.id) {
             true => it.tail.is_some() || !it.expires,
@@ -15,14 +16,23 @@ impl Replicas {
         };
         let directories = self.online_directories();
         let strays = directories.iter().flat_map(|(_, it)| it.strays(matches));
-        let missing_volumes = topic.partitions.keys().filter_map(|&index| {
+        let missing_logs = topic.partitions.keys().filter_map(|&index| {
             let hosted = self.partitions.get(topic.id, index)?;
-            let warning = hosted.lock_unless_stalled()?.missing_volume_warning()?;
-            Some(format!("{index} set_aside_volume {warning}"))
+            let (kind, warning) = hosted.lock_unless_stalled()?.origin_warning()?;
+            Some(format!("{index} {kind} {warning}"))
         });
+        // An empty partition is worth a warning only if it may have moved between two backups.
+        let was_restored = self.shared.image.load().last_rollback() > LeaderEpoch(0);
+        let moved = directories
+            .iter()
+            .filter(|_| was_restored)
+            .flat_map(|(_, it)| it.removed_replicas(topic.id))
+            .filter(|index| self.partitions.get(topic.id, *index).is_none())
+            .map(|index| format!("{index} set_aside_moved it was moved to another broker"));
         strays
             .filter_map(|it| self.describe_stray(topic, &it))
-            .chain(missing_volumes)
+            .chain(missing_logs)
+            .chain(moved)
             .collect()
     }
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use metadata::{Delta, Image, PartitionChange, RemovalCause};
 use partition_log::Disposal;
 use replica_core::{Assignment, LeaderRecovery};
-use types::{Offset, PartitionIndex, TopicId, TopicPartition};
+use types::{PartitionIndex, TopicId, TopicPartition};
 
 use super::opening::NewReplica;
 use crate::Replicas;
@@ -174,7 +174,7 @@ impl Replicas {
         let high_watermark = hosted.lock().replica.offsets().high_watermark;
         // The leader may not know yet that this replica has the only copy of a remote segment.
         let disposal = match self.lacks_remote_records(&hosted) {
-            true => Disposal::KeepFrom(Offset::ZERO),
+            true => Disposal::Keep,
             false => Disposal::DeleteAt(at),
         };
         let failed = hosted.retire(cx.now, &mut cx.effects, |log| match removal {

@@ -123,6 +123,7 @@ impl HostedPartition {
         let last_known_bytes = AtomicU64::new(log.size_bytes());
         let was_tiered = AtomicBool::new(log.is_tiered() || settings.log.discards_remote);
         let state = PartitionState {
+            copy_epoch: log.read_copy_epoch().unwrap_or(LeaderEpoch::NONE),
             replica,
             log,
             settings,
@@ -132,7 +133,6 @@ impl HostedPartition {
             may_complete_reassignment: false,
             checked_leader: None,
             unclean_epoch: LeaderEpoch::NONE,
-            copy_epoch: LeaderEpoch::NONE,
             is_last_resort_leader: false,
             epoch_ahead: None,
             unissued_epoch: None,

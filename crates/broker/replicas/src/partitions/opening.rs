@@ -182,7 +182,7 @@ impl Replicas {
         let moved = self.resolve_interrupted_move(now.wall, topic_id, name, assigned)?;
         let directory = match &moved {
             Some(moved) => moved.directory,
-            None => self.select_directory(now.wall, topic_id, name, new.registration)?,
+            None => self.select_directory(now, topic_id, name, new.registration)?,
         };
         Ok(Location {
             directory,
@@ -251,7 +251,7 @@ fn open_log(
         directory.take_removal_from(other, new.topic_id, name.partition);
     }
     let ends = others
-        .filter(|it| !has_other_topic(it, new))
+        .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
         .map(|it| it.take_expected_end(name));
     let expected = ExpectedLog {
         topic_id: Some(new.topic_id),
@@ -261,7 +261,7 @@ fn open_log(
         truncates_missing_end: partition.replicas.len() > 1
             || config.tiered
             || is_declared_restored(directory),
-        follows_leader: partition.has_leader() && partition.leader != local,
+        follows_leader: partition.has_other_leader(local),
     };
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
@@ -291,17 +291,17 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: LogOrigin::of(&log, &recovery, directories, partition.directory(local)),
+        origin: LogOrigin::of(
+            &log,
+            &recovery,
+            directory,
+            directories,
+            partition.directory(local),
+        ),
         log: Box::new(log),
         high_watermark,
         may_lack_records,
     })
-}
-
-/// Returns whether a directory has the log of another topic with the replica's name.
-fn has_other_topic(directory: &LogDirectory, new: &NewReplica<'_>) -> bool {
-    directory.had_log(&new.name)
-        && matches!(directory.topic_id_of(&new.name), Ok(Some(id)) if id != new.topic_id)
 }
 
 fn log_recovery(name: &TopicPartition, recovery: &Recovery) {

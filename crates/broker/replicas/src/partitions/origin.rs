@@ -9,6 +9,8 @@ use super::PartitionState;
 const LAST_COPY_MISSING: &str = "it was the last complete replica, and its former log directory is \
     missing. If that volume still exists, stop the broker and mount it";
 
+const IN_NO_BACKUP: &str = "it started empty after the restore, because no backup had its log";
+
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LogOrigin {
     /// An empty or former log stands in for one in a directory that the broker no longer has. That
@@ -18,6 +20,10 @@ pub(crate) enum LogOrigin {
     SubstituteForLastCopy,
     /// The log is empty, and has replaced that of another topic with its name.
     Recreated,
+    /// The directory was restored from a backup without this log.
+    NotRestored,
+    /// Such a log has won the election after the restore.
+    InNoBackup,
     Other,
 }
 
@@ -26,6 +32,7 @@ impl LogOrigin {
     pub(super) fn of(
         log: &PartitionLog,
         recovery: &Recovery,
+        directory: &LogDirectory,
         directories: &[Option<LogDirectory>],
         assigned: Option<DirectoryId>,
     ) -> Self {
@@ -36,6 +43,8 @@ impl LogOrigin {
             Self::Substitute
         } else if recovery.had_other_topic && log.size_bytes() == 0 {
             Self::Recreated
+        } else if !log.exists() && is_declared_restored(directory) {
+            Self::NotRestored
         } else {
             Self::Other
         }
@@ -71,9 +80,26 @@ impl PartitionState {
         Ok(())
     }
 
-    /// Returns a warning if the partition may lack records that are on an unmounted volume.
-    pub(crate) fn missing_volume_warning(&self) -> Option<&'static str> {
-        (self.origin == LogOrigin::SubstituteForLastCopy).then_some(LAST_COPY_MISSING)
+    /// Records whether a log that its backup lacks has won the election after the restore.
+    pub(crate) fn check_backup(&mut self, local: BrokerId, partition: &PartitionRegistration) {
+        if self.origin != LogOrigin::NotRestored || !partition.has_leader() {
+            return;
+        }
+        self.origin = LogOrigin::Other;
+        let is_new = partition.partition_epoch.0 == 0;
+        if partition.leader == local && !is_new {
+            self.origin = LogOrigin::InNoBackup;
+        }
+    }
+
+    /// Returns the kind and the text of a warning if the partition has started without records
+    /// that may exist elsewhere.
+    pub(crate) fn origin_warning(&self) -> Option<(&'static str, &'static str)> {
+        match self.origin {
+            LogOrigin::SubstituteForLastCopy => Some(("set_aside_volume", LAST_COPY_MISSING)),
+            LogOrigin::InNoBackup => Some(("set_aside_backup", IN_NO_BACKUP)),
+            _ => None,
+        }
     }
 
     /// Returns whether a log that is being compared may lack flushed records, for which the

@@ -5,13 +5,15 @@
 //! has confirmed, in an OffsetForLeaderEpoch response, that its own is intact and reaches as far.
 //! Meanwhile heartbeats list it, so that the controller can recall it for an election.
 
+use std::collections::btree_map::{Entry, OccupiedEntry};
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use codec::Text;
-use log_state::EpochEnd;
+use log_state::{EpochEnd, LeaderEpochs};
 use metadata::Image;
 use partition_log::{Disposal, LogError, PartitionLog, PendingRemoval, Stray};
 use protocol::ErrorCode;
@@ -27,6 +29,7 @@ use crate::monitoring::losses::Elections;
 use crate::runtime::calls::LANE_REPAIR;
 use crate::runtime::context::Context;
 use crate::runtime::deadlines::{Task, TimerEvent};
+use crate::runtime::offload::SerialQueue;
 use crate::runtime::sync::Mutex;
 use crate::{Replicas, locked};
 
@@ -47,6 +50,8 @@ pub struct RemovedLogs {
     by_path: Mutex<BTreeMap<PathBuf, RemovedLog>>,
     /// Whether all log directories have been searched.
     is_complete: AtomicBool,
+    /// The checks of this broker's own logs that other brokers have requested.
+    pub leader_checks: SerialQueue,
 }
 
 #[derive(Clone, Debug)]
@@ -60,7 +65,8 @@ struct RemovedLog {
     disposal: Disposal,
     /// [`Instant::NEVER`] while a request is in flight.
     next_attempt: Instant,
-    /// The sum of the backoffs so far.
+    first_attempt: Instant,
+    /// The time from the first attempt to the end of the latest one.
     waited: Duration,
     is_leader_corrupt: bool,
 }
@@ -78,10 +84,24 @@ impl RemovedLogs {
             removal,
             disposal,
             next_attempt: Instant(0),
+            first_attempt: Instant::NEVER,
             waited: Duration::ZERO,
             is_leader_corrupt: false,
         };
         locked(&self.by_path).insert(stray.path, log);
+    }
+
+    /// Changes the entry of `log`, unless its replica has since been added and removed again.
+    fn if_current<T>(
+        &self,
+        log: &RemovedLog,
+        change: impl FnOnce(OccupiedEntry<'_, PathBuf, RemovedLog>) -> T,
+    ) {
+        if let Entry::Occupied(entry) = locked(&self.by_path).entry(log.path.clone())
+            && entry.get().removal == log.removal
+        {
+            change(entry);
+        }
     }
 
     pub(super) fn mark_complete(&self) {
@@ -128,7 +148,7 @@ impl Replicas {
     ) -> Result<(), LogError> {
         let topic = log.topic_id().unwrap_or_default();
         let elections = self.losses.elections(topic, log.partition().partition);
-        let is_pinned = disposal == Disposal::KeepFrom(Offset::ZERO);
+        let is_pinned = disposal == Disposal::Keep;
         log.record_removal();
         // Even without records, a pinned log may be the only one that knows the next offset.
         let start = if is_pinned {
@@ -139,7 +159,9 @@ impl Replicas {
         if start == log.log_end_offset() {
             return log.delete(now.instant);
         }
-        let mut removal = plan_removal(log, high_watermark, elections, is_pinned)?;
+        let offsets = log.log_start_offset()..log.log_end_offset();
+        let mut removal =
+            plan_removal(log.epochs()?, offsets, high_watermark, elections, is_pinned);
         if removal.end.epoch < self.shared.image.load().last_rollback() {
             removal.last_batch_crc = log.batch_crc_before(removal.end.end_offset)?;
         }
@@ -172,6 +194,7 @@ impl Replicas {
             let fits = batch.len() < PARTITIONS_PER_REQUEST_MAX && !batch.contains_key(&log.key);
             if log.next_attempt <= cx.now.instant && fits {
                 log.next_attempt = Instant::NEVER;
+                log.first_attempt = log.first_attempt.min(cx.now.instant);
                 batch.insert(log.key, log.clone());
             }
         }
@@ -205,13 +228,6 @@ impl Replicas {
         let image = self.shared.image.load();
         let mut retries = BTreeSet::new();
         for mut log in logs {
-            // The replica may have been added and removed again in the meantime.
-            let current = locked(&self.removed_logs.by_path)
-                .get(&log.path)
-                .map(|it| it.removal);
-            if current != Some(log.removal) {
-                continue;
-            }
             let topics = response.topics.iter();
             let topics = topics.filter(|it| image.topics().id_of(&it.topic) == Some(log.key.0));
             let result = topics
@@ -224,11 +240,11 @@ impl Replicas {
             }
             log.is_leader_corrupt |=
                 result.is_some_and(|it| it.error_code == ErrorCode::CorruptMessage.code());
-            let backoff = log.waited.clamp(BACKOFF_MIN, BACKOFF_MAX);
-            log.next_attempt = cx.now.instant + backoff;
+            log.waited = cx.now.instant.since(log.first_attempt);
+            log.next_attempt = cx.now.instant + log.waited.clamp(BACKOFF_MIN, BACKOFF_MAX);
             retries.insert(log.next_attempt);
-            log.waited += backoff;
-            locked(&self.removed_logs.by_path).insert(log.path.clone(), log);
+            self.removed_logs
+                .if_current(&log, |mut entry| entry.insert(log.clone()));
         }
         for at in retries {
             self.shared.deadlines.schedule(at, CHECK_EVENT, cx.out);
@@ -266,7 +282,7 @@ impl Replicas {
             it.epoch == LeaderEpoch::NONE || is_same_history && leader.end_offset >= it.end_offset.0
         };
         if is_pinned {
-            return Disposal::KeepFrom(Offset::ZERO);
+            return Disposal::Keep;
         } else if reaches(end) {
             return log.disposal;
         } else if reaches(committed)
@@ -285,26 +301,22 @@ impl Replicas {
             false if leader.leader_epoch == end.epoch.0 => {
                 Disposal::KeepFrom(Offset(leader.end_offset))
             }
-            false => Disposal::KeepFrom(Offset::ZERO),
+            false => Disposal::Keep,
         }
     }
 
     /// Ends the wait for the logs of a deleted topic.
     pub(super) fn release_removed_logs(&self, cx: &mut Context<'_>, topic: TopicId) {
         let logs = Vec::from_iter(
-            locked(&self.removed_logs.by_path)
-                .values()
-                .filter(|it| it.key.0 == topic)
-                .cloned(),
+            locked(&self.removed_logs.by_path).extract_if(.., |_, it| it.key.0 == topic),
         );
-        for log in logs {
+        for (_, log) in logs {
             self.dispose_of(cx, &log, log.disposal);
         }
     }
 
     /// Returns `false` if this must be repeated.
     fn dispose_of(&self, cx: &mut Context<'_>, log: &RemovedLog, disposal: Disposal) -> bool {
-        locked(&self.removed_logs.by_path).remove(&log.path);
         let directory = self.online_directory(log.directory);
         if let Some(Err(error)) =
             directory.map(|it| it.dispose_of(&log.path, log.removal, disposal))
@@ -312,6 +324,7 @@ impl Replicas {
             tracing::warn!(%error, "cannot dispose of the log of a removed replica");
             return false;
         }
+        self.removed_logs.if_current(log, |entry| entry.remove());
         if let Disposal::DeleteAt(at) = disposal {
             self.shared
                 .deadlines
@@ -323,13 +336,13 @@ impl Replicas {
 
 /// Classifies the records of a removed log as [`super::divergence`] does those of a follower.
 fn plan_removal(
-    log: &mut PartitionLog,
+    epochs: &LeaderEpochs,
+    Range { start, end }: Range<Offset>,
     high_watermark: Offset,
     elections: Elections,
     is_pinned: bool,
-) -> Result<PendingRemoval, LogError> {
-    let (start, end) = (log.log_start_offset(), log.log_end_offset());
-    let (epochs, high_watermark) = (log.epochs()?, high_watermark.clamp(start, end));
+) -> PendingRemoval {
+    let high_watermark = high_watermark.clamp(start, end);
     let up_to = |end_offset: Offset| EpochEnd {
         epoch: epochs
             .epoch_for_offset(Offset(end_offset.0 - 1))
@@ -345,12 +358,12 @@ fn plan_removal(
         // A leader that lacks even the first record has probably started with an empty log.
         (high_watermark.max(start.next()), end)
     };
-    Ok(PendingRemoval {
+    PendingRemoval {
         end: up_to(end),
         committed: up_to(committed),
         last_batch_crc: None,
         is_pinned,
-    })
+    }
 }
 
 /// `logs` must be sorted by topic.
@@ -380,5 +393,27 @@ fn build_request(
         replica_id: sender.0,
         topics: topics.collect(),
         requires_intact_log: true,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn tail_is_required_after_unverified_election() {
+        let mut epochs = LeaderEpochs::default();
+        epochs.assign(LeaderEpoch(3), Offset::ZERO);
+        for (unclean, unverified, expected) in [(-1, 3, [5, 5]), (-1, 4, [5, 9]), (4, 4, [9, 9])] {
+            let elections = Elections {
+                last_unclean: LeaderEpoch(unclean),
+                last_unverified: LeaderEpoch(unverified),
+            };
+            let plan = plan_removal(&epochs, Offset(0)..Offset(9), Offset(5), elections, false);
+            assert_eq!(
+                [plan.committed, plan.end].map(|it| it.end_offset.0),
+                expected
+            );
+        }
     }
 }

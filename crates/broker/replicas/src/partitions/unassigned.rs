@@ -2,7 +2,7 @@
 
 use metadata::Image;
 use partition_log::{DirectoryKind, Disposal, LogDirectory, LogError, StrayReason};
-use types::{BrokerId, Now, Offset, TopicId, TopicPartition};
+use types::{BrokerId, Now, TopicId, TopicPartition};
 
 use super::origin::is_rolled_back;
 use crate::Replicas;
@@ -27,7 +27,7 @@ impl Replicas {
                 self.removed_logs.add(index, stray, Disposal::Expire);
             }
             let disposal = match is_rolled_back(directory, &image) {
-                true => Disposal::KeepFrom(Offset::ZERO),
+                true => Disposal::Keep,
                 false => Disposal::Expire,
             };
             let listed = directory.listed_directories().iter();

@@ -5,7 +5,7 @@ pub mod calls;
 pub mod context;
 pub mod controllers;
 pub mod deadlines;
-pub(crate) mod offload;
+pub mod offload;
 pub(crate) mod quorum_voters;
 pub mod return_address;
 pub mod shared;

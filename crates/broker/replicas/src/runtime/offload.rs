@@ -3,7 +3,7 @@
 //!
 //! Unlike background work, offloaded tasks run in parallel and do not delay metadata updates.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::io;
 use std::sync::Arc;
@@ -24,6 +24,62 @@ pub(crate) struct OffloadedTasks(Mutex<BTreeMap<JobId, Task>>);
 impl fmt::Debug for OffloadedTasks {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_list().entries(locked(&self.0).keys()).finish()
+    }
+}
+
+/// Offloads tasks one at a time, so that requests cannot occupy all offload threads. A leaf lock.
+#[derive(Clone, Default)]
+pub struct SerialQueue(Arc<Mutex<QueueState>>);
+
+#[derive(Default)]
+struct QueueState {
+    waiting: VecDeque<Task>,
+    is_running: bool,
+}
+
+impl fmt::Debug for SerialQueue {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("SerialQueue").finish_non_exhaustive()
+    }
+}
+
+#[derive(Debug)]
+pub struct QueueFull;
+
+impl SerialQueue {
+    /// Runs `task` after the earlier ones. Fails if `waiting_max` tasks are already waiting.
+    pub fn push(
+        &self,
+        replicas: &Replicas,
+        cx: &mut Context<'_>,
+        waiting_max: usize,
+        task: impl FnOnce(&Replicas, &mut Context<'_>) + Send + 'static,
+    ) -> Result<(), QueueFull> {
+        let mut state = locked(&self.0);
+        if !state.is_running {
+            state.is_running = true;
+            drop(state);
+            self.clone().start(replicas, cx, Box::new(task));
+        } else if state.waiting.len() < waiting_max {
+            state.waiting.push_back(Box::new(task));
+        } else {
+            return Err(QueueFull);
+        }
+        Ok(())
+    }
+
+    /// Each task is offloaded separately, because its response is sent only when it returns.
+    fn start(self, replicas: &Replicas, cx: &mut Context<'_>, task: Task) {
+        replicas.offload(cx, move |replicas, cx| {
+            task(replicas, cx);
+            let mut state = locked(&self.0);
+            let next = state.waiting.pop_front();
+            state.is_running = next.is_some();
+            drop(state);
+            if let Some(next) = next {
+                self.start(replicas, cx, next);
+            }
+        });
     }
 }
 

@@ -182,6 +182,7 @@ impl Recoveries {
             to_recall: self
                 .removed_logs
                 .brokers_to_recall(cluster.image, key, partition),
+            awaits_other_brokers: self.removed_logs.are_awaited(cluster.image, key, partition),
             silent_brokers: &self.silent_brokers,
         })
     }
@@ -204,7 +205,6 @@ pub fn decide_recoveries(
         let topic = cluster.image.topics().by_id(key.0)?;
         let policy = cluster.topic_policy(topic);
         let mut change = PartitionChange::new(cluster, policy, key.0, key.1, partition);
-        let (image, removed_logs) = (cluster.image, &recoveries.removed_logs);
         let recalled = &comparison.to_recall;
         if !recalled.is_empty() {
             change.replicas.extend(recalled);
@@ -212,16 +212,9 @@ pub fn decide_recoveries(
             change.election = Election::Online;
             return Some((change.build()?.into(), false));
         }
-        let mut winner = comparison.recovery_winner(now.instant);
-        // A broker that the restored metadata does not know may be about to register.
-        let is_early = image.has_unaccepted_rollback()
-            && winner.is_some_and(|id| !comparison.is_overdue(id, now.instant));
-        if is_early
-            || comparison.are_all_logs_lost()
-            || removed_logs.are_awaited(image, key, partition)
-        {
-            winner = None;
-        }
+        let mut winner = comparison
+            .recovery_winner(now.instant)
+            .filter(|id| !comparison.may_miss_better_log(*id, now.instant));
         if policy.unclean_leader_election {
             winner = winner.or_else(|| comparison.unclean_winner(now.instant));
         }
@@ -246,6 +239,7 @@ struct Comparison<'a> {
     /// `None` if the partition has changed since [`Recoveries::update`].
     recovery: Option<&'a Recovery>,
     to_recall: Vec<BrokerId>,
+    awaits_other_brokers: bool,
     silent_brokers: &'a BTreeMap<BrokerId, BrokerEpoch>,
 }
 
@@ -269,6 +263,14 @@ impl Comparison<'_> {
         let is_intact = |id| self.report(id).is_some_and(|it| !it.may_be_lost());
         let has_timed_out = self.recovery?.wait_deadline? <= now && !self.awaits_live_replicas(now);
         (has_timed_out && is_intact(last_leader) && is_intact(best)).then_some(best)
+    }
+
+    /// Returns whether a log outside the comparison may be better than that of `winner`.
+    fn may_miss_better_log(&self, winner: BrokerId, now: Instant) -> bool {
+        // A broker that the restored metadata does not know may be about to register.
+        let is_early =
+            self.cluster.image.has_unaccepted_rollback() && !self.is_overdue(winner, now);
+        is_early || self.awaits_other_brokers || self.are_all_logs_lost()
     }
 
     /// Returns whether every replica has lost its whole log. The records are then likely to be on

@@ -57,6 +57,12 @@ impl PartitionRegistration {
         self.leader != BrokerId::NONE
     }
 
+    /// Returns whether a broker other than `broker` leads.
+    #[must_use]
+    pub fn has_other_leader(&self, broker: BrokerId) -> bool {
+        self.has_leader() && self.leader != broker
+    }
+
     /// Returns whether there is no leader and no replica is known to have all committed records.
     ///
     /// Without the ELR feature, the last member cannot leave the ISR. If it may have lost records,

@@ -12,6 +12,7 @@ use environment::{Entry, OpenMode};
 use fail_stop::{Mutex, MutexGuard};
 use types::{DirectoryId, Instant, Offset, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
+use super::duplicates::has_records;
 use super::strays::StrayReason;
 use super::{DirectoryHandle, LogDirectory, read_if_present, rename_partition_directory};
 use crate::environment::DirectoryState;
@@ -162,10 +163,7 @@ impl DirectoryHandle {
         }
         let entries = self.disk().list(path);
         let entries = entries.context(|| format!("listing {}", path.display()))?;
-        if !entries
-            .iter()
-            .any(|it| it.len > 0 && it.name.contains(".log"))
-        {
+        if !has_records(&entries) {
             return Ok(None);
         }
         let stray = self.rename_future(partition, path, "-stray")?;

@@ -98,6 +98,14 @@ impl DirectoryState {
 }
 
 impl DirectoryHandle {
+    /// Returns the listed partitions of a topic.
+    #[must_use]
+    pub fn removed_replicas(&self, topic: TopicId) -> Vec<PartitionIndex> {
+        let keys = (topic, PartitionIndex(0))..=(topic, PartitionIndex(i32::MAX));
+        let latest = self.environment.removed_replicas.latest.lock();
+        latest.range(keys).map(|(_, index)| *index).collect()
+    }
+
     /// Returns whether the caller should start [`Self::write_removed_replicas`]. While one such
     /// write is pending, further changes wait for the next checkpoint.
     #[must_use]

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use records::Batch;
-use types::Offset;
+use types::{LeaderEpoch, Offset};
 
 use crate::support::scrubbing::*;
 use crate::support::*;
@@ -39,7 +39,7 @@ fn copy_up_to(fixture: &mut Fixture, end: i64) {
 fn log_being_recopied() -> (Fixture, Vec<i64>) {
     let mut fixture = flushed_log(40);
     let (bases, now) = (segment_bases(&fixture), fixture.now);
-    fixture.log().begin_copy(now).unwrap();
+    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
     (fixture, bases)
 }
 
@@ -65,7 +65,7 @@ fn old_segments_are_kept_when_copy_from_leader_restarts() {
     let (mut fixture, bases) = log_being_recopied();
     copy_up_to(&mut fixture, bases[2] + 2);
     let now = fixture.now;
-    fixture.log().begin_copy(now).unwrap();
+    fixture.log().begin_copy(LeaderEpoch(7), now).unwrap();
     for offset in (0..80).step_by(2) {
         assert_eq!(read_previous(&mut fixture, offset, 1), [offset]);
     }
@@ -109,4 +109,11 @@ fn old_segments_are_kept_if_copy_from_leader_finishes_early() {
     fixture.log().finish_copy().unwrap();
     fixture.restart_clean();
     assert_eq!(read_previous(&mut fixture, 78, 1), [78]);
+}
+
+#[test]
+fn epoch_of_unfinished_copy_survives_restart() {
+    let (mut fixture, _) = log_being_recopied();
+    fixture.restart_clean();
+    assert_eq!(fixture.log().read_copy_epoch(), Some(LeaderEpoch(7)));
 }

@@ -175,9 +175,9 @@ fn describe_rejection(shared: &Shared, error: ErrorCode) -> String {
                 )
             });
             format!(
-                "another process is registered with node.id={}{address}. If it was an earlier \
-                 process of this broker, its session ends within broker.session.timeout.ms. If it \
-                 is another broker, give this one another node.id",
+                "another process is registered with node.id={}{address}, or a new controller is \
+                 waiting for other brokers. Either wait ends within broker.session.timeout.ms, \
+                 unless that process is still running: then give this node a unique node.id",
                 shared.id
             )
         }

@@ -56,11 +56,16 @@ impl LogDirectory {
         replaced_topic: Option<TopicId>,
     ) -> Result<Option<Stray>, LogError> {
         let (disk, environment) = (self.disk(), &self.environment);
-        let _guard = environment.strays.rename_lock.lock();
-        let former =
+        let find = || {
             self.handle()
-                .former_log(topic_id, partition.partition, expected.follows_leader);
-        let Some(stray) = former.filter(|_| !self.has_log(partition)) else {
+                .former_log(topic_id, partition.partition, expected.follows_leader)
+        };
+        // A disposal flushes while it holds the lock, which must not delay the other logs.
+        if find().is_none() {
+            return Ok(None);
+        }
+        let _guard = environment.strays.rename_lock.lock();
+        let Some(stray) = find().filter(|_| !self.has_log(partition)) else {
             return Ok(None);
         };
         if replaced_topic.is_some() {

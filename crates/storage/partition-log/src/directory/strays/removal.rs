@@ -33,6 +33,8 @@ pub enum Disposal {
     DeleteAt(Instant),
     /// It is deleted after `highwater.stray.retention.ms`.
     Expire,
+    /// It stays until the operator deletes it.
+    Keep,
     /// It stays, except for the segments below this offset.
     KeepFrom(Offset),
 }

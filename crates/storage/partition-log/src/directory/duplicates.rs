@@ -1,0 +1,49 @@
+//! Handles a second directory of a partition, which is kept only if it has records.
+
+use environment::Entry;
+use types::{Now, TopicId, TopicPartition};
+
+use super::LogDirectory;
+use super::renaming::rename_partition_directory;
+use super::strays::StrayReason;
+use crate::error::LogError;
+use crate::names::{DirectoryKind, LOST_FILES_MARKER};
+
+/// Returns whether a partition's files include a segment that is not empty.
+pub(super) fn has_records(entries: &[Entry]) -> bool {
+    entries
+        .iter()
+        .any(|it| it.len > 0 && it.name.contains(".log"))
+}
+
+impl LogDirectory {
+    /// Returns whether a partition's directory only records that its log was lost.
+    #[must_use]
+    pub fn has_placeholder(&self, partition: &TopicPartition) -> bool {
+        let entries = self.disk().list(&self.path().join(partition.to_string()));
+        entries.is_ok_and(|all| {
+            all.iter().any(|it| it.name == LOST_FILES_MARKER) && !has_records(&all)
+        })
+    }
+
+    /// Deletes a placeholder, and renames any other directory of the partition to `-stray`.
+    pub fn discard_duplicate(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+        now: Now,
+    ) -> Result<(), LogError> {
+        if !self.has_placeholder(partition) {
+            return self.mark_stray(partition, topic_id, StrayReason::Duplicate, now.wall);
+        }
+        self.expected_ends.take(partition);
+        let path = rename_partition_directory(
+            &self.environment,
+            partition,
+            topic_id,
+            DirectoryKind::Delete,
+        )?;
+        self.environment.schedule_removal(path, now.instant);
+        Ok(())
+    }
+}
