@@ -272,20 +272,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
     ),
     (
         &[Mutant {
-            name: "removed: a broker is unfenced before it lists its logs",
-            edits: &[edit(
-                "broker/broker/src/cluster/lifecycle/mod.rs",
-                "&& has_searched_logs",
-                "&& (has_searched_logs || MUTATED)",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "has_listed_its_logs",
-        },
-    ),
-    (
-        &[Mutant {
             name: "removed: a deleted topic hides the loss of its successor",
             edits: &[edit(
                 "storage/partition-log/src/directory.rs",

@@ -448,7 +448,7 @@ fn partition_that_is_in_no_backup_is_reported() {
 }
 
 #[test]
-fn broker_stays_fenced_until_it_has_listed_its_logs() {
+fn log_of_slow_broker_is_recalled_despite_prompt_acceptance() {
     let fixture = &mut restore_brokers_from_before_move(setups().next().unwrap(), false);
     fixture
         .cluster

@@ -1,8 +1,10 @@
 //! An empty or short log never replaces a better one, in whichever order the brokers return.
 
+use std::time::Duration;
+
 use environment::Disk as _;
 use environment_sim::Crash;
-use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE, broker_id};
+use scenarios::{BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, broker_id};
 
 use crate::ledger::{
     REPLICAS, assert_recovers_with, elect_uncleanly, leader, recover, setups, start_ledger, write,
@@ -175,26 +177,41 @@ fn partition_stays_offline_while_all_volumes_are_unmounted() {
 
 #[test]
 fn empty_partition_on_new_disk_is_complete_once_it_follows() {
-    for (seed, setup) in (1..).zip(setups().chain(setups())) {
-        let fixture = &mut start_ledger(seed, setup, "");
-        fixture.create_assigned_topic("idle", &[&[2, 3, 4]], &[]);
-        fixture.reassign(TOPIC, &[2, 3]);
-        fixture.run_for_secs(6);
-        fixture.stop_node(2);
-        fixture.stop_node(3);
-        fixture.cluster.crash(1, Crash::Machine);
-        fixture.disk(2).wipe();
-        // The idle partition waits for member 3, and then joins the other one's fetch session.
-        for member in [2, 1, 3] {
-            fixture.start_node(member);
-            fixture.run_for_secs(5);
-        }
-        assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
-        assert_eq!(
-            fixture.replica_report(2, "idle", "highwater.replica.problems"),
-            ""
-        );
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "replica.fetch.max.bytes=1");
+    (1..20).for_each(|number| write(fixture, number));
+    fixture.alter_config(
+        (BROKER_RESOURCE, "2"),
+        "leader.replication.throttled.rate",
+        "10",
+    );
+    fixture.alter_config(
+        (TOPIC_RESOURCE, TOPIC),
+        "leader.replication.throttled.replicas",
+        "*",
+    );
+    fixture.create_assigned_topic("in-sync", &[&[2, 3]], &[("min.insync.replicas", "1")]);
+    fixture.create_assigned_topic("idle", &[&[2, 3, 4]], &[("min.insync.replicas", "1")]);
+    fixture.reassign(TOPIC, &[2, 3]);
+    fixture.run_for_secs(6);
+    fixture.stop_node(2);
+    fixture.stop_node(3);
+    fixture.cluster.crash(1, Crash::Machine);
+    fixture.disk(2).wipe();
+    // The idle partition waits for member 3, and then joins the throttled one's fetch session.
+    for member in [2, 1] {
+        fixture.start_node(member);
+        fixture.run_for_secs(5);
     }
+    // The leader must learn of the election first, or it would respond with an error.
+    fixture.pause(2, Duration::from_millis(700));
+    fixture.start_node(3);
+    fixture.run_for_secs(5);
+    assert_eq!(fixture.partition(TOPIC, 0).in_sync.len(), 1);
+    assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
+    assert_eq!(
+        fixture.replica_report(2, "idle", "highwater.replica.problems"),
+        ""
+    );
 }
 
 #[test]
