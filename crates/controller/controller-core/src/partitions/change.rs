@@ -148,7 +148,13 @@ impl<'a> PartitionChange<'a> {
         let is_isr_large_enough = |replicas: &[BrokerId], in_sync: &[BrokerId]| {
             in_sync.len() >= min_in_sync.min(replicas.len()) || in_sync.len() == self.in_sync.len()
         };
+        // A replica can join the ISR before it has reported that it may lead again.
+        let may_lead = |id: &BrokerId| {
+            self.cluster
+                .may_host_leader(*id, self.directory(*id), self.unfencing_broker)
+        };
         if let Some((replicas, in_sync)) = completed
+            && (in_sync.iter().any(may_lead) || !self.in_sync.iter().any(may_lead))
             && is_isr_large_enough(&replicas, &in_sync)
         {
             self.replicas = replicas;

@@ -2,8 +2,9 @@
 
 use crate::cluster::{Simulation, all_caught_up, id, ids};
 use controller_core::{
-    AlterPartitionError, AssignmentError, NewPartitions, ReassignError, ReassignmentTarget,
-    decide_alter_reassignments, decide_create_partitions, list_reassignments,
+    AlterPartitionError, AssignmentError, DirectoryAssignment, NewPartitions, ReassignError,
+    ReassignmentTarget, decide_alter_reassignments, decide_assign_replicas_to_directories,
+    decide_create_partitions, list_reassignments,
 };
 use types::PartitionIndex;
 
@@ -336,4 +337,30 @@ fn automatic_unclean_election_skips_replica_that_is_being_added() {
     simulation.fence(&[1]);
     assert!(!simulation.partition("t").has_leader());
     assert_eq!(assignment(&simulation), "[2,1] adding [2] removing [1]");
+}
+
+#[test]
+fn reassignment_waits_until_target_may_lead() {
+    let mut simulation = Simulation::with_brokers(2);
+    simulation.create_topic("t", &[1], 1);
+    reassign(&mut simulation, Some(&[2])).expect("begun");
+    let online = simulation.image.broker(id(2)).unwrap().log_dirs[0];
+    let (topic, partition) = (simulation.image.topic("t").unwrap().id, PartitionIndex(0));
+    for (directory, leader) in [(metadata::INCOMPLETE_DIRECTORY, 1), (online, 2)] {
+        let report = [DirectoryAssignment {
+            directory,
+            topic,
+            partition,
+        }];
+        let decision = decide_assign_replicas_to_directories(
+            simulation.cluster(),
+            id(2),
+            simulation.epoch(2),
+            &report,
+        );
+        simulation.apply(decision.unwrap());
+        let proposal = simulation.proposal("t", &[1, 2]);
+        assert_eq!(simulation.propose("t", proposal).is_ok(), leader == 1);
+        assert_eq!(simulation.partition("t").leader, id(leader));
+    }
 }
