@@ -386,11 +386,13 @@ impl PartitionLog {
     ///
     /// Every clean close writes a snapshot at the log end offset. A segment restored from a backup
     /// would come with a snapshot at a different offset, so the snapshot at `end` must be the only
-    /// one above the segment's base offset.
+    /// one above the segment's base offset. Only the segment list shows that no later segment is
+    /// missing.
     fn snapshots_confirm_end(&self, end: Offset) -> bool {
         let snapshots = self.startup_snapshots.iter().flatten();
         self.segments.last().is_some_and(|last| {
-            last.size > 0 && snapshots.filter(|offset| **offset > last.base).eq([&end])
+            let is_listed = last.base > Offset::ZERO && self.segment_list_version.0 == last.base;
+            is_listed && last.size > 0 && snapshots.filter(|offset| **offset > last.base).eq([&end])
         })
     }
 

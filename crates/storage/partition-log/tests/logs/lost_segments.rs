@@ -266,3 +266,22 @@ fn compaction_does_not_explain_shortened_segment() {
     assert!(fixture.log().was_cleaned());
     assert_eq!(fixture.recovery.missing_offsets, Some(Offset(2)..second));
 }
+
+#[test]
+fn lost_active_segment_is_noticed_without_segment_list() {
+    let mut fixture = flushed_log(40);
+    let last = *segment_bases(&fixture).last().unwrap();
+    fixture.close_clean();
+    let files = ["log", "index", "timeindex", "snapshot"].map(|it| segment_path(last, it));
+    for path in files
+        .iter()
+        .chain([&log_path().join("segment-list.deleted")])
+    {
+        let _ = fixture.disk.remove_file(path);
+    }
+    fixture.open();
+    assert_eq!(
+        fixture.recovery.corrupt_ranges.first(),
+        Some(&(Offset(last)..Offset(80)))
+    );
+}
