@@ -55,11 +55,15 @@ impl TieredReplica<'_> {
 
     /// Returns whether nothing was missing. This only reads the store, so it needs no claim.
     async fn take_inventory(&self, term: Term, lineage: &Lineage) -> Result<bool, TierProblem> {
+        // An entry is finished only after its objects exist, so it must be read before the listing.
+        let log = self.task.remote_log(self.shard, &self.partition)?;
+        if log.deletion_state().is_some() {
+            // A restore has undone that deletion. Any record clears it, so the next is delayed.
+            self.writer(term, lineage.log_start).write_no_op().await?;
+        }
         if lineage.log_start == lineage.local_start {
             return Ok(true);
         }
-        // An entry is finished only after its objects exist, so it must be read before the listing.
-        let log = self.task.remote_log(self.shard, &self.partition)?;
         let objects = self
             .task
             .list(&partition_directory(&self.partition))
