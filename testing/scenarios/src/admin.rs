@@ -2,6 +2,7 @@
 
 use protocol::messages::create_acls::{AclCreation, CreateAclsRequest};
 use protocol::messages::describe_configs::DescribeConfigsResult;
+use protocol::messages::elect_leaders::ElectLeadersRequest;
 use protocol::messages::metadata::{MetadataRequest, MetadataResponsePartition};
 
 use crate::{
@@ -100,6 +101,20 @@ impl Fixture {
     pub fn describe_config(&mut self, resource: Resource, key: &str) -> DescribeConfigsResult {
         let request = describe_configs_request(resource, Some(&[key]));
         self.send(4, &request).results.remove(0)
+    }
+
+    /// Asks `member` for an unclean election in all partitions. Returns whether any got a leader.
+    pub fn try_elect_uncleanly(&mut self, member: usize) -> bool {
+        let request = ElectLeadersRequest {
+            election_type: 1,
+            topic_partitions: None,
+            timeout_ms: 10_000,
+        };
+        let results = self.send_to(member, 2, &request).replica_election_results;
+        results
+            .iter()
+            .flat_map(|it| &it.partition_result)
+            .any(|it| it.error_code == 0)
     }
 
     /// Returns what `member` reports about its replicas of `topic` under one of the keys

@@ -312,4 +312,116 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recreated_after_backup",
         },
     ),
+    (
+        &[Mutant {
+            name: "restore: outdated directories lead",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "outdated.contains_key(id)",
+                "outdated.contains_key(id) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "outdated_directories_wait",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a current directory stays outdated",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/restored.rs",
+                "== Some(&previous)",
+                "== Some(&previous) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "outdated_directories_wait",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: an unwritten log counts as lost",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "it.was_unwritten(topic, index)",
+                "it.was_unwritten(topic, index) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "unwritten_partition_leads",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a lost rollback limits no group",
+            edits: &[edit(
+                "formats/metadata/src/rollback.rs",
+                "previous > image.last_rollback()",
+                "previous > image.last_rollback() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "that_metadata_has_lost",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: offsets expire at once",
+            edits: &[edit(
+                "broker/group-core/src/offsets/expiry.rs",
+                ".max(start_min)",
+                ".max(if MUTATED { Timestamp::NONE } else { start_min })",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "retention_of_offsets",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a topic keeps its deletion time",
+            edits: &[edit(
+                "broker/replicas/src/tiering/inventory.rs",
+                "log.deletion_state().is_some()",
+                "log.deletion_state().is_some() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "deletion_record_for_existing",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a snapshot hides the loss of the last segment",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "let is_listed =",
+                "let is_listed = MUTATED ||",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "without_segment_list",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a move removes the only possible leader",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/change.rs",
+                "(in_sync.iter().any(may_lead)",
+                "(MUTATED || in_sync.iter().any(may_lead)",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "until_target_may_lead",
+        },
+    ),
 ];

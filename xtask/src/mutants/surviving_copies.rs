@@ -51,8 +51,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a restart hides a restore",
             edits: &[edit(
                 "controller/controller-core/src/brokers/restored.rs",
-                "|| awaits_comparison(image, broker)",
-                "|| awaits_comparison(image, broker) && !MUTATED",
+                ".any(has_led)",
+                ".any(has_led) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -64,7 +64,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "copies: a clean restart counts as a restore",
             edits: &[edit(
-                "controller/controller-core/src/brokers/register.rs",
+                "controller/controller-core/src/brokers/restored.rs",
                 "![it.epoch, BrokerEpoch::NONE,",
                 "MUTATED || ![it.epoch, BrokerEpoch::NONE,",
             )],

@@ -3,7 +3,7 @@
 use std::fmt::Debug;
 
 use assignor_core::TopicSpec;
-use types::{TopicId, TopicName};
+use types::{Timestamp, TopicId, TopicName};
 
 use crate::share::ShareSettings;
 use crate::streams::StreamsSettings;
@@ -23,6 +23,12 @@ pub trait ClusterView: Debug + Send + Sync {
     /// Returns the number of the latest restore, or 0. It is above all epochs that were lost.
     fn last_rollback(&self) -> i32 {
         0
+    }
+
+    /// Returns the earliest time at which the retention of an offset starts. A group may have been
+    /// active since its backup, and cannot resume until the restore is accepted.
+    fn retention_start_min(&self) -> Timestamp {
+        Timestamp::NONE
     }
 
     /// Returns the ID of `__share_group_state` and the sum of its leader epochs. It can lose

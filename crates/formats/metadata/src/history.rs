@@ -36,12 +36,14 @@ pub struct Term {
 /// The latest metadata that a broker has applied to its logs. Newer stamps compare as greater.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct HistoryStamp {
-    /// The number of the latest rollback that the broker knows, or 0.
+    /// The number of the latest rollback that the broker knows, or 0. A declaration raises it.
     pub rollback: LeaderEpoch,
     /// `None` if the operator has declared a restore.
     applied: Option<AppliedMetadata>,
     /// When the operator declared a restore, or `NONE`.
     pub declared_at: Timestamp,
+    /// The value of `rollback` without any declaration.
+    pub applied_rollback: LeaderEpoch,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -75,6 +77,7 @@ impl HistoryStamp {
             rollback: known.max(leader_epoch_floor(now)),
             applied: None,
             declared_at: now,
+            applied_rollback: previous.map_or(LeaderEpoch(0), |it| it.applied_rollback),
         }
     }
 
@@ -83,9 +86,11 @@ impl HistoryStamp {
     pub fn parse(text: &str) -> Option<Self> {
         let fields = Vec::from_iter(text.split(' '));
         let (rollback, fields) = fields.split_first()?;
-        let mut declared_at = Timestamp::NONE;
+        let rollback = parse_rollback(rollback)?;
+        let (mut declared_at, mut applied_rollback) = (Timestamp::NONE, rollback);
         let applied = match fields {
-            ["restored", time] => {
+            ["restored", time, applied] => {
+                applied_rollback = parse_rollback(applied)?;
                 declared_at = Timestamp(time.parse().ok()?);
                 None
             }
@@ -97,11 +102,11 @@ impl HistoryStamp {
             }),
             _ => return None,
         };
-        let rollback = parse_rollback(rollback)?;
         Some(Self {
             rollback,
             applied,
             declared_at,
+            applied_rollback,
         })
     }
 }
@@ -110,7 +115,11 @@ impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let rollback = self.rollback;
         let Some(applied) = self.applied else {
-            return write!(f, "{rollback} restored {}", self.declared_at.0);
+            return write!(
+                f,
+                "{rollback} restored {} {}",
+                self.declared_at.0, self.applied_rollback
+            );
         };
         let (origin, number, id) = (applied.origin, applied.term_number, applied.term_id);
         let Position { epoch, offset } = applied.position;
@@ -154,6 +163,7 @@ impl Image {
                 origin: self.origin()?,
             }),
             declared_at: Timestamp::NONE,
+            applied_rollback: self.last_rollback(),
         })
     }
 

@@ -28,6 +28,7 @@ mod node_features;
 #[allow(clippy::too_many_lines, reason = "generated code")]
 pub mod records;
 mod replay;
+mod restored_brokers;
 mod rollback;
 mod snapshot;
 mod sorted_map;
@@ -54,9 +55,10 @@ pub use level::MetadataVersion;
 pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
+pub use restored_brokers::restore_time_record;
 pub use rollback::{
-    RESTORED_BROKERS, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
-    UNACCEPTED_ROLLBACK, unused_leader_epoch,
+    Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
+    unused_leader_epoch,
 };
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

@@ -3,8 +3,6 @@
 //! The lost changes are unknown, so both numbers continue from the clock, which is ahead of any
 //! count. A fixed gap would repeat them if one backup were restored twice.
 
-use std::collections::BTreeSet;
-
 use types::{BrokerId, LeaderEpoch, PartitionIndex, ProducerId, Timestamp, TopicId};
 
 use crate::history::parse_rollback;
@@ -14,8 +12,6 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
-/// An internal setting with the IDs of [`Image::restored_brokers`], separated by spaces.
-pub const RESTORED_BROKERS: &str = "highwater.history.restored.brokers";
 /// The cluster-wide setting with the time at which the operator took the store over.
 pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
@@ -90,9 +86,10 @@ impl Rollback {
     }
 
     /// Returns the records that complete the rollback. They must follow those of the partitions,
-    /// so that the rollback is detected again if only some were committed.
+    /// so that the rollback is detected again if only some were committed. `previous` is the
+    /// latest rollback that `broker` has seen, which the metadata may have lost too.
     #[must_use]
-    pub fn records(self, image: &Image, broker: BrokerId) -> Vec<Record> {
+    pub fn records(self, image: &Image, broker: BrokerId, previous: LeaderEpoch) -> Vec<Record> {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -101,6 +98,15 @@ impl Rollback {
             ..ProducerIdsRecord::default()
         };
         let mut recent = image.recent_rollbacks();
+        if previous > image.last_rollback() {
+            // Its number is at least the second in which it happened.
+            let time = Timestamp((EPOCH_CLOCK_START + i64::from(previous.0) + 1) * 1_000);
+            recent.push(Self {
+                number: previous,
+                time: time.min(self.time),
+                declared_at: Timestamp::NONE,
+            });
+        }
         recent.drain(..recent.len().saturating_sub(ROLLBACKS_KEPT - 1));
         recent.push(self);
         let recent = Vec::from_iter(recent.iter().map(Self::encode));
@@ -165,16 +171,6 @@ impl Image {
         config.is_some_and(|it| it.contains_key(UNACCEPTED_ROLLBACK))
     }
 
-    /// Returns the brokers whose logs may have been restored from a backup when they last started.
-    #[must_use]
-    pub fn restored_brokers(&self) -> BTreeSet<BrokerId> {
-        let ids = self
-            .internal_value(RESTORED_BROKERS)
-            .unwrap_or_default()
-            .split(' ');
-        ids.filter_map(|id| id.parse().ok().map(BrokerId)).collect()
-    }
-
     /// Returns the latest rollbacks, oldest first.
     #[must_use]
     pub fn recent_rollbacks(&self) -> Vec<Rollback> {
@@ -187,6 +183,14 @@ impl Image {
     pub fn last_rollback(&self) -> LeaderEpoch {
         let latest = self.rollbacks().next_back();
         latest.map_or(LeaderEpoch(0), |it| it.number)
+    }
+
+    /// Returns the time of the latest rollback, or `NONE`.
+    #[must_use]
+    pub fn last_rollback_time(&self) -> Timestamp {
+        self.rollbacks()
+            .next_back()
+            .map_or(Timestamp::NONE, |it| it.time)
     }
 
     /// Returns the time up to which declared restores belong to the latest rollback.

@@ -14,15 +14,17 @@ pub(crate) mod identity;
 mod losses;
 pub(crate) mod new_logs;
 mod opening;
+mod partition_list;
 mod pending_registration;
 pub(crate) mod removed_replicas;
 mod renaming;
 mod restart;
 pub(crate) mod strays;
+mod unwritten_logs;
 
 use std::fmt;
 use std::path::Path;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use environment::{Disk, Entropy};
 use types::{BrokerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId, TopicPartition};
@@ -69,6 +71,7 @@ pub struct LogDirectory {
     pending_registration: Option<String>,
     listed_directories: Vec<ListedDirectory>,
     expected_ends: ExpectedEndOffsets,
+    unwritten_logs: OnceLock<partition_list::Partitions>,
     warnings: Vec<String>,
     /// Boot and mount ID, which lets the next start tell a process crash from a machine crash.
     boot_id: Option<String>,
@@ -165,6 +168,7 @@ impl LogDirectory {
             pending_registration: registration,
             listed_directories: listed,
             expected_ends,
+            unwritten_logs: OnceLock::new(),
             warnings,
             boot_id: boot,
             _lock: lock,

@@ -81,6 +81,10 @@ fn remedy(broker: i32, kind: &str) -> String {
             "Check log.dirs and the mounts of broker {broker}. If its disk was replaced, this \
              warning ends with its next restart."
         ),
+        "set_aside_outdated" => format!(
+            "Stop broker {broker}, and correct its log.dirs and mounts. If you have restored it, \
+             run `highwater cluster declare-restore FILE` instead."
+        ),
         "set_aside_backup" => format!(
             "If the partition had records, restore it from another backup. This warning ends with \
              the next restart of broker {broker}."

@@ -318,6 +318,11 @@ fn restored_follower_is_rebuilt_although_only_two_replicas_exist() {
     write_filler_records(&mut fixture);
     kill_and_settle(&mut fixture, FOLLOWER);
     fixture.disk(FOLLOWER).restore(&backup);
+    // The follower restarts before it reaches its leader.
+    fixture.stop_node(0);
     start_and_settle(&mut fixture, FOLLOWER);
+    fixture.stop_node(FOLLOWER);
+    start_and_settle(&mut fixture, FOLLOWER);
+    start_and_settle(&mut fixture, 0);
     assert_replicas_serve(&fixture, &["busy"]);
 }

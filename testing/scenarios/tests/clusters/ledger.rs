@@ -5,7 +5,6 @@ use metadata::UNACCEPTED_ROLLBACK;
 use protocol::messages::create_partitions::{
     CreatePartitionsAssignment, CreatePartitionsRequest, CreatePartitionsTopic,
 };
-use protocol::messages::elect_leaders::ElectLeadersRequest;
 use records::Batch;
 use scenarios::{
     BROKER_RESOURCE, Fixture, Layout, SAFE_DOWNGRADE, TOPIC, alter_configs_request, broker_id,
@@ -141,21 +140,7 @@ pub(crate) fn assert_recovers_with(fixture: &mut Fixture, numbers: &[u8]) {
 
 #[track_caller]
 pub(crate) fn elect_uncleanly(fixture: &mut Fixture, via: usize) {
-    assert!(try_elect_uncleanly(fixture, via));
-}
-
-/// Returns whether a leader was elected.
-pub(crate) fn try_elect_uncleanly(fixture: &mut Fixture, via: usize) -> bool {
-    let request = ElectLeadersRequest {
-        election_type: 1,
-        topic_partitions: None,
-        timeout_ms: 10_000,
-    };
-    let results = fixture.send_to(via, 2, &request).replica_election_results;
-    results
-        .iter()
-        .flat_map(|it| &it.partition_result)
-        .any(|it| it.error_code == 0)
+    assert!(fixture.try_elect_uncleanly(via));
 }
 
 /// Returns whether the controller has accepted a move to `replicas`.

@@ -45,6 +45,7 @@ mod replaced_disks;
 mod replaced_partitions;
 mod replication;
 mod restored_files;
+mod restored_groups;
 mod restored_transactions;
 mod restores;
 mod rolling_upgrade;

@@ -233,3 +233,22 @@ fn partition_stays_offline_while_all_brokers_omit_its_directory() {
         assert_recovers_with(fixture, &[0]);
     }
 }
+
+#[test]
+fn unwritten_partition_leads_after_its_disks_are_removed() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for directories in ["/data,/data2", "/data"] {
+        for member in REPLICAS {
+            fixture.stop_node(member);
+            fixture
+                .cluster
+                .configure(member, &format!("log.dirs={directories}"));
+        }
+        recover(fixture);
+        if fixture.find_partition("idle", 0).is_none() {
+            fixture.create_assigned_topic("idle", &[&[2, 3, 4]], &[]);
+        }
+        fixture.run_for_secs(20);
+        assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
+    }
+}

@@ -8,11 +8,9 @@ use environment::Disk;
 use environment_sim::{Crash, DiskCopy};
 use protocol::ErrorCode;
 use protocol::messages::init_producer_id::InitProducerIdRequest;
-use protocol::messages::offset_fetch::OffsetFetchRequest;
 use scenarios::{
-    BROKER_RESOURCE, Fixture, GROUP, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, TxnResult,
-    alter_configs_request, broker_id, end_txn_request, find_coordinator_request,
-    offset_commit_request, produce_request,
+    BROKER_RESOURCE, Fixture, TOPIC, TOPIC_RESOURCE, TRANSACTION_KEY, TxnResult,
+    alter_configs_request, broker_id, end_txn_request, find_coordinator_request, produce_request,
 };
 
 use crate::ledger::{
@@ -25,7 +23,7 @@ fn quorum_setups() -> impl Iterator<Item = Setup> {
     setups().take(2)
 }
 
-fn back_up(fixture: &mut Fixture, member: usize) -> DiskCopy {
+pub(crate) fn back_up(fixture: &mut Fixture, member: usize) -> DiskCopy {
     fixture.stop_node(member);
     let copy = fixture.disk(member).copy();
     recover(fixture);
@@ -72,47 +70,6 @@ fn new_producer_id(fixture: &mut Fixture) -> i64 {
         id >= 0
     });
     id
-}
-
-fn commit_offset(fixture: &mut Fixture, offset: i64) {
-    let request = offset_commit_request(GROUP, TOPIC, offset);
-    fixture.wait_until("a commit", |it| {
-        it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
-    });
-}
-
-/// Returns the group's offset and its leader epoch.
-fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
-    let request = OffsetFetchRequest {
-        group_id: GROUP.into(),
-        topics: None,
-        ..OffsetFetchRequest::default()
-    };
-    let mut topics = Vec::new();
-    fixture.wait_until("the offsets", |it| {
-        topics = it.send_to(1, 7, &request).topics;
-        !topics.is_empty()
-    });
-    let partition = &topics[0].partitions[0];
-    (partition.committed_offset, partition.committed_leader_epoch)
-}
-
-/// Starts a cluster whose group coordinator is on member 1, and whose only replica is on member 2.
-fn start_with_group(setup: Setup) -> Fixture {
-    let mut fixture = start_ledger(1, setup, "");
-    fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
-    fixture.reassign(TOPIC, &[3]);
-    fixture.run_for_secs(2);
-    fixture
-}
-
-/// Restores member 2 while the other nodes keep running, and writes five records.
-fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
-    fixture.stop_node(2);
-    fixture.disk(2).restore(backup);
-    fixture.declare_restore(2);
-    recover(fixture);
-    (0..5).for_each(|_| write(fixture, 2));
 }
 
 #[test]
@@ -257,7 +214,9 @@ fn running_brokers_exit_when_zookeeper_is_restored() {
     fixture.reassign(TOPIC, &[3]);
     fixture.run_for_secs(70);
     restore_zookeeper_under_running_brokers(fixture, &backup);
-    fixture.wait_until("a stray log", |it| set_aside(it, 2) == [0]);
+    fixture.wait_until("the recall", |it| {
+        leader(it) == Some(1) && stored(it, 1) == [0]
+    });
 }
 
 #[test]
@@ -302,62 +261,6 @@ fn unreachable_broker_exits_although_restored_controller_has_its_position() {
     assert!(reason.contains("restored deliberately"), "{reason}");
     recover(fixture);
     assert!(has_unaccepted_rollback(fixture));
-}
-
-#[test]
-fn group_resumes_at_first_record_that_was_written_after_restore() {
-    for setup in setups().step_by(2) {
-        let fixture = &mut start_with_group(setup);
-        let backup = back_up(fixture, 2);
-        (0..3).for_each(|_| write(fixture, 1));
-        commit_offset(fixture, 4);
-        restore_replica(fixture, &backup);
-        let backup = back_up(fixture, 2);
-        restore_replica(fixture, &backup);
-        assert_eq!(committed_offset(fixture).0, 1);
-        commit_offset(fixture, 9);
-        assert_eq!(committed_offset(fixture).0, 9);
-    }
-}
-
-#[test]
-fn group_follows_second_restore_from_older_backup() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    let backups = [(); 2].map(|()| {
-        let backup = back_up(fixture, 2);
-        write(fixture, 1);
-        backup
-    });
-    commit_offset(fixture, 3);
-    for (backup, end) in [(&backups[1], 2), (&backups[0], 1)] {
-        restore_replica(fixture, backup);
-        assert_eq!(committed_offset(fixture).0, end);
-    }
-    assert_eq!(fixture.image().recent_rollbacks().len(), 2);
-}
-
-#[test]
-fn offset_of_offline_partition_has_epoch_from_before_restore() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    let backup = back_up(fixture, 2);
-    commit_offset(fixture, 4);
-    restore_replica(fixture, &backup);
-    fixture.stop_node(2);
-    let rollback = fixture.image().last_rollback();
-    assert_eq!(committed_offset(fixture), (4, rollback.0 - 1));
-}
-
-#[test]
-fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    let backup = back_up(fixture, 2);
-    commit_offset(fixture, 4);
-    restore_replica(fixture, &backup);
-    fixture.disconnect(1, 2);
-    assert_eq!(committed_offset(fixture).0, 4);
-    fixture.run_for_secs(30);
-    fixture.heal();
-    assert_eq!(committed_offset(fixture).0, 1);
 }
 
 #[test]
@@ -576,4 +479,38 @@ fn restored_setting_causes_no_unclean_election() {
     fixture.start_node(0);
     fixture.run_for_secs(60);
     assert_recovers_with(fixture, &[0, 1]);
+}
+
+#[test]
+fn outdated_directories_wait_for_current_ones_or_declaration() {
+    for (setup, is_declared) in setups().zip([false, true, true, false]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        let stop_and_copy = |fixture: &mut Fixture| {
+            REPLICAS.map(|member| {
+                fixture.stop_node(member);
+                fixture.disk(member).copy()
+            })
+        };
+        let old = stop_and_copy(fixture);
+        recover(fixture);
+        write(fixture, 1);
+        let current = stop_and_copy(fixture);
+        REPLICAS
+            .into_iter()
+            .for_each(|it| fixture.disk(it).restore(&old[it - 1]));
+        for _ in 0..2 {
+            fixture.start_nodes();
+            fixture.run_for_secs(30);
+            assert_eq!(leader(fixture), None);
+            assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+            stop_and_copy(fixture);
+        }
+        for member in REPLICAS {
+            match is_declared {
+                true => fixture.declare_restore(member),
+                false => fixture.disk(member).restore(&current[member - 1]),
+            }
+        }
+        assert_recovers_with(fixture, if is_declared { &[0] } else { &[0, 1] });
+    }
 }

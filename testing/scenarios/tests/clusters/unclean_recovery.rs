@@ -164,6 +164,7 @@ fn newest_log_wins_when_replicas_are_restored_from_different_backups() {
         for (node, (copy, _)) in backups.iter().enumerate() {
             fixture.cluster.crash(node, Crash::Process);
             fixture.disk(node).restore(copy);
+            fixture.declare_restore(node);
         }
         fixture.run_for_secs(20);
         fixture.start_node(2);

@@ -17,7 +17,7 @@ use metadata::{
 };
 use settings::{BrokerConfig, EffectiveGroupConfig};
 use twox_hash::XxHash3_64;
-use types::{TopicId, TopicName};
+use types::{Timestamp, TopicId, TopicName};
 
 /// The first byte of a topic's hash input.
 const TOPIC_HASH_VERSION: u8 = 0;
@@ -126,6 +126,13 @@ impl ClusterView for ClusterSnapshot {
 
     fn may_lack_topics(&self) -> bool {
         self.image.has_unaccepted_rollback()
+    }
+
+    fn retention_start_min(&self) -> Timestamp {
+        match self.image.has_unaccepted_rollback() {
+            true => Timestamp(i64::MAX),
+            false => self.image.last_rollback_time(),
+        }
     }
 
     fn share_state_elections(&self) -> (TopicId, i64) {

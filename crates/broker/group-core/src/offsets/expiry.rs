@@ -93,8 +93,9 @@ impl Groups {
     ) -> bool {
         let retention = self.settings.offsets_retention;
         let retention_ms = i64::try_from(retention.as_millis()).unwrap_or(i64::MAX);
+        let start_min = self.cluster.retention_start_min();
         let has_expired = |offset: &CommittedOffset| {
-            let since = retention_start(offset.commit_timestamp);
+            let since = retention_start(offset.commit_timestamp).max(start_min);
             let retained = now.0.saturating_sub(since.0) < retention_ms;
             offset
                 .expire_timestamp

@@ -52,7 +52,10 @@ impl Replicas {
         let is_outdated_backup = state.completeness
             == Completeness::Differs(CopyReason::MissedDeletions)
             && (state.log.has_lost_files()
-                || self.shared.image.load().restored_brokers().contains(&id));
+                || state
+                    .log
+                    .newest_timestamp()
+                    .is_ok_and(|it| it < Some(self.shared.image.load().restore_time(id))));
         match state.completeness {
             // Keep this log: it may be the only intact one if the leader has corrupt records.
             Completeness::Differs(

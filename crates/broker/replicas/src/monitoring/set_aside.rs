@@ -7,6 +7,9 @@ use types::LeaderEpoch;
 
 use crate::Replicas;
 
+const OUTDATED_DIRECTORY: &str = "the broker has started with an older copy of its log directory \
+    than in its previous run";
+
 impl Replicas {
     /// Returns a line `PARTITION KIND DESCRIPTION` for each stray and missing log of a topic.
     pub fn describe_strays(&self, topic: &Topic) -> Vec<String> {
@@ -21,8 +24,20 @@ impl Replicas {
             let (kind, warning) = hosted.lock_unless_stalled()?.origin_warning()?;
             Some(format!("{index} {kind} {warning}"))
         });
+        let (image, id) = (self.shared.image.load(), self.shared.id);
+        let is_outdated = image.outdated_brokers().contains_key(&id);
+        let outdated = topic
+            .partitions
+            .iter()
+            .filter(|(_, it)| {
+                let was_elected_alone = it.replicas.len() == 1 && it.last_unclean_epoch.is_some();
+                is_outdated
+                    && it.replicas.contains(&id)
+                    && (it.has_no_complete_replica() || was_elected_alone)
+            })
+            .map(|(index, _)| format!("{index} set_aside_outdated {OUTDATED_DIRECTORY}"));
         // An empty partition is worth a warning only if it may have moved between two backups.
-        let was_restored = self.shared.image.load().last_rollback() > LeaderEpoch(0);
+        let was_restored = image.last_rollback() > LeaderEpoch(0);
         let moved = directories
             .iter()
             .filter(|_| was_restored)
@@ -32,6 +47,7 @@ impl Replicas {
         strays
             .filter_map(|it| self.describe_stray(topic, &it))
             .chain(missing_logs)
+            .chain(outdated)
             .chain(moved)
             .collect()
     }

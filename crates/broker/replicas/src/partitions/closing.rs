@@ -1,10 +1,12 @@
 //! Closes all logs at shutdown.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use partition_log::LogDirectory;
 use types::{BrokerEpoch, Now};
 
+use super::origin::LogOrigin;
 use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 use crate::runtime::sync::{MutexGuard, Ordering};
@@ -28,14 +30,24 @@ impl Replicas {
             }
         }
         let epoch = self.shared.controllers.broker_epoch();
+        let mut unwritten = BTreeSet::new();
         for hosted in self.partitions.all() {
-            hosted.lock().record_high_watermark();
+            let state = hosted.lock();
+            state.record_high_watermark();
+            if !state.log.exists() && state.origin != LogOrigin::Substitute {
+                unwritten.insert((hosted.topic_id, hosted.name.partition));
+            }
         }
         locked(&self.directory_handles).fill(None);
         for (index, directory) in self.directories.lock().iter_mut().enumerate() {
             let Some(open) = directory.take() else {
                 continue;
             };
+            if let Some(epoch) = epoch.filter(|_| !unwritten.is_empty())
+                && let Err(error) = open.write_unwritten_logs(epoch, &unwritten)
+            {
+                tracing::warn!(%error, "cannot list the logs that were never written");
+            }
             let closed = open.write_high_watermarks().and_then(|()| {
                 if failed.contains(&index) {
                     open.write_checkpoints()

@@ -2,7 +2,7 @@
 
 use metadata::{HistoryStamp, Image, PartitionRegistration, StampCheck};
 use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
-use types::{BrokerId, DirectoryId, LeaderEpoch, Offset, Timestamp};
+use types::{BrokerId, DirectoryId, LeaderEpoch, Timestamp};
 
 use super::PartitionState;
 
@@ -39,11 +39,23 @@ impl LogOrigin {
         let is_absent = |id: DirectoryId| {
             !id.is_reserved() && directories.iter().flatten().all(|it| it.id() != id)
         };
-        if assigned.is_some_and(is_absent) && (!log.exists() || recovery.reinstated.is_some()) {
+        let (topic, index) = (
+            log.topic_id().unwrap_or_default(),
+            log.partition().partition,
+        );
+        // A directory that was offline has the list of an earlier run, so all must agree.
+        let is_missing = || {
+            !log.exists()
+                && !directories
+                    .iter()
+                    .flatten()
+                    .all(|it| it.was_unwritten(topic, index))
+        };
+        if assigned.is_some_and(is_absent) && (is_missing() || recovery.reinstated.is_some()) {
             Self::Substitute
         } else if recovery.had_other_topic && log.size_bytes() == 0 {
             Self::Recreated
-        } else if !log.exists() && is_declared_restored(directory) {
+        } else if is_declared_restored(directory) && is_missing() {
             Self::NotRestored
         } else {
             Self::Other
@@ -105,10 +117,7 @@ impl PartitionState {
     /// Returns whether a log that is being compared may lack flushed records, for which the
     /// election should wait.
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
-        // An empty replica of a tiered topic continues after the uploaded records.
-        let may_start_empty = self.log.config().tiered && self.log.log_end_offset() == Offset::ZERO
-            || self.origin == LogOrigin::Recreated;
-        self.log.was_removed() || self.log.has_lost_files() && !may_start_empty
+        self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
 }
 

@@ -9,7 +9,7 @@ use metadata::{
 };
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Offset, Timestamp};
 
-use super::restored;
+use super::restored::{self, History};
 use crate::decision::Decision;
 use crate::partitions::leadership::{BrokerTransition, update_affected_partitions};
 use crate::partitions::rollback::append_rollback_records;
@@ -123,14 +123,18 @@ pub fn decide_register_broker(
     let same_incarnation =
         existing.filter(|existing| existing.incarnation_id == request.incarnation_id);
     let is_new_incarnation = same_incarnation.is_none();
-    let (is_rolled_back, rollback) = match request.stamp.map(|it| (image.check_stamp(it), it)) {
-        Some((StampCheck::NewRollback, stamp)) => {
-            (true, Some(new_rollback(image, stamp, context.now)))
-        }
-        Some((StampCheck::RecordedRollback, _)) => (true, None),
+    let (history, rollback) = match request.stamp.map(|it| (image.check_stamp(it), it)) {
+        Some((StampCheck::NewRollback, stamp)) => (
+            History::NewRollback,
+            Some(new_rollback(image, stamp, context.now)),
+        ),
+        Some((StampCheck::RecordedRollback, _)) => (History::RecordedRollback, None),
         // A broker with another origin exits before it is unfenced.
-        Some((StampCheck::Contained | StampCheck::OtherOrigin { .. }, _)) | None => (false, None),
+        Some((StampCheck::Contained | StampCheck::OtherOrigin { .. }, _)) | None => {
+            (History::Intact, None)
+        }
     };
+    let is_rolled_back = history != History::Intact;
     let unconfirmed = context.unconfirmed_brokers;
     if !unconfirmed.is_empty()
         && (is_rolled_back || is_new_incarnation && leaves_isr_to(unconfirmed, request.id, image))
@@ -138,17 +142,12 @@ pub fn decide_register_broker(
         return Err(RegistrationError::UnconfirmedBrokers);
     }
     let registration = build_registration(request, same_incarnation, context);
-    let restored = match rollback {
-        Some(_) => Vec::from_iter(image.brokers().keys().copied().chain([request.id])),
-        None if is_rolled_back || has_outdated_files(request, existing) => vec![request.id],
-        None => Vec::new(),
-    };
-    let mut records = Vec::from_iter(restored::update_record(image, request.id, &restored));
+    let mut records = restored::update_records(image, request, history, context.now);
     let mut lost_data = is_rolled_back;
     if is_rolled_back {
         append_rollback_records(cluster, request.id, rollback, &mut records);
-        if let Some(rollback) = rollback {
-            records.extend(rollback.records(image, request.id));
+        if let Some((rollback, stamp)) = rollback.zip(request.stamp) {
+            records.extend(rollback.records(image, request.id, stamp.applied_rollback));
         } else if let Some(stamp) = request.stamp {
             let bound = image.first_producer_id_after_rollback();
             records.extend(image.restored_topic_records(request.id, stamp.declared_at, bound));
@@ -196,19 +195,6 @@ fn build_registration(
         cordoned_log_dirs: same_incarnation.and_then(|it| it.cordoned_log_dirs.clone()),
         registered_at: Offset::NONE,
     }
-}
-
-/// Returns whether a new process has other files than those that its predecessor left.
-fn has_outdated_files(
-    request: &BrokerRegistrationRequest,
-    existing: Option<&BrokerRegistration>,
-) -> bool {
-    let predecessor = existing.filter(|it| it.incarnation_id != request.incarnation_id);
-    predecessor
-        .zip(request.previous_broker_epoch)
-        .is_some_and(|(it, previous)| {
-            ![it.epoch, BrokerEpoch::NONE, BrokerEpoch::UNRECORDED].contains(&previous)
-        })
 }
 
 fn new_rollback(image: &Image, stamp: HistoryStamp, now: Timestamp) -> Rollback {

@@ -273,13 +273,20 @@ impl Comparison<'_> {
         is_early || self.awaits_other_brokers || self.are_all_logs_lost()
     }
 
-    /// Returns whether every replica has lost its whole log. The records are then likely to be on
-    /// unmounted volumes, or on brokers that restored metadata does not assign.
+    /// Returns whether every replica has lost its whole log, or has an outdated copy. The records
+    /// are then likely to be on unmounted volumes, or on brokers that restored metadata does not
+    /// assign.
     fn are_all_logs_lost(&self) -> bool {
-        self.partition.replicas.iter().all(|id| {
+        let (replicas, outdated) = (
+            &self.partition.replicas,
+            self.cluster.image.outdated_brokers(),
+        );
+        replicas.iter().all(|id| {
             let is_new = self.partition.adding_replicas.contains(id);
-            self.report(*id)
-                .is_some_and(|it| (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO)
+            replicas.len() > 1 && outdated.contains_key(id)
+                || self.report(*id).is_some_and(|it| {
+                    (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO
+                })
         })
     }
 

@@ -75,8 +75,8 @@ fn malformed_stamp_is_ignored() {
     for text in [
         "",
         "0",
-        "-1 restored 1",
-        "2147483647 restored 1",
+        "-1 restored 1 0",
+        "2147483647 restored 1 0",
         "0 a b c d e",
     ] {
         assert_eq!(HistoryStamp::parse(text), None, "{text}");

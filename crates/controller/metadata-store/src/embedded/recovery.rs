@@ -153,7 +153,7 @@ impl StoppedLog {
                 ..BrokerRegistrationChangeRecord::default()
             })
         }));
-        records.extend(rollback.records(&self.image, survivor));
+        records.extend(rollback.records(&self.image, survivor, self.image.last_rollback()));
         self.image.level().restrict_all(records)
     }
 

@@ -99,11 +99,6 @@ fn continue_with_zookeeper(config: &BrokerConfig, output: &Output) -> Result<(),
 
 /// Fails if elections may be waiting for brokers, because the acceptance ends that wait.
 fn check_no_broker_is_awaited(cluster: &mut Cluster) -> Result<(), Failure> {
-    let members = cluster.registered_brokers()?;
-    let fenced = Vec::from_iter(members.iter().filter(|it| it.fenced).map(|it| it.broker.id));
-    if fenced.is_empty() {
-        return Ok(());
-    }
     let topics = cluster.describe_topics(None)?;
     if topics
         .iter()
@@ -112,13 +107,29 @@ fn check_no_broker_is_awaited(cluster: &mut Cluster) -> Result<(), Failure> {
     {
         return Ok(());
     }
+    let members = cluster.registered_brokers()?;
+    let reports = cluster.inspect(
+        members.iter().filter(|it| !it.fenced).map(|it| &it.broker),
+        &[],
+    );
+    let is_complete = |id: &i32| matches!(reports.get(id), Some(Ok(report)) if report.directories.iter().flatten().all(|it| !it.is_offline));
+    let awaited = Vec::from_iter(
+        members
+            .iter()
+            .map(|it| it.broker.id)
+            .filter(|id| !is_complete(id)),
+    );
+    if awaited.is_empty() {
+        return Ok(());
+    }
     Err(Failure::new(
         FAILED,
         format!(
-            "brokers that are down may have the records of offline partitions: {}",
-            humanize::list(&fenced)
+            "brokers that are down or have an offline directory may have the records of offline \
+             partitions: {}",
+            humanize::list(&awaited)
         ),
-        "Start them first. If they are gone, add --accept-loss.",
+        "Start them with all their disks first. If those are gone, add --accept-loss.",
     ))
 }
 

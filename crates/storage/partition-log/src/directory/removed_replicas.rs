@@ -4,7 +4,6 @@
 //! Restored metadata can assign such a partition here again. Without the list, its missing log
 //! would look like one that was never written, and would lead.
 
-use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -12,15 +11,14 @@ use environment::Disk;
 use fail_stop::Mutex;
 use types::{PartitionIndex, TopicId};
 
-use super::{DirectoryHandle, LogDirectory, read_if_present};
+use super::partition_list::{self, Partitions};
+use super::{DirectoryHandle, LogDirectory};
 use crate::environment::DirectoryState;
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::log::PartitionLog;
 
 pub(super) const REMOVED_REPLICAS_FILE: &str = ".highwater-removed-replicas";
 const VERSION_LINE: &str = "0\n";
-
-type Partitions = BTreeSet<(TopicId, PartitionIndex)>;
 
 #[derive(Debug, Default)]
 pub(crate) struct RemovedReplicas {
@@ -35,13 +33,8 @@ pub(crate) struct RemovedReplicas {
 
 impl RemovedReplicas {
     pub(super) fn load(disk: &dyn Disk, directory: &Path) -> Result<Self, LogError> {
-        let content = read_if_present(disk, &directory.join(REMOVED_REPLICAS_FILE))?;
-        let text = String::from_utf8_lossy(content.as_deref().unwrap_or_default());
-        let lines = text.strip_prefix(VERSION_LINE).unwrap_or_default().lines();
-        let partitions = Partitions::from_iter(lines.filter_map(|line| {
-            let (topic, index) = line.split_once(' ')?;
-            Some((topic.parse().ok()?, PartitionIndex(index.parse().ok()?)))
-        }));
+        let partitions =
+            partition_list::read(disk, &directory.join(REMOVED_REPLICAS_FILE), VERSION_LINE)?;
         Ok(Self {
             latest: Mutex::new(partitions),
             ..Self::default()
@@ -80,12 +73,7 @@ impl DirectoryState {
             return Ok(());
         }
         let latest = list.latest.lock().clone();
-        let mut text = VERSION_LINE.to_owned();
-        text.extend(
-            latest
-                .iter()
-                .map(|(topic, index)| format!("{topic} {index}\n")),
-        );
+        let text = partition_list::encode(VERSION_LINE, &latest);
         let path = self.path.join(REMOVED_REPLICAS_FILE);
         let written = self
             .file_cache

@@ -14,7 +14,7 @@ use types::BrokerId;
 
 use crate::ledger::{
     REPLICAS, Setup, accept_rollback, leader, recover, set_aside, setups, start_ledger, stored,
-    try_elect_uncleanly, try_reassign, try_write, write,
+    try_reassign, try_write, write,
 };
 
 const ROUNDS: usize = 4;
@@ -191,7 +191,7 @@ impl History {
     fn maybe_force_election(&mut self, member: usize) {
         if self.fixture.is_serving(member)
             && self.one_in(3)
-            && try_elect_uncleanly(&mut self.fixture, member)
+            && self.fixture.try_elect_uncleanly(member)
         {
             println!("forced an election");
             self.put_records_at_risk();
@@ -203,7 +203,8 @@ impl History {
     }
 
     /// Frees the disks, starts all nodes and assigns all replicas. Nothing else may be necessary,
-    /// unless the logs of all replicas are gone. After a rollback, that includes former replicas.
+    /// unless the logs of all replicas are gone or outdated. After a rollback, that includes former
+    /// replicas.
     fn repair_and_check(&mut self, logs: &[Vec<u8>; 3]) {
         for member in REPLICAS {
             self.fixture.disk(member).set_free_space(1 << 30);
@@ -211,15 +212,18 @@ impl History {
         }
         self.fixture.start_nodes();
         self.fixture.wait_until("a leader", |it| {
-            let is_gone = |id: &BrokerId| logs[member_index(*id) - REPLICAS[0]].is_empty();
+            let is_gone = |id: &BrokerId| {
+                logs[member_index(*id) - REPLICAS[0]].is_empty()
+                    || it.image().outdated_brokers().contains_key(id)
+            };
             let are_all_gone = it.find_partition(TOPIC, 0).is_some_and(|partition| {
                 match it.image().has_unaccepted_rollback() {
                     true => logs.iter().all(Vec::is_empty),
                     false => partition.replicas.iter().all(is_gone),
                 }
             });
-            if are_all_gone && it.is_serving(1) {
-                try_elect_uncleanly(it, 1);
+            if are_all_gone && REPLICAS.iter().all(|member| it.is_serving(*member)) {
+                it.try_elect_uncleanly(1);
             }
             leader(it).is_some()
         });

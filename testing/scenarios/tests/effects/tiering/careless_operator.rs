@@ -172,6 +172,9 @@ impl History {
                 disk.remove_dir_all(directory.as_ref()).expect("removed");
             }
         }
+        self.fixture.start_nodes();
+        self.fixture.run_for_secs(20);
+        self.fixture.try_elect_uncleanly(leader);
     }
 
     fn stop(&mut self, member: usize) {

@@ -50,6 +50,8 @@ fn empty_replicas_continue_after_uploaded_records() {
         for (replicas, has_elr) in [(1, true), (1, false), (3, true), (2, false)] {
             let fixture = &mut start_with_replicas(store, replicas, has_elr);
             replace_disks(fixture);
+            // Several replicas wait for their volumes, which may have further records.
+            assert_eq!(fixture.try_elect_uncleanly(0), replicas > 1);
             assert_continues_at(fixture, 5);
         }
     }

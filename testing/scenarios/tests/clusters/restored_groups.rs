@@ -1,0 +1,144 @@
+//! Groups neither skip records nor lose their offsets after a restore.
+
+use environment_sim::DiskCopy;
+use protocol::messages::offset_fetch::OffsetFetchRequest;
+use scenarios::{Fixture, GROUP, TOPIC, offset_commit_request};
+
+use crate::ledger::{Setup, accept_rollback, recover, setups, start_ledger, write};
+use crate::restores::{back_up, restore};
+
+fn commit_offset(fixture: &mut Fixture, offset: i64) {
+    let request = offset_commit_request(GROUP, TOPIC, offset);
+    fixture.wait_until("a commit", |it| {
+        it.send_to(1, 8, &request).topics[0].partitions[0].error_code == 0
+    });
+}
+
+fn all_offsets_request() -> OffsetFetchRequest {
+    OffsetFetchRequest {
+        group_id: GROUP.into(),
+        topics: None,
+        ..OffsetFetchRequest::default()
+    }
+}
+
+/// Returns the group's offset and its leader epoch.
+fn committed_offset(fixture: &mut Fixture) -> (i64, i32) {
+    let mut topics = Vec::new();
+    fixture.wait_until("the offsets", |it| {
+        topics = it.send_to(1, 7, &all_offsets_request()).topics;
+        !topics.is_empty()
+    });
+    let partition = &topics[0].partitions[0];
+    (partition.committed_offset, partition.committed_leader_epoch)
+}
+
+/// Starts a cluster whose group coordinator is on member 1, and whose only replica is on member 2.
+fn start_with_group(setup: Setup) -> Fixture {
+    let mut fixture = start_ledger(1, setup, "");
+    fixture.create_assigned_topic("__consumer_offsets", &[&[2]], &[]);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(2);
+    fixture
+}
+
+/// Restores member 2 while the other nodes keep running, and writes five records.
+fn restore_replica(fixture: &mut Fixture, backup: &DiskCopy) {
+    fixture.stop_node(2);
+    fixture.disk(2).restore(backup);
+    fixture.declare_restore(2);
+    recover(fixture);
+    (0..5).for_each(|_| write(fixture, 2));
+}
+
+#[test]
+fn group_resumes_at_first_record_that_was_written_after_restore() {
+    for setup in setups().step_by(2) {
+        let fixture = &mut start_with_group(setup);
+        let backup = back_up(fixture, 2);
+        (0..3).for_each(|_| write(fixture, 1));
+        commit_offset(fixture, 4);
+        restore_replica(fixture, &backup);
+        let backup = back_up(fixture, 2);
+        restore_replica(fixture, &backup);
+        assert_eq!(committed_offset(fixture).0, 1);
+        commit_offset(fixture, 9);
+        assert_eq!(committed_offset(fixture).0, 9);
+    }
+}
+
+#[test]
+fn group_follows_second_restore_from_older_backup() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backups = [(); 2].map(|()| {
+        let backup = back_up(fixture, 2);
+        write(fixture, 1);
+        backup
+    });
+    commit_offset(fixture, 3);
+    for (backup, end) in [(&backups[1], 2), (&backups[0], 1)] {
+        restore_replica(fixture, backup);
+        assert_eq!(committed_offset(fixture).0, end);
+    }
+    assert_eq!(fixture.image().recent_rollbacks().len(), 2);
+}
+
+#[test]
+fn offset_of_offline_partition_has_epoch_from_before_restore() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backup = back_up(fixture, 2);
+    commit_offset(fixture, 4);
+    restore_replica(fixture, &backup);
+    fixture.stop_node(2);
+    let rollback = fixture.image().last_rollback();
+    assert_eq!(committed_offset(fixture), (4, rollback.0 - 1));
+}
+
+#[test]
+fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backup = back_up(fixture, 2);
+    commit_offset(fixture, 4);
+    restore_replica(fixture, &backup);
+    fixture.disconnect(1, 2);
+    assert_eq!(committed_offset(fixture).0, 4);
+    fixture.run_for_secs(30);
+    fixture.heal();
+    assert_eq!(committed_offset(fixture).0, 1);
+}
+
+#[test]
+fn group_follows_restore_that_metadata_has_lost() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    let backup = back_up(fixture, 2);
+    commit_offset(fixture, 4);
+    let metadata = fixture.disk(0).copy();
+    restore_replica(fixture, &backup);
+    restore(fixture, &[metadata]);
+    recover(fixture);
+    assert_eq!(committed_offset(fixture).0, 1);
+}
+
+#[test]
+fn retention_of_offsets_starts_again_after_restore() {
+    let fixture = &mut start_with_group(setups().next().unwrap());
+    commit_offset(fixture, 1);
+    restore(fixture, &[]);
+    fixture.run_for_secs(120);
+    fixture.cluster.configure(
+        1,
+        "offsets.retention.minutes=1\noffsets.retention.check.interval.ms=1000",
+    );
+    fixture.declare_restore(1);
+    recover(fixture);
+    accept_rollback(fixture);
+    fixture.run_for_secs(10);
+    assert_eq!(committed_offset(fixture).0, 1);
+    fixture.run_for_secs(60);
+    assert!(
+        fixture
+            .send_to(1, 7, &all_offsets_request())
+            .topics
+            .is_empty()
+    );
+}
