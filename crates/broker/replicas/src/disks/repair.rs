@@ -98,10 +98,8 @@ impl Replicas {
     }
 
     /// Starts to repair a corrupt or incomplete replica, unless a repair is already in progress.
+    /// The replica may have become complete by now, but only a repair lets it lead again.
     pub fn schedule_repair(&self, cx: &mut Context<'_>, hosted: &Arc<HostedPartition>) {
-        if !hosted.needs_repair() {
-            return;
-        }
         let key = (hosted.topic_id, hosted.name.partition);
         let repair_state = RepairState {
             hosted: Arc::clone(hosted),

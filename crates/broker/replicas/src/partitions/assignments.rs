@@ -115,10 +115,11 @@ impl Replicas {
             false
         });
         let epoch_ahead = hosted.check_epoch_ahead(self.shared.id, after);
-        self.check_directory(&hosted, after);
+        // A fetch can complete the log at any time. In this order, every block has its repair.
         if hosted.needs_repair() {
             cx.effects.repairs.push(Arc::clone(&hosted));
         }
+        self.check_directory(&hosted, after);
         hosted.lock().may_complete_reassignment =
             !after.removing_replicas.is_empty() && !after.in_sync.contains(&self.shared.id);
         let assignment = to_assignment(after, must_yield || epoch_ahead.is_some());
