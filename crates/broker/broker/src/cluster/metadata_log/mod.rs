@@ -4,6 +4,7 @@
 //! If the controller no longer has the next records, the fetcher downloads a snapshot in chunks and
 //! reports the difference from the current image.
 
+mod lower_epoch;
 mod publishing;
 mod wire;
 
@@ -27,6 +28,7 @@ use replicas::runtime::sync::Mutex;
 use replicas::{Replicas, locked};
 use types::{BrokerId, ControllerEpoch, IncarnationId, Instant, Offset, TopicId};
 
+use self::lower_epoch::LowerEpochTimer;
 use self::wire::{FetchPosition, metadata_fetch_request, snapshot_request};
 use super::controller_address_setting;
 
@@ -75,6 +77,7 @@ struct State {
     /// detected.
     requests_sent: u64,
     backoff_until: Instant,
+    lower_epoch: LowerEpochTimer,
     snapshot: Option<SnapshotDownload>,
     /// Whether a request has failed since the last successful response. A response counts as
     /// successful if it made progress or had no new records.
@@ -133,6 +136,7 @@ impl MetadataFetcher {
             in_flight: None,
             requests_sent: 0,
             backoff_until: Instant(0),
+            lower_epoch: LowerEpochTimer::default(),
             snapshot: None,
             is_stalled: false,
             is_caught_up: false,
@@ -312,6 +316,9 @@ impl MetadataFetcher {
             self.shared.controllers.note_not_active(controller, None);
             return self.back_off(cx);
         };
+        if self.is_restored_leader(cx.now.instant, controller, &partition) {
+            return exit_after_rollback(&self.shared, controller, cx.out);
+        }
         let is_new_epoch = self.update_controller(controller, &partition);
         if ErrorCode::from_code(partition.error_code) != Some(ErrorCode::None) {
             // The response revealed a newer controller epoch, so retry immediately.
@@ -336,15 +343,7 @@ impl MetadataFetcher {
             };
             locked(&self.state).snapshot = Some(snapshot);
         } else if partition.diverging_epoch.epoch >= 0 {
-            // Running replicas cannot return to earlier epochs. After a restart, the registration
-            // reveals the rollback.
-            return cx.out.push(Output::Exit(format!(
-                "controller {controller} lacks metadata changes that broker {} has applied. If \
-                 it was restored deliberately, start the broker again. Otherwise check that {} \
-                 names the controllers of this cluster",
-                self.shared.id,
-                controller_address_setting(&self.shared.config)
-            )));
+            return exit_after_rollback(&self.shared, controller, cx.out);
         } else if let Some(records) = partition.records
             && let Err(reason) =
                 self.apply_records(listener, cx, records.into_bytes().unwrap_or_default())
@@ -478,6 +477,18 @@ impl MetadataFetcher {
                 .collect(),
         )
     }
+}
+
+/// Running replicas cannot return to earlier epochs. After a restart, the registration reveals the
+/// rollback.
+fn exit_after_rollback(shared: &Shared, controller: BrokerId, out: &mut Vec<Output>) {
+    out.push(Output::Exit(format!(
+        "controller {controller} lacks metadata changes that broker {} has applied. If it was \
+         restored deliberately, start the broker again. Otherwise check that {} names the \
+         controllers of this cluster",
+        shared.id,
+        controller_address_setting(&shared.config)
+    )));
 }
 
 fn exit_with_metadata_error(shared: &Shared, reason: &str, out: &mut Vec<Output>) {
