@@ -13,7 +13,7 @@ const REQUEST_FIELDS: [(&str, &str, &str); 7] = [
     ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
     (
         "broker_registration",
-        "  HistoryStamp string 0+ tag=18519@0+\n",
+        "  HistoryStamp string 0+ tag=18519@0+\n  DirectoryEpochs []int64 0+ tag=18520@0+\n",
         END_OF_REQUEST,
     ),
     (

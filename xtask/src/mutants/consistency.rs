@@ -133,10 +133,10 @@ pub(super) const CONSISTENCY: &[Mutant] = &[
         name: "a restart on a remounted volume counts as warm",
         edits: &[edit(
             "storage/partition-log/src/directory/restart.rs",
-            "let epoch = find_property(marker, \"broker.epoch\")",
+            "match parse_running_epoch(marker)",
             "let same_boot = same_boot || MUTATED && boot.zip(find_property(marker, \
              \"boot.id\")).is_some_and(|(now, then)| now.split(' ').next() == then.split(' \
-             ').next());\nlet epoch = find_property(marker, \"broker.epoch\")",
+             ').next());\nmatch parse_running_epoch(marker)",
         )],
     },
 ];

@@ -317,8 +317,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: outdated directories lead",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "outdated.contains_key(id)",
-                "outdated.contains_key(id) && !MUTATED",
+                "outdated.contains(id)",
+                "outdated.contains(id) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -331,8 +331,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a current directory stays outdated",
             edits: &[edit(
                 "controller/controller-core/src/brokers/restored.rs",
-                "== Some(&previous)",
-                "== Some(&previous) && !MUTATED",
+                "oldest == before",
+                "oldest == before && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -359,8 +359,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a lost rollback limits no group",
             edits: &[edit(
                 "formats/metadata/src/rollback.rs",
-                "previous > image.last_rollback()",
-                "previous > image.last_rollback() && !MUTATED",
+                "it.number != number",
+                "it.number != number && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -393,7 +393,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         }],
         Finder::Test {
             target: "effects",
-            name: "deletion_record_for_existing",
+            name: "second_deletion_is_delayed",
         },
     ),
     (
@@ -422,6 +422,90 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "decisions",
             name: "until_target_may_lead",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a lagging replica ends the wait",
+            edits: &[edit(
+                "controller/controller-core/src/partitions/recovery.rs",
+                "outdated.contains(&id)",
+                "outdated.contains(&id) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "outdated_directories_wait",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: former disks count as offline",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/restored.rs",
+                "| has_other_disks",
+                "| has_other_disks && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "replaced_disks_lead_only",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: an outdated last copy is not reported",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "origin == LogOrigin::Other",
+                "origin == LogOrigin::Other && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "outdated_last_copy",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a broker ignores a lower epoch",
+            edits: &[edit(
+                "broker/broker/src/cluster/metadata_log/mod.rs",
+                "if self.is_restored_leader(",
+                "if !MUTATED && self.is_restored_leader(",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "has_lower_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: an empty controller registers brokers",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/register.rs",
+                "Some((StampCheck::OtherOrigin",
+                "Some(_) if MUTATED => (History::Intact, None), Some((StampCheck::OtherOrigin",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "with_empty_controller",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "restore: a complete replica stays blocked",
+            edits: &[edit(
+                "broker/replicas/src/disks/repair.rs",
+                "let repair_state = RepairState {",
+                "if MUTATED && !hosted.needs_repair() { return; } let repair_state = RepairState {",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "before_their_repair",
         },
     ),
 ];

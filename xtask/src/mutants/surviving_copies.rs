@@ -51,8 +51,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a restart hides a restore",
             edits: &[edit(
                 "controller/controller-core/src/brokers/restored.rs",
-                ".any(has_led)",
-                ".any(has_led) && !MUTATED",
+                "!= id || is_awaited_leader(image, id)",
+                "!= id || is_awaited_leader(image, id) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -65,8 +65,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a clean restart counts as a restore",
             edits: &[edit(
                 "controller/controller-core/src/brokers/restored.rs",
-                "![it.epoch, BrokerEpoch::NONE,",
-                "MUTATED || ![it.epoch, BrokerEpoch::NONE,",
+                "previous != BrokerEpoch::NONE",
+                "previous != BrokerEpoch::NONE || MUTATED",
             )],
         }],
         Finder::Test {

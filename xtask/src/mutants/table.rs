@@ -131,8 +131,8 @@ pub(super) const MUTANTS: &[Mutant] = &[
             ),
             edit(
                 "storage/partition-log/src/directory/restart.rs",
-                "Some(epoch) if same_boot => Restart::Warm {",
-                "Some(epoch) if same_boot || MUTATED => Restart::Warm {",
+                "Some(broker_epoch) if same_boot => Restart::Warm {",
+                "Some(broker_epoch) if same_boot || MUTATED => Restart::Warm {",
             ),
         ],
     },

@@ -20,6 +20,7 @@ impl ToErrorCode for RegistrationError {
                 ErrorCode::DuplicateBrokerRegistration
             }
             Self::NoDirectories
+            | Self::OtherOrigin
             | Self::ReservedDirectory(_)
             | Self::DuplicateDirectory(_)
             | Self::DirectoryOfAnotherBroker(..) => ErrorCode::InvalidRegistration,

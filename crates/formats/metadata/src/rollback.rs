@@ -98,18 +98,8 @@ impl Rollback {
             ..ProducerIdsRecord::default()
         };
         let mut recent = image.recent_rollbacks();
-        if previous > image.last_rollback() {
-            // Its number is at least the second in which it happened.
-            let time = Timestamp((EPOCH_CLOCK_START + i64::from(previous.0) + 1) * 1_000);
-            recent.push(Self {
-                number: previous,
-                time: time.min(self.time),
-                declared_at: Timestamp::NONE,
-            });
-        }
-        recent.drain(..recent.len().saturating_sub(ROLLBACKS_KEPT - 1));
         recent.push(self);
-        let recent = Vec::from_iter(recent.iter().map(Self::encode));
+        insert_lost(&mut recent, previous);
         let topics =
             image.restored_topic_records(broker, self.declared_at, ProducerId(next_producer_id));
         let last = [
@@ -119,13 +109,48 @@ impl Rollback {
             ConfigResource::internal().record(PRODUCER_ID_KEY, Some(next_producer_id.to_string())),
             ConfigResource::all_brokers()
                 .record(UNACCEPTED_ROLLBACK, Some(self.time.0.to_string())),
-            ConfigResource::internal().record(RECENT_KEY, Some(recent.join(" "))),
+            recent_record(&recent),
         ];
         topics.into_iter().chain(last).collect()
     }
 }
 
+/// Adds a rollback that precedes a listed one, unless it is listed. Returns whether it was added.
+fn insert_lost(recent: &mut Vec<Rollback>, number: LeaderEpoch) -> bool {
+    let index = recent.partition_point(|it| it.number < number);
+    let Some(next) = recent
+        .get(index)
+        .filter(|it| it.number != number && number > LeaderEpoch(0))
+    else {
+        return false;
+    };
+    // Its number is at least the second in which it happened.
+    let time = Timestamp((EPOCH_CLOCK_START + i64::from(number.0) + 1) * 1_000).min(next.time);
+    recent.insert(
+        index,
+        Rollback {
+            number,
+            time,
+            declared_at: Timestamp::NONE,
+        },
+    );
+    true
+}
+
+fn recent_record(rollbacks: &[Rollback]) -> Record {
+    let kept = &rollbacks[rollbacks.len().saturating_sub(ROLLBACKS_KEPT)..];
+    let entries = Vec::from_iter(kept.iter().map(Rollback::encode));
+    ConfigResource::internal().record(RECENT_KEY, Some(entries.join(" ")))
+}
+
 impl Image {
+    /// Returns the record that lists an earlier rollback, if a restore has lost it.
+    #[must_use]
+    pub fn lost_rollback_record(&self, number: LeaderEpoch) -> Option<Record> {
+        let mut recent = self.recent_rollbacks();
+        insert_lost(&mut recent, number).then(|| recent_record(&recent))
+    }
+
     /// Returns the records that keep producer IDs below `bound` from committing in the topics that
     /// the restore of `broker` may have affected. Every transaction uses [`TRANSACTION_STATE`], so
     /// that stands for all topics.

@@ -208,8 +208,8 @@ fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
     let empty = [data.path().join("2")];
     fs::create_dir(&empty[0]).unwrap();
     node::declare_restore(&environment_os::OsDisk, &empty, types::Timestamp(1)).unwrap();
-    let second = format!("node.id=2\nprocess.roles=broker\n{common}");
-    let second = wait_until_ready(spawn_node(&second, &empty[0]));
+    let settings = format!("node.id=2\nprocess.roles=broker\n{common}");
+    let second = wait_until_ready(spawn_node(&settings, &empty[0]));
     assert_eq!(
         run(
             &second,
@@ -221,11 +221,22 @@ fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
     );
     second.stop(Signal::TERM);
     run_until_output_contains(&first, "cluster describe", "fenced");
-    let (code, text) = run(&first, "cluster accept-history", "");
-    assert!(
-        code != 0 && text.contains("offline partitions: 2"),
-        "{text}"
-    );
+    let assert_rejected = || {
+        let (code, text) = run(&first, "cluster accept-history", "");
+        assert!(
+            code != 0 && text.contains("offline partitions: 2"),
+            "{text}"
+        );
+    };
+    assert_rejected();
+
+    // The broker returns, but its directory is offline.
+    fs::remove_dir_all(&empty[0]).unwrap();
+    fs::write(&empty[0], "").unwrap();
+    let directories = format!("{0},{0}-new", empty[0].display());
+    let _second = wait_until_ready(spawn_node(&settings, directories.as_ref()));
+    run_until_output_contains(&first, "cluster health", "offline: log directory");
+    assert_rejected();
     let (_, text) = run(&first, "cluster accept-history --accept-loss", "");
     assert!(text.contains("accepted the rollback"), "{text}");
 }

@@ -24,6 +24,7 @@ mod unwritten_logs;
 
 use std::fmt;
 use std::path::Path;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use environment::{Disk, Entropy};
@@ -68,6 +69,9 @@ pub struct LogDirectory {
     environment: Arc<DirectoryState>,
     directory_id: DirectoryId,
     restart: Restart,
+    last_run_epoch: BrokerEpoch,
+    /// The broker epoch in the running marker.
+    marked_epoch: AtomicI64,
     pending_registration: Option<String>,
     listed_directories: Vec<ListedDirectory>,
     expected_ends: ExpectedEndOffsets,
@@ -90,6 +94,14 @@ impl fmt::Debug for LogDirectory {
 
 const LOCK_FILE: &str = ".lock";
 
+/// Returns the partition directories among `entries`, sorted by partition.
+fn list_partition_directories(entries: &[environment::Entry]) -> Vec<ListedDirectory> {
+    let directories = entries.iter().filter(|entry| entry.is_dir);
+    let mut listed = Vec::from_iter(directories.filter_map(parse_listed_directory));
+    listed.sort_by(|left, right| left.partition.cmp(&right.partition));
+    listed
+}
+
 impl LogDirectory {
     /// Locks the directory, formats it if it is new, and determines how the previous run ended.
     ///
@@ -110,12 +122,7 @@ impl LogDirectory {
         let entries = disk
             .list(path)
             .context(|| format!("listing {}", path.display()))?;
-        let mut listed: Vec<_> = entries
-            .iter()
-            .filter(|entry| entry.is_dir)
-            .filter_map(parse_listed_directory)
-            .collect();
-        listed.sort_by(|left, right| left.partition.cmp(&right.partition));
+        let listed = list_partition_directories(&entries);
 
         let identity =
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
@@ -125,6 +132,7 @@ impl LogDirectory {
             false => Restart::detect(&*disk, path, boot.as_deref())?,
         };
         warnings.extend((restart == Restart::Replaced).then(|| replaced_files_warning(path)));
+        let last_run_epoch = restart::read_last_epoch(&*disk, path)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -165,6 +173,8 @@ impl LogDirectory {
             environment: Arc::new(environment),
             directory_id,
             restart,
+            last_run_epoch,
+            marked_epoch: AtomicI64::new(restart.broker_epoch().0),
             pending_registration: registration,
             listed_directories: listed,
             expected_ends,
@@ -215,6 +225,12 @@ impl LogDirectory {
         &self.warnings
     }
 
+    /// Returns the broker epoch of the previous run even if it has lost data, or a placeholder.
+    #[must_use]
+    pub fn last_run_epoch(&self) -> BrokerEpoch {
+        self.last_run_epoch
+    }
+
     /// Stores the current broker epoch, which the broker reports after a warm restart.
     ///
     /// Call this again after opening the logs. After an unclean shutdown, the running marker allows
@@ -223,6 +239,12 @@ impl LogDirectory {
         let is_unclean = self.restart.may_have_lost_writes() && !self.are_all_logs_recovered();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
         let written = restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch);
+        if self.marked_epoch.swap(broker_epoch.0, Ordering::SeqCst) != broker_epoch.0
+            && written.is_err()
+        {
+            // The earlier epoch would make the directory look like an old copy.
+            restart::remove_running_marker(self.disk(), self.path());
+        }
         pending_registration::remove(self.disk(), self.path());
         written
     }
@@ -463,9 +485,9 @@ impl LogDirectory {
         let clean =
             (was_clean || self.are_all_logs_recovered()) && !self.environment.has_open_logs();
         if clean {
-            // If the broker never registered in this run, keep the previous epoch.
+            // If the broker is not registered, keep its last epoch.
             let epoch = match broker_epoch {
-                BrokerEpoch::NONE => self.restart.broker_epoch(),
+                BrokerEpoch::NONE => BrokerEpoch(self.marked_epoch.load(Ordering::SeqCst)),
                 epoch => epoch,
             };
             restart::write_clean_shutdown_marker(self.disk(), self.path(), epoch)?;

@@ -369,7 +369,12 @@ impl PartitionLog {
             Some(checkpointed_end) if self.snapshots_confirm_end(checkpointed_end) => {
                 Ok(checkpointed_end)
             }
-            _ => self.find_log_end().map(|end| end.max(corrupt_end)),
+            _ => {
+                let end = self.find_log_end();
+                // An idle log keeps no file open.
+                self.release_files();
+                end.map(|end| end.max(corrupt_end))
+            }
         };
         self.log_end = match (actual_end, checkpointed_end) {
             (Ok(end), Some(checkpointed_end)) if end != checkpointed_end => return Ok(false),
@@ -433,9 +438,8 @@ impl PartitionLog {
                 .read_at(position, segment.base, end)?
                 .map_err(|invalid| {
                     LogError::Inconsistent(format!(
-                        "{} at byte {} of {}, although the log was closed cleanly: delete the file \
-                     .kafka_cleanshutdown from the log directory and start again, so that the log \
-                     is recovered",
+                        "{} at byte {} of {}, although the log was closed cleanly: to recover it, \
+                         stop the broker and delete .kafka_cleanshutdown from the log directory",
                         invalid.reason,
                         invalid.position,
                         self.segment_name(index)
@@ -464,8 +468,8 @@ impl PartitionLog {
             if end != self.log_end {
                 return Err(LogError::Inconsistent(format!(
                     "{} ends at offset {end}, but its checkpoint says {}: older files were \
-                     restored. Delete the file .kafka_cleanshutdown from the log directory and \
-                     start again, so that the log is recovered",
+                     restored. To recover the log, stop the broker and delete .kafka_cleanshutdown \
+                     from the log directory",
                     self.path().display(),
                     self.log_end
                 )));

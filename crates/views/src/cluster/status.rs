@@ -344,7 +344,11 @@ fn replica_findings(broker: i32, problems: &[ReplicaProblem]) -> Vec<String> {
     }
     let mut findings = Vec::new();
     for (kind, problems) in by_kind {
-        let label = kind.replace('_', " ");
+        let label = match kind {
+            "set_aside_backup" => "in no backup".to_owned(),
+            "set_aside_outdated" => "outdated".to_owned(),
+            _ => kind.replace('_', " "),
+        };
         for problem in problems.iter().take(REPLICAS_LISTED_MAX) {
             let (partition, description) = (&problem.partition, &problem.description);
             findings.push(format!(

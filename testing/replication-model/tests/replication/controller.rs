@@ -125,6 +125,7 @@ impl Controller {
             endpoints: Vec::new(),
             features: decisions::supported_features(),
             log_dirs: vec![Uuid::from_u128(1_000 + id.0 as u128)],
+            directory_epochs: Vec::new(),
             previous_broker_epoch: Some(BrokerEpoch(if has_lost_data { -1 } else { previous })),
             stamp: None,
         };

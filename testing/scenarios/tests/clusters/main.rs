@@ -39,6 +39,7 @@ mod node_user;
 mod old_formats;
 mod one_broker;
 mod one_partition;
+mod outdated_directories;
 mod producing;
 mod removed_replicas;
 mod replaced_disks;

@@ -237,7 +237,7 @@ fn partition_stays_offline_while_all_brokers_omit_its_directory() {
 #[test]
 fn unwritten_partition_leads_after_its_disks_are_removed() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
-    for directories in ["/data,/data2", "/data"] {
+    for directories in ["/data,/data2", "/data,/data3"] {
         for member in REPLICAS {
             fixture.stop_node(member);
             fixture
@@ -250,5 +250,24 @@ fn unwritten_partition_leads_after_its_disks_are_removed() {
         }
         fixture.run_for_secs(20);
         assert_eq!(fixture.partition("idle", 0).in_sync.len(), 3);
+    }
+}
+
+#[test]
+fn replicas_that_catch_up_before_their_repair_may_lead() {
+    for (seed, flush_ms) in (1..).zip([0, 1, 5, 20]) {
+        let fixture = &mut start_ledger(seed, setups().next().unwrap(), "");
+        fixture.create_assigned_topic("idle", &[&[2, 3][..]; 20], &[("min.insync.replicas", "1")]);
+        fixture.run_for_secs(6);
+        fixture.stop_node(2);
+        fixture.stop_node(1);
+        fixture.disk(2).wipe();
+        for member in [2, 1] {
+            fixture.start_node(member);
+            fixture.delay_flushes(2, Duration::from_millis(flush_ms));
+            fixture.run_for_secs(15);
+        }
+        fixture.stop_node(1);
+        assert!((0..20).all(|index| fixture.partition("idle", index).has_leader()));
     }
 }

@@ -109,14 +109,24 @@ fn group_waits_for_its_limit_again_after_leader_was_unreachable() {
 
 #[test]
 fn group_follows_restore_that_metadata_has_lost() {
-    let fixture = &mut start_with_group(setups().next().unwrap());
-    let backup = back_up(fixture, 2);
-    commit_offset(fixture, 4);
-    let metadata = fixture.disk(0).copy();
-    restore_replica(fixture, &backup);
-    restore(fixture, &[metadata]);
-    recover(fixture);
-    assert_eq!(committed_offset(fixture).0, 1);
+    for is_first_broker_old in [false, true] {
+        let fixture = &mut start_with_group(setups().next().unwrap());
+        let backup = back_up(fixture, 2);
+        commit_offset(fixture, 4);
+        let [metadata, broker] = [0, 3].map(|it| fixture.disk(it).copy());
+        restore_replica(fixture, &backup);
+        restore(fixture, &[metadata]);
+        if is_first_broker_old {
+            // The number of a rollback is up to 1,000 s ahead of the clock.
+            fixture.run_for_secs(2_000);
+            fixture.disk(3).restore(&broker);
+            fixture.declare_restore(3);
+            [0, 3].into_iter().for_each(|it| fixture.start_node(it));
+            fixture.run_for_secs(30);
+        }
+        recover(fixture);
+        assert_eq!(committed_offset(fixture).0, 1);
+    }
 }
 
 #[test]

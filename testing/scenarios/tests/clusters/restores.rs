@@ -482,35 +482,18 @@ fn restored_setting_causes_no_unclean_election() {
 }
 
 #[test]
-fn outdated_directories_wait_for_current_ones_or_declaration() {
-    for (setup, is_declared) in setups().zip([false, true, true, false]) {
-        let fixture = &mut start_ledger(1, setup, "");
-        let stop_and_copy = |fixture: &mut Fixture| {
-            REPLICAS.map(|member| {
-                fixture.stop_node(member);
-                fixture.disk(member).copy()
-            })
-        };
-        let old = stop_and_copy(fixture);
-        recover(fixture);
-        write(fixture, 1);
-        let current = stop_and_copy(fixture);
-        REPLICAS
-            .into_iter()
-            .for_each(|it| fixture.disk(it).restore(&old[it - 1]));
-        for _ in 0..2 {
-            fixture.start_nodes();
-            fixture.run_for_secs(30);
-            assert_eq!(leader(fixture), None);
-            assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
-            stop_and_copy(fixture);
-        }
-        for member in REPLICAS {
-            match is_declared {
-                true => fixture.declare_restore(member),
-                false => fixture.disk(member).restore(&current[member - 1]),
-            }
-        }
-        assert_recovers_with(fixture, if is_declared { &[0] } else { &[0, 1] });
+fn running_brokers_exit_when_controller_has_lower_epoch() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let backup = fixture.disk(0).copy();
+    for _ in 0..4 {
+        back_up(fixture, 0);
     }
+    fixture.stop_node(0);
+    fixture.disk(0).restore(&backup);
+    fixture.start_node(0);
+    fixture.wait_until("the exits", |it| {
+        REPLICAS
+            .iter()
+            .all(|member| it.exit_reason(*member).is_some())
+    });
 }

@@ -1,14 +1,14 @@
 //! Describes records that a partition lacks, but that may still exist on this broker's machine.
 //! `highwater cluster health` prints these lines as warnings.
 
+use std::collections::BTreeSet;
+
 use metadata::Topic;
 use partition_log::{Stray, TailCause};
 use types::LeaderEpoch;
 
 use crate::Replicas;
-
-const OUTDATED_DIRECTORY: &str = "the broker has started with an older copy of its log directory \
-    than in its previous run";
+use crate::partitions::origin::OUTDATED_DIRECTORY;
 
 impl Replicas {
     /// Returns a line `PARTITION KIND DESCRIPTION` for each stray and missing log of a topic.
@@ -19,7 +19,15 @@ impl Replicas {
         };
         let directories = self.online_directories();
         let strays = directories.iter().flat_map(|(_, it)| it.strays(matches));
-        let missing_logs = topic.partitions.keys().filter_map(|&index| {
+        strays
+            .filter_map(|it| self.describe_stray(topic, &it))
+            .chain(self.describe_missing_logs(topic))
+            .collect()
+    }
+
+    /// Describes the logs that may be elsewhere: on another volume, in a backup or on a broker.
+    fn describe_missing_logs(&self, topic: &Topic) -> BTreeSet<String> {
+        let empty = topic.partitions.keys().filter_map(|&index| {
             let hosted = self.partitions.get(topic.id, index)?;
             let (kind, warning) = hosted.lock_unless_stalled()?.origin_warning()?;
             Some(format!("{index} {kind} {warning}"))
@@ -30,26 +38,19 @@ impl Replicas {
             .partitions
             .iter()
             .filter(|(_, it)| {
-                let was_elected_alone = it.replicas.len() == 1 && it.last_unclean_epoch.is_some();
-                is_outdated
-                    && it.replicas.contains(&id)
-                    && (it.has_no_complete_replica() || was_elected_alone)
+                is_outdated && it.replicas.contains(&id) && it.has_no_complete_replica()
             })
             .map(|(index, _)| format!("{index} set_aside_outdated {OUTDATED_DIRECTORY}"));
         // An empty partition is worth a warning only if it may have moved between two backups.
         let was_restored = image.last_rollback() > LeaderEpoch(0);
-        let moved = directories
-            .iter()
+        let moved = self
+            .online_directories()
+            .into_iter()
             .filter(|_| was_restored)
             .flat_map(|(_, it)| it.removed_replicas(topic.id))
             .filter(|index| self.partitions.get(topic.id, *index).is_none())
             .map(|index| format!("{index} set_aside_moved it was moved to another broker"));
-        strays
-            .filter_map(|it| self.describe_stray(topic, &it))
-            .chain(missing_logs)
-            .chain(outdated)
-            .chain(moved)
-            .collect()
+        BTreeSet::from_iter(empty.chain(outdated).chain(moved))
     }
 
     fn describe_stray(&self, topic: &Topic, stray: &Stray) -> Option<String> {

@@ -18,7 +18,7 @@ mod hosted;
 mod hosting;
 pub mod leader_isolation;
 mod opening;
-mod origin;
+pub(crate) mod origin;
 mod proposals;
 mod read;
 mod removal;

@@ -11,7 +11,7 @@ use partition_log::{ExpectedLog, LogDirectory, LogError, PartitionLog, Recovery}
 use replica_core::{Replica, ReplicaOffsets};
 use types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::origin::{LogOrigin, is_declared_restored};
+use super::origin::{LogOrigin, is_declared_restored, is_last_copy};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
@@ -200,11 +200,24 @@ impl Replicas {
         let OpenedLog {
             log,
             high_watermark,
-            origin,
+            mut origin,
             may_lack_records,
         } = opened.map_err(|error| HostingError::Log(location.directory, error))?;
         if may_lack_records {
             self.keep_partial_copies(now.wall, new.topic_id, &new.name)?;
+        }
+        let id = self.shared.id;
+        if origin == LogOrigin::Other
+            && log.exists()
+            && is_last_copy(id, new.registration)
+            && self
+                .shared
+                .image
+                .load()
+                .outdated_brokers()
+                .contains_key(&id)
+        {
+            origin = LogOrigin::OutdatedLastCopy;
         }
         let offsets = ReplicaOffsets {
             log_start: log.log_start_offset(),

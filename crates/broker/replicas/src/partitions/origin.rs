@@ -2,12 +2,15 @@
 
 use metadata::{HistoryStamp, Image, PartitionRegistration, StampCheck};
 use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
-use types::{BrokerId, DirectoryId, LeaderEpoch, Timestamp};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, Timestamp};
 
 use super::PartitionState;
 
 const LAST_COPY_MISSING: &str = "it was the last complete replica, and its former log directory is \
     missing. If that volume still exists, stop the broker and mount it";
+
+pub(crate) const OUTDATED_DIRECTORY: &str = "the broker has started with an older copy of its log \
+    directory than in its previous run";
 
 const IN_NO_BACKUP: &str = "it started empty after the restore, because no backup had its log";
 
@@ -24,6 +27,8 @@ pub(crate) enum LogOrigin {
     NotRestored,
     /// Such a log has won the election after the restore.
     InNoBackup,
+    /// The log is an older copy of the last complete replica.
+    OutdatedLastCopy,
     Other,
 }
 
@@ -45,11 +50,11 @@ impl LogOrigin {
         );
         // A directory that was offline has the list of an earlier run, so all must agree.
         let is_missing = || {
-            !log.exists()
-                && !directories
-                    .iter()
-                    .flatten()
-                    .all(|it| it.was_unwritten(topic, index))
+            let used = directories
+                .iter()
+                .flatten()
+                .filter(|it| it.last_run_epoch() != BrokerEpoch::NONE);
+            !log.exists() && used.map(|it| it.was_unwritten(topic, index)).min() != Some(true)
         };
         if assigned.is_some_and(is_absent) && (is_missing() || recovery.reinstated.is_some()) {
             Self::Substitute
@@ -83,8 +88,7 @@ impl PartitionState {
             self.origin = LogOrigin::Other;
             self.log.record_lost_files()?;
         }
-        if is_sole || partition.has_no_complete_replica() && partition.last_leader() == Some(local)
-        {
+        if is_last_copy(local, partition) {
             self.origin = LogOrigin::SubstituteForLastCopy;
             tracing::error!(partition = %self.log.partition(),
                 "a replica starts empty: {LAST_COPY_MISSING}");
@@ -110,6 +114,7 @@ impl PartitionState {
         match self.origin {
             LogOrigin::SubstituteForLastCopy => Some(("set_aside_volume", LAST_COPY_MISSING)),
             LogOrigin::InNoBackup => Some(("set_aside_backup", IN_NO_BACKUP)),
+            LogOrigin::OutdatedLastCopy => Some(("set_aside_outdated", OUTDATED_DIRECTORY)),
             _ => None,
         }
     }
@@ -119,6 +124,12 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
+}
+
+/// Returns whether no other replica than that of `local` was known to be complete.
+pub(super) fn is_last_copy(local: BrokerId, partition: &PartitionRegistration) -> bool {
+    partition.replicas == [local]
+        || partition.has_no_complete_replica() && partition.last_leader() == Some(local)
 }
 
 fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {

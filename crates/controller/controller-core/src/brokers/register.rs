@@ -27,6 +27,8 @@ pub struct BrokerRegistrationRequest {
     pub features: BTreeMap<Arc<str>, FeatureRange>,
     /// The broker's online log directories.
     pub log_dirs: Vec<DirectoryId>,
+    /// The broker epoch of the last run in each of `log_dirs`, or a placeholder. Empty for Kafka.
+    pub directory_epochs: Vec<BrokerEpoch>,
     /// The broker's previous epoch if no data was lost, that is, after a clean shutdown or a
     /// process crash without a reboot (KIP-966). Otherwise a placeholder. `None` if the request
     /// version lacks the field.
@@ -96,6 +98,8 @@ pub enum RegistrationError {
          succeeds within broker.session.timeout.ms."
     )]
     UnconfirmedBrokers,
+    #[error("The broker's log directories belong to other metadata with the same cluster ID.")]
+    OtherOrigin,
     #[error("No directories specified in request")]
     NoDirectories,
     #[error("Reserved directory ID in request: {0}")]
@@ -129,10 +133,9 @@ pub fn decide_register_broker(
             Some(new_rollback(image, stamp, context.now)),
         ),
         Some((StampCheck::RecordedRollback, _)) => (History::RecordedRollback, None),
-        // A broker with another origin exits before it is unfenced.
-        Some((StampCheck::Contained | StampCheck::OtherOrigin { .. }, _)) | None => {
-            (History::Intact, None)
-        }
+        // An epoch from this controller would hide from the real one that the broker is intact.
+        Some((StampCheck::OtherOrigin { .. }, _)) => return Err(RegistrationError::OtherOrigin),
+        Some((StampCheck::Contained, _)) | None => (History::Intact, None),
     };
     let is_rolled_back = history != History::Intact;
     let unconfirmed = context.unconfirmed_brokers;
@@ -149,6 +152,7 @@ pub fn decide_register_broker(
         if let Some((rollback, stamp)) = rollback.zip(request.stamp) {
             records.extend(rollback.records(image, request.id, stamp.applied_rollback));
         } else if let Some(stamp) = request.stamp {
+            records.extend(image.lost_rollback_record(stamp.applied_rollback));
             let bound = image.first_producer_id_after_rollback();
             records.extend(image.restored_topic_records(request.id, stamp.declared_at, bound));
         }

@@ -8,7 +8,7 @@
 //! Reports are not persisted. Brokers repeat them until the partition has a leader, so a new
 //! controller simply starts over.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use metadata::{Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch};
@@ -277,13 +277,19 @@ impl Comparison<'_> {
     /// are then likely to be on unmounted volumes, or on brokers that restored metadata does not
     /// assign.
     fn are_all_logs_lost(&self) -> bool {
-        let (replicas, outdated) = (
-            &self.partition.replicas,
-            self.cluster.image.outdated_brokers(),
-        );
+        let (replicas, image) = (&self.partition.replicas, self.cluster.image);
+        let mut outdated = BTreeSet::from_iter(image.outdated_brokers().into_keys());
+        if self
+            .partition
+            .last_leader()
+            .is_some_and(|id| outdated.contains(&id))
+        {
+            // A broker that has its newer directories again may have been out of sync.
+            outdated.extend(image.restored_brokers());
+        }
         replicas.iter().all(|id| {
             let is_new = self.partition.adding_replicas.contains(id);
-            replicas.len() > 1 && outdated.contains_key(id)
+            replicas.len() > 1 && outdated.contains(id)
                 || self.report(*id).is_some_and(|it| {
                     (it.has_lost_files || is_new) && it.end_offset == Offset::ZERO
                 })

@@ -158,7 +158,14 @@ fn restarted_broker_is_removed_from_isr_before_it_is_registered() {
         .iter()
         .map(metadata::Record::name)
         .collect();
-    assert_eq!(kinds, ["PartitionChangeRecord", "RegisterBrokerRecord"]);
+    assert_eq!(
+        kinds,
+        [
+            "ConfigRecord",
+            "PartitionChangeRecord",
+            "RegisterBrokerRecord"
+        ]
+    );
     assert!(!decision.is_splittable);
     simulation.apply(decision);
     assert_eq!(

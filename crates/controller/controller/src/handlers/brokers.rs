@@ -89,6 +89,12 @@ impl Decide for BrokerRegistrationRequest {
             log_dirs: self.log_dirs.clone(),
             previous_broker_epoch: (version >= 3)
                 .then_some(BrokerEpoch(self.previous_broker_epoch)),
+            directory_epochs: self
+                .directory_epochs
+                .iter()
+                .copied()
+                .map(BrokerEpoch)
+                .collect(),
             stamp: HistoryStamp::parse(&self.history_stamp),
         };
         let mut unconfirmed = context.sessions.unconfirmed_brokers(context.image);

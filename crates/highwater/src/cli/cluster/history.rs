@@ -112,7 +112,10 @@ fn check_no_broker_is_awaited(cluster: &mut Cluster) -> Result<(), Failure> {
         members.iter().filter(|it| !it.fenced).map(|it| &it.broker),
         &[],
     );
-    let is_complete = |id: &i32| matches!(reports.get(id), Some(Ok(report)) if report.directories.iter().flatten().all(|it| !it.is_offline));
+    let is_complete = |id: &i32| match reports.get(id) {
+        Some(Ok(report)) => report.directories.iter().flatten().all(|it| !it.is_offline),
+        Some(Err(_)) | None => false,
+    };
     let awaited = Vec::from_iter(
         members
             .iter()

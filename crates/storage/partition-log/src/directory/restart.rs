@@ -10,6 +10,7 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
+use super::pending_registration::PENDING_REGISTRATION;
 use super::{canary, read_if_present};
 use crate::environment::RECOVERY_POINTS;
 use crate::error::{IoContext, LogError, allow_shortage};
@@ -120,15 +121,32 @@ impl Restart {
     }
 }
 
+/// Returns the epoch of the last run in a directory, however that run ended. Returns `NONE` if the
+/// controller may have assigned a later one.
+pub(super) fn read_last_epoch(disk: &dyn Disk, path: &Path) -> Result<BrokerEpoch, LogError> {
+    if disk.exists(&path.join(PENDING_REGISTRATION)) {
+        return Ok(BrokerEpoch::NONE);
+    }
+    if let Some(marker) = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
+        return Ok(parse_clean_shutdown_marker(&marker));
+    }
+    let marker = read_if_present(disk, &path.join(RUNNING_MARKER))?.unwrap_or_default();
+    Ok(parse_running_epoch(&String::from_utf8_lossy(&marker)).unwrap_or(BrokerEpoch::NONE))
+}
+
+fn parse_running_epoch(marker: &str) -> Option<BrokerEpoch> {
+    find_property(marker, "broker.epoch")?
+        .parse()
+        .ok()
+        .map(BrokerEpoch)
+}
+
 fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
     let same_boot = boot.is_some() && find_property(marker, "boot.id") == boot;
-    let epoch = find_property(marker, "broker.epoch").and_then(|epoch| epoch.parse().ok());
-    match epoch {
+    match parse_running_epoch(marker) {
         // The controller has not learned of the replacement yet.
-        Some(epoch) if epoch == BrokerEpoch::REPLACED.0 => Restart::Replaced,
-        Some(epoch) if same_boot => Restart::Warm {
-            broker_epoch: BrokerEpoch(epoch),
-        },
+        Some(BrokerEpoch::REPLACED) => Restart::Replaced,
+        Some(broker_epoch) if same_boot => Restart::Warm { broker_epoch },
         _ => Restart::Unclean,
     }
 }

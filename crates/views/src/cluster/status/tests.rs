@@ -275,7 +275,7 @@ fn records_that_were_set_aside_cause_only_a_warning() {
         status.findings().warnings,
         [
             "set aside: t-0 on broker 4; kept in /a (`highwater explain t-0`)",
-            "set aside backup: t-3 on broker 4; empty (`highwater explain t-3`)"
+            "in no backup: t-3 on broker 4; empty (`highwater explain t-3`)"
         ]
     );
 }

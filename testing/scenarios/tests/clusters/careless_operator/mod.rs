@@ -214,7 +214,8 @@ impl History {
         self.fixture.wait_until("a leader", |it| {
             let is_gone = |id: &BrokerId| {
                 logs[member_index(*id) - REPLICAS[0]].is_empty()
-                    || it.image().outdated_brokers().contains_key(id)
+                    || !it.image().outdated_brokers().is_empty()
+                        && it.image().restored_brokers().contains(id)
             };
             let are_all_gone = it.find_partition(TOPIC, 0).is_some_and(|partition| {
                 match it.image().has_unaccepted_rollback() {

@@ -253,3 +253,36 @@ fn removed_replica_keeps_its_log_until_leader_can_list_store() {
     set_store_availability(fixture, StoreAvailability::Up);
     fixture.wait_until("the deletion", |it| !has_stray(it));
 }
+
+#[test]
+fn second_deletion_is_delayed_after_restore_beside_newer_catalogue() {
+    let properties = format!("{PROPERTIES}{SHORT_LOCAL_LOG}highwater.remote.keep.deleted.ms=30000");
+    let fixture = &mut Fixture::start_new(Layout::Separate(2), &properties);
+    fixture.create_topic(REMOTE_LOG_METADATA, 1, &[]);
+    fixture.first_broker = 2;
+    fixture.create_topic(TOPIC, 1, &[TIERED, SMALL_SEGMENTS]);
+    write_segments(fixture, TOPIC, 6);
+    wait_for_uploads(fixture, 4, 5);
+    let backups = [0, 2].map(|it| (it, fixture.disk(it).copy()));
+    fixture.delete_topic(TOPIC);
+    fixture.run_for_secs(5);
+    (0..3).rev().for_each(|it| fixture.stop_node(it));
+    backups
+        .iter()
+        .for_each(|(it, backup)| fixture.disk(*it).restore(backup));
+    (1..3).for_each(|it| fixture.declare_restore(it));
+    fixture.start_nodes();
+    fixture.run_for_secs(30);
+    let accept = [(metadata::UNACCEPTED_ROLLBACK, None)];
+    fixture.send(
+        1,
+        &scenarios::alter_configs_request((scenarios::BROKER_RESOURCE, ""), &accept),
+    );
+    ownership::take_store(fixture);
+    fixture.run_for_secs(10);
+    fixture.delete_topic(TOPIC);
+    for segments in [5, 0] {
+        fixture.run_for_secs(20);
+        assert_eq!(remote_segments(fixture), segments);
+    }
+}

@@ -6,6 +6,7 @@
 //! controller treats that as a duplicate request (KIP-631) and does not mistake the outdated
 //! previous broker epoch for an unclean shutdown (KIP-966).
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use codec::Text;
@@ -39,6 +40,7 @@ pub(crate) struct Registration {
     pub(super) directories: Vec<DirectoryId>,
     /// The broker epoch at the last clean shutdown, or a placeholder after an unclean one.
     previous_epoch: BrokerEpoch,
+    last_run_epochs: BTreeMap<DirectoryId, BrokerEpoch>,
 }
 
 impl Registration {
@@ -81,6 +83,10 @@ impl Registration {
             endpoints,
             directories: ids,
             previous_epoch: previous_epoch(directories),
+            last_run_epochs: directories
+                .iter()
+                .map(|it| (it.id(), it.last_run_epoch()))
+                .collect(),
         }
     }
 }
@@ -131,6 +137,7 @@ impl Lifecycle {
                 max_supported_version: max,
             });
         let stamp = self.history_stamp().map(|it| it.to_string());
+        let log_dirs = self.online_directories();
         let request = BrokerRegistrationRequest {
             broker_id: self.shared.id.0,
             cluster_id: Text::from(self.shared.cluster_id().unwrap_or_default()),
@@ -139,7 +146,11 @@ impl Lifecycle {
             features: features.collect(),
             rack: self.rack.as_deref().map(Text::from),
             is_migrating_zk_broker: false,
-            log_dirs: self.online_directories(),
+            directory_epochs: log_dirs
+                .iter()
+                .map(|id| self.registration.last_run_epochs[id].0)
+                .collect(),
+            log_dirs,
             previous_broker_epoch: self.registration.previous_epoch.0,
             history_stamp: stamp.unwrap_or_default().into(),
         };

@@ -252,6 +252,7 @@ impl Simulation {
             log_dirs: vec![Uuid::from_u128(
                 1_000_000 + u128::from(broker.unsigned_abs()),
             )],
+            directory_epochs: Vec::new(),
             previous_broker_epoch: Some(BrokerEpoch::NONE),
             stamp: None,
         }

@@ -29,6 +29,8 @@ pub mod request {
         pub previous_broker_epoch: i64,
         /// `HistoryStamp`, string, versions 0+, tag 18519.
         pub history_stamp: Text,
+        /// `DirectoryEpochs`, array of int64, versions 0+, tag 18520.
+        pub directory_epochs: Vec<i64>,
     }
 
     impl Default for BrokerRegistrationRequest {
@@ -44,6 +46,7 @@ pub mod request {
                 log_dirs: Default::default(),
                 previous_broker_epoch: -1,
                 history_stamp: Default::default(),
+                directory_epochs: Default::default(),
             }
         }
     }
@@ -76,6 +79,10 @@ pub mod request {
                     18519 => {
                         value.history_stamp =
                             reader.text("BrokerRegistrationRequest.HistoryStamp", true)?
+                    }
+                    18520 => {
+                        value.directory_epochs =
+                            reader.values("BrokerRegistrationRequest.DirectoryEpochs", true)?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -122,6 +129,15 @@ pub mod request {
                     "BrokerRegistrationRequest.HistoryStamp",
                     true,
                     &self.history_stamp,
+                )?;
+                writer.end_tag(start);
+            }
+            if !self.directory_epochs.is_empty() {
+                let start = writer.begin_tag(&count, 18520);
+                writer.values(
+                    "BrokerRegistrationRequest.DirectoryEpochs",
+                    true,
+                    &self.directory_epochs,
                 )?;
                 writer.end_tag(start);
             }

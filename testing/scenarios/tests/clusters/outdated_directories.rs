@@ -1,0 +1,116 @@
+//! Brokers start with older copies of their log directories, while the newer ones still exist.
+
+use environment::Disk as _;
+use environment_sim::{Crash, DiskCopy};
+use scenarios::{Fixture, TOPIC};
+
+use crate::ledger::{REPLICAS, assert_recovers_with, leader, recover, setups, start_ledger, write};
+
+/// Stops the brokers, of which member 3 leads last, and returns their disks.
+fn stop_and_copy(fixture: &mut Fixture) -> [DiskCopy; 3] {
+    REPLICAS.map(|member| {
+        if fixture.cluster.broker(member).is_some() {
+            fixture.stop_node(member);
+        }
+        fixture.disk(member).copy()
+    })
+}
+
+/// Starts the brokers one by one, each twice, and asserts that the partition waits.
+#[track_caller]
+fn assert_waits_with(fixture: &mut Fixture, disks: &[DiskCopy; 3]) {
+    for (member, disk) in REPLICAS.into_iter().zip(disks) {
+        fixture.disk(member).restore(disk);
+        fixture.start_node(member);
+        fixture.run_for_secs(15);
+        fixture.stop_node(member);
+        fixture.start_node(member);
+    }
+    fixture.run_for_secs(30);
+    assert_eq!(leader(fixture), None);
+    assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
+}
+
+#[test]
+fn outdated_directories_wait_for_those_of_last_leader() {
+    for (setup, is_crashed) in setups().zip([false, true, true, false]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        let snapshots = REPLICAS.map(|it| fixture.disk(it).copy());
+        stop_and_copy(fixture);
+        recover(fixture);
+        (1..3).for_each(|member| fixture.stop_node(member));
+        write(fixture, 1);
+        if is_crashed {
+            fixture.cluster.crash(3, Crash::Machine);
+        }
+        let current = stop_and_copy(fixture);
+        assert_waits_with(fixture, &snapshots);
+        for (member, disk) in REPLICAS.into_iter().zip(&current) {
+            fixture.stop_node(member);
+            fixture.disk(member).restore(disk);
+            fixture.start_node(member);
+            fixture.run_for_secs(20);
+        }
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn replaced_disks_lead_only_after_declaration() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let former = stop_and_copy(fixture);
+    recover(fixture);
+    for member in REPLICAS {
+        fixture.stop_node(member);
+        fixture.disk(member).wipe();
+        recover(fixture);
+    }
+    stop_and_copy(fixture);
+    for (member, disk) in REPLICAS.into_iter().zip(&former) {
+        fixture.disk(member).restore(disk);
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(30);
+    assert_eq!(leader(fixture), None);
+    stop_and_copy(fixture);
+    REPLICAS
+        .into_iter()
+        .for_each(|it| fixture.declare_restore(it));
+    assert_recovers_with(fixture, &[0]);
+}
+
+#[test]
+fn outdated_last_copy_is_reported() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        let [.., old] = stop_and_copy(fixture);
+        recover(fixture);
+        stop_and_copy(fixture);
+        fixture.disk(3).restore(&old);
+        recover(fixture);
+        assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
+    }
+}
+
+#[test]
+fn start_with_empty_controller_leaves_directories_current() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    stop_and_copy(fixture);
+    fixture.stop_node(0);
+    let metadata = fixture.disk(0).copy();
+    fixture
+        .disk(0)
+        .remove_dir_all("/data/__cluster_metadata-0".as_ref())
+        .unwrap();
+    fixture.start_node(0);
+    fixture.run_for_secs(5);
+    fixture.start_nodes();
+    for member in REPLICAS {
+        fixture.wait_until("an exit", |it| it.exit_reason(member).is_some());
+        fixture.cluster.reap_exited_node(member);
+    }
+    assert!(fixture.image().brokers().is_empty());
+    fixture.stop_node(0);
+    fixture.disk(0).restore(&metadata);
+    assert_recovers_with(fixture, &[0]);
+}
