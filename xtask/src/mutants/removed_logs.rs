@@ -312,4 +312,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recreated_after_backup",
         },
     ),
+    (
+        &[Mutant {
+            name: "recovery: records after a stale epoch are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "if !warm && is_stale {",
+                "if !warm && is_stale { state.stray_limit.take_if(|_| MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_decreasing_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "recovery: overlapping segments are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "if self.overlaps_next_segment(index, header) {",
+                "if self.overlaps_next_segment(index, header) { state.stray_limit.take_if(|_| MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_overlap",
+        },
+    ),
 ];

@@ -345,8 +345,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a reinstated log expires",
             edits: &[edit(
                 "broker/replicas/src/partitions/opening.rs",
-                "Some(stray) => reinstated",
-                "Some(_) if MUTATED => Offset::ZERO, Some(stray) => reinstated",
+                "Some(stray) => stray",
+                "Some(_) if MUTATED => Offset::ZERO, Some(stray) => stray",
             )],
         }],
         Finder::Test {

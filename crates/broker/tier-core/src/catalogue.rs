@@ -34,7 +34,7 @@ pub struct RemoteLog {
     pub(crate) deleted_below: BTreeMap<LeaderEpoch, Offset>,
     /// The log start offset that a leader reported last.
     pub(crate) reported_start: Offset,
-    reported_epoch: LeaderEpoch,
+    pub(crate) reported_epoch: LeaderEpoch,
     /// The copies whose deletion started before they were finished. Their objects may still arrive.
     pub(crate) abandoned: BTreeSet<Uuid>,
     /// The progress of the partition's deletion, and when it was recorded.

@@ -60,11 +60,9 @@ impl RemoteLog {
 
     /// Returns whether `offset` is deleted or has a finished copy, and no later entry is missing.
     fn has_no_hole_from(&self, offset: Offset) -> bool {
-        let mut covered_end = self
-            .deleted_below
-            .values()
-            .copied()
-            .fold(offset, Offset::max);
+        // The offsets that an earlier leader has deleted may have been reused.
+        let deleted = self.deleted_below.range(self.reported_epoch..);
+        let mut covered_end = deleted.map(|it| *it.1).fold(offset, Offset::max);
         for segment in self.finished_from(covered_end) {
             if segment.start_offset > covered_end {
                 return false;

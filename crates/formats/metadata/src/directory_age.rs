@@ -4,14 +4,14 @@ use types::{BrokerEpoch, BrokerId, Timestamp};
 
 use crate::{ConfigResource, Image, Record};
 
-/// How the log directories with which a broker has started relate to those of its previous run.
+/// The age of a broker's log directories at its latest start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DirectoryAge {
-    /// They lack at most what a crash loses.
+    /// They are those of the previous run, although a crash may have lost unflushed records.
     Current,
     /// They may have been restored from a backup.
     Restored,
-    /// They are older, although no restore is known. The newer ones would report this epoch.
+    /// They are an older copy, but no restore is known. The newer copy has this broker epoch.
     Outdated(BrokerEpoch),
     /// They were outdated, but the broker has joined all its ISRs since.
     CaughtUp(BrokerEpoch),

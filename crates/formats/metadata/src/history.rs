@@ -12,7 +12,7 @@ use std::ops::Bound;
 
 use types::{ControllerEpoch, LeaderEpoch, Offset, Timestamp, Uuid};
 
-use crate::rollback::{ROLLBACK_MAX, leader_epoch_floor};
+use crate::rollback::{ROLLBACK_MAX, Rollback, leader_epoch_floor};
 use crate::{ConfigResource, Image, Position, Record};
 
 /// The ID of the first term.
@@ -42,8 +42,8 @@ pub struct HistoryStamp {
     applied: Option<AppliedMetadata>,
     /// When the operator declared a restore, or `NONE`.
     pub declared_at: Timestamp,
-    /// The number and the time of the latest rollback in the metadata that the broker has applied.
-    pub applied_rollback: (LeaderEpoch, Timestamp),
+    /// The latest rollback in the metadata that the broker has applied.
+    pub applied_rollback: Rollback,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -78,7 +78,9 @@ impl HistoryStamp {
             applied: None,
             declared_at: now,
             applied_rollback: previous
-                .map_or((LeaderEpoch(0), Timestamp::NONE), |it| it.applied_rollback),
+                .map_or(Rollback::new(LeaderEpoch(0), Timestamp::NONE), |it| {
+                    it.applied_rollback
+                }),
         }
     }
 
@@ -93,7 +95,7 @@ impl HistoryStamp {
             ["restored", declared_at, number, time, ..] => (
                 None,
                 parse_time(declared_at)?,
-                (parse_rollback(number)?, parse_time(time)?),
+                Rollback::new(parse_rollback(number)?, parse_time(time)?),
             ),
             [origin, number, id, epoch, offset, time, ..] => {
                 let applied = AppliedMetadata {
@@ -105,7 +107,7 @@ impl HistoryStamp {
                 (
                     Some(applied),
                     Timestamp::NONE,
-                    (rollback, parse_time(time)?),
+                    Rollback::new(rollback, parse_time(time)?),
                 )
             }
             _ => return None,
@@ -121,8 +123,8 @@ impl HistoryStamp {
 
 impl fmt::Display for HistoryStamp {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (rollback, (applied_rollback, Timestamp(time))) =
-            (self.rollback, self.applied_rollback);
+        let rollback = self.rollback;
+        let (applied_rollback, time) = (self.applied_rollback.number, self.applied_rollback.time.0);
         let Some(applied) = self.applied else {
             return write!(
                 f,
@@ -175,7 +177,7 @@ impl Image {
                 origin: self.origin()?,
             }),
             declared_at: Timestamp::NONE,
-            applied_rollback: (self.last_rollback(), self.last_rollback_time()),
+            applied_rollback: Rollback::new(self.last_rollback(), self.last_rollback_time()),
         })
     }
 

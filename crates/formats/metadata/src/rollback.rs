@@ -46,7 +46,7 @@ pub fn unused_leader_epoch(known: LeaderEpoch, now: Timestamp) -> LeaderEpoch {
 }
 
 /// A restore of the metadata, as the controller records it.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Rollback {
     /// The lowest leader epoch of the records that are written after it.
     pub number: LeaderEpoch,
@@ -56,14 +56,20 @@ pub struct Rollback {
 }
 
 impl Rollback {
+    /// Creates a rollback that was not declared.
+    #[must_use]
+    pub fn new(number: LeaderEpoch, time: Timestamp) -> Self {
+        Self {
+            number,
+            time,
+            declared_at: Timestamp::NONE,
+        }
+    }
+
     /// Creates the successor of the rollback with the number `latest`.
     #[must_use]
     pub fn after(latest: LeaderEpoch, now: Timestamp) -> Self {
-        Self {
-            number: unused_leader_epoch(latest, now).min(ROLLBACK_MAX),
-            time: now,
-            declared_at: Timestamp::NONE,
-        }
+        Self::new(unused_leader_epoch(latest, now).min(ROLLBACK_MAX), now)
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -89,12 +95,7 @@ impl Rollback {
     /// so that the rollback is detected again if only some were committed. `previous` is the
     /// latest rollback that `broker` has seen, which the metadata may have lost too.
     #[must_use]
-    pub fn records(
-        self,
-        image: &Image,
-        broker: BrokerId,
-        previous: (LeaderEpoch, Timestamp),
-    ) -> Vec<Record> {
+    pub fn records(self, image: &Image, broker: BrokerId, previous: Self) -> Vec<Record> {
         // The next controller may be one that does not use the clock.
         let next_producer_id = image.unused_producer_id(self.time).0.saturating_add(1);
         let producer_ids = ProducerIdsRecord {
@@ -121,7 +122,7 @@ impl Rollback {
 }
 
 /// Adds a rollback that precedes a listed one, unless it is listed. Returns whether it was added.
-fn insert_lost(recent: &mut Vec<Rollback>, (number, time): (LeaderEpoch, Timestamp)) -> bool {
+fn insert_lost(recent: &mut Vec<Rollback>, Rollback { number, time, .. }: Rollback) -> bool {
     let index = recent.partition_point(|it| it.number < number);
     let Some(next) = recent
         .get(index)
@@ -130,14 +131,7 @@ fn insert_lost(recent: &mut Vec<Rollback>, (number, time): (LeaderEpoch, Timesta
         return false;
     };
     let time = time.min(next.time);
-    recent.insert(
-        index,
-        Rollback {
-            number,
-            time,
-            declared_at: Timestamp::NONE,
-        },
-    );
+    recent.insert(index, Rollback::new(number, time));
     true
 }
 
@@ -150,7 +144,7 @@ fn recent_record(rollbacks: &[Rollback]) -> Record {
 impl Image {
     /// Returns the record that lists an earlier rollback, if a restore has lost it.
     #[must_use]
-    pub fn lost_rollback_record(&self, lost: (LeaderEpoch, Timestamp)) -> Option<Record> {
+    pub fn lost_rollback_record(&self, lost: Rollback) -> Option<Record> {
         let mut recent = self.recent_rollbacks();
         insert_lost(&mut recent, lost).then(|| recent_record(&recent))
     }

@@ -110,6 +110,14 @@ pub(crate) struct Arguments {
     pub(crate) command: Command,
 }
 
+// The options of the commands that read a node's properties file.
+#[derive(Args, Clone, Copy, Debug, Default)]
+pub(crate) struct SettingSources {
+    /// Also read settings from environment variables, as the server command does.
+    #[arg(long)]
+    pub(crate) from_environment: bool,
+}
+
 // The options that destructive commands share. A doc comment would replace their help texts.
 #[derive(Args, Clone, Copy, Debug)]
 pub(crate) struct Confirmation {

@@ -11,7 +11,7 @@ use settings::{
     AppliedJvmOptions, BrokerConfig, ConfigError, ConfigReport, HostEnvironment, Properties,
 };
 
-use super::arguments::ServerCommand;
+use super::arguments::{ServerCommand, SettingSources};
 use super::failure::USAGE;
 use super::{Failure, broker_id, log, signals};
 use crate::server::wiring;
@@ -159,12 +159,12 @@ pub(super) fn read_config(file: &Path) -> Result<BrokerConfig, Failure> {
     parse_config(&resolve_if_possible(&read(file)?, &origin)?, &origin)
 }
 
-/// Like [`read_config`], but also applies the environment variables if `from_environment` is set.
+/// Like [`read_config`], but also applies the environment variables if `sources` has them.
 pub(super) fn read_node_config(
     file: &Path,
-    from_environment: bool,
+    sources: SettingSources,
 ) -> Result<BrokerConfig, Failure> {
-    if !from_environment {
+    if !sources.from_environment {
         return read_config(file);
     }
     let (properties, origin) = (

@@ -9,7 +9,7 @@ use node::{FormatError, InitialVoters, MetadataCopyError};
 use partition_log::LogDirectory;
 use serde_json::json;
 
-use super::arguments::{FormatCommand, StorageCommand};
+use super::arguments::{FormatCommand, SettingSources, StorageCommand};
 use super::output::Output;
 use super::{Failure, failure, server};
 use crate::server::wiring::offline_environment;
@@ -17,10 +17,7 @@ use crate::server::wiring::offline_environment;
 pub(crate) fn run(command: &StorageCommand, output: &Output) -> Result<(), Failure> {
     match command {
         StorageCommand::Format(command) => format(command, output),
-        StorageCommand::Rejoin {
-            config,
-            from_environment,
-        } => rejoin(config, *from_environment, output),
+        StorageCommand::Rejoin { config, sources } => rejoin(config, *sources, output),
         StorageCommand::Strays(command) => super::strays::run(command, output),
         StorageCommand::RandomUuid => {
             let id = LogDirectory::random_id(&OsEntropy).to_string();
@@ -83,8 +80,8 @@ fn format(command: &FormatCommand, output: &Output) -> Result<(), Failure> {
     output.print_result(&text, &json!({"formatted": paths}))
 }
 
-fn rejoin(file: &Path, from_environment: bool, output: &Output) -> Result<(), Failure> {
-    let config = server::read_node_config(file, from_environment)?;
+fn rejoin(file: &Path, sources: SettingSources, output: &Output) -> Result<(), Failure> {
+    let config = server::read_node_config(file, sources)?;
     let changed = node::rejoin_quorum(&config, &offline_environment(Arc::new(OsDisk)));
     let changed = changed.map_err(|error| {
         let (code, remedy) = match error {

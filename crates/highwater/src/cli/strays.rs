@@ -33,8 +33,9 @@ pub(super) fn run(command: &StraysCommand, output: &Output) -> Result<(), Failur
         StraysCommand::List {
             directories,
             config,
+            sources,
         } => match config {
-            Some(file) => list(&server::read_config(file)?.log_dirs, output),
+            Some(file) => list(&server::read_node_config(file, *sources)?.log_dirs, output),
             None => list(directories, output),
         },
         StraysCommand::Read { path, format } => read(

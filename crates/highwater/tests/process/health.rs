@@ -242,6 +242,23 @@ fn rollback_is_not_accepted_while_partitions_wait_for_broker() {
 }
 
 #[test]
+fn strays_are_listed_with_settings_from_environment() {
+    let data = tempfile::tempdir().unwrap();
+    std::fs::create_dir(data.path().join(format!("orders-0.{:032x}-stray", 7))).unwrap();
+    let output = nodes::highwater()
+        .args(["storage", "strays", "list", "--from-environment", "-c"])
+        .arg(data.path().join("absent.properties"))
+        .env("KAFKA_NODE_ID", "1")
+        .env("KAFKA_LOG_DIRS", data.path())
+        .output()
+        .unwrap();
+    assert!(
+        String::from_utf8_lossy(&output.stdout).contains("orders-0"),
+        "{output:?}"
+    );
+}
+
+#[test]
 fn restore_is_declared_with_settings_from_environment() {
     let data = tempfile::tempdir().unwrap();
     let output = nodes::highwater()

@@ -89,6 +89,7 @@ impl fmt::Debug for LogDirectory {
     }
 }
 
+const METADATA_TOPIC: &str = "__cluster_metadata";
 const LOCK_FILE: &str = ".lock";
 
 /// Returns the partition directories among `entries`, sorted by partition.
@@ -100,7 +101,7 @@ fn list_partition_directories(entries: &[environment::Entry]) -> Vec<ListedDirec
 }
 
 fn is_replica(listed: &ListedDirectory) -> bool {
-    listed.partition.topic.as_str() != "__cluster_metadata"
+    listed.partition.topic.as_str() != METADATA_TOPIC
 }
 
 impl LogDirectory {
@@ -134,7 +135,7 @@ impl LogDirectory {
         };
         warnings.extend(
             restart
-                .has_other_files()
+                .has_replaced_files()
                 .then(|| replaced_files_warning(path)),
         );
         restart.begin_run(&*disk, path, boot.as_deref())?;

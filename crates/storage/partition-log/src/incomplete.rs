@@ -67,7 +67,7 @@ impl PartitionLog {
     /// Durably records that segment files were lost, because the next startup could no longer
     /// detect the loss.
     pub fn record_lost_files(&mut self) -> Result<(), LogError> {
-        self.has_lost_files = true;
+        (self.has_lost_files, self.is_rebuilt) = (true, false);
         let written = self.ensure_directory();
         match written.and_then(|()| self.write_marker(LOST_FILES_MARKER)) {
             // Operators often delete files because the disk is full. The log must still open.
@@ -119,12 +119,16 @@ impl PartitionLog {
     /// lost records if the operator moves it or deletes the cleaner's checkpoint.
     pub(crate) fn mark_if_cleaned(&mut self) -> Result<(), LogError> {
         if self.exists && !self.has_cleaned_marker && self.was_cleaned() {
-            let path = self.files.path(CLEANED_MARKER);
-            let created = self.files.disk().open(&path, OpenMode::Create);
-            let created = created.context(|| format!("creating {}", path.display()));
-            self.has_cleaned_marker = allow_shortage(created)?.is_some();
+            self.has_cleaned_marker = self.create_empty_marker(CLEANED_MARKER)?;
         }
         Ok(())
+    }
+
+    /// Creates an empty file without flushing it. Returns `false` after a shortage of resources.
+    pub(crate) fn create_empty_marker(&self, name: &str) -> Result<bool, LogError> {
+        let path = self.files.path(name);
+        let created = self.files.disk().open(&path, OpenMode::Create);
+        Ok(allow_shortage(created.context(|| format!("creating {}", path.display())))?.is_some())
     }
 
     fn write_marker(&self, name: &str) -> Result<(), LogError> {

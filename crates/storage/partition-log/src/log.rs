@@ -40,8 +40,8 @@ pub struct Recovery {
     pub scanned: bool,
     /// Size of the torn or incomplete unflushed tail that was truncated.
     pub truncated_bytes: u64,
-    /// The `-stray` directory with the valid records of that tail, if they were kept.
-    pub set_aside: Option<PathBuf>,
+    /// The `-stray` directories with the valid records that were removed.
+    pub set_aside: Vec<PathBuf>,
     /// The offset at which the log was truncated, if it was.
     pub truncated_at: Option<Offset>,
     /// After a machine crash, the offset below which the log is known to be intact. Above it,
@@ -184,6 +184,8 @@ pub struct PartitionLog {
     pub(crate) previous_segments: Vec<Offset>,
     /// Whether segment files were lost. Another replica may still have their records.
     pub(crate) has_lost_files: bool,
+    /// Whether the log was rebuilt from remote storage since it last lost files.
+    pub(crate) is_rebuilt: bool,
     /// Whether the `log-start-advanced` marker file exists.
     pub(crate) was_start_advanced: bool,
     /// Whether the `compacted` marker file exists.
@@ -451,6 +453,7 @@ impl PartitionLog {
             is_incomplete: false,
             previous_segments: Vec::new(),
             has_lost_files: false,
+            is_rebuilt: false,
             was_start_advanced: false,
             has_cleaned_marker: false,
             has_remote_marker: false,

@@ -20,6 +20,7 @@ use crate::names::{
     CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, SWAP_SUFFIX,
     TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
+use crate::recovery::StrayLimit;
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
 use crate::segment_list::ListComparison;
@@ -133,8 +134,10 @@ impl PartitionLog {
         expected: ExpectedLog,
         now: Now,
     ) -> Result<LoadedOffsets, LogError> {
-        let set_aside =
-            (expected.stray_percent_max > 0).then_some((expected.stray_percent_max, now));
+        let stray_limit = (expected.stray_percent_max > 0).then_some(StrayLimit {
+            percent_max: expected.stray_percent_max,
+            now,
+        });
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
@@ -165,7 +168,7 @@ impl PartitionLog {
         } else {
             Recovery {
                 flushed_end: (!restart.is_warm()).then_some(recovery_point),
-                ..self.recover(recovery_point, restart, &listing.listed, set_aside)?
+                ..self.recover(recovery_point, restart, &listing.listed, stray_limit)?
             }
         };
         recovery.missing_offsets = lost_prefix.or(recovery.missing_offsets);

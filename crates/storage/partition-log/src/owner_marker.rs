@@ -4,11 +4,11 @@
 //! another partition of the same topic. The marker is an empty file, and needs no flush: a log
 //! without one gets it when it is next opened.
 
-use environment::{Entry, OpenMode};
+use environment::Entry;
 use types::{PartitionIndex, Timestamp, TopicId};
 
 use crate::directory::strays::{StrayReason, mark_stray};
-use crate::error::{IoContext as _, LogError, allow_shortage};
+use crate::error::LogError;
 use crate::log::PartitionLog;
 
 pub(crate) const PREFIX: &str = "owner.";
@@ -52,8 +52,7 @@ impl PartitionLog {
             return Ok(());
         }
         let index = self.files.partition.partition;
-        let path = self.files.path(&format!("{PREFIX}{topic_id}.{index}"));
-        let created = self.files.disk().open(&path, OpenMode::Create);
-        allow_shortage(created.context(|| format!("creating {}", path.display()))).map(drop)
+        self.create_empty_marker(&format!("{PREFIX}{topic_id}.{index}"))
+            .map(drop)
     }
 }

@@ -11,16 +11,16 @@
 //! lose records. [`BatchScan::may_be_torn_at`] distinguishes the two cases, and
 //! [`BatchScan::find_continuation`] finds the batches that really continue the log.
 
+mod discarding;
 mod gaps;
 mod header_checks;
 mod state;
-mod torn_tail;
 
 use std::sync::Arc;
 
 use log_state::{LeaderEpochs, Producers};
 use records::{Batch, BatchHeader};
-use types::{LeaderEpoch, Now, Offset};
+use types::{LeaderEpoch, Offset};
 
 use crate::config::LogConfig;
 use crate::corruption::CorruptRange;
@@ -33,6 +33,7 @@ use crate::segment::Segment;
 use crate::segment_list::ListComparison;
 use crate::state::{parse_marker, update_epochs, update_producers};
 use state::RecoveryState;
+pub(crate) use state::StrayLimit;
 
 /// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
 fn resume_scan_at(
@@ -53,7 +54,7 @@ fn resume_scan_at(
 enum ScanEnd {
     /// The segment was scanned to its end.
     Complete,
-    /// The segment was truncated, and all later segments must be removed.
+    /// The log ends in this segment, and the rest was discarded.
     Truncated,
 }
 
@@ -81,11 +82,11 @@ impl PartitionLog {
         recovery_point: Offset,
         restart: Restart,
         listed: &ListComparison,
-        set_aside: Option<(u32, Now)>,
+        stray_limit: Option<StrayLimit>,
     ) -> Result<Recovery, LogError> {
         self.recovery_point = recovery_point;
         let (first, mut state) = self.begin_scan(listed.scan_start(recovery_point))?;
-        state.set_aside = set_aside;
+        state.stray_limit = stray_limit;
         let mut index = first;
         while index < self.segments.len() {
             if index > first {
@@ -99,7 +100,7 @@ impl PartitionLog {
             if !is_known_gap && matches!(end, ScanEnd::Complete) {
                 end = self.check_segment_gap(index, restart, listed, &mut state.recovery);
                 if matches!(end, ScanEnd::Truncated) {
-                    self.set_aside_from(index + 1, 0, &mut state)?;
+                    self.discard_segments_from(index + 1, &mut state)?;
                 }
             }
             // Missing records keep their epochs, by which their copies are recognized.
@@ -113,11 +114,6 @@ impl PartitionLog {
                 sealed.save_indexes(&self.files)?;
             }
             index += 1;
-            if matches!(end, ScanEnd::Truncated) {
-                let dropped = self.segments.iter().skip(index).map(|it| it.size);
-                state.recovery.truncated_bytes += dropped.sum::<u64>();
-                self.drop_segments_from(index)?;
-            }
         }
         self.release_stale_reservation()?;
         self.mark_lost_tail();
@@ -173,7 +169,7 @@ impl PartitionLog {
             checkpointed_epochs: checkpointed.unwrap_or_default(),
             producers,
             gap: None,
-            set_aside: None,
+            stray_limit: None,
             recovery,
         })
     }
@@ -249,15 +245,15 @@ impl PartitionLog {
             // Legacy messages have no leader epoch.
             let is_stale = !batch.is_old_format() && self.is_stale_batch(header, &state.epochs);
             if !warm && is_stale {
-                self.truncate_recovered_segment(index, position, len, state)?;
+                self.discard_rest_of_log(index, position, state)?;
                 return Ok(ScanEnd::Truncated);
             }
             if self.overlaps_next_segment(index, header) {
                 if self.starts_with_newer_epoch(index + 1, header.leader_epoch)? {
-                    self.truncate_recovered_segment(index, position, len, state)?;
+                    self.discard_rest_of_segment(index, position, state)?;
                     return Ok(ScanEnd::Complete);
                 }
-                self.drop_segments_from(index + 1)?;
+                self.discard_segments_from(index + 1, state)?;
             }
             self.apply_recovered_batch(index, &batch, &config, state)?;
         }
@@ -331,7 +327,7 @@ impl PartitionLog {
             }
             RecoveryAction::SkipRest(end) if end == from => {
                 // No offsets are missing, so these bytes are not part of the log.
-                self.truncate_recovered_segment(index, invalid.position, len, state)?;
+                self.discard_rest_of_segment(index, invalid.position, state)?;
                 Ok(Some(ScanEnd::Complete))
             }
             RecoveryAction::SkipRest(end) => {
@@ -368,8 +364,7 @@ impl PartitionLog {
                 Ok(Some(ScanEnd::Complete))
             }
             RecoveryAction::Truncate => {
-                self.set_aside_from(index, invalid.position, state)?;
-                self.truncate_recovered_segment(index, invalid.position, len, state)?;
+                self.discard_rest_of_log(index, invalid.position, state)?;
                 Ok(Some(ScanEnd::Truncated))
             }
         }
@@ -424,19 +419,6 @@ impl PartitionLog {
         let file = self.files.open(next.base, FileKind::Log)?;
         let first = BatchScan::new(file, 0, next.size).next(next.base, next.base)?;
         Ok(matches!(first, Some(Ok(batch)) if batch.header().leader_epoch > epoch))
-    }
-
-    fn truncate_recovered_segment(
-        &mut self,
-        index: usize,
-        position: u64,
-        len: u64,
-        state: &mut RecoveryState,
-    ) -> Result<(), LogError> {
-        self.truncate_log_file(index, position, self.log_end)?;
-        state.recovery.truncated_bytes += len - position;
-        state.recovery.truncated_at.get_or_insert(self.log_end);
-        Ok(())
     }
 
     /// Chooses the action for the invalid bytes at the scan's position.
@@ -528,16 +510,6 @@ impl PartitionLog {
             self.log_end = self.recovery_point;
             self.must_roll = true;
         }
-    }
-
-    /// Removes the segments from `index` on, without waiting for `file.delete.delay.ms`, because
-    /// their records were never reported as flushed.
-    fn drop_segments_from(&mut self, index: usize) -> Result<(), LogError> {
-        for segment in self.segments.split_off(index.min(self.segments.len())) {
-            self.remove_segment(segment.base)?;
-            self.corrupt_ranges.retain(|it| it.segment != segment.base);
-        }
-        Ok(())
     }
 
     /// Removes the files of a segment immediately.

@@ -136,14 +136,10 @@ impl PartitionState {
     ) -> Result<Offset, LogError> {
         let local_start = self.log.log_start_offset();
         let starts_later = (Offset::ZERO..local_start).contains(&fetched.log_start);
-        // The files that a tiered log has lost may not have been copied.
-        let has_remote_part = local_start < self.log.local_start_offset();
-        let may_have_hole = has_remote_part && !self.log.is_incomplete() && !self.is_rebuilt;
-        if self.log.has_lost_files() && (starts_later || may_have_hole) {
+        if self.log.has_lost_files() && starts_later || self.log.may_have_remote_gap() {
             self.completeness = Completeness::Differs(CopyReason::MissingRecords);
         } else if self.log.log_end_offset() >= fetched.high_watermark {
             self.log.clear_lost_files()?;
-            self.is_rebuilt = false;
             if self.log.is_incomplete() {
                 self.log.finish_copy()?;
             }

@@ -87,8 +87,6 @@ pub struct PartitionState {
     /// Whether this replica may be elected even though it has lost files, because the partition has
     /// no leader.
     pub(crate) is_last_resort_leader: bool,
-    /// Whether the log was rebuilt from remote storage after it lost files, so that it has no hole.
-    pub(crate) is_rebuilt: bool,
     /// The log's latest leader epoch, while this replica is the leader but needs a higher epoch.
     pub(crate) epoch_ahead: Option<LeaderEpoch>,
     /// The log's latest leader epoch, if it was found to be above the partition's. A rollback would
@@ -136,7 +134,6 @@ impl HostedPartition {
             checked_leader: None,
             unclean_epoch: LeaderEpoch::NONE,
             is_last_resort_leader: false,
-            is_rebuilt: false,
             epoch_ahead: None,
             unissued_epoch: None,
             ignored_log_start: None,

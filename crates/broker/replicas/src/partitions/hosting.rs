@@ -212,7 +212,7 @@ impl Replicas {
     pub fn write_broker_epoch(&self, epoch: types::BrokerEpoch, are_logs_recovered: bool) {
         for directory in self.directories.lock().iter().flatten() {
             // The epoch would make an interrupted recovery of copied logs look like a crash.
-            if directory.restart().has_other_files() && !are_logs_recovered {
+            if directory.restart().has_replaced_files() && !are_logs_recovered {
                 continue;
             }
             if let Err(error) = directory.set_broker_epoch(epoch) {

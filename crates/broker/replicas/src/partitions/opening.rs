@@ -7,7 +7,7 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use metadata::{Delta, DirectoryAge, Image, PartitionRegistration, Topic};
-use partition_log::{ExpectedLog, LogDirectory, LogError, PartitionLog, Recovery, Stray};
+use partition_log::{ExpectedLog, LogDirectory, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
 use types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
@@ -291,7 +291,12 @@ fn open_log(
     let trusted_end = recovery.flushed_end.unwrap_or(Offset(i64::MAX));
     let checkpointed = directory.checkpointed_high_watermark(name);
     let high_watermark = match &recovery.reinstated {
-        Some(stray) => reinstated_high_watermark(stray, &log, expected.follows_leader),
+        // These records count as committed, so that they are set aside again if the leader lacks
+        // them.
+        Some(stray) => stray
+            .removal
+            .map_or(Offset::MAX, |it| it.committed.end_offset)
+            .min(log.log_end_offset()),
         None => checkpointed.unwrap_or(Offset::ZERO).min(trusted_end),
     };
     let may_lack_records =
@@ -314,20 +319,6 @@ fn open_log(
     })
 }
 
-/// The records that were kept as a stray must be set aside again if the leader lacks them, so they
-/// count as committed.
-fn reinstated_high_watermark(stray: &Stray, log: &PartitionLog, follows_leader: bool) -> Offset {
-    let (start, end) = (log.log_start_offset(), log.log_end_offset());
-    match stray.removal {
-        // A removal always asks the leader for the first record, even if it was not committed.
-        Some(it) if follows_leader && !it.is_pinned && it.committed.end_offset == start.next() => {
-            start
-        }
-        Some(it) => it.committed.end_offset.min(end),
-        None => end,
-    }
-}
-
 fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
     if recovery.scanned {
         tracing::debug!(
@@ -346,9 +337,9 @@ fn log_recovery(name: &TopicPartition, recovery: &Recovery) {
              flushed"
         );
     }
-    if let Some(path) = &recovery.set_aside {
+    for path in &recovery.set_aside {
         tracing::warn!(partition = %name,
-            "recovery truncated a log at a hole: read the later records with `highwater \
+            "recovery removed records that do not continue the log: read them with `highwater \
              storage strays read {}`", path.display());
     }
     if let Some(owner) = recovery.foreign_partition {

@@ -281,11 +281,15 @@ impl Replicas {
             // Without an epoch, no record is required, or the records predate leader epochs.
             it.epoch == LeaderEpoch::NONE || is_same_history && leader.end_offset >= it.end_offset.0
         };
+        // A leader that lacks even the first record has probably started with an empty log.
+        let has_any_record =
+            committed.epoch != LeaderEpoch::NONE || leader.end_offset > committed.end_offset.0;
         if is_pinned {
             return Disposal::Keep;
         } else if reaches(end) {
             return log.disposal;
         } else if reaches(committed)
+            && has_any_record
             && self.losses.elections(log.key.0, log.key.1).last_unclean <= end.epoch
         {
             // A follower would set this tail aside as a precaution.
@@ -355,8 +359,7 @@ fn plan_removal(
     } else if is_tail_safe {
         (high_watermark, high_watermark)
     } else {
-        // A leader that lacks even the first record has probably started with an empty log.
-        (high_watermark.max(start.next()), end)
+        (high_watermark, end)
     };
     PendingRemoval {
         end: up_to(end),
@@ -399,6 +402,18 @@ fn build_request(
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn first_record_is_committed_only_below_high_watermark() {
+        let mut epochs = LeaderEpochs::default();
+        epochs.assign(LeaderEpoch(3), Offset::ZERO);
+        let elections = Elections {
+            last_unclean: LeaderEpoch::NONE,
+            last_unverified: LeaderEpoch(4),
+        };
+        let plan = plan_removal(&epochs, Offset(0)..Offset(9), Offset(0), elections, false);
+        assert_eq!(plan.committed.end_offset, Offset(0));
+    }
 
     #[test]
     fn tail_is_required_after_unverified_election() {

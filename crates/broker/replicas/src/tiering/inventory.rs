@@ -10,7 +10,7 @@ use std::sync::Arc;
 use remote_format::layout::{ObjectKind, object_key, parse_file_name, partition_directory};
 use remote_format::{Change, SegmentMetadata, SegmentState};
 use tier_core::Lineage;
-use types::{Offset, Uuid};
+use types::{LeaderEpoch, Offset, Uuid};
 
 use super::catalogue_writer::Term;
 use super::maintenance::TieredReplica;
@@ -31,9 +31,10 @@ impl TieredReplica<'_> {
         let loss = self.shard.last_loss(&task.shared.image.load());
         let is_complete = |id: &Uuid| task.claims(self.shard).is_ok_and(|it| it.contains(*id));
         let takeover = task.takeover().filter(is_complete);
-        let (due_at, (known_loss, known_takeover)) =
-            tiering.with_partition(self.hosted, |it| (it.next_inventory, it.inventory_basis));
-        if loss > known_loss {
+        let (due_at, known_loss, known_takeover) = tiering.with_partition(self.hosted, |it| {
+            (it.next_inventory, it.known_loss, it.known_takeover)
+        });
+        if loss > known_loss.max(Some(LeaderEpoch(0))) {
             task.refresh_catalogue(self.shard).await?;
         } else if task.now().instant < due_at && takeover <= known_takeover {
             return Ok(());
@@ -56,7 +57,7 @@ impl TieredReplica<'_> {
         };
         let next = task.now().instant + interval;
         tiering.with_partition(self.hosted, |it| {
-            it.inventory_basis = (loss.max(known_loss), takeover);
+            (it.known_loss, it.known_takeover) = (loss.max(known_loss), takeover);
             (it.next_inventory, it.has_inventory) = (next, result.is_ok())
         });
         Ok(())

@@ -153,7 +153,6 @@ async fn rebuild(
         }
         replica.end_divergence();
         let rebuilt = replica.log.start_after_remote(state, now);
-        replica.is_rebuilt = rebuilt.is_ok() && replica.log.has_lost_files();
         (replica.replica)
             .on_truncated(replica.log.log_start_offset(), replica.log.log_end_offset());
         let flushed_end = replica.log.flushed_end();

@@ -186,8 +186,10 @@ pub(super) struct PartitionTier {
     pub(super) rejected_copy: Option<(Term, Uuid)>,
     /// When the store is next compared with the catalogue.
     pub(super) next_inventory: Instant,
-    /// The catalogue's latest loss of records, and its latest takeover, at the last comparison.
-    pub(super) inventory_basis: (Option<LeaderEpoch>, Option<Uuid>),
+    /// The latest epoch in which the catalogue may have lost entries, as of the last comparison.
+    pub(super) known_loss: Option<LeaderEpoch>,
+    /// The latest takeover of the store, as of the last comparison.
+    pub(super) known_takeover: Option<Uuid>,
     /// Whether the last comparison could read the store.
     pub(super) has_inventory: bool,
     /// The end offset and the key of the first segment that the last comparison did not find.

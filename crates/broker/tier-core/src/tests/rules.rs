@@ -225,6 +225,24 @@ fn uncatalogued_object_is_an_orphan_only_if_it_cannot_fill_a_hole() {
 }
 
 #[test]
+fn deletion_before_reuse_of_offsets_leaves_no_orphan() {
+    let mut fixture = Fixture::default();
+    for (epoch, log_start, is_leftover) in [(1, 100, true), (2, 0, false)] {
+        fixture.stamp = Some(LeaderStamp {
+            leader_epoch: LeaderEpoch(epoch),
+            log_start: Offset(log_start),
+        });
+        fixture.start(1, &[(1, 100)], 200);
+        assert_eq!(
+            fixture
+                .log()
+                .is_leftover(types::Uuid::from_u128(9), Offset(50), false),
+            is_leftover
+        );
+    }
+}
+
+#[test]
 fn lost_epochs_come_from_the_segment_that_continues_into_the_log() {
     let mut fixture = Fixture::default();
     fixture.copy(1, &[(1, 0)], 120);

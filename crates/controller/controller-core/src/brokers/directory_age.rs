@@ -35,13 +35,13 @@ pub(super) fn update_records(
         predecessor.is_some_and(|it| ![it.epoch, BrokerEpoch::UNRECORDED].contains(&previous));
     let before = image.directory_age(id);
     let awaited = predecessor.and_then(|it| awaited_epoch(image, request, it, before));
-    let has_other_files = is_mismatch && previous != BrokerEpoch::NONE;
+    let has_replaced_files = is_mismatch && previous != BrokerEpoch::NONE;
     let stays_restored = !before.is_current() && is_awaited_leader(image, id);
     let age = match awaited {
         Some(epoch) if !is_rolled_back && !image.has_unaccepted_rollback() => {
             DirectoryAge::Outdated(epoch)
         }
-        None if !(is_rolled_back || has_other_files || stays_restored) => DirectoryAge::Current,
+        None if !(is_rolled_back || has_replaced_files || stays_restored) => DirectoryAge::Current,
         _ => DirectoryAge::Restored,
     };
     let mut records = Vec::from_iter(image.directory_age_record(id, age));

@@ -6,7 +6,7 @@ use clap::{Args, Subcommand, ValueEnum};
 
 use super::{
     CanStopCommand, ClusterSizesCommand, Confirmation, FeaturesCommand, HealthCommand,
-    LogLevelCommand, ThrottleCommand,
+    LogLevelCommand, SettingSources, ThrottleCommand,
 };
 
 #[derive(Subcommand, Debug)]
@@ -97,9 +97,8 @@ pub(crate) struct DeclareRestoreCommand {
     /// Accept log directories for which there is no backup.
     #[arg(long, conflicts_with = "zookeeper_only")]
     pub(crate) allow_empty: bool,
-    /// Also read settings from environment variables, as the server command does.
-    #[arg(long)]
-    pub(crate) from_environment: bool,
+    #[command(flatten)]
+    pub(crate) sources: SettingSources,
 }
 
 #[derive(Args, Debug)]

@@ -7,7 +7,7 @@ use environment::Endpoint;
 use node::InitialController;
 use types::{BrokerId, Uuid};
 
-use super::Confirmation;
+use super::{Confirmation, SettingSources};
 
 #[derive(Subcommand, Debug)]
 #[command(
@@ -38,7 +38,8 @@ pub(crate) enum ControllerCommand {
 #[command(
     after_help = "Stop all controllers and brokers first. The controller with the most \
     complete\nmetadata log becomes the only voter. Changes that only the lost controllers\nhad \
-    are lost, and those controllers must never start again with their old disks.\n\n\
+    are lost, and those controllers must never start again with their old disks.\n\
+    --from-environment applies only to the first properties file.\n\n\
     Examples:\n  highwater cluster recover-quorum server.properties --dry-run\n  \
     highwater cluster recover-quorum server.properties copy-of-node-2 --accept-loss"
 )]
@@ -52,9 +53,8 @@ pub(crate) struct RecoverQuorumCommand {
     /// Accept the loss of all metadata changes that the chosen log does not have.
     #[arg(long, required_unless_present = "dry_run")]
     pub(crate) accept_loss: bool,
-    /// Also read settings from environment variables, as the server command does.
-    #[arg(long)]
-    pub(crate) from_environment: bool,
+    #[command(flatten)]
+    pub(crate) sources: SettingSources,
 }
 
 #[derive(Subcommand, Debug)]
@@ -71,9 +71,8 @@ pub(crate) enum StorageCommand {
         /// The node's properties file.
         #[arg(short, long, value_name = "FILE")]
         config: PathBuf,
-        /// Also read settings from environment variables, as the server command does.
-        #[arg(long)]
-        from_environment: bool,
+        #[command(flatten)]
+        sources: SettingSources,
     },
     /// Print a new cluster ID or directory ID.
     RandomUuid,

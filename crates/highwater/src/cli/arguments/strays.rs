@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::Subcommand;
 
-use super::Confirmation;
+use super::{Confirmation, SettingSources};
 
 #[derive(Subcommand, Debug)]
 pub(crate) enum StraysCommand {
@@ -20,6 +20,8 @@ pub(crate) enum StraysCommand {
         /// Search the log directories in this properties file.
         #[arg(short, long, value_name = "FILE", conflicts_with = "directories")]
         config: Option<PathBuf>,
+        #[command(flatten)]
+        sources: SettingSources,
     },
     /// Print the records in a -stray directory, including those of aborted transactions.
     Read {

@@ -27,7 +27,7 @@ pub(crate) fn declare_restore(
     command: &DeclareRestoreCommand,
     output: &Output,
 ) -> Result<(), Failure> {
-    let config = server::read_node_config(&command.file, command.from_environment)?;
+    let config = server::read_node_config(&command.file, command.sources)?;
     if command.zookeeper_only {
         return continue_with_zookeeper(&config, output);
     }

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use settings::BrokerConfig;
 use types::BrokerId;
 
-use crate::cli::arguments::RecoverQuorumCommand;
+use crate::cli::arguments::{RecoverQuorumCommand, SettingSources};
 use crate::cli::output::{self, Output};
 use crate::cli::{Failure, failure, humanize, server};
 use crate::server::wiring::offline_environment;
@@ -27,10 +27,16 @@ struct Survivor {
 }
 
 pub(crate) fn run(command: &RecoverQuorumCommand, output: &Output) -> Result<(), Failure> {
+    // The variables describe one node.
+    let own_file = command.survivors.iter().find(|it| !it.is_dir());
+    let sources_of = |path| match Some(path) == own_file {
+        true => command.sources,
+        false => SettingSources::default(),
+    };
     let survivors = command
         .survivors
         .iter()
-        .map(|path| inspect(path, command.from_environment));
+        .map(|path| inspect(path, sources_of(path)));
     let survivors: Vec<Survivor> = survivors.collect::<Result<_, _>>()?;
     let best = choose(&survivors)?;
     let lost = lost_voters(best, &survivors)?;
@@ -74,7 +80,7 @@ fn to_failure(error: RecoveryError) -> Failure {
 }
 
 /// Reads a survivor's log without changing it. Fails if its node is running.
-fn inspect(path: &Path, from_environment: bool) -> Result<Survivor, Failure> {
+fn inspect(path: &Path, sources: SettingSources) -> Result<Survivor, Failure> {
     let (id, directory, config) = if path.is_dir() {
         let properties = server::read(&path.join("meta.properties"))?;
         let id = properties
@@ -87,7 +93,7 @@ fn inspect(path: &Path, from_environment: bool) -> Result<Survivor, Failure> {
             None,
         )
     } else {
-        let config = server::read_node_config(path, from_environment)?;
+        let config = server::read_node_config(path, sources)?;
         (
             config.node_id,
             config.metadata_log_dir.clone(),

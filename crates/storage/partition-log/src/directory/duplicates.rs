@@ -4,10 +4,10 @@ use environment::Entry;
 use types::{Now, TopicId, TopicPartition};
 
 use super::LogDirectory;
-use super::renaming::rename_partition_directory;
+use super::renaming::delete_partition_directory;
 use super::strays::StrayReason;
 use crate::error::LogError;
-use crate::names::{DirectoryKind, LEADER_EPOCHS_FILE, LOST_FILES_MARKER, PARTITION_METADATA};
+use crate::names::{LEADER_EPOCHS_FILE, LOST_FILES_MARKER, PARTITION_METADATA};
 
 /// Returns whether a partition's files include a segment that is not empty.
 pub(super) fn has_records(entries: &[Entry]) -> bool {
@@ -46,13 +46,6 @@ impl LogDirectory {
             return self.mark_stray(partition, topic_id, StrayReason::Duplicate, now.wall);
         }
         self.expected_ends.take(partition);
-        let path = rename_partition_directory(
-            &self.environment,
-            partition,
-            topic_id,
-            DirectoryKind::Delete,
-        )?;
-        self.environment.schedule_removal(path, now.instant);
-        Ok(())
+        delete_partition_directory(&self.environment, partition, topic_id)
     }
 }

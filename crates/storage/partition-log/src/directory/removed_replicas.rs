@@ -38,8 +38,8 @@ impl RemovedReplicas {
         let content = read_if_present(disk, &directory.join(REMOVED_REPLICAS_FILE))?;
         let text = String::from_utf8_lossy(content.as_deref().unwrap_or_default());
         let entries = text.strip_prefix(VERSION_LINE).unwrap_or_default();
-        let partitions = entries.lines().filter_map(|line| {
-            let (topic, index) = line.split_once(' ')?;
+        let partitions = entries.split_inclusive('\n').filter_map(|line| {
+            let (topic, index) = line.strip_suffix('\n')?.split_once(' ')?;
             Some((topic.parse().ok()?, PartitionIndex(index.parse().ok()?)))
         });
         Ok(Self {

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use types::{TopicId, TopicPartition};
+use types::{Instant, TopicId, TopicPartition};
 
 use crate::environment::DirectoryState;
 use crate::error::{IoContext as _, LogError};
@@ -22,6 +22,17 @@ pub(crate) fn rename_partition_directory(
         .context(|| format!("renaming {}", from.display()))?;
     environment.forget_log(partition);
     Ok(to)
+}
+
+/// Renames a partition's directory to `-delete`, and schedules its removal without a delay.
+pub(super) fn delete_partition_directory(
+    environment: &DirectoryState,
+    partition: &TopicPartition,
+    topic_id: TopicId,
+) -> Result<(), LogError> {
+    let path = rename_partition_directory(environment, partition, topic_id, DirectoryKind::Delete)?;
+    environment.schedule_removal(path, Instant(0));
+    Ok(())
 }
 
 pub(super) fn unused_marked_path(

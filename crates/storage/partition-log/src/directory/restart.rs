@@ -11,7 +11,7 @@ use environment::Disk;
 use types::BrokerEpoch;
 
 use super::pending_registration::PENDING_REGISTRATION;
-use super::{canary, read_if_present};
+use super::{METADATA_TOPIC, canary, read_if_present};
 use crate::environment::RECOVERY_POINTS;
 use crate::error::{IoContext, LogError, allow_shortage};
 use crate::files::allow_missing;
@@ -72,7 +72,7 @@ impl Restart {
     }
 
     pub(crate) fn may_have_lost_writes(self) -> bool {
-        self == Self::Unclean || self.has_other_files()
+        self == Self::Unclean || self.has_replaced_files()
     }
 
     /// Returns whether the records above the recovery point may have holes.
@@ -82,7 +82,7 @@ impl Restart {
 
     /// Returns whether the operator has changed the files.
     #[must_use]
-    pub fn has_other_files(self) -> bool {
+    pub fn has_replaced_files(self) -> bool {
         matches!(self, Self::Replaced | Self::Copied)
     }
 
@@ -222,7 +222,8 @@ fn checksum_log_ends(disk: &dyn Disk, path: &Path) -> Result<u32, LogError> {
     let content = read_if_present(disk, &path.join(RECOVERY_POINTS))?.unwrap_or_default();
     // The entries follow the lines with the version and the count.
     let entries = content.split_inclusive(|byte| *byte == b'\n').skip(2);
-    let replicas = entries.filter(|it| !it.starts_with(b"__cluster_metadata "));
+    let prefix = format!("{METADATA_TOPIC} ");
+    let replicas = entries.filter(|it| !it.starts_with(prefix.as_bytes()));
     Ok(replicas.fold(0, crc32c::crc32c_append))
 }
 

@@ -16,7 +16,7 @@ use std::sync::atomic::AtomicBool;
 
 use environment::Disk;
 use fail_stop::Mutex;
-use types::{Instant, Offset, Timestamp, TopicId, TopicPartition};
+use types::{Offset, Timestamp, TopicId, TopicPartition};
 
 pub(super) use files::STATE_FILE;
 pub use files::{Stray, StrayTail, TailCause};
@@ -24,6 +24,7 @@ pub(super) use removal::cancel_deletions;
 pub use removal::{Disposal, PendingRemoval};
 
 use super::duplicates::is_unwritten;
+use super::renaming::delete_partition_directory;
 use super::{DirectoryHandle, ListedDirectory, rename_partition_directory};
 use crate::environment::DirectoryState;
 use crate::error::LogError;
@@ -209,10 +210,7 @@ pub(crate) fn mark_stray(
     let disk = &**environment.file_cache.disk();
     let entries = disk.list(&environment.path.join(partition.to_string()));
     if entries.is_ok_and(|it| is_unwritten(&it)) {
-        let path =
-            rename_partition_directory(environment, partition, topic_id, DirectoryKind::Delete)?;
-        environment.schedule_removal(path, Instant(0));
-        return Ok(());
+        return delete_partition_directory(environment, partition, topic_id);
     }
     let flushed = environment
         .log_offsets(partition)

@@ -8,6 +8,13 @@ use types::{LeaderEpoch, Now, Offset};
 use crate::corruption::CorruptRange;
 use crate::log::Recovery;
 
+/// The space that discarded records may take.
+#[derive(Clone, Copy)]
+pub(crate) struct StrayLimit {
+    pub(crate) percent_max: u32,
+    pub(crate) now: Now,
+}
+
 pub(super) struct RecoveryState {
     pub(super) epochs: LeaderEpochs,
     /// The content of the leader epoch checkpoint, the only source of epochs within corrupt ranges.
@@ -15,8 +22,8 @@ pub(super) struct RecoveryState {
     pub(super) producers: Producers,
     /// The first offset gap in the current segment that lies between two valid, adjacent batches.
     pub(super) gap: Option<CorruptRange>,
-    /// The space limit in percent and the time, if truncated records are set aside.
-    pub(super) set_aside: Option<(u32, Now)>,
+    /// `None` if discarded records are not set aside.
+    pub(super) stray_limit: Option<StrayLimit>,
     pub(super) recovery: Recovery,
 }
 

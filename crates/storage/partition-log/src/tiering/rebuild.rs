@@ -69,10 +69,18 @@ impl PartitionLog {
         (self.log_start, self.log_end, self.recovery_point) = (end, end, end);
         self.epochs = Some(Box::new(epochs));
         self.producers = Some(Box::new(producers));
+        self.is_rebuilt = true;
         self.assert_invariants();
         self.files.sync_directory()?;
         self.publish_state(LogState::Open);
         Ok(())
+    }
+
+    /// Returns whether the offsets of lost files may count as remote without having been uploaded.
+    #[must_use]
+    pub fn may_have_remote_gap(&self) -> bool {
+        let has_remote_part = self.log_start_offset() < self.local_start_offset();
+        has_remote_part && self.has_lost_files && !self.is_incomplete && !self.is_rebuilt
     }
 
     /// Restores the leader epochs of remote records after their checkpoint was lost. `earlier` must

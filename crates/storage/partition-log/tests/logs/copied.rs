@@ -95,18 +95,53 @@ fn records_after_hole_in_snapshot_are_set_aside() {
                 .set_content(&segment_path(0, "log"), Vec::new()),
             false => corrupt_first_batch(&fixture),
         }
-        let (directory, config) = (fixture.open_directory(), Arc::new(small_config()));
-        let expected = ExpectedLog {
-            stray_percent_max: 100,
-            ..ExpectedLog::default()
-        };
-        let (log, _) = directory
-            .open_log(&partition(), expected, config, fixture.now)
-            .unwrap();
-        assert_eq!(log.log_end_offset(), Offset::ZERO);
-        let stray = directory.handle().strays(|_| true).pop().unwrap();
-        assert_eq!(stray.tail.unwrap().offsets.end, Offset(80));
-        let files = fixture.disk.file_names(&stray.path);
-        assert!(files.iter().any(|it| it.ends_with(".log")), "{files:?}");
+        assert_recovery_sets_aside(&fixture, Offset::ZERO, Offset(80));
     }
+}
+
+#[track_caller]
+fn assert_recovery_sets_aside(fixture: &Fixture, log_end: Offset, stray_end: Offset) {
+    let (directory, config) = (fixture.open_directory(), Arc::new(small_config()));
+    let expected = ExpectedLog {
+        stray_percent_max: 100,
+        ..ExpectedLog::default()
+    };
+    let (log, _) = directory
+        .open_log(&partition(), expected, config, fixture.now)
+        .unwrap();
+    assert_eq!(log.log_end_offset(), log_end);
+    let stray = directory.handle().strays(|_| true).pop().unwrap();
+    assert_eq!(stray.tail.unwrap().offsets.end, stray_end);
+    let files = fixture.disk.file_names(&stray.path);
+    assert!(files.iter().any(|it| it.ends_with(".log")), "{files:?}");
+}
+
+/// Returns a log with 80 records whose recovery point is lost, and the bases of its segments.
+fn log_without_recovery_point() -> (Fixture, Vec<i64>) {
+    let mut fixture = flushed_log(40);
+    fixture.crash_machine(&mut Rng::new(1));
+    remove_top_level_files(&fixture, |it| it == RECOVERY_POINTS);
+    let bases = segment_bases(&fixture);
+    (fixture, bases)
+}
+
+#[test]
+fn records_after_decreasing_epoch_are_set_aside() {
+    let (fixture, _) = log_without_recovery_point();
+    let path = segment_path(0, "log");
+    let mut content = fixture.disk.content(&path);
+    // The leader epoch of the first batch.
+    content[15] = 9;
+    fixture.disk.set_content(&path, content);
+    assert_recovery_sets_aside(&fixture, Offset(2), Offset(80));
+}
+
+#[test]
+fn segments_after_overlap_are_set_aside() {
+    let (fixture, bases) = log_without_recovery_point();
+    let both = [0, bases[1]].map(|it| fixture.disk.content(&segment_path(it, "log")));
+    fixture
+        .disk
+        .set_content(&segment_path(0, "log"), both.concat());
+    assert_recovery_sets_aside(&fixture, Offset(bases[2]), Offset(80));
 }

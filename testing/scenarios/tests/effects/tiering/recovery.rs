@@ -35,8 +35,6 @@ fn replace_disks(fixture: &mut Fixture) {
 #[track_caller]
 fn assert_continues_at(fixture: &mut Fixture, end: i64) {
     time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, end));
-    // A follower that has lost its files leaves the ISR briefly when it reports its directory.
-    fixture.run_for_secs(1);
     write_segments(fixture, TOPIC, 1);
     assert!((0..=end).all(|offset| fetches_records(fixture, TOPIC, offset)));
     assert_eq!(

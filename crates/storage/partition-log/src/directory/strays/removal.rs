@@ -39,8 +39,8 @@ pub enum Disposal {
     KeepFrom(Offset),
 }
 
-/// Makes the removed logs in a restored directory await their leaders again. The leaders' backups
-/// may lack the records that they had confirmed.
+/// Renames the logs of removed replicas from `-delete` back to `-stray`. After a restore, their
+/// leaders must confirm again that they have the records.
 pub(in crate::directory) fn cancel_deletions(
     disk: &dyn Disk,
     directory: &Path,
