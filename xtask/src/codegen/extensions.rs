@@ -11,11 +11,7 @@ const REQUEST_FIELDS: [(&str, &str, &str); 7] = [
         END_OF_REQUEST,
     ),
     ("broker_heartbeat", HEARTBEAT_FIELDS, END_OF_REQUEST),
-    (
-        "broker_registration",
-        "  HistoryStamp string 0+ tag=18519@0+\n  DirectoryEpochs []int64 0+ tag=18520@0+\n",
-        END_OF_REQUEST,
-    ),
+    ("broker_registration", REGISTRATION_FIELDS, END_OF_REQUEST),
     (
         "create_topics",
         "    HasBrokerMinIsr bool 5+ tag=18519@5+\n",
@@ -53,6 +49,16 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     Partitions []int32 0+
   MayHaveOtherLogs bool 0+ tag=18527@0+
+  HasShutdownMarker bool 0+ tag=18528@0+
+  Controllers []ConfiguredController 0+ tag=18529@0+
+    NodeId int32 0+
+    Host string 0+
+    Port uint16 0+
+";
+
+const REGISTRATION_FIELDS: &str = "  HistoryStamp string 0+ tag=18519@0+
+  DirectoryEpochs []int64 0+ tag=18520@0+
+  CrashedEpoch int64 0+ tag=18521@0+ default=-1
 ";
 
 const REMOVAL_FIELDS: &str = "      EndOffset int64 4+ tag=18519@4+ default=-1 ignorable

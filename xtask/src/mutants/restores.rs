@@ -261,8 +261,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: separate quorums never meet",
             edits: &[edit(
                 "controller/metadata-store/src/embedded/non_voters.rs",
-                "self.quorum.is_dynamic()",
-                "self.quorum.is_dynamic() && !MUTATED",
+                "established_epoch().is_some()",
+                "established_epoch().is_some() && !MUTATED",
             )],
         }],
         Finder::Test {

@@ -46,6 +46,10 @@ fn time_key(broker: BrokerId) -> String {
     format!("highwater.history.restored.time.{broker}")
 }
 
+fn shutdown_key(broker: BrokerId) -> String {
+    format!("highwater.history.shutdown.{broker}")
+}
+
 /// Returns the record that sets [`Image::restore_time`].
 #[must_use]
 pub fn restore_time_record(broker: BrokerId, time: Timestamp) -> Record {
@@ -79,6 +83,23 @@ impl Image {
         };
         (age != self.directory_age(broker))
             .then(|| ConfigResource::internal().record(&age_key(broker), value))
+    }
+
+    /// Returns whether a broker is known to have written its shutdown marker in `epoch`.
+    #[must_use]
+    pub fn has_shutdown_marker(&self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
+        self.internal_value(&shutdown_key(broker))
+            .is_some_and(|it| it.parse() == Ok(epoch.0))
+    }
+
+    /// Returns the record that sets [`Self::has_shutdown_marker`], if one is needed. An outdated
+    /// broker keeps the epoch of its newer directories.
+    #[must_use]
+    pub fn shutdown_marker_record(&self, broker: BrokerId, epoch: BrokerEpoch) -> Option<Record> {
+        (!self.has_shutdown_marker(broker, epoch) && !self.directory_age(broker).is_outdated())
+            .then(|| {
+                ConfigResource::internal().record(&shutdown_key(broker), Some(epoch.to_string()))
+            })
     }
 
     /// Returns when the logs of a broker may last have been restored, or `NONE`.

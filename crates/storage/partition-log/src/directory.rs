@@ -18,6 +18,7 @@ mod pending_registration;
 pub(crate) mod removed_replicas;
 mod renaming;
 mod restart;
+mod shutdown_marker;
 pub(crate) mod strays;
 
 use std::fmt;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use environment::Disk as _;
 use environment_sim::{Crash, DiskCopy};
-use scenarios::{Fixture, TOPIC};
+use scenarios::{Fixture, TOPIC, broker_id};
 
 use crate::ledger::{REPLICAS, assert_recovers_with, leader, recover, setups, start_ledger, write};
 use crate::restored_files::CopyMethod;
@@ -195,5 +195,53 @@ fn restored_broker_is_current_once_it_has_caught_up() {
         stop_and_copy(fixture);
         (2..4).for_each(|member| fixture.disk(member).wipe());
         assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn volume_snapshots_from_before_shutdown_wait() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        fixture.run_for_secs(6);
+        let snapshots = REPLICAS.map(|it| fixture.disk(it).copy());
+        write(fixture, 1);
+        let current = stop_and_copy(fixture);
+        for _ in 0..2 {
+            assert_waits_with(fixture, &snapshots);
+            stop_and_copy(fixture);
+        }
+        for (member, disk) in REPLICAS.into_iter().zip(&current) {
+            fixture.disk(member).restore(disk);
+        }
+        assert_recovers_with(fixture, &[0, 1]);
+    }
+}
+
+#[test]
+fn crash_during_shutdown_leaves_directories_current() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        for member in REPLICAS {
+            let id = broker_id(member);
+            let epoch = fixture.image().broker(id).unwrap().epoch;
+            let (process, broker) = (
+                fixture.cluster.process(member),
+                fixture.cluster.component_count(member) - 1,
+            );
+            fixture.cluster.simulation.stop(process, broker);
+            let is_recorded = |it: &mut Fixture| it.image().has_shutdown_marker(id, epoch);
+            assert!(
+                fixture
+                    .poll(
+                        Duration::from_micros(20),
+                        Duration::from_secs(5),
+                        is_recorded
+                    )
+                    .is_some()
+            );
+            fixture.cluster.crash(member, Crash::Machine);
+        }
+        assert_recovers_with(fixture, &[0]);
+        assert_eq!(fixture.strays_report(3, TOPIC), "");
     }
 }

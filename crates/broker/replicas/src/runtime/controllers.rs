@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use environment::{ConnectionSelector, Endpoint, Lane, Output, Role};
+use protocol::messages::broker_heartbeat::ConfiguredController;
 use settings::BrokerConfig;
 use types::{BrokerEpoch, BrokerId, ControllerEpoch, Uuid};
 
@@ -117,6 +118,20 @@ impl Controllers {
         let state = locked(&self.state);
         let voter = &state.voters[state.active_index % state.voters.len()];
         (voter.id, voter.endpoint.clone())
+    }
+
+    /// Returns the configured controllers of a quorum, for a heartbeat.
+    pub fn describe_configured(&self) -> Vec<ConfiguredController> {
+        let source = self.source();
+        let configured = self
+            .configured_voters
+            .iter()
+            .filter(|_| !source.is_zookeeper && source.generation == 0);
+        Vec::from_iter(configured.map(|it| ConfiguredController {
+            node_id: it.id.0,
+            host: it.endpoint.host.as_str().into(),
+            port: it.endpoint.port,
+        }))
     }
 
     pub fn source(&self) -> MetadataSource {

@@ -87,8 +87,7 @@ impl Decide for BrokerRegistrationRequest {
                 })
                 .collect(),
             log_dirs: self.log_dirs.clone(),
-            previous_broker_epoch: (version >= 3)
-                .then_some(BrokerEpoch(self.previous_broker_epoch)),
+            previous_broker_epoch: (version >= 3).then_some(previous_epoch(self, context.image)),
             directory_epochs: self
                 .directory_epochs
                 .iter()
@@ -189,6 +188,18 @@ fn build_registration_context<'a>(
     }
 }
 
+/// Returns the broker's previous epoch. Log directories that show a crash in a run that has ended
+/// with a shutdown are a copy.
+fn previous_epoch(request: &BrokerRegistrationRequest, image: &metadata::Image) -> BrokerEpoch {
+    match image.has_shutdown_marker(
+        BrokerId(request.broker_id),
+        BrokerEpoch(request.crashed_epoch),
+    ) {
+        true => BrokerEpoch::COPIED,
+        false => BrokerEpoch(request.previous_broker_epoch),
+    }
+}
+
 /// Returns whether `epoch` belongs to the broker's current store session, or `None` if it has no
 /// session.
 fn matches_store_session(broker: BrokerId, epoch: BrokerEpoch, store: &dyn Store) -> Option<bool> {
@@ -265,6 +276,7 @@ impl Decide for BrokerHeartbeatRequest {
             wants_fence: self.want_fence
                 || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
+            has_shutdown_marker: self.has_shutdown_marker,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };

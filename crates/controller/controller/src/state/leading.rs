@@ -293,8 +293,8 @@ impl State {
         }
     }
 
-    /// Stores which brokers the sender of a heartbeat cannot reach, and queues a decision if there
-    /// are any.
+    /// Stores what a heartbeat says about other nodes, and queues a decision if its sender cannot
+    /// reach some brokers.
     pub(crate) fn store_broker_report(&mut self, now: Now, heartbeat: &BrokerHeartbeatRequest) {
         let broker = BrokerId(heartbeat.broker_id);
         let reported = heartbeat.unreachable_brokers.iter().copied().map(BrokerId);
@@ -308,6 +308,12 @@ impl State {
             static_min_isr: Some(heartbeat.static_min_isr).filter(|it| *it > 0),
         };
         self.sessions.set_report(broker, report, now.instant);
+        if let Some(store) = self.store.embedded() {
+            store.add_controllers_to_check(heartbeat.controllers.iter().map(|it| {
+                let (host, port) = (it.host.as_str().to_owned(), it.port);
+                (BrokerId(it.node_id), environment::Endpoint { host, port })
+            }));
+        }
         if !heartbeat.unreachable_brokers.is_empty() {
             self.driver
                 .push(Box::new(UnreachableLeaders(broker)), now.instant);

@@ -1,4 +1,5 @@
-//! Compares histories with the controllers that the settings list, but that are not voters.
+//! Compares histories with the controllers that this node or a broker lists, but that are not
+//! voters.
 //!
 //! Two quorums without a common voter exchange no other messages. The leader sends a fetch without
 //! a node ID, which changes nothing at its receiver.
@@ -6,25 +7,34 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use environment::{CallError, CallId, Lane, Response};
+use environment::{CallError, CallId, Endpoint, Lane, Response};
 use quorum_core::{FetchRequest, LogPosition, Request};
-use types::{Instant, LeaderEpoch, Now, Offset};
+use types::{BrokerId, Instant, LeaderEpoch, Now, Offset};
 
 use super::{Embedded, wire};
 use crate::Effects;
 
 /// Must be shorter than the time for which a conflict is remembered.
 const CHECK_INTERVAL: Duration = Duration::from_secs(4);
+const REPORTED_CONTROLLERS_MAX: usize = 100;
 
 #[derive(Debug, Default)]
 pub(super) struct NonVoterChecks {
     next_at: Instant,
     calls: BTreeSet<CallId>,
+    /// The controllers that brokers have listed since the last check.
+    reported: BTreeSet<(BrokerId, Endpoint)>,
 }
 
 impl Embedded {
+    /// Adds the controllers in a broker's settings to the next check.
+    pub fn add_controllers_to_check(&mut self, listed: impl Iterator<Item = (BrokerId, Endpoint)>) {
+        let room = REPORTED_CONTROLLERS_MAX - self.non_voter_checks.reported.len();
+        self.non_voter_checks.reported.extend(listed.take(room));
+    }
+
     pub(super) fn next_non_voter_check(&self) -> Instant {
-        match self.quorum.established_epoch().is_some() && self.quorum.is_dynamic() {
+        match self.quorum.established_epoch().is_some() {
             true => self.non_voter_checks.next_at,
             false => Instant::NEVER,
         }
@@ -49,9 +59,10 @@ impl Embedded {
             },
         });
         let (voters, settings) = (self.voters(), &self.settings);
-        let mut configured = settings.voters.clone();
+        let mut configured = std::mem::take(&mut self.non_voter_checks.reported);
+        configured.extend(settings.voters.clone());
         configured.extend(settings.bootstrap_servers.clone());
-        configured.retain(|id, endpoint| voters.iter().all(|it| it.0 != id && it.1 != endpoint));
+        configured.retain(|(id, endpoint)| voters.iter().all(|it| it.0 != id && it.1 != endpoint));
         for (id, endpoint) in configured {
             let request = self.encode_request(&fetch, id);
             let call = self.call((id, endpoint), Lane::Metadata, request, deadline, effects);

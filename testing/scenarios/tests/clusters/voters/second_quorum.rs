@@ -408,3 +408,15 @@ fn quorums_without_common_voter_report_each_other() {
         }
     }
 }
+
+#[test]
+fn quorums_that_only_a_broker_lists_are_reported() {
+    let mut quorums = Quorums::start(0);
+    quorums.crash(&[0, 1, 2, BROKER]);
+    (0..2).for_each(|member| quorums.commit_mistake(member, Mistake::ListsOnlyItself, 1));
+    quorums.lose_disk(BROKER);
+    quorums.fixture.start_node(BROKER);
+    quorums.fixture.run_for_secs(30);
+    let response = quorums.fixture.send_to(BROKER, 2, &describe_request());
+    assert_eq!(response.conflicting_controllers.len(), 1);
+}

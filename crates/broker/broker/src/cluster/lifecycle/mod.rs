@@ -8,6 +8,7 @@ mod history;
 mod identity;
 mod join_failure;
 mod registration;
+mod shutdown_marker;
 mod startup_deadline;
 
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use replicas::{Replicas, locked};
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
 use self::join_failure::{JoinFailure, JoinFailures};
+use self::shutdown_marker::ShutdownMarker;
 use super::metadata_log::MetadataFetcher;
 use crate::admin::topics::static_min_isr;
 
@@ -97,6 +99,7 @@ struct State {
     was_unfenced: bool,
     running: bool,
     stopping: bool,
+    shutdown_marker: ShutdownMarker,
     stopped: bool,
 }
 
@@ -127,6 +130,7 @@ impl Lifecycle {
             was_unfenced: false,
             running: false,
             stopping: false,
+            shutdown_marker: ShutdownMarker::default(),
             stopped: false,
         };
         Self {
@@ -259,7 +263,9 @@ impl Lifecycle {
                 broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
                 current_metadata_offset: metadata_offset.0,
                 want_fence: !has_caught_up || self.replicas.hung_disks.is_hung(),
-                want_shut_down: state.stopping,
+                want_shut_down: state.stopping && !state.shutdown_marker.is_pending(cx.now.instant),
+                has_shutdown_marker: epoch.is_some_and(|it| state.shutdown_marker.is_written(it)),
+                controllers: self.shared.controllers.describe_configured(),
                 offline_log_dirs,
                 cordoned_log_dirs,
                 log_ends,
@@ -416,15 +422,18 @@ impl Lifecycle {
     /// broker stops. Stops immediately if the broker is unregistered or
     /// `controlled.shutdown.enable` is false.
     pub(crate) fn begin_shutdown(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
-        let registered = {
+        let epoch = self.shared.controllers.broker_epoch();
+        let epoch = epoch.filter(|_| self.shared.config.controlled_shutdown_enable);
+        let marker = epoch.map(|it| ShutdownMarker::write(&self.replicas, cx, it));
+        {
             let mut state = locked(&self.state);
+            state.shutdown_marker = marker.unwrap_or_default();
             state.stopping = true;
             state.last_response_at = cx.now.instant;
             state.next_heartbeat_at = cx.now.instant;
             state.needs_another_heartbeat = state.heartbeat_in_flight;
-            self.shared.controllers.broker_epoch().is_some()
-        };
-        if registered && self.shared.config.controlled_shutdown_enable {
+        }
+        if epoch.is_some() {
             let session_deadline = cx.now.instant + self.session_timeout;
             self.shared.deadlines.schedule(
                 session_deadline,

@@ -41,6 +41,8 @@ pub(crate) struct Registration {
     /// The broker epoch at the last clean shutdown, or a placeholder after an unclean one.
     previous_epoch: BrokerEpoch,
     last_run_epochs: BTreeMap<DirectoryId, BrokerEpoch>,
+    /// The latest epoch that any directory shows to have ended before a shutdown began.
+    crashed_epoch: Option<BrokerEpoch>,
 }
 
 impl Registration {
@@ -83,6 +85,10 @@ impl Registration {
             endpoints,
             directories: ids,
             previous_epoch: previous_epoch(directories),
+            crashed_epoch: directories
+                .iter()
+                .filter_map(LogDirectory::read_crashed_epoch)
+                .max(),
             last_run_epochs: directories
                 .iter()
                 .map(|it| (it.id(), it.last_run_epoch()))
@@ -146,6 +152,11 @@ impl Lifecycle {
                 .collect(),
             log_dirs,
             previous_broker_epoch: self.registration.previous_epoch.0,
+            crashed_epoch: self
+                .registration
+                .crashed_epoch
+                .unwrap_or(BrokerEpoch::NONE)
+                .0,
             history_stamp: stamp.unwrap_or_default().into(),
         };
         let to = self

@@ -1,6 +1,6 @@
 //! The BrokerHeartbeat API, key 63.
 
-pub use request::{BrokerHeartbeatRequest, LogEnd, RemovedLogsTopic};
+pub use request::{BrokerHeartbeatRequest, ConfiguredController, LogEnd, RemovedLogsTopic};
 pub use response::BrokerHeartbeatResponse;
 
 pub mod request {
@@ -41,6 +41,10 @@ pub mod request {
         pub removed_logs: Vec<RemovedLogsTopic>,
         /// `MayHaveOtherLogs`, bool, versions 0+, tag 18527.
         pub may_have_other_logs: bool,
+        /// `HasShutdownMarker`, bool, versions 0+, tag 18528.
+        pub has_shutdown_marker: bool,
+        /// `Controllers`, array of ConfiguredController, versions 0+, tag 18529.
+        pub controllers: Vec<ConfiguredController>,
     }
 
     impl Default for BrokerHeartbeatRequest {
@@ -62,6 +66,8 @@ pub mod request {
                 static_min_isr: 0,
                 removed_logs: Default::default(),
                 may_have_other_logs: false,
+                has_shutdown_marker: false,
+                controllers: Default::default(),
             }
         }
     }
@@ -122,6 +128,18 @@ pub mod request {
                     18527 => {
                         value.may_have_other_logs =
                             reader.bool("BrokerHeartbeatRequest.MayHaveOtherLogs")?
+                    }
+                    18528 => {
+                        value.has_shutdown_marker =
+                            reader.bool("BrokerHeartbeatRequest.HasShutdownMarker")?
+                    }
+                    18529 => {
+                        value.controllers = reader.structs(
+                            "BrokerHeartbeatRequest.Controllers",
+                            true,
+                            8,
+                            version,
+                        )?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -219,6 +237,21 @@ pub mod request {
                 writer.bool(self.may_have_other_logs);
                 writer.end_tag(start);
             }
+            if self.has_shutdown_marker {
+                let start = writer.begin_tag(&count, 18528);
+                writer.bool(self.has_shutdown_marker);
+                writer.end_tag(start);
+            }
+            if !self.controllers.is_empty() {
+                let start = writer.begin_tag(&count, 18529);
+                writer.structs(
+                    "BrokerHeartbeatRequest.Controllers",
+                    true,
+                    &self.controllers,
+                    version,
+                )?;
+                writer.end_tag(start);
+            }
 
             Ok(())
         }
@@ -297,6 +330,36 @@ pub mod request {
         fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
             writer.uuid(self.topic_id);
             writer.values("RemovedLogsTopic.Partitions", true, &self.partitions)?;
+            writer.empty_tags();
+            Ok(())
+        }
+    }
+
+    /// The struct `ConfiguredController`, versions 0-2.
+    #[derive(Clone, Debug, PartialEq, Default)]
+    pub struct ConfiguredController {
+        /// `NodeId`, int32, versions 0+.
+        pub node_id: i32,
+        /// `Host`, string, versions 0+.
+        pub host: Text,
+        /// `Port`, uint16, versions 0+.
+        pub port: u16,
+    }
+
+    impl Struct for ConfiguredController {
+        fn read(reader: &mut Reader, version: i16) -> Result<Self, DecodeError> {
+            let mut value = Self::default();
+            value.node_id = reader.i32("ConfiguredController.NodeId")?;
+            value.host = reader.text("ConfiguredController.Host", true)?;
+            value.port = reader.u16("ConfiguredController.Port")?;
+            reader.skip_tags("ConfiguredController")?;
+            Ok(value)
+        }
+
+        fn write(&self, writer: &mut Writer, version: i16) -> Result<(), EncodeError> {
+            writer.i32(self.node_id);
+            writer.text("ConfiguredController.Host", true, &self.host)?;
+            writer.u16(self.port);
             writer.empty_tags();
             Ok(())
         }

@@ -31,6 +31,8 @@ pub mod request {
         pub history_stamp: Text,
         /// `DirectoryEpochs`, array of int64, versions 0+, tag 18520.
         pub directory_epochs: Vec<i64>,
+        /// `CrashedEpoch`, int64, versions 0+, tag 18521, default -1.
+        pub crashed_epoch: i64,
     }
 
     impl Default for BrokerRegistrationRequest {
@@ -47,6 +49,7 @@ pub mod request {
                 previous_broker_epoch: -1,
                 history_stamp: Default::default(),
                 directory_epochs: Default::default(),
+                crashed_epoch: -1,
             }
         }
     }
@@ -83,6 +86,10 @@ pub mod request {
                     18520 => {
                         value.directory_epochs =
                             reader.values("BrokerRegistrationRequest.DirectoryEpochs", true)?
+                    }
+                    18521 => {
+                        value.crashed_epoch =
+                            reader.i64("BrokerRegistrationRequest.CrashedEpoch")?
                     }
                     _ => tags.skip(reader)?,
                 }
@@ -139,6 +146,11 @@ pub mod request {
                     true,
                     &self.directory_epochs,
                 )?;
+                writer.end_tag(start);
+            }
+            if self.crashed_epoch != -1 {
+                let start = writer.begin_tag(&count, 18521);
+                writer.i64(self.crashed_epoch);
                 writer.end_tag(start);
             }
 
