@@ -49,7 +49,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     Partitions []int32 0+
   MayHaveOtherLogs bool 0+ tag=18527@0+
-  HasShutdownMarker bool 0+ tag=18528@0+
+  HasRunMarker bool 0+ tag=18528@0+
   Controllers []ConfiguredController 0+ tag=18529@0+
     NodeId int32 0+
     Host string 0+

@@ -186,6 +186,7 @@ pub(super) fn all_bugs() -> impl Iterator<Item = Bug> {
         .chain(super::provenance::TABLES)
         .chain(super::surviving_copies::TABLES)
         .chain(super::removed_logs::TABLES)
+        .chain(super::startup_state::TABLES)
         .chain(super::restores::TABLES)
         .flat_map(|(table, finder)| table.iter().map(|it| (it, *finder)));
     (1..).zip(mutants).map(|(number, (mutant, finder))| {

@@ -23,6 +23,7 @@ mod removed_logs;
 mod restores;
 mod search;
 mod share_and_streams;
+mod startup_state;
 mod surviving_copies;
 mod table;
 mod tiering;

@@ -247,8 +247,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: empty logs replace an omitted directory",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "assigned.is_some_and(is_absent)",
-                "assigned.is_some_and(is_absent) && !MUTATED",
+                "if assigned.is_some_and(is_absent)",
+                "if assigned.is_some_and(is_absent) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -310,90 +310,6 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "recreated_after_backup",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recovery: records after a stale epoch are deleted",
-            edits: &[edit(
-                "storage/partition-log/src/recovery.rs",
-                "if !warm && is_stale {",
-                "if !warm && is_stale { state.stray_limit.take_if(|_| MUTATED);",
-            )],
-        }],
-        Finder::Test {
-            target: "logs",
-            name: "after_decreasing_epoch",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "recovery: overlapping segments are deleted",
-            edits: &[edit(
-                "storage/partition-log/src/recovery.rs",
-                "if self.overlaps_next_segment(index, header) {",
-                "if self.overlaps_next_segment(index, header) { state.stray_limit.take_if(|_| MUTATED);",
-            )],
-        }],
-        Finder::Test {
-            target: "logs",
-            name: "after_overlap",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "snapshot: a shutdown is not recorded",
-            edits: &[edit(
-                "controller/controller-core/src/brokers/heartbeat.rs",
-                "if heartbeat.has_shutdown_marker",
-                "if heartbeat.has_shutdown_marker && !MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "volume_snapshots_from",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "snapshot: a crash during a shutdown counts as a copy",
-            edits: &[edit(
-                "storage/partition-log/src/directory/shutdown_marker.rs",
-                "marked != self.last_run_epoch",
-                "marked != self.last_run_epoch || MUTATED",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "crash_during_shutdown_leaves",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "second quorum: the lists of brokers are ignored",
-            edits: &[edit(
-                "controller/metadata-store/src/embedded/non_voters.rs",
-                "listed.take(room)",
-                "listed.take(if MUTATED { 0 } else { room })",
-            )],
-        }],
-        Finder::Test {
-            target: "clusters",
-            name: "only_a_broker_lists",
-        },
-    ),
-    (
-        &[Mutant {
-            name: "deleted records: only the last deletion is restored",
-            edits: &[edit(
-                "broker/replicas/src/tiering/restore.rs",
-                "it.with_earlier_segments(&deleted)",
-                "if MUTATED { it } else { it.with_earlier_segments(&deleted) }",
-            )],
-        }],
-        Finder::Test {
-            target: "effects",
-            name: "several_deletions",
         },
     ),
 ];

@@ -359,8 +359,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a deleted checkpoint truncates a corrupt log",
             edits: &[edit(
                 "storage/partition-log/src/recovery.rs",
-                "!restart.may_have_torn_writes()",
-                "!restart.may_have_torn_writes() && !MUTATED",
+                "self.log_end < complete_end",
+                "self.log_end < complete_end && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -443,8 +443,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: the only copy of a moved log is deleted",
             edits: &[edit(
                 "storage/partition-log/src/directory/strays/removal.rs",
-                "log.removal.is_some()",
-                "log.removal.is_some() && !MUTATED",
+                "log.removal.is_none()",
+                "log.removal.is_none() || MUTATED",
             )],
         }],
         Finder::Test {
@@ -506,6 +506,20 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "once_it_has_caught_up",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "deleted records: only the last deletion is restored",
+            edits: &[edit(
+                "broker/replicas/src/tiering/restore.rs",
+                "it.with_earlier_segments(&deleted)",
+                "if MUTATED { it } else { it.with_earlier_segments(&deleted) }",
+            )],
+        }],
+        Finder::Test {
+            target: "effects",
+            name: "several_deletions",
         },
     ),
 ];

@@ -15,6 +15,7 @@ pub(crate) trait ToErrorCode {
 impl ToErrorCode for RegistrationError {
     fn error_code(&self) -> ErrorCode {
         match self {
+            Self::ObsoleteIncarnation => ErrorCode::StaleBrokerEpoch,
             Self::InconsistentClusterId { .. } => ErrorCode::InconsistentClusterId,
             Self::DuplicateBrokerRegistration(_) | Self::UnconfirmedBrokers => {
                 ErrorCode::DuplicateBrokerRegistration

@@ -1,6 +1,6 @@
 //! The internal settings that say whether a broker's log directories may be old copies.
 
-use types::{BrokerEpoch, BrokerId, Timestamp};
+use types::{BrokerEpoch, BrokerId, IncarnationId, Timestamp};
 
 use crate::{ConfigResource, Image, Record};
 
@@ -46,6 +46,10 @@ fn time_key(broker: BrokerId) -> String {
     format!("highwater.history.restored.time.{broker}")
 }
 
+fn run_key(broker: BrokerId) -> String {
+    format!("highwater.history.run.{broker}")
+}
+
 fn shutdown_key(broker: BrokerId) -> String {
     format!("highwater.history.shutdown.{broker}")
 }
@@ -85,21 +89,43 @@ impl Image {
             .then(|| ConfigResource::internal().record(&age_key(broker), value))
     }
 
-    /// Returns whether a broker is known to have written its shutdown marker in `epoch`.
+    /// Returns the latest epoch that a broker is known to have stored in its log directories.
     #[must_use]
-    pub fn has_shutdown_marker(&self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
-        self.internal_value(&shutdown_key(broker))
-            .is_some_and(|it| it.parse() == Ok(epoch.0))
+    pub fn last_run_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
+        self.stored_epoch(&run_key(broker))
     }
 
-    /// Returns the record that sets [`Self::has_shutdown_marker`], if one is needed. An outdated
-    /// broker keeps the epoch of its newer directories.
+    /// Returns whether a broker is known to have stored that it began to shut down in `epoch`.
     #[must_use]
-    pub fn shutdown_marker_record(&self, broker: BrokerId, epoch: BrokerEpoch) -> Option<Record> {
-        (!self.has_shutdown_marker(broker, epoch) && !self.directory_age(broker).is_outdated())
-            .then(|| {
-                ConfigResource::internal().record(&shutdown_key(broker), Some(epoch.to_string()))
-            })
+    pub fn has_begun_shutdown(&self, broker: BrokerId, epoch: BrokerEpoch) -> bool {
+        self.stored_epoch(&shutdown_key(broker)) == Some(epoch)
+    }
+
+    /// Returns whether a broker is registered as `incarnation`, and has used its directories since.
+    #[must_use]
+    pub fn has_run_as(&self, broker: BrokerId, incarnation: IncarnationId) -> bool {
+        self.broker(broker).is_some_and(|it| {
+            it.incarnation_id == incarnation && self.last_run_epoch(broker) == Some(it.epoch)
+        })
+    }
+
+    fn stored_epoch(&self, key: &str) -> Option<BrokerEpoch> {
+        self.internal_value(key)?.parse().ok().map(BrokerEpoch)
+    }
+
+    /// Returns the records that update [`Self::last_run_epoch`] and [`Self::has_begun_shutdown`].
+    pub fn run_records(
+        &self,
+        broker: BrokerId,
+        epoch: BrokerEpoch,
+        is_stopping: bool,
+    ) -> impl Iterator<Item = Record> {
+        // The shutdown of the newer directories is still needed to tell them from their snapshots.
+        let is_stopping = is_stopping && !self.directory_age(broker).is_outdated();
+        let keys =
+            std::iter::once(run_key(broker)).chain(is_stopping.then(|| shutdown_key(broker)));
+        keys.filter(move |it| self.stored_epoch(it) != Some(epoch))
+            .map(move |it| ConfigResource::internal().record(&it, Some(epoch.to_string())))
     }
 
     /// Returns when the logs of a broker may last have been restored, or `NONE`.

@@ -18,8 +18,9 @@ mod pending_registration;
 pub(crate) mod removed_replicas;
 mod renaming;
 mod restart;
-mod shutdown_marker;
+mod run_marker;
 pub(crate) mod strays;
+mod unused_logs;
 
 use std::fmt;
 use std::path::Path;
@@ -36,6 +37,7 @@ pub use identity::ClusterIdentity;
 pub use opening::{OfflineDirectory, OpenedDirectories};
 pub(crate) use renaming::rename_partition_directory;
 pub use restart::Restart;
+pub use run_marker::RunMarker;
 
 use self::strays::StrayReason;
 use crate::config::LogConfig;
@@ -68,7 +70,7 @@ pub struct LogDirectory {
     environment: Arc<DirectoryState>,
     directory_id: DirectoryId,
     restart: Restart,
-    last_run_epoch: BrokerEpoch,
+    last_run: Option<RunMarker>,
     /// The broker epoch in the running marker.
     marked_epoch: AtomicI64,
     pending_registration: Option<String>,
@@ -130,8 +132,8 @@ impl LogDirectory {
         let identity =
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
-        let (restart, last_run_epoch) = match identity.is_new {
-            true => (Restart::New, BrokerEpoch::NONE),
+        let restart = match identity.is_new {
+            true => Restart::New,
             false => Restart::detect(&*disk, path, boot.as_deref(), listed.iter().any(is_replica))?,
         };
         warnings.extend(
@@ -147,7 +149,7 @@ impl LogDirectory {
         let (recovery_points, log_starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
         let (high_watermarks, cleaner_offsets) =
             (offsets(HIGH_WATERMARKS)?, offsets(CLEANER_OFFSETS)?);
-        let expected_ends = ExpectedEndOffsets::new(restart, [&recovery_points, &high_watermarks]);
+        let expected_ends = ExpectedEndOffsets::new(restart, &recovery_points, &high_watermarks);
         let directory_id = identity.directory_id;
         let path = path.to_owned();
         let checkpoints = Checkpoints::new(recovery_points, log_starts, high_watermarks);
@@ -176,10 +178,10 @@ impl LogDirectory {
             expected_ends.forget_deleted(&listed, &environment);
         }
         Ok(Self {
+            last_run: RunMarker::load(&*disk, &environment.path)?,
             environment: Arc::new(environment),
             directory_id,
             restart,
-            last_run_epoch,
             marked_epoch: AtomicI64::new(restart.broker_epoch().0),
             pending_registration: registration,
             listed_directories: listed,
@@ -230,18 +232,13 @@ impl LogDirectory {
         &self.warnings
     }
 
-    /// Returns the broker epoch of the previous run even if it has lost data, or a placeholder.
-    #[must_use]
-    pub fn last_run_epoch(&self) -> BrokerEpoch {
-        self.last_run_epoch
-    }
-
     /// Stores the current broker epoch, which the broker reports after a warm restart.
     ///
     /// Call this again after opening the logs. After an unclean shutdown, the running marker allows
     /// a warm restart only if it was written after all logs were recovered.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
-        let is_unclean = self.restart.may_have_lost_writes() && !self.are_all_logs_recovered();
+        let is_unclean =
+            self.restart.may_have_lost_writes() && self.unrecovered_logs().next().is_some();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
         let written = restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch);
         if self.marked_epoch.swap(broker_epoch.0, Ordering::SeqCst) != broker_epoch.0
@@ -250,7 +247,7 @@ impl LogDirectory {
             // The earlier epoch would make the directory look like an old copy.
             restart::remove_running_marker(self.disk(), self.path());
         }
-        pending_registration::remove(self.disk(), self.path());
+        self.remove_pending_registration();
         written
     }
 
@@ -264,18 +261,16 @@ impl LogDirectory {
         Ok(())
     }
 
+    /// Makes the next start register as a new incarnation.
+    pub fn remove_pending_registration(&self) {
+        pending_registration::remove(self.disk(), self.path());
+    }
+
     /// Returns the registration that the previous run sent without getting a response, provided
     /// that no data was lost since.
     #[must_use]
     pub fn pending_registration(&self) -> Option<&str> {
         self.pending_registration.as_deref()
-    }
-
-    /// Returns whether every log that existed at startup has been opened.
-    fn are_all_logs_recovered(&self) -> bool {
-        let recovered = |listed: &ListedDirectory| self.environment.is_opened(&listed.partition);
-        let mut listed = self.listed_directories.iter();
-        listed.all(|listed| listed.kind != DirectoryKind::Log || recovered(listed))
     }
 
     /// Returns the partition directories found at startup, sorted by partition. Those marked for
@@ -486,9 +481,7 @@ impl LogDirectory {
         self.write_checkpoints()?;
         self.environment.write_stamp()?;
         self.environment.write_removed_replicas()?;
-        let was_clean = matches!(self.restart, Restart::New | Restart::Clean { .. });
-        let clean =
-            (was_clean || self.are_all_logs_recovered()) && !self.environment.has_open_logs();
+        let clean = self.unrecovered_logs().next().is_none() && !self.environment.has_open_logs();
         if clean {
             // If the broker is not registered, keep its last epoch.
             let epoch = match broker_epoch {

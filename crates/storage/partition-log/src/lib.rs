@@ -75,7 +75,7 @@ pub use deletion::{Deletion, DeletionCause};
 pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, ListedDirectory,
-    LogDirectory, OfflineDirectory, OpenedDirectories, Restart,
+    LogDirectory, OfflineDirectory, OpenedDirectories, Restart, RunMarker,
 };
 pub use error::LogError;
 pub use expectation::ExpectedLog;

@@ -17,8 +17,8 @@ use crate::files::LogFiles;
 use crate::log::{AppendState, PartitionLog, Recovery};
 use crate::lost_segments::{find_deleted_segments, find_possibly_lost_segments};
 use crate::names::{
-    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, SEGMENT_LIST_FILE, SWAP_SUFFIX,
-    TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
+    CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, NEEDS_RECOVERY_MARKER,
+    SEGMENT_LIST_FILE, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
 use crate::recovery::StrayLimit;
 use crate::scan::{BatchScan, HeaderScan};
@@ -68,6 +68,15 @@ impl PartitionLog {
             log.check_expectation(expected, RecordedEnd::default(), &mut recovery)?;
             return Ok((log, recovery));
         };
+        let needs_recovery = listing
+            .entries
+            .iter()
+            .any(|it| it.name == NEEDS_RECOVERY_MARKER);
+        let restart = if needs_recovery {
+            Restart::Unclean
+        } else {
+            restart
+        };
         let orphans = log.load_files(&mut listing, restart, now.wall)?;
         let LoadedOffsets {
             mut recovery,
@@ -83,6 +92,9 @@ impl PartitionLog {
         log.remove_orphans(&orphans)?;
         log.save_segment_list()?;
         log.mark_if_cleaned()?;
+        if needs_recovery {
+            log.files.remove(NEEDS_RECOVERY_MARKER)?;
+        }
         if has_lost_indexes {
             log.try_rebuild_indexes()?;
         }

@@ -85,6 +85,7 @@ impl PartitionLog {
         stray_limit: Option<StrayLimit>,
     ) -> Result<Recovery, LogError> {
         self.recovery_point = recovery_point;
+        let complete_end = self.end_of_complete_writes(restart);
         let (first, mut state) = self.begin_scan(listed.scan_start(recovery_point))?;
         state.stray_limit = stray_limit;
         let mut index = first;
@@ -92,7 +93,7 @@ impl PartitionLog {
             if index > first {
                 self.write_snapshot_at_base(index, &state.producers)?;
             }
-            let mut end = self.scan_segment(index, restart, &mut state)?;
+            let mut end = self.scan_segment(index, restart.is_warm(), complete_end, &mut state)?;
             let is_known_gap = (self.corrupt_range_at(self.log_end.max(self.log_start)))
                 .is_some_and(|it| {
                     it.segment == self.segment_base(index) && self.is_between_segments(it)
@@ -124,6 +125,23 @@ impl PartitionLog {
             self.save_corrupt_ranges()?;
         }
         self.finish_recovery(state)
+    }
+
+    /// Returns the offset below which no write can be torn, whatever the recovery point is.
+    fn end_of_complete_writes(&self, restart: Restart) -> Offset {
+        match restart {
+            // A power failure may have preceded the change. Rolling and closing both flush the log,
+            // and closing leaves a producer snapshot.
+            Restart::Replaced => {
+                let snapshots = self.startup_snapshots.iter().flatten().copied();
+                snapshots
+                    .chain(self.segments.last().map(|it| it.base))
+                    .max()
+                    .unwrap_or_default()
+            }
+            _ if restart.may_have_torn_writes() => Offset::ZERO,
+            _ => Offset::MAX,
+        }
     }
 
     /// Returns the index of the segment with the offset `from`, where the scan starts, and the
@@ -195,10 +213,10 @@ impl PartitionLog {
     fn scan_segment(
         &mut self,
         index: usize,
-        restart: Restart,
+        warm: bool,
+        complete_end: Offset,
         state: &mut RecoveryState,
     ) -> Result<ScanEnd, LogError> {
-        let (warm, has_all_writes) = (restart.is_warm(), !restart.may_have_torn_writes());
         let config = Arc::clone(&self.config);
         let Some(segment) = self.segments.get_mut(index) else {
             return Ok(ScanEnd::Complete);
@@ -232,7 +250,7 @@ impl PartitionLog {
                         &invalid,
                         &mut scan,
                         len,
-                        has_all_writes,
+                        self.log_end < complete_end,
                         state,
                     )? {
                         return Ok(end);

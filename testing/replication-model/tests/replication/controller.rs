@@ -147,7 +147,7 @@ impl Controller {
             metadata_offset: Offset::MAX,
             wants_fence: false,
             wants_shutdown: false,
-            has_shutdown_marker: false,
+            has_run_marker: false,
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         };

@@ -27,6 +27,7 @@ mod histories;
 mod isolation;
 mod isr;
 mod ledger;
+mod leftover_files;
 mod log_directories;
 mod lost_files;
 mod lost_metadata;

@@ -229,7 +229,7 @@ fn crash_during_shutdown_leaves_directories_current() {
                 fixture.cluster.component_count(member) - 1,
             );
             fixture.cluster.simulation.stop(process, broker);
-            let is_recorded = |it: &mut Fixture| it.image().has_shutdown_marker(id, epoch);
+            let is_recorded = |it: &mut Fixture| it.image().has_begun_shutdown(id, epoch);
             assert!(
                 fixture
                     .poll(
@@ -244,4 +244,60 @@ fn crash_during_shutdown_leaves_directories_current() {
         assert_recovers_with(fixture, &[0]);
         assert_eq!(fixture.strays_report(3, TOPIC), "");
     }
+}
+
+/// Starts and stops the brokers while the controller is down.
+fn start_without_controller(fixture: &mut Fixture) -> [DiskCopy; 3] {
+    fixture.stop_node(0);
+    REPLICAS.into_iter().for_each(|it| fixture.start_node(it));
+    fixture.run_for_secs(3);
+    let disks = stop_and_copy(fixture);
+    fixture.start_node(0);
+    disks
+}
+
+#[test]
+fn directories_stay_outdated_after_start_without_controller() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let old = stop_and_copy(fixture);
+    recover(fixture);
+    stop_and_copy(fixture);
+    for (member, disk) in REPLICAS.into_iter().zip(&old) {
+        fixture.disk(member).restore(disk);
+    }
+    let disks = start_without_controller(fixture);
+    assert_waits_with(fixture, &disks);
+}
+
+#[test]
+fn pending_registration_in_backup_is_not_resumed() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    stop_and_copy(fixture);
+    let backups = start_without_controller(fixture);
+    recover(fixture);
+    write(fixture, 1);
+    fixture.run_for_secs(3);
+    let member = leader(fixture).unwrap();
+    (0..4).for_each(|it| fixture.cluster.crash(it, Crash::Process));
+    fixture.disk(member).restore(&backups[member - 1]);
+    fixture.start_nodes();
+    fixture.wait_until("an exit", |it| it.exit_reason(member).is_some());
+    fixture.cluster.reap_exited_node(member);
+    assert_recovers_with(fixture, &[0, 1]);
+}
+
+#[test]
+fn former_directories_are_outdated_once_their_copies_have_caught_up() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let former = REPLICAS.map(|member| {
+        let snapshot = fixture.disk(member).copy();
+        fixture.stop_node(member);
+        let former = fixture.disk(member).copy();
+        fixture.disk(member).restore(&snapshot);
+        recover(fixture);
+        former
+    });
+    write(fixture, 1);
+    stop_and_copy(fixture);
+    assert_waits_with(fixture, &former);
 }

@@ -525,3 +525,43 @@ fn log_that_awaits_deletion_in_backup_is_recalled() {
         .for_each(|it| fixture.declare_restore(it));
     assert_returns_to_member_1(fixture, &[0, 1]);
 }
+
+/// Moves the only replica from member 2 to member 1, so that the former log expires in a minute.
+/// Returns the disk of member 1 from before the move.
+fn start_with_expiring_log() -> (Fixture, environment_sim::DiskCopy) {
+    let properties = format!("{SHORT_RETENTION}highwater.stray.retention.ms=60000");
+    let mut fixture = start_ledger(1, setups().next().unwrap(), &properties);
+    move_to(&mut fixture, &[3]);
+    let backup = fixture.disk(1).copy();
+    write(&mut fixture, 1);
+    move_to(&mut fixture, &[3, 2]);
+    fixture.stop_node(2);
+    move_to(&mut fixture, &[2]);
+    fixture.start_nodes();
+    fixture.run_for_secs(10);
+    assert_eq!(set_aside(&fixture, 2), [0, 1]);
+    (fixture, backup)
+}
+
+#[test]
+fn log_that_expires_in_backup_is_recalled() {
+    let (mut fixture, backup) = start_with_expiring_log();
+    restore(&mut fixture, &[]);
+    fixture.disk(1).restore(&backup);
+    REPLICAS
+        .into_iter()
+        .for_each(|it| fixture.declare_restore(it));
+    assert_returns_to_member_1(&mut fixture, &[0, 1]);
+}
+
+#[test]
+fn strays_expire_only_after_restore_is_accepted() {
+    let (mut fixture, _) = start_with_expiring_log();
+    fixture.stop_node(1);
+    fixture.declare_restore(1);
+    recover(&mut fixture);
+    fixture.run_for_secs(90);
+    assert_eq!(set_aside(&fixture, 2), [0, 1]);
+    fixture.accept_rollback();
+    fixture.wait_until("the expiry", |it| set_aside(it, 2).is_empty());
+}

@@ -5,13 +5,14 @@
 //! in use. The process exits if none is left, or if the failed directory holds the metadata log of
 //! this node's controller.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use environment::Output;
 use metadata::PartitionRegistration;
-use partition_log::{DirectoryHandle, LogDirectory, LogError, OfflineDirectory};
+use partition_log::{DirectoryHandle, LogDirectory, LogError, OfflineDirectory, StrayReason};
 use protocol::ErrorCode;
 use types::{DirectoryId, Instant, Now, PartitionIndex, TopicId, TopicPartition};
 
@@ -214,10 +215,21 @@ impl Replicas {
             .iter()
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
-        if let Some(index) = select_existing_log(now, &open, assigned_index, topic, name)? {
-            return Ok(index);
-        }
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
+        if let Some((index, holder)) = select_existing_log(now, &open, assigned_index, topic, name)?
+        {
+            let may_have_newer_log = is_any_offline
+                && is_in_other_directory
+                && assigned_index.is_none()
+                && holder.has_missed_run(open.iter().map(|it| it.1));
+            if !may_have_newer_log {
+                return Ok(index);
+            }
+            // The next start could no longer tell that this log is outdated.
+            holder
+                .mark_stray(name, topic, StrayReason::Unassigned, now.wall)
+                .map_err(|error| HostingError::Log(index, error))?;
+        }
         let may_be_offline = is_any_offline
             && assigned_index.is_none()
             && (is_in_other_directory || !self.may_start_empty(registration));
@@ -369,30 +381,37 @@ impl Replicas {
         let has_deferred = !self.deferred_logs.is_empty();
         for directory in self.directories.lock().iter().flatten() {
             directory.forget_expected_ends(|name| has_deferred && directory.had_log(name));
+            if !has_deferred && let Err(error) = directory.forget_absent_logs() {
+                tracing::warn!(%error, "cannot remove obsolete checkpoint entries");
+            }
         }
     }
 }
 
-/// Returns the index of the directory with the replica's log, and discards duplicates of that log.
-fn select_existing_log(
+/// Returns the directory with the replica's log, and discards duplicates of that log.
+fn select_existing_log<'a>(
     now: Now,
-    directories: &[(usize, &LogDirectory)],
+    directories: &[(usize, &'a LogDirectory)],
     assigned: Option<usize>,
     topic: TopicId,
     name: &TopicPartition,
-) -> Result<Option<usize>, HostingError> {
+) -> Result<Option<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = find_holders(directories, topic, name)?;
     // A directory that is back online has either the log that a placeholder stood in for, or a
     // stale copy of a log that has since moved.
-    holders.sort_by_cached_key(|(index, it)| (it.has_placeholder(name), Some(*index) != assigned));
-    if holders.iter().any(|it| Some(it.0) == assigned) {
-        for (index, directory) in &holders[1..] {
-            directory
-                .discard_duplicate(name, topic, now)
-                .map_err(|error| HostingError::Log(*index, error))?;
-        }
+    holders.sort_by_cached_key(|(index, it)| {
+        (
+            it.has_placeholder(name),
+            Some(*index) != assigned,
+            Reverse(it.last_run_epoch()),
+        )
+    });
+    for (index, directory) in holders.iter().skip(1) {
+        directory
+            .discard_duplicate(name, topic, now)
+            .map_err(|error| HostingError::Log(*index, error))?;
     }
-    Ok(holders.first().map(|it| it.0))
+    Ok(holders.first().copied())
 }
 
 /// Returns the directories that contain the replica's log.

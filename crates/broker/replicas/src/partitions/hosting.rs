@@ -111,17 +111,7 @@ impl Replicas {
                 }
             }
         }
-        for directory in self.directories.lock().iter().flatten() {
-            let retention_ms = self.shared.config.log.stray_retention_ms;
-            match directory.delete_strays(cx.now.wall, retention_ms) {
-                Ok(0) => {}
-                Ok(strays) => {
-                    tracing::info!(path = %directory.path().display(), strays,
-                        "deleted stray partition directories")
-                }
-                Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
-            }
-        }
+        self.delete_expired_strays(cx.now);
         // A previous run of the broker may have left deleted logs behind.
         self.remove_deleted_logs(cx.now);
         let regular = cx.now.instant + self.retention_interval();

@@ -46,13 +46,16 @@ impl LogOrigin {
         };
         let is_new = partition.has_leader() && !log.exists();
         let assigned = partition.directory(local);
+        let is_outdated = age.newer_epoch().is_some()
+            || assigned.is_some_and(is_absent)
+                && directory.has_missed_run(directories.iter().flatten());
         if assigned.is_some_and(is_absent) && (!log.exists() || recovery.reinstated.is_some()) {
             Self::Substitute
         } else if recovery.had_other_topic && log.size_bytes() == 0 {
             Self::Recreated
         } else if is_declared_restored(directory) && !log.exists() {
             Self::NotRestored
-        } else if age.newer_epoch().is_some() && !is_new && is_last_copy(local, partition) {
+        } else if is_outdated && !is_new && is_last_copy(local, partition) {
             Self::OutdatedLastCopy
         } else {
             Self::Other

@@ -23,7 +23,10 @@ impl Replicas {
             let Some(directory) = directory else {
                 continue;
             };
-            for stray in directory.handle().strays(|it| it.removal.is_some()) {
+            for stray in directory
+                .handle()
+                .strays(|it| it.removal.is_some() && !it.expires)
+            {
                 self.removed_logs.add(index, stray, Disposal::Expire);
             }
             let disposal = match is_rolled_back(directory, &image) {
@@ -56,11 +59,57 @@ impl Replicas {
                 }
                 self.directories.note_progress();
             });
+            self.postpone_recovery_of_unknown_logs(directory, &image);
         }
         if self.offline_directories.paths().is_empty() {
             self.removed_logs.mark_complete();
         }
         self.schedule_removal_checks(cx);
+    }
+
+    /// Deletes the strays that have expired. After a restore they may have the only copy of their
+    /// records, so their retention starts again.
+    pub(super) fn delete_expired_strays(&self, now: Now) {
+        let (image, retention_ms) = (
+            self.shared.image.load(),
+            self.shared.config.log.stray_retention_ms,
+        );
+        let is_restored = image.has_unaccepted_rollback()
+            || now.wall.0.saturating_sub(image.last_rollback_time().0) < retention_ms;
+        let registered = image.broker(self.shared.id).map(|it| it.epoch);
+        // A restore is recorded together with the registration.
+        if is_restored
+            || registered.is_none()
+            || registered != self.shared.controllers.broker_epoch()
+        {
+            return;
+        }
+        for directory in self.directories.lock().iter().flatten() {
+            match directory.delete_strays(now.wall, retention_ms) {
+                Ok(0) => {}
+                Ok(strays) => {
+                    tracing::info!(path = %directory.path().display(), strays,
+                        "deleted stray partition directories")
+                }
+                Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
+            }
+        }
+    }
+
+    fn postpone_recovery_of_unknown_logs(&self, directory: &LogDirectory, image: &Image) {
+        let is_unknown = |name: &&TopicPartition| {
+            image
+                .topic(name.topic.as_str())
+                .is_none_or(|it| directory.has_other_topic(name, it.id).unwrap_or(false))
+        };
+        let unknown = Vec::from_iter(directory.unrecovered_logs().filter(is_unknown));
+        self.map_logs_in_parallel(&unknown, |name| {
+            if let Err(error) = directory.postpone_recovery(name) {
+                tracing::warn!(partition = %name, %error,
+                    "cannot mark the log of an unknown topic: the next restart counts as unclean");
+            }
+            self.directories.note_progress();
+        });
     }
 
     fn remove_unopened_log(

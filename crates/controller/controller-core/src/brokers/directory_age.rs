@@ -88,30 +88,39 @@ fn awaited_epoch(
         .iter()
         .zip(&request.directory_epochs)
         .filter(|(directory, _)| has_other_disks || predecessor.log_dirs.contains(directory));
-    let oldest = epochs
+    let epochs = epochs
         .map(|it| *it.1)
-        .filter(|it| *it > BrokerEpoch::UNRECORDED)
-        .min();
+        .filter(|it| *it > BrokerEpoch::UNRECORDED);
+    let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
     let is_live_copy = request.previous_broker_epoch == Some(BrokerEpoch::COPIED);
-    if before.is_some() && oldest == before && !is_live_copy {
+    let replicated =
+        || partitions(image).filter(|it| it.replicas.len() > 1 && it.replicas.contains(&id));
+    // Directories that have caught up with other replicas are the newer ones from then on.
+    let is_awaiting = before.is_some() && (age.is_outdated() || replicated().next().is_none());
+    if is_awaiting && oldest == before && !is_live_copy {
         return None;
     }
     // The predecessor's directories cannot be better if they were never known to be complete.
     let never_caught_up = || {
-        let replicated =
-            || partitions(image).filter(|it| it.replicas.len() > 1 && it.replicas.contains(&id));
         let is_complete = |it: &PartitionRegistration| {
             it.in_sync.contains(&id) || it.eligible_leaders.contains(&id)
         };
         is_awaited_leader(image, id)
             || !replicated().any(is_complete) && replicated().any(|it| !it.has_leader())
     };
-    let is_older = is_live_copy || oldest.is_some_and(|it| it != predecessor.epoch);
+    let last_run = image.last_run_epoch(id);
+    let is_older = is_live_copy
+        || match last_run == Some(predecessor.epoch) {
+            true => oldest.is_some_and(|it| it != predecessor.epoch),
+            // The predecessor may have stored its epoch in only some directories, or in none.
+            false => newest.is_some_and(|it| it != predecessor.epoch && Some(it) < last_run),
+        };
     before
         .filter(|_| age.is_outdated() && never_caught_up())
         .or_else(|| {
-            (is_older && !(has_other_disks && never_caught_up())).then_some(predecessor.epoch)
+            (is_older && !(has_other_disks && never_caught_up()))
+                .then_some(last_run.unwrap_or(predecessor.epoch))
         })
 }
 

@@ -28,8 +28,8 @@ pub struct Heartbeat {
     /// Whether the broker asks to be fenced or to remain fenced.
     pub wants_fence: bool,
     pub wants_shutdown: bool,
-    /// Whether all log directories show that a shutdown has begun in this epoch.
-    pub has_shutdown_marker: bool,
+    /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
+    pub has_run_marker: bool,
     /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
     /// Log directories that accept no new replicas, or `None` if the request version lacks the
@@ -135,12 +135,12 @@ pub fn decide_heartbeat(
     if before == BrokerState::Unfenced {
         records.extend(caught_up_record(cluster.image, broker.id));
     }
-    if heartbeat.has_shutdown_marker {
-        records.extend(
-            cluster
-                .image
-                .shutdown_marker_record(broker.id, broker.epoch),
-        );
+    if heartbeat.has_run_marker {
+        records.extend(cluster.image.run_records(
+            broker.id,
+            broker.epoch,
+            heartbeat.wants_shutdown,
+        ));
     }
     if let Some(cordoned) = &heartbeat.cordoned_log_dirs
         && broker.cordoned_log_dirs.as_ref() != Some(cordoned)

@@ -27,7 +27,8 @@ pub struct BrokerRegistrationRequest {
     pub features: BTreeMap<Arc<str>, FeatureRange>,
     /// The broker's online log directories.
     pub log_dirs: Vec<DirectoryId>,
-    /// The broker epoch of the last run in each of `log_dirs`, or a placeholder. Empty for Kafka.
+    /// The broker epoch of the last run in each of `log_dirs`, or a placeholder. Empty for Kafka,
+    /// and for a process that has already used them.
     pub directory_epochs: Vec<BrokerEpoch>,
     /// The broker's previous epoch if no data was lost, that is, after a clean shutdown or a
     /// process crash without a reboot (KIP-966). Otherwise a placeholder. `None` if the request
@@ -100,6 +101,8 @@ pub enum RegistrationError {
     UnconfirmedBrokers,
     #[error("The broker's log directories belong to other metadata with the same cluster ID.")]
     OtherOrigin,
+    #[error("The broker repeats a registration under which another process has already run.")]
+    ObsoleteIncarnation,
     #[error("No directories specified in request")]
     NoDirectories,
     #[error("Reserved directory ID in request: {0}")]
@@ -225,6 +228,11 @@ fn check_request(
         && !may_replace(existing, request, registered)
     {
         return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
+    }
+    if !request.directory_epochs.is_empty()
+        && cluster.image.has_run_as(request.id, request.incarnation_id)
+    {
+        return Err(RegistrationError::ObsoleteIncarnation);
     }
     check_directories(cluster, request)?;
     match UnsupportedLevels::find(cluster.image, &request.features) {

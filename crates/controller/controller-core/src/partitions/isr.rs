@@ -259,7 +259,12 @@ fn check_members(
     let ineligible: Vec<_> = members
         .iter()
         .filter_map(|&(member, epoch)| {
-            Some((member, ineligibility_reason(cluster, member, epoch)?))
+            // The report of its real directory would remove it again.
+            let is_incomplete = !partition.in_sync.contains(&member)
+                && partition.directory(member) == Some(metadata::INCOMPLETE_DIRECTORY);
+            let reason = ineligibility_reason(cluster, member, epoch)
+                .or(is_incomplete.then_some("incomplete"));
+            Some((member, reason?))
         })
         .collect();
     if ineligible.is_empty() {

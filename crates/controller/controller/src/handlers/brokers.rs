@@ -191,7 +191,7 @@ fn build_registration_context<'a>(
 /// Returns the broker's previous epoch. Log directories that show a crash in a run that has ended
 /// with a shutdown are a copy.
 fn previous_epoch(request: &BrokerRegistrationRequest, image: &metadata::Image) -> BrokerEpoch {
-    match image.has_shutdown_marker(
+    match image.has_begun_shutdown(
         BrokerId(request.broker_id),
         BrokerEpoch(request.crashed_epoch),
     ) {
@@ -276,7 +276,7 @@ impl Decide for BrokerHeartbeatRequest {
             wants_fence: self.want_fence
                 || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
-            has_shutdown_marker: self.has_shutdown_marker,
+            has_run_marker: self.has_run_marker,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };

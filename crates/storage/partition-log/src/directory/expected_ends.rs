@@ -16,12 +16,21 @@ use crate::names::DirectoryKind;
 pub(super) struct ExpectedEndOffsets(Mutex<BTreeMap<TopicPartition, Offset>>);
 
 impl ExpectedEndOffsets {
-    /// Derives the expected log end offsets from the checkpoints. There are none after a machine
-    /// crash, because records below the high watermark may not have been flushed. In that case the
-    /// broker reports the unclean shutdown when it registers.
-    pub(super) fn new(restart: Restart, checkpoints: [&[(TopicPartition, Offset)]; 2]) -> Self {
-        let mut ends = checkpoints.concat();
-        ends.retain(|(_, offset)| !restart.may_have_lost_writes() && *offset > Offset::ZERO);
+    /// Derives the expected log end offsets from the checkpoints. After a machine crash, records
+    /// below the high watermark may not have been flushed. Replaced files need not match at all.
+    pub(super) fn new(
+        restart: Restart,
+        recovery_points: &[(TopicPartition, Offset)],
+        high_watermarks: &[(TopicPartition, Offset)],
+    ) -> Self {
+        let mut ends = match restart {
+            Restart::Replaced | Restart::Copied => Vec::new(),
+            Restart::Unclean => recovery_points.to_vec(),
+            Restart::New | Restart::Clean { .. } | Restart::Warm { .. } => {
+                [recovery_points, high_watermarks].concat()
+            }
+        };
+        ends.retain(|(_, offset)| *offset > Offset::ZERO);
         // Keep the highest offset of each partition.
         ends.sort_by(|a, b| a.0.cmp(&b.0).then(b.1.cmp(&a.1)));
         ends.dedup_by(|a, b| a.0 == b.0);

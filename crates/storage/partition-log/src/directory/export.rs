@@ -11,7 +11,7 @@ use super::identity::{ClusterIdentity, META_PROPERTIES_FILE};
 use super::pending_registration::PENDING_REGISTRATION;
 use super::removed_replicas::REMOVED_REPLICAS_FILE;
 use super::restart::{RUNNING_MARKER, forget_broker_epoch};
-use super::shutdown_marker::SHUTDOWN_MARKER;
+use super::run_marker::RUN_MARKER;
 use crate::error::{IoContext, LogError};
 use crate::names::{INCOMPLETE_MARKER, LOST_FILES_MARKER};
 use crate::text_files::{find_property, write_properties};
@@ -79,7 +79,7 @@ impl DirectoryExport {
             HISTORY_FILE,
             PENDING_REGISTRATION,
             REMOVED_REPLICAS_FILE,
-            SHUTDOWN_MARKER,
+            RUN_MARKER,
         ] {
             let path = self.path.join(name);
             if disk.exists(&path) {

@@ -80,6 +80,7 @@ impl LogDirectory {
         let _lock = lock.map_err(|error| lock_error(path, error))?;
         write_stamp(disk, path, &replace_stamp(read_stamp(disk, path)?))?;
         cancel_deletions(disk, path)?;
+        super::pending_registration::remove(disk, path);
         let epoch = path.join(CONTROLLER_EPOCH_FILE);
         let removed = allow_missing(disk.remove_file(&epoch)).and_then(|()| disk.sync_dir(path));
         removed.context(|| format!("deleting {}", epoch.display()))

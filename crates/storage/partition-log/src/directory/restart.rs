@@ -10,7 +10,6 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
-use super::pending_registration::PENDING_REGISTRATION;
 use super::{METADATA_TOPIC, canary, read_if_present};
 use crate::environment::RECOVERY_POINTS;
 use crate::error::{IoContext, LogError, allow_shortage};
@@ -86,33 +85,27 @@ impl Restart {
         matches!(self, Self::Replaced | Self::Copied)
     }
 
-    /// Reads both markers. Also returns the epoch of the last run, however that run ended, or
-    /// `NONE` if the controller may have assigned a later one.
+    /// Reads both markers.
     pub(super) fn detect(
         disk: &dyn Disk,
         path: &Path,
         boot: Option<&str>,
         has_logs: bool,
-    ) -> Result<(Self, BrokerEpoch), LogError> {
-        let is_registering = disk.exists(&path.join(PENDING_REGISTRATION));
-        let last_epoch =
-            |it: Option<BrokerEpoch>| it.filter(|_| !is_registering).unwrap_or(BrokerEpoch::NONE);
+    ) -> Result<Self, LogError> {
         if let Some(marker) = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
             let is_replaced = match find_number(&String::from_utf8_lossy(&marker), CHECKSUM_FIELD) {
                 Some(checksum) => checksum != i64::from(checksum_log_ends(disk, path)?),
                 None => false,
             };
             let broker_epoch = parse_clean_shutdown_marker(&marker);
-            let restart = match is_replaced {
+            return Ok(match is_replaced {
                 true => Self::Replaced,
                 false => Self::Clean { broker_epoch },
-            };
-            return Ok((restart, last_epoch(Some(broker_epoch))));
+            });
         }
         let marker = read_if_present(disk, &path.join(RUNNING_MARKER))?.unwrap_or_default();
         let marker = String::from_utf8_lossy(&marker);
-        let restart = Self::without_clean_marker(disk, path, &marker, boot, has_logs)?;
-        Ok((restart, last_epoch(parse_running_epoch(&marker))))
+        Self::without_clean_marker(disk, path, &marker, boot, has_logs)
     }
 
     /// `marker` is the content of the running marker, and empty if there is none.
@@ -136,7 +129,7 @@ impl Restart {
         let has_foreign_logs =
             has_logs && marker.is_empty() && !has_checkpoints() && !canary::exists(disk, path);
         Ok(if is_copy {
-            // Deleting all checkpoints also deletes the canary, but tears no writes.
+            // Deleting all checkpoints also deletes the canary, but is no sign of a copy.
             match has_checkpoints() {
                 true => Self::Copied,
                 false => Self::Replaced,

@@ -296,6 +296,22 @@ impl DirectoryState {
         }
     }
 
+    /// Forgets the matching logs that were never opened. The next checkpoint omits them.
+    pub(crate) fn forget_unopened_logs(
+        &self,
+        matches: impl Fn(&TopicPartition) -> bool,
+    ) -> Result<(), LogError> {
+        let is_forgotten =
+            |name: &_, it: &mut LogOffsets| it.state == LogState::Unopened && matches(name);
+        let forgotten =
+            BTreeMap::from_iter(self.checkpoints.logs.lock().extract_if(.., is_forgotten));
+        self.cleaner_offsets.replace(self, |stored| {
+            let mut kept = stored.clone();
+            kept.retain(|name, _| !forgotten.contains_key(name));
+            (kept.len() < stored.len()).then_some(kept)
+        })
+    }
+
     /// Makes the next open recover a forgotten log, which was neither flushed nor closed.
     pub(crate) fn require_recovery(&self, partition: &TopicPartition, from: Offset) {
         let mut logs = self.checkpoints.logs.lock();

@@ -145,3 +145,38 @@ fn segments_after_overlap_are_set_aside() {
         .set_content(&segment_path(0, "log"), both.concat());
     assert_recovery_sets_aside(&fixture, Offset(bases[2]), Offset(80));
 }
+
+/// Leaves a hole at offset 0, in the unflushed records of the only segment.
+fn crashed_log_with_hole() -> Fixture {
+    let mut fixture = flushed_log(3);
+    fixture.crash_machine(&mut Rng::new(1));
+    remove_top_level_files(&fixture, |it| it == RECOVERY_POINTS);
+    corrupt_first_batch(&fixture);
+    fixture
+}
+
+#[test]
+fn hole_is_truncated_in_log_that_was_moved_after_power_failure() {
+    let fixture = crashed_log_with_hole();
+    remove_top_level_files(&fixture, |it| it != "meta.properties");
+    assert_recovery_sets_aside(&fixture, Offset::ZERO, Offset(6));
+}
+
+#[test]
+fn postponed_recovery_runs_after_clean_shutdown() {
+    let fixture = crashed_log_with_hole();
+    let directory = fixture.open_directory();
+    directory.postpone_recovery(&partition()).unwrap();
+    assert!(directory.close_clean(BrokerEpoch(5)).unwrap());
+    assert_recovery_sets_aside(&fixture, Offset::ZERO, Offset(6));
+}
+
+#[test]
+fn missing_directory_is_noticed_after_power_failure() {
+    let mut fixture = flushed_log(3);
+    fixture.restart_clean();
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.disk.remove_dir_all(&log_path()).unwrap();
+    fixture.open();
+    assert!(fixture.log().has_lost_files());
+}

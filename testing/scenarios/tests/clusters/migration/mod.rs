@@ -63,6 +63,8 @@ fn describe(image: &Image) -> Vec<String> {
         Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
         // Each controller adds a term.
         Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
+        // The epochs of the brokers change.
+        Record::Config(it) if it.name.as_str().starts_with("highwater.history.run.") => None,
         // A quorum adds the directories of its voters.
         Record::Config(it) if it.name.as_str().starts_with("highwater.history.voter.") => None,
         // ZooKeeper stores no IDs for ACLs.

@@ -37,10 +37,9 @@ fn assert_continues_at(fixture: &mut Fixture, end: i64) {
     time_until(fixture, |it| list_offset(it, TOPIC, -1) == (0, end));
     write_segments(fixture, TOPIC, 1);
     assert!((0..=end).all(|offset| fetches_records(fixture, TOPIC, offset)));
-    assert_eq!(
-        fixture.partition(TOPIC, 0).in_sync.len(),
-        fixture.cluster.len() - 1
-    );
+    time_until(fixture, |it| {
+        it.partition(TOPIC, 0).in_sync.len() == it.cluster.len() - 1
+    });
     time_until(fixture, |it| problems(it).is_empty());
 }
 

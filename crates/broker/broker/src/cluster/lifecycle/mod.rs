@@ -8,7 +8,7 @@ mod history;
 mod identity;
 mod join_failure;
 mod registration;
-mod shutdown_marker;
+mod run_marker;
 mod startup_deadline;
 
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use replicas::{Replicas, locked};
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
 use self::join_failure::{JoinFailure, JoinFailures};
-use self::shutdown_marker::ShutdownMarker;
+use self::run_marker::MarkerWrite;
 use super::metadata_log::MetadataFetcher;
 use crate::admin::topics::static_min_isr;
 
@@ -99,7 +99,7 @@ struct State {
     was_unfenced: bool,
     running: bool,
     stopping: bool,
-    shutdown_marker: ShutdownMarker,
+    marker_write: Option<MarkerWrite>,
     stopped: bool,
 }
 
@@ -130,7 +130,7 @@ impl Lifecycle {
             was_unfenced: false,
             running: false,
             stopping: false,
-            shutdown_marker: ShutdownMarker::default(),
+            marker_write: None,
             stopped: false,
         };
         Self {
@@ -214,7 +214,10 @@ impl Lifecycle {
                 && !state.is_registering
                 && cx.now.instant >= state.next_registration_at;
             let is_due = cx.now.instant >= state.next_heartbeat_at;
-            let heartbeat = is_registered && !state.heartbeat_in_flight && is_due;
+            let heartbeat = is_registered
+                && !state.heartbeat_in_flight
+                && is_due
+                && !self.update_run_marker(&mut state, cx);
             state.is_registering |= register;
             state.heartbeat_in_flight |= heartbeat;
             (register, heartbeat)
@@ -263,8 +266,8 @@ impl Lifecycle {
                 broker_epoch: epoch.unwrap_or(BrokerEpoch::NONE).0,
                 current_metadata_offset: metadata_offset.0,
                 want_fence: !has_caught_up || self.replicas.hung_disks.is_hung(),
-                want_shut_down: state.stopping && !state.shutdown_marker.is_pending(cx.now.instant),
-                has_shutdown_marker: epoch.is_some_and(|it| state.shutdown_marker.is_written(it)),
+                want_shut_down: state.stopping,
+                has_run_marker: self.has_run_marker(&state),
                 controllers: self.shared.controllers.describe_configured(),
                 offline_log_dirs,
                 cordoned_log_dirs,
@@ -422,18 +425,15 @@ impl Lifecycle {
     /// broker stops. Stops immediately if the broker is unregistered or
     /// `controlled.shutdown.enable` is false.
     pub(crate) fn begin_shutdown(&self, listener: &dyn LifecycleListener, cx: &mut Context<'_>) {
-        let epoch = self.shared.controllers.broker_epoch();
-        let epoch = epoch.filter(|_| self.shared.config.controlled_shutdown_enable);
-        let marker = epoch.map(|it| ShutdownMarker::write(&self.replicas, cx, it));
-        {
+        let registered = {
             let mut state = locked(&self.state);
-            state.shutdown_marker = marker.unwrap_or_default();
             state.stopping = true;
             state.last_response_at = cx.now.instant;
             state.next_heartbeat_at = cx.now.instant;
             state.needs_another_heartbeat = state.heartbeat_in_flight;
-        }
-        if epoch.is_some() {
+            self.shared.controllers.broker_epoch().is_some()
+        };
+        if registered && self.shared.config.controlled_shutdown_enable {
             let session_deadline = cx.now.instant + self.session_timeout;
             self.shared.deadlines.schedule(
                 session_deadline,

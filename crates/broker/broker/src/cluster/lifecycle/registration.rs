@@ -28,6 +28,9 @@ use super::join_failure::JoinFailure;
 use super::{Lifecycle, LifecycleListener, controller_features};
 use crate::cluster::controller_address_setting;
 
+const OBSOLETE_REGISTRATION: &str = "the log directories are an older copy: they had a pending \
+    registration that a later run has completed. It is now deleted, so start the broker again";
+
 /// The identity and contents of this process's registration.
 #[derive(Debug)]
 pub(crate) struct Registration {
@@ -87,7 +90,7 @@ impl Registration {
             previous_epoch: previous_epoch(directories),
             crashed_epoch: directories
                 .iter()
-                .filter_map(LogDirectory::read_crashed_epoch)
+                .filter_map(LogDirectory::crashed_epoch)
                 .max(),
             last_run_epochs: directories
                 .iter()
@@ -138,6 +141,8 @@ impl Lifecycle {
             });
         let stamp = self.history_stamp().map(|it| it.to_string());
         let log_dirs = self.online_directories();
+        // The epochs from before the start mean nothing once this process has used the directories.
+        let is_first = !self.has_searched_logs();
         let request = BrokerRegistrationRequest {
             broker_id: self.shared.id.0,
             cluster_id: Text::from(self.shared.cluster_id().unwrap_or_default()),
@@ -148,6 +153,7 @@ impl Lifecycle {
             is_migrating_zk_broker: false,
             directory_epochs: log_dirs
                 .iter()
+                .filter(|_| is_first)
                 .map(|id| self.registration.last_run_epochs[id].0)
                 .collect(),
             log_dirs,
@@ -212,6 +218,15 @@ impl Lifecycle {
                     controller_address_setting(&self.shared.config)
                 );
                 cx.out.push(Output::Exit(reason));
+            }
+            (Ok(Some(ErrorCode::StaleBrokerEpoch)), _) => {
+                self.replicas
+                    .directories
+                    .lock()
+                    .iter()
+                    .flatten()
+                    .for_each(LogDirectory::remove_pending_registration);
+                cx.out.push(Output::Exit(OBSOLETE_REGISTRATION.to_owned()));
             }
             (Ok(Some(error)), _) if error != ErrorCode::NotController => {
                 let failure = JoinFailure::Rejected { controller, error };

@@ -467,7 +467,8 @@ impl MetadataFetcher {
         let registered = image
             .broker(self.shared.id)
             .map(|broker| broker.incarnation_id);
-        if registered != Some(incarnation) {
+        // An incarnation that has run before is from a backup, and the controller rejects it.
+        if registered != Some(incarnation) || image.has_run_as(self.shared.id, incarnation) {
             return CatchUpStatus::InProgress;
         }
         state.is_caught_up = true;

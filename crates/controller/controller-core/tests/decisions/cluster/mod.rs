@@ -323,7 +323,7 @@ impl Simulation {
             metadata_offset: self.next_offset,
             wants_fence: false,
             wants_shutdown: false,
-            has_shutdown_marker: false,
+            has_run_marker: false,
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         }

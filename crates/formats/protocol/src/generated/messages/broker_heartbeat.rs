@@ -41,8 +41,8 @@ pub mod request {
         pub removed_logs: Vec<RemovedLogsTopic>,
         /// `MayHaveOtherLogs`, bool, versions 0+, tag 18527.
         pub may_have_other_logs: bool,
-        /// `HasShutdownMarker`, bool, versions 0+, tag 18528.
-        pub has_shutdown_marker: bool,
+        /// `HasRunMarker`, bool, versions 0+, tag 18528.
+        pub has_run_marker: bool,
         /// `Controllers`, array of ConfiguredController, versions 0+, tag 18529.
         pub controllers: Vec<ConfiguredController>,
     }
@@ -66,7 +66,7 @@ pub mod request {
                 static_min_isr: 0,
                 removed_logs: Default::default(),
                 may_have_other_logs: false,
-                has_shutdown_marker: false,
+                has_run_marker: false,
                 controllers: Default::default(),
             }
         }
@@ -130,8 +130,7 @@ pub mod request {
                             reader.bool("BrokerHeartbeatRequest.MayHaveOtherLogs")?
                     }
                     18528 => {
-                        value.has_shutdown_marker =
-                            reader.bool("BrokerHeartbeatRequest.HasShutdownMarker")?
+                        value.has_run_marker = reader.bool("BrokerHeartbeatRequest.HasRunMarker")?
                     }
                     18529 => {
                         value.controllers = reader.structs(
@@ -237,9 +236,9 @@ pub mod request {
                 writer.bool(self.may_have_other_logs);
                 writer.end_tag(start);
             }
-            if self.has_shutdown_marker {
+            if self.has_run_marker {
                 let start = writer.begin_tag(&count, 18528);
-                writer.bool(self.has_shutdown_marker);
+                writer.bool(self.has_run_marker);
                 writer.end_tag(start);
             }
             if !self.controllers.is_empty() {

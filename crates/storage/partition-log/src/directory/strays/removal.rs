@@ -39,8 +39,8 @@ pub enum Disposal {
     KeepFrom(Offset),
 }
 
-/// Renames the logs of removed replicas from `-delete` back to `-stray`. After a restore, their
-/// leaders must confirm again that they have the records.
+/// Cancels the deletion or expiry of the logs of removed replicas. After a restore, their leaders
+/// must confirm again that they have the records.
 pub(in crate::directory) fn cancel_deletions(
     disk: &dyn Disk,
     directory: &Path,
@@ -49,12 +49,21 @@ pub(in crate::directory) fn cancel_deletions(
         .list(directory)
         .context(|| format!("listing {}", directory.display()))?;
     for listed in list_partition_directories(&entries) {
-        let Some(stem) = listed.name.strip_suffix("-delete") else {
+        if !matches!(listed.kind, DirectoryKind::Delete | DirectoryKind::Stray) {
             continue;
-        };
-        let log = Stray::load(disk, directory.join(&listed.name), &listed.partition)?;
-        let to = directory.join(format!("{stem}-stray"));
-        if log.removal.is_some() && !disk.exists(&to) {
+        }
+        let mut log = Stray::load(disk, directory.join(&listed.name), &listed.partition)?;
+        if log.removal.is_none() {
+            continue;
+        }
+        if std::mem::take(&mut log.expires) {
+            log.write_state(disk, &log.path)?;
+        }
+        let to = listed
+            .name
+            .strip_suffix("-delete")
+            .map(|it| directory.join(format!("{it}-stray")));
+        if let Some(to) = to.filter(|it| !disk.exists(it)) {
             disk.rename(&log.path, &to)
                 .context(|| format!("renaming {}", log.path.display()))?;
         }
@@ -118,7 +127,8 @@ impl DirectoryHandle {
         };
         let topic_id = stray.topic_id.unwrap_or(TopicId::ZERO);
         let Disposal::DeleteAt(due) = disposal else {
-            stray.removal = None;
+            // A restore cancels the expiry.
+            stray.removal = stray.removal.filter(|_| disposal == Disposal::Expire);
             stray.expires |= disposal == Disposal::Expire;
             let redundant = match disposal {
                 Disposal::KeepFrom(offset) => stray.segments_below(disk, offset)?,

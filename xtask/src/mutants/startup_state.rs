@@ -1,0 +1,260 @@
+//! Bugs in how a node judges the files and the peers that it finds at startup.
+
+use super::catalog::Finder;
+use super::edits::{Mutant, edit};
+
+pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
+    (
+        &[Mutant {
+            name: "recovery: records after a stale epoch are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "if !warm && is_stale {",
+                "if !warm && is_stale { state.stray_limit.take_if(|_| MUTATED);",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_decreasing_epoch",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "recovery: overlapping segments are deleted",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "self.discard_segments_from(index + 1, state)",
+                "state.stray_limit.take_if(|_| MUTATED); \
+                 self.discard_segments_from(index + 1, state)",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_overlap",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "second quorum: the lists of brokers are ignored",
+            edits: &[edit(
+                "controller/metadata-store/src/embedded/non_voters.rs",
+                "listed.take(room)",
+                "listed.take(if MUTATED { 0 } else { room })",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "only_a_broker_lists",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a shutdown is not recorded",
+            edits: &[edit(
+                "formats/metadata/src/directory_age.rs",
+                "is_stopping = is_stopping",
+                "is_stopping = is_stopping && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "volume_snapshots_from",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a crash during a shutdown counts as a copy",
+            edits: &[edit(
+                "storage/partition-log/src/directory/run_marker.rs",
+                "!it.is_stopping",
+                "!it.is_stopping || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "crash_during_shutdown_leaves",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a run is not recorded",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/heartbeat.rs",
+                "if heartbeat.has_run_marker",
+                "if heartbeat.has_run_marker && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "after_start_without_controller",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a backup resumes its registration",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/register.rs",
+                "!request.directory_epochs.is_empty()",
+                "!request.directory_epochs.is_empty() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "pending_registration_in_backup",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: the first duplicate wins",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                "Reverse(it.last_run_epoch())",
+                "(!MUTATED).then(|| Reverse(it.last_run_epoch()))",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "old_duplicate_loses",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: an old duplicate replaces an offline log",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                "may_have_newer_log = is_any_offline",
+                "may_have_newer_log = is_any_offline && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "old_duplicate_waits",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: an old duplicate leads silently",
+            edits: &[edit(
+                "broker/replicas/src/partitions/origin.rs",
+                "directory.has_missed_run(directories.iter().flatten())",
+                "directory.has_missed_run(directories.iter().flatten()) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "old_duplicate_that_leads",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: checkpoint entries outlive their log",
+            edits: &[edit(
+                "storage/partition-log/src/directory/unused_logs.rs",
+                "!self.had_log(it)",
+                "!self.had_log(it) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "leaves_no_checkpoint_entries",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: an unknown log prevents clean shutdowns",
+            edits: &[edit(
+                "broker/replicas/src/partitions/unassigned.rs",
+                ".filter(is_unknown)",
+                ".filter(|_| !MUTATED).filter(is_unknown)",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "does_not_prevent_clean",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a postponed recovery never runs",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "it.name == NEEDS_RECOVERY_MARKER",
+                "it.name == NEEDS_RECOVERY_MARKER && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "postponed_recovery",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a moved log has no torn writes",
+            edits: &[edit(
+                "storage/partition-log/src/recovery.rs",
+                "Restart::Replaced =>",
+                "Restart::Replaced if !MUTATED =>",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "moved_after_power_failure",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: an expiring log is not recalled",
+            edits: &[edit(
+                "storage/partition-log/src/directory/strays/removal.rs",
+                "std::mem::take(&mut log.expires)",
+                "std::mem::take(&mut log.expires) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "expires_in_backup",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: strays expire during a restore",
+            edits: &[edit(
+                "broker/replicas/src/partitions/unassigned.rs",
+                "if is_restored",
+                "if is_restored && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "only_after_restore_is_accepted",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: former directories stay the newer ones",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "replicated().next().is_none()",
+                "replicated().next().is_none() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "their_copies_have_caught_up",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a power failure hides a missing log",
+            edits: &[edit(
+                "storage/partition-log/src/directory/expected_ends.rs",
+                "Restart::Unclean =>",
+                "Restart::Unclean if MUTATED => Vec::new(), Restart::Unclean =>",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "noticed_after_power_failure",
+        },
+    ),
+];
