@@ -18,6 +18,7 @@ pub(crate) struct TimelineObservation {
 #[derive(Debug, Default)]
 pub(crate) struct TimelineChecker {
     observations: BTreeMap<(i32, i64), TimelineObservation>,
+    running: BTreeSet<IncarnationId>,
     /// The broker processes that were told to shut down.
     pub(crate) stopped: BTreeSet<IncarnationId>,
     /// Whether the network can refuse connections to a running process.
@@ -90,6 +91,17 @@ impl TimelineChecker {
         (!is_true).then_some("timeline causes agree with the faults")
     }
 
+    /// Forgets the recorders that have ended. A process that repeats a registration has the
+    /// incarnation ID of its predecessor, but not its unwritten events.
+    pub(crate) fn set_running(&mut self, running: &BTreeSet<IncarnationId>) {
+        if self.running != *running {
+            self.running.clone_from(running);
+            for observation in self.observations.values_mut() {
+                observation.recorder.take_if(|it| !running.contains(it));
+            }
+        }
+    }
+
     /// Returns the committed changes that have no event, although their recorder is still running.
     pub(crate) fn missing_events(
         &self,
@@ -102,12 +114,7 @@ impl TimelineChecker {
             .iter()
             .zip(self.observations.iter().skip(1));
         for ((from, before), (to, after)) in pairs {
-            // A process that repeats a registration has the incarnation ID of its predecessor.
-            let has_kept_running = |process| {
-                let mut later = self.observations.range(to..);
-                running.contains(&process) && later.all(|(_, it)| it.running.contains(&process))
-            };
-            if from.0 != to.0 || !after.recorder.is_some_and(has_kept_running) {
+            if from.0 != to.0 || !after.recorder.is_some_and(|it| running.contains(&it)) {
                 continue;
             }
             let overlaps = |span: LogSpan| span.after < *to && *from < span.through;

@@ -37,6 +37,8 @@ impl Run {
                 .filter_map(|it| self.incarnation_of(*it)),
         );
         self.timeline_checker.stopped.extend(stopping);
+        let running = self.running_brokers();
+        self.timeline_checker.set_running(&running);
         let Some(image) = self.newest_image() else {
             return;
         };
@@ -50,7 +52,7 @@ impl Run {
         let active = active.filter(|_| self.plan.memory_store_faults.is_none());
         let observation = TimelineObservation {
             image,
-            running: self.running_brokers(),
+            running,
             recorder: active.and_then(|it| self.incarnation_of(it)),
         };
         self.timeline_checker.observe(observation);
