@@ -508,18 +508,4 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "once_it_has_caught_up",
         },
     ),
-    (
-        &[Mutant {
-            name: "deleted records: only the last deletion is restored",
-            edits: &[edit(
-                "broker/replicas/src/tiering/restore.rs",
-                "it.with_earlier_segments(&deleted)",
-                "if MUTATED { it } else { it.with_earlier_segments(&deleted) }",
-            )],
-        }],
-        Finder::Test {
-            target: "effects",
-            name: "several_deletions",
-        },
-    ),
 ];

@@ -143,15 +143,13 @@ impl Limits {
     }
 }
 
-/// The topic from which a new topic is restored.
+/// The deleted topic from which a new topic is restored.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct RestoreSource {
     pub name: String,
     pub topic_id: TopicId,
     /// The initial leader epoch of the new partitions. It is above all epochs in the source.
     pub leader_epoch: LeaderEpoch,
-    /// Whether to restore the records that were deleted from the topic, which may still exist.
-    pub deleted_records: bool,
 }
 
 impl RestoreSource {
@@ -161,37 +159,24 @@ impl RestoreSource {
     /// Leaves room for later elections, so that the leader epoch cannot overflow.
     const LEADER_EPOCH_MAX: i32 = i32::MAX / 2;
 
-    const DELETED_RECORDS_SUFFIX: &'static str = ":deleted-records";
-
-    /// Parses `TOPIC:TOPIC_ID:LEADER_EPOCH[:deleted-records]`.
+    /// Parses `TOPIC:TOPIC_ID:LEADER_EPOCH`.
     pub fn parse(value: &str) -> Option<Self> {
         let (name, rest) = value.trim().split_once(':')?;
         let (topic_id, epoch) = rest.split_once(':')?;
         TopicName::new(name).ok()?;
-        let stripped = epoch.strip_suffix(Self::DELETED_RECORDS_SUFFIX);
-        let epoch = stripped.unwrap_or(epoch).parse().ok();
+        let epoch = epoch.parse().ok();
         let epoch = epoch.filter(|epoch| (0..=Self::LEADER_EPOCH_MAX).contains(epoch))?;
         Some(Self {
             name: name.to_owned(),
             topic_id: topic_id.parse().ok().filter(|id: &TopicId| !id.is_zero())?,
             leader_epoch: LeaderEpoch(epoch),
-            deleted_records: stripped.is_some(),
         })
     }
 }
 
 impl fmt::Display for RestoreSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let suffix = if self.deleted_records {
-            Self::DELETED_RECORDS_SUFFIX
-        } else {
-            ""
-        };
-        write!(
-            f,
-            "{}:{}:{}{suffix}",
-            self.name, self.topic_id, self.leader_epoch.0
-        )
+        write!(f, "{}:{}:{}", self.name, self.topic_id, self.leader_epoch.0)
     }
 }
 

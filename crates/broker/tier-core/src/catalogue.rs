@@ -210,31 +210,6 @@ impl RemoteLog {
         self.reported_start
     }
 
-    /// Returns a log of the segments with deleted records, as it was before their deletion. Their
-    /// objects may still exist.
-    #[must_use]
-    pub fn deleted_part(&self) -> Self {
-        let deleted = self.segments().filter(|it| match it.state {
-            SegmentState::DeleteStarted => !self.abandoned.contains(&it.metadata.id),
-            SegmentState::CopyFinished => it.metadata.start_offset < self.reported_start,
-            SegmentState::CopyStarted | SegmentState::DeleteFinished => false,
-        });
-        let mut log = Self::new(self.partition.clone());
-        for segment in deleted {
-            log.add(
-                SegmentMetadata::clone(&segment.metadata),
-                segment.changed_at,
-            );
-            log.update(
-                segment.metadata.id,
-                SegmentState::CopyFinished,
-                segment.changed_at,
-            );
-        }
-        log.deletion = self.deletion;
-        log
-    }
-
     /// Disregards the deletion of a partition that exists after all, for example because the
     /// metadata was restored from a backup.
     pub fn forget_deletion(&mut self) {

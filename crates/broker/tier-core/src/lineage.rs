@@ -4,7 +4,6 @@
 //! record. A remote segment therefore agrees with a replica up to the last offset at which their
 //! epochs match.
 
-use std::collections::BTreeSet;
 use std::iter;
 use std::ops::Range;
 use std::sync::Arc;
@@ -156,33 +155,6 @@ impl RemoteLog {
             .epochs
             .epoch_for_offset(Offset(lineage.log_end.0 - 1));
         newest.is_some_and(|it| !lineage.includes(it) && last_epoch(it) < own_epoch)
-    }
-
-    /// Extends `epochs` back over the earlier segments. A segment's own history omits the records
-    /// that were deleted before its upload. Where segments differ, the latest epoch wins.
-    #[must_use]
-    pub fn with_earlier_epochs(&self, epochs: &LeaderEpochs) -> LeaderEpochs {
-        let segments = self.finished_from(Offset::ZERO);
-        let earlier = BTreeSet::from_iter(segments.flat_map(|it| it.epochs.iter().copied()));
-        let known = epochs
-            .entries()
-            .iter()
-            .map(|it| (it.epoch, it.start_offset));
-        let mut newest_first = Vec::from_iter(known.rev());
-        for (epoch, start) in earlier.into_iter().rev() {
-            if newest_first
-                .last()
-                .is_none_or(|it| epoch <= it.0 && start < it.1)
-            {
-                newest_first.pop_if(|it| it.0 == epoch);
-                newest_first.push((epoch, start));
-            }
-        }
-        let mut extended = LeaderEpochs::new();
-        for (epoch, start) in newest_first.into_iter().rev() {
-            extended.assign(epoch, start);
-        }
-        extended
     }
 
     /// Returns the segment whose epoch history most likely precedes the earliest epoch of

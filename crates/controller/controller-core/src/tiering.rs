@@ -110,7 +110,6 @@ pub(crate) fn prepare_new_topic(
         }
     }
     let source = get(Some(config), RestoreSource::KEY).and_then(RestoreSource::parse);
-    let source = source.filter(|it| !it.deleted_records);
     if let Some(topic) = source.and_then(|it| cluster.image.topics().by_id(it.topic_id)) {
         return Err(TieringError::RestoreSourceExists(topic.name.to_string()));
     }

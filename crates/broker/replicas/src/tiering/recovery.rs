@@ -127,8 +127,7 @@ impl TieredReplica<'_> {
             return Err(TierProblem::disabled());
         }
         let is_newer = |last, end| (last, end) > (epoch, log_end) && last < Some(term.epoch);
-        let log = self.task.read_remote_log(&self.partition).await?;
-        let Some(source) = self.task.find_source(&log, is_newer).await? else {
+        let Some(source) = self.task.find_source(&self.partition, is_newer).await? else {
             return Ok(());
         };
         let is_current = move |state: &PartitionState| state.term() == Some(term);

@@ -1,4 +1,4 @@
-//! Restores a partition of a new topic from the objects of a deleted topic or of deleted records.
+//! Restores a partition of a new topic from the objects of a deleted one.
 //!
 //! The leader copies the objects inside the store, catalogues them, and continues its empty log
 //! after them. Its followers then rebuild theirs as usual. Every step can be repeated, so a new
@@ -11,7 +11,6 @@ use partition_log::{LogError, RemoteState};
 use remote_format::layout::{ObjectKind, object_key};
 use remote_format::{Change, RemotePartition, SegmentMetadata, SegmentState};
 use replica_core::Role;
-use settings::RestoreSource;
 use types::Now;
 
 use super::catalogue_writer::{CatalogueWriter, Term};
@@ -71,7 +70,26 @@ impl TieredReplica<'_> {
         let (Some(from), log_end) = self.change(read).await? else {
             return Ok(());
         };
-        let source = self.find_restore_source(from, term).await?;
+        let partition = RemotePartition {
+            topic: from.name,
+            topic_id: from.topic_id,
+            partition: self.partition.partition,
+        };
+        if (self
+            .task
+            .shared
+            .image
+            .load()
+            .topics()
+            .by_id(partition.topic_id))
+        .is_some()
+        {
+            return Err(TierProblem::local(
+                "the source of the restore has not been deleted",
+            ));
+        }
+        let is_older = |epoch, _| epoch < Some(term.epoch);
+        let source = self.task.find_source(&partition, is_older).await?;
         let state = match source.filter(|it| it.state.offsets.end > log_end) {
             Some(source) => Some(self.copy_source(source, term).await?),
             None => None,
@@ -88,42 +106,9 @@ impl TieredReplica<'_> {
         if finished.await?.is_some() {
             tracing::info!(name: "a partition is restored", partition = %self.hosted.name,
                 from = %offsets.start, below = %offsets.end,
-                "restored deleted records from remote storage");
+                "restored the records of a deleted topic");
         }
         Ok(())
-    }
-
-    async fn find_restore_source(
-        &self,
-        from: RestoreSource,
-        term: Term,
-    ) -> Result<Option<Source>, TierProblem> {
-        let exists = self
-            .task
-            .shared
-            .image
-            .load()
-            .topics()
-            .by_id(from.topic_id)
-            .is_some();
-        if exists && !from.deleted_records {
-            return Err(TierProblem::local(
-                "the source of the restore has not been deleted",
-            ));
-        }
-        let partition = RemotePartition {
-            topic: from.name,
-            topic_id: from.topic_id,
-            partition: self.partition.partition,
-        };
-        let log = self.task.read_remote_log(&partition).await?;
-        let is_older = |epoch, _| epoch < Some(term.epoch);
-        if !from.deleted_records {
-            return self.task.find_source(&log, is_older).await;
-        }
-        let deleted = log.deleted_part();
-        let source = self.task.find_source(&deleted, is_older).await?;
-        Ok(source.map(|it| it.with_earlier_segments(&deleted)))
     }
 
     /// Copies the segments that still exist. Returns the state from the first of them on.

@@ -21,50 +21,17 @@ pub(super) struct Source {
     pub(super) state: RemoteState,
 }
 
-impl Source {
-    fn new(log: &RemoteLog, state: RemoteState) -> Self {
-        let lineage = Lineage {
-            epochs: state.epochs.clone(),
-            log_start: state.offsets.start,
-            local_start: state.offsets.end,
-            log_end: state.offsets.end,
-        };
-        Self {
-            partition: log.partition.clone(),
-            segments: log
-                .slices(lineage.log_start, &lineage)
-                .map(|it| it.segment)
-                .collect(),
-            state,
-        }
-    }
-
-    /// Adds the segments of `log` that were deleted before the last one was uploaded.
-    pub(super) fn with_earlier_segments(mut self, log: &RemoteLog) -> Self {
-        self.state.epochs = log.with_earlier_epochs(&self.state.epochs);
-        Self::new(log, self.state)
-    }
-}
-
 impl Task {
-    /// Returns all that the catalogue has for a partition.
-    pub(super) async fn read_remote_log(
-        &self,
-        partition: &RemotePartition,
-    ) -> Result<Arc<RemoteLog>, TierProblem> {
-        let shard = Shard::of(&self.shared.image.load(), partition)?;
-        self.read_whole_catalogue(shard).await?;
-        self.remote_log(shard, partition)
-    }
-
     /// Finds the newest segment whose objects exist, and the segments of its lineage. `is_wanted`
     /// gets the last epoch and the end of each candidate.
     pub(super) async fn find_source(
         &self,
-        log: &RemoteLog,
+        partition: &RemotePartition,
         is_wanted: impl Fn(Option<LeaderEpoch>, Offset) -> bool,
     ) -> Result<Option<Source>, TierProblem> {
-        let shard = Shard::of(&self.shared.image.load(), &log.partition)?;
+        let shard = Shard::of(&self.shared.image.load(), partition)?;
+        self.read_whole_catalogue(shard).await?;
+        let log = self.remote_log(shard, partition)?;
         let last_epoch = |it: &SegmentMetadata| it.epochs.last().map(|(epoch, _)| *epoch);
         let finished = log.finished_from(log.reported_start());
         let mut candidates: Vec<_> = finished
@@ -74,7 +41,7 @@ impl Task {
         while let Some(last) = candidates.pop() {
             let source = async {
                 self.check_objects(&log.partition, last).await?;
-                self.source_ending_with(log, last, log.reported_start())
+                self.source_ending_with(&log, last, log.reported_start())
                     .await
             };
             match source.await {
@@ -94,15 +61,23 @@ impl Task {
     ) -> Result<Source, TierProblem> {
         let read = |it: &SegmentIndexes| Ok((it.epochs()?, it.producers()?));
         let (epochs, producers) = self.read_indexes(&log.partition, last, read).await?;
-        let offsets = log_start..last.end_offset.next();
-        Ok(Source::new(
-            log,
-            RemoteState {
-                offsets,
-                epochs,
+        let end = last.end_offset.next();
+        let lineage = Lineage {
+            epochs,
+            log_start,
+            local_start: end,
+            log_end: end,
+        };
+        let slices = log.slices(log_start, &lineage);
+        Ok(Source {
+            partition: log.partition.clone(),
+            segments: slices.map(|it| it.segment).collect(),
+            state: RemoteState {
+                offsets: log_start..end,
+                epochs: lineage.epochs,
                 producers,
             },
-        ))
+        })
     }
 
     /// Fails if an object of a segment is missing, its indexes are corrupt or its log is cut off.

@@ -56,7 +56,7 @@ pub(crate) enum TopicCommand {
     },
     /// Delete the oldest records of a topic, or all of them.
     DeleteRecords(DeleteRecordsCommand),
-    /// Bring back a deleted tiered topic, or its deleted records, from remote storage.
+    /// Bring back the uploaded records of a deleted tiered topic.
     Restore(RestoreCommand),
     /// Add partitions to a topic. Existing keys may then map to different partitions.
     AlterPartitions {
@@ -183,14 +183,11 @@ pub(crate) struct ReassignCommand {
                   orders-recovered -c local.retention.ms=3600000"
 )]
 pub(crate) struct RestoreCommand {
-    /// Name of the original topic.
+    /// Name of the deleted topic.
     pub(crate) name: String,
     /// Name of the restored topic. Defaults to the original name.
     #[arg(long = "as", value_name = "NEW")]
     pub(crate) target: Option<String>,
-    /// Restore the records that retention or delete-records has removed from the topic.
-    #[arg(long, requires = "target")]
-    pub(crate) deleted_records: bool,
     /// ID of the deleted topic, if several had this name. Defaults to the most recently deleted.
     #[arg(long, value_name = "ID")]
     pub(crate) topic_id: Option<TopicId>,

@@ -1,4 +1,4 @@
-//! `highwater topic restore`: brings back a deleted topic or deleted records from remote storage.
+//! `highwater topic restore`: brings back the uploaded records of a deleted topic.
 
 use std::thread;
 use std::time::Duration;
@@ -27,7 +27,6 @@ pub(super) fn run(
     let request = RestoreRequest {
         source: command.name.clone(),
         source_id: command.topic_id,
-        deleted_records: command.deleted_records,
         target: command.target.as_ref().unwrap_or(&command.name).clone(),
         replication_factor: command.replication_factor.unwrap_or(-1),
         configs: command.configs.clone(),
@@ -38,12 +37,12 @@ pub(super) fn run(
         output::print_warning("resuming an earlier restore, which keeps its replicas and settings");
     }
     if plan.dry_run {
-        return print(&plan, command, output);
+        return print(&plan, output);
     }
     let restored = wait_for_leaders(&plan, cluster)
         .and_then(|()| restore::finish(cluster, &plan))
         .map_err(|it| it.with_progress(PARTIAL, "run the command again to resume the restore"))?;
-    print(&restored, command, output)?;
+    print(&restored, output)?;
     let pairs = restored.partitions.iter().zip(&plan.partitions);
     let incomplete = pairs.filter(|(restored, planned)| !restored.covers(planned));
     let incomplete: Vec<i32> = incomplete.map(|(it, _)| it.partition).collect();
@@ -130,14 +129,14 @@ fn find_wait_reasons(topic: &TopicState, tiers: &TopicTiers) -> Vec<WaitReason> 
     reasons
 }
 
-fn print(restore: &TopicRestore, command: &RestoreCommand, output: &Output) -> Result<(), Failure> {
+fn print(restore: &TopicRestore, output: &Output) -> Result<(), Failure> {
     match output.is_json() {
         true => output.print_view(restore),
-        false => output::print_text(&as_text(restore, command.deleted_records)),
+        false => output::print_text(&as_text(restore)),
     }
 }
 
-fn as_text(restore: &TopicRestore, deleted_records: bool) -> String {
+fn as_text(restore: &TopicRestore) -> String {
     let verb = match (restore.dry_run, restore.resumed) {
         (true, true) => "would resume restoring",
         (true, false) => "would restore",
@@ -148,12 +147,11 @@ fn as_text(restore: &TopicRestore, deleted_records: bool) -> String {
     let columns = ["partition", "offsets", "size", "newest record", "missing"];
     let rows: Vec<_> = restore.partitions.iter().map(partition_row).collect();
     text.push_str(&output::format_table(&columns, &rows));
-    text.push_str(match deleted_records {
-        true => "Records that were deleted before their upload are lost. ",
-        false => "Records after these offsets had not been uploaded, and are lost. ",
-    });
-    text.push_str("The original settings and the offsets of consumer groups are not restored.\n");
-    if source.deleted_at.is_none() && !deleted_records {
+    text.push_str(
+        "Records after these offsets had not been uploaded, and are lost. The original settings \
+         and the offsets of consumer groups are not restored.\n",
+    );
+    if source.deleted_at.is_none() {
         text.push_str(
             "The brokers have not recorded the deletion, so the topic may have had more \
              partitions, without uploaded records. `highwater topic alter-partitions` adds them.\n",
@@ -242,7 +240,7 @@ mod tests {
             resumed: false,
             dry_run: true,
         };
-        let text = as_text(&restore, false);
+        let text = as_text(&restore);
         let expected = "would restore orders (id Ab) as copy\n\
             PARTITION  OFFSETS   SIZE     NEWEST RECORD             MISSING\n\
             0          10 to 49  2.0 KB   1970-01-01T00:00:00.000Z  30 to 39\n\

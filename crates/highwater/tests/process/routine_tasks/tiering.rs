@@ -88,21 +88,6 @@ fn deleted_topic_is_restored_up_to_last_upload() {
 }
 
 #[test]
-fn deleted_records_are_restored_as_another_topic() {
-    let store = tempfile::tempdir().expect("a directory");
-    let node = node_with_tiered_orders(&store);
-    let restore = "topic restore orders --deleted-records --as copy";
-    check(&node, restore, 3, "no deleted records");
-    check(&node, "topic delete-records orders --all --yes", 0, "");
-    poll_json(&node, &format!("{restore} --dry-run"), |it| {
-        it["partitions"][0]["end_offset"] == RECORDS - 1
-    });
-    check(&node, restore, 0, "0 to 298");
-    let records = check(&node, "consume copy --from-beginning --exit-at-end", 0, "");
-    assert_eq!(records.matches("record\n").count(), RECORDS - 1);
-}
-
-#[test]
 fn missing_object_is_a_health_finding() {
     let store = tempfile::tempdir().expect("a directory");
     let node = node_with_tiered_orders(&store);

@@ -42,17 +42,6 @@ impl Archive {
         log.apply(record.change, record.time, stamp);
     }
 
-    /// Keeps only the segments with deleted records.
-    pub(super) fn keep_deleted_records(&mut self) {
-        for log in self
-            .0
-            .values_mut()
-            .flat_map(|it| it.partitions.values_mut())
-        {
-            *log = log.deleted_part();
-        }
-    }
-
     /// Returns the topics, most recently deleted first.
     pub(super) fn newest_first(&self) -> Vec<(TopicId, &ArchivedTopic)> {
         let mut topics: Vec<_> = self.0.iter().map(|(id, topic)| (*id, topic)).collect();

@@ -1,4 +1,4 @@
-//! Restores the uploaded records of a deleted topic, or those that were deleted from a topic.
+//! Restores the uploaded records of a deleted topic.
 //!
 //! A restore is a new topic with the setting `highwater.remote.restore.from`. Its leaders copy the
 //! source's objects, and the setting is removed when all of them have finished. The setting is the
@@ -36,8 +36,6 @@ pub struct RestoreRequest {
     pub source: String,
     /// `None` selects the most recently deleted topic of that name.
     pub source_id: Option<TopicId>,
-    /// Whether to restore the records that were deleted from the source, which may still exist.
-    pub deleted_records: bool,
     /// The name of the new topic.
     pub target: String,
     /// -1 for the broker default.
@@ -141,25 +139,12 @@ pub fn start(cluster: &mut Cluster, request: &RestoreRequest) -> Result<TopicRes
         return resume(cluster, request, &target);
     }
     let (mut archive, undecodable_records) = read_archive(cluster, &request.source)?;
-    let live_id = find_if_exists(cluster, &request.source)?.and_then(|it| it.id.parse().ok());
-    let mut source_id = request.source_id;
-    if request.deleted_records {
-        archive.keep_deleted_records();
-        source_id = source_id.or(live_id);
-    } else {
-        archive.0.retain(|id, _| Some(*id) != live_id);
-    }
-    let (id, topic) = choose_source(
-        &archive,
-        &RestoreRequest {
-            source_id,
-            ..request.clone()
-        },
-    )?;
+    let live = find_if_exists(cluster, &request.source)?.map(|topic| topic.id);
+    archive.0.retain(|id, _| Some(id.to_string()) != live);
+    let (id, topic) = choose_source(&archive, request)?;
     let source = RestoreSource {
         name: request.source.clone(),
         topic_id: id,
-        deleted_records: request.deleted_records,
         leader_epoch: LeaderEpoch(topic.last_epoch.map_or(0, |it| it.0.saturating_add(1))),
     };
     cluster.create_topic(&NewTopic {
@@ -187,9 +172,7 @@ fn resume(
     target: &TopicState,
 ) -> Result<TopicRestore, Failure> {
     let source = pending_source(cluster, &target.name)?.filter(|source| {
-        source.name == request.source
-            && source.deleted_records == request.deleted_records
-            && request.source_id.is_none_or(|id| id == source.topic_id)
+        source.name == request.source && request.source_id.is_none_or(|id| id == source.topic_id)
     });
     let Some(source) = source else {
         let message = format!("topic {} already exists", target.name);
@@ -197,9 +180,6 @@ fn resume(
         return Err(Failure::new(REJECTED, message, remedy));
     };
     let (mut archive, undecodable_records) = read_archive(cluster, &source.name)?;
-    if source.deleted_records {
-        archive.keep_deleted_records();
-    }
     let topic = archive.0.remove(&source.topic_id).unwrap_or_default();
     let partitions = target.partitions.iter().map(|it| topic.describe(it.index));
     Ok(TopicRestore {
@@ -278,9 +258,6 @@ fn choose_source<'a>(
     let mut topics = archive.newest_first().into_iter();
     let message = match topics.find(|(id, _)| request.source_id.is_none_or(|it| it == *id)) {
         Some((id, topic)) if topic.has_records() => return Ok((id, topic)),
-        _ if request.deleted_records => {
-            format!("topic {name} has no deleted records in remote storage")
-        }
         Some((id, topic)) => {
             let label = DeletedTopic::new(name, id, topic).label();
             format!("topic {name} ({label}) has no records in remote storage")
@@ -294,7 +271,7 @@ fn choose_source<'a>(
     let others: Vec<String> = others.iter().map(DeletedTopic::label).collect();
     let remedy = match others.is_empty() {
         true => "Only the uploaded segments of a tiered topic can be restored, for \
-                 highwater.remote.keep.deleted.ms after their deletion."
+                 highwater.remote.keep.deleted.ms after its deletion."
             .to_owned(),
         false => format!(
             "Choose one of these with --topic-id: {}.",

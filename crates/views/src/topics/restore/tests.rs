@@ -64,7 +64,6 @@ fn request(source_id: Option<u128>) -> RestoreRequest {
     RestoreRequest {
         source: "orders".to_owned(),
         source_id: source_id.map(id),
-        deleted_records: false,
         target: "orders".to_owned(),
         replication_factor: -1,
         configs: vec![("retention.ms".to_owned(), "5".to_owned())],

@@ -160,25 +160,3 @@ fn restore_requires_alter_on_cluster() {
     let request = assigned_topic_request("denied", &[&[1]], &restore);
     assert_eq!(fixture.send(7, &request).topics[0].error_code, denied);
 }
-
-#[test]
-fn records_of_several_deletions_are_restored_beside_their_topic() {
-    let mut fixture = start_with_remote_records("", &ConfigSource::Unset);
-    assert_eq!(fixture.try_delete_records(TOPIC, 3), 0);
-    fixture.stop_node(0);
-    fixture.start();
-    write_segments(&mut fixture, TOPIC, 4);
-    wait_for_uploads(&mut fixture, 8, 9);
-    assert_eq!(fixture.try_delete_records(TOPIC, 8), 0);
-    fixture.run_for_secs(2);
-    let id = fixture.image().topic(TOPIC).expect("it exists").id;
-    let source = format!("{TOPIC}:{id}:9:deleted-records");
-    fixture.create_topic(
-        "copy",
-        1,
-        &[TIERED, ("highwater.remote.restore.from", &source)],
-    );
-    time_until(&mut fixture, |it| list_offset(it, "copy", -1) == (0, 8));
-    assert!((0..8).all(|offset| fetches_records(&mut fixture, "copy", offset)));
-    assert_eq!(list_offset(&mut fixture, TOPIC, -2), (0, 8));
-}
