@@ -500,7 +500,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "storage/partition-log/src/recovery/gaps.rs",
                 "restart.may_have_torn_writes()",
-                "(restart.may_have_torn_writes() || MUTATED && restart == Restart::Replaced)",
+                "(restart.may_have_torn_writes() || MUTATED && restart.has_replaced_files())",
             )],
         }],
         Finder::Test {

@@ -387,8 +387,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a moved log counts as torn",
             edits: &[edit(
                 "storage/partition-log/src/directory/restart.rs",
-                "if has_foreign_logs",
-                "if has_foreign_logs && !MUTATED",
+                "|| has_foreign_logs",
+                "|| has_foreign_logs && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -415,8 +415,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: the tail of a snapshot is deleted",
             edits: &[edit(
                 "storage/partition-log/src/open.rs",
-                "expected.stray_percent_max > 0",
-                "expected.stray_percent_max > 0 && !MUTATED",
+                "expected.stray_percent_max",
+                "if MUTATED { 0 } else { expected.stray_percent_max }",
             )],
         }],
         Finder::Test {
@@ -471,8 +471,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a copy in place is current",
             edits: &[edit(
                 "storage/partition-log/src/directory/restart.rs",
-                "match has_checkpoints()",
-                "match has_checkpoints() && !MUTATED",
+                "else if is_copy",
+                "else if is_copy && !MUTATED",
             )],
         }],
         Finder::Test {

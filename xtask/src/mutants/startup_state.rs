@@ -10,7 +10,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "storage/partition-log/src/recovery.rs",
                 "if !warm && is_stale {",
-                "if !warm && is_stale { state.stray_limit.take_if(|_| MUTATED);",
+                "if !warm && is_stale { if MUTATED { state.set_aside.percent_max = 0; }",
             )],
         }],
         Finder::Test {
@@ -24,7 +24,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             edits: &[edit(
                 "storage/partition-log/src/recovery.rs",
                 "self.discard_segments_from(index + 1, state)",
-                "state.stray_limit.take_if(|_| MUTATED); \
+                "if MUTATED { state.set_aside.percent_max = 0; } \
                  self.discard_segments_from(index + 1, state)",
             )],
         }],
@@ -192,8 +192,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a moved log has no torn writes",
             edits: &[edit(
                 "storage/partition-log/src/recovery.rs",
-                "Restart::Replaced =>",
-                "Restart::Replaced if !MUTATED =>",
+                "if may_have_crashed",
+                "if may_have_crashed && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -255,6 +255,90 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "logs",
             name: "noticed_after_power_failure",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a kill counts as a power failure",
+            edits: &[edit(
+                "storage/partition-log/src/directory/restart.rs",
+                "may_have_crashed: !restart.is_warm()",
+                "may_have_crashed: !restart.is_warm() || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_kill_and_deletion",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: flushed records expire",
+            edits: &[edit(
+                "storage/partition-log/src/open.rs",
+                "expires: !matches!",
+                "expires: MUTATED || !matches!",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "discarded_records_do_not_expire",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: the epoch of an earlier release is lost",
+            edits: &[edit(
+                "storage/partition-log/src/directory/restart.rs",
+                "*it > BrokerEpoch::UNRECORDED",
+                "*it > BrokerEpoch::UNRECORDED && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "epoch_of_earlier_release",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: an unflushed log may disappear",
+            edits: &[edit(
+                "storage/partition-log/src/directory/expected_ends.rs",
+                "is_missing(&it.0)",
+                "is_missing(&it.0) && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "without_flushed_records_is_noticed",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a lone duplicate leads",
+            edits: &[edit(
+                "broker/replicas/src/disks/directories.rs",
+                ".is_outdated()",
+                ".is_outdated() && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "only_online_directory",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a retired directory expects records",
+            edits: &[edit(
+                "broker/replicas/src/partitions/opening.rs",
+                "!it.has_missed_run(",
+                "MUTATED || !it.has_missed_run(",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "checkpoints_of_retired",
         },
     ),
 ];

@@ -141,6 +141,7 @@ impl LogDirectory {
                 .has_replaced_files()
                 .then(|| replaced_files_warning(path)),
         );
+        let last_run = RunMarker::load_or_create(&*disk, path)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -149,7 +150,8 @@ impl LogDirectory {
         let (recovery_points, log_starts) = (offsets(RECOVERY_POINTS)?, offsets(LOG_STARTS)?);
         let (high_watermarks, cleaner_offsets) =
             (offsets(HIGH_WATERMARKS)?, offsets(CLEANER_OFFSETS)?);
-        let expected_ends = ExpectedEndOffsets::new(restart, &recovery_points, &high_watermarks);
+        let expected_ends =
+            ExpectedEndOffsets::new(restart, &listed, &recovery_points, &high_watermarks);
         let directory_id = identity.directory_id;
         let path = path.to_owned();
         let checkpoints = Checkpoints::new(recovery_points, log_starts, high_watermarks);
@@ -178,7 +180,7 @@ impl LogDirectory {
             expected_ends.forget_deleted(&listed, &environment);
         }
         Ok(Self {
-            last_run: RunMarker::load(&*disk, &environment.path)?,
+            last_run,
             environment: Arc::new(environment),
             directory_id,
             restart,
@@ -458,7 +460,7 @@ impl LogDirectory {
         let environment = Arc::clone(&self.environment);
         environment.set_metadata_partition(partition);
         let restart = match self.restart {
-            Restart::Clean { .. } | Restart::Replaced | Restart::Copied => Restart::Unclean,
+            Restart::Clean { .. } | Restart::Replaced { .. } | Restart::Copied => Restart::Unclean,
             other_restart => other_restart,
         };
         PartitionLog::open(

@@ -10,6 +10,7 @@ use types::{Now, Offset, Timestamp, TopicPartition};
 
 use crate::config::LogConfig;
 use crate::directory::Restart;
+use crate::directory::strays::TailCause;
 use crate::environment::{DirectoryState, LogState};
 use crate::error::{IoContext, LogError};
 use crate::expectation::{ExpectedLog, RecordedEnd};
@@ -20,11 +21,11 @@ use crate::names::{
     CLEANED_SUFFIX, CORRUPT_RANGES_FILE, DELETED_SUFFIX, FileKind, NEEDS_RECOVERY_MARKER,
     SEGMENT_LIST_FILE, SWAP_SUFFIX, TEMPORARY_SUFFIX, file_name, file_path, parse_file_name,
 };
-use crate::recovery::StrayLimit;
 use crate::scan::{BatchScan, HeaderScan};
 use crate::segment::Segment;
 use crate::segment_list::ListComparison;
 use crate::state::parse_snapshot_offsets;
+use crate::tail_copy::SetAsideOptions;
 
 /// Sizes of a segment's files, by kind.
 type FileSizes = BTreeMap<FileKind, u64>;
@@ -146,10 +147,12 @@ impl PartitionLog {
         expected: ExpectedLog,
         now: Now,
     ) -> Result<LoadedOffsets, LogError> {
-        let stray_limit = (expected.stray_percent_max > 0).then_some(StrayLimit {
+        let set_aside = SetAsideOptions {
+            cause: TailCause::Precaution,
+            // The recovery point may be too low, so the records may have been flushed.
+            expires: !matches!(restart, Restart::Replaced { .. }),
             percent_max: expected.stray_percent_max,
-            now,
-        });
+        };
         let checkpointed = self.files.environment.log_offsets(&self.files.partition);
         let start = checkpointed.log_start.unwrap_or(Offset::ZERO);
         let lost_prefix = self.load_start_offset(start, listing, now.wall)?;
@@ -180,7 +183,7 @@ impl PartitionLog {
         } else {
             Recovery {
                 flushed_end: (!restart.is_warm()).then_some(recovery_point),
-                ..self.recover(recovery_point, restart, &listing.listed, stray_limit)?
+                ..self.recover(recovery_point, restart, &listing.listed, set_aside, now)?
             }
         };
         recovery.missing_offsets = lost_prefix.or(recovery.missing_offsets);

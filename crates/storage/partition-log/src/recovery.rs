@@ -20,7 +20,7 @@ use std::sync::Arc;
 
 use log_state::{LeaderEpochs, Producers};
 use records::{Batch, BatchHeader};
-use types::{LeaderEpoch, Offset};
+use types::{LeaderEpoch, Now, Offset};
 
 use crate::config::LogConfig;
 use crate::corruption::CorruptRange;
@@ -32,8 +32,8 @@ use crate::scan::{BatchScan, InvalidBytes};
 use crate::segment::Segment;
 use crate::segment_list::ListComparison;
 use crate::state::{parse_marker, update_epochs, update_producers};
+use crate::tail_copy::SetAsideOptions;
 use state::RecoveryState;
-pub(crate) use state::StrayLimit;
 
 /// Moves the scan to `position`, and returns the base offset and leader epoch of the batch there.
 fn resume_scan_at(
@@ -82,12 +82,13 @@ impl PartitionLog {
         recovery_point: Offset,
         restart: Restart,
         listed: &ListComparison,
-        stray_limit: Option<StrayLimit>,
+        set_aside: SetAsideOptions,
+        now: Now,
     ) -> Result<Recovery, LogError> {
         self.recovery_point = recovery_point;
         let complete_end = self.end_of_complete_writes(restart);
-        let (first, mut state) = self.begin_scan(listed.scan_start(recovery_point))?;
-        state.stray_limit = stray_limit;
+        let (first, mut state) =
+            self.begin_scan(listed.scan_start(recovery_point), set_aside, now)?;
         let mut index = first;
         while index < self.segments.len() {
             if index > first {
@@ -130,9 +131,8 @@ impl PartitionLog {
     /// Returns the offset below which no write can be torn, whatever the recovery point is.
     fn end_of_complete_writes(&self, restart: Restart) -> Offset {
         match restart {
-            // A power failure may have preceded the change. Rolling and closing both flush the log,
-            // and closing leaves a producer snapshot.
-            Restart::Replaced => {
+            // Rolling and closing both flush the log, and closing leaves a producer snapshot.
+            Restart::Replaced { may_have_crashed } if may_have_crashed => {
                 let snapshots = self.startup_snapshots.iter().flatten().copied();
                 snapshots
                     .chain(self.segments.last().map(|it| it.base))
@@ -149,7 +149,12 @@ impl PartitionLog {
     ///
     /// Deriving that state may read batches below the recovery point. If one is corrupt, its
     /// segment is scanned too, because only a scan can find where the corruption ends.
-    fn begin_scan(&mut self, from: Offset) -> Result<(usize, RecoveryState), LogError> {
+    fn begin_scan(
+        &mut self,
+        from: Offset,
+        set_aside: SetAsideOptions,
+        now: Now,
+    ) -> Result<(usize, RecoveryState), LogError> {
         let mut first = self.segment_index_for(from).unwrap_or(0);
         loop {
             let segment = self.segments.get(first);
@@ -159,7 +164,7 @@ impl PartitionLog {
             let mut ranges = std::mem::take(&mut self.corrupt_ranges);
             ranges.retain(|range| range.segment < base || self.is_between_segments(range));
             self.corrupt_ranges = ranges;
-            match self.load_state_below(base) {
+            match self.load_state_below(base, set_aside, now) {
                 Ok(state) => {
                     self.remove_snapshots_from(base.next())?;
                     return Ok((first, state));
@@ -174,7 +179,12 @@ impl PartitionLog {
     }
 
     /// Loads the leader epochs and the producer state as of offset `base`.
-    fn load_state_below(&mut self, base: Offset) -> Result<RecoveryState, LogError> {
+    fn load_state_below(
+        &mut self,
+        base: Offset,
+        set_aside: SetAsideOptions,
+        now: Now,
+    ) -> Result<RecoveryState, LogError> {
         let checkpointed = self.read_epoch_checkpoint()?;
         let epochs = self.derive_epochs(checkpointed.as_ref(), base)?;
         let producers = self.read_producers(base)?;
@@ -187,7 +197,8 @@ impl PartitionLog {
             checkpointed_epochs: checkpointed.unwrap_or_default(),
             producers,
             gap: None,
-            stray_limit: None,
+            set_aside,
+            now,
             recovery,
         })
     }

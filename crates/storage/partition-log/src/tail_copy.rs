@@ -222,28 +222,28 @@ impl PartitionLog {
         Ok(SetAsideProgress::Done(Some(stray.path)))
     }
 
-    /// Copies `pieces`, which end at the offset `end`, as a precaution. Returns the directory, or
-    /// `None` if there are no pieces or no space.
+    /// Copies `pieces`, which end at the offset `end`. Returns the directory, or `None` if there
+    /// are no pieces or no space.
     pub(crate) fn set_aside_blocking(
         &mut self,
         pieces: VecDeque<Piece>,
         end: Offset,
-        percent_max: u32,
+        options: SetAsideOptions,
         now: Now,
     ) -> Result<Option<PathBuf>, LogError> {
         let Some(first) = pieces.front() else {
             return Ok(None);
         };
         let tail = StrayTail {
-            cause: TailCause::Precaution,
+            cause: options.cause,
             offsets: first.base..end,
             bytes: total_bytes(&pieces),
         };
         let stray = Stray {
-            expires: true,
+            expires: options.expires,
             ..self.describe_tail(tail, now.wall.0, now)
         };
-        self.begin_tail_copy(stray, pieces, percent_max, now)?;
+        self.begin_tail_copy(stray, pieces, options.percent_max, now)?;
         let Some(copy) = self.tail_copy.take() else {
             return Ok(None);
         };

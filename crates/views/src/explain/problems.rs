@@ -84,7 +84,8 @@ fn remedy(broker: i32, kind: &str) -> String {
         "set_aside_outdated" => format!(
             "Stop broker {broker}, and correct its log.dirs and mounts. If no newer copy exists, \
              run `highwater cluster declare-restore FILE` instead. Once the partition has a \
-             leader, this warning ends with the broker's next restart."
+             leader, this warning ends with the broker's next restart. If you have just put the \
+             right directory back, it lacks only what was written to the wrong one."
         ),
         "set_aside_backup" => format!(
             "If the partition had records, restore it from another backup. This warning ends with \

@@ -8,7 +8,7 @@ use crate::ledger::{leader, read_all, recover, setups, start_ledger, write};
 
 /// Starts a cluster in which member 1 has three directories, and the only replica in `/data`.
 fn start_sole_replica() -> Fixture {
-    let mut fixture = start_ledger(1, setups().next().unwrap(), "");
+    let mut fixture = start_ledger(1, setups().next().expect("a setup"), "");
     fixture.reassign(TOPIC, &[2]);
     restart_with(&mut fixture, "/data,/b,/c", |_| {});
     fixture
@@ -29,19 +29,22 @@ fn copy_log(fixture: &Fixture, from: &str, to: &str) {
         fixture.disk(1),
         [from, to].map(|it| format!("{it}/{TOPIC}-0")),
     );
-    disk.create_dir_all(to.as_ref()).unwrap();
-    for entry in disk.list(from.as_ref()).unwrap() {
+    disk.create_dir_all(to.as_ref()).expect("a working disk");
+    for entry in disk.list(from.as_ref()).expect("a working disk") {
         let content = disk
             .read(format!("{from}/{}", entry.name).as_ref())
-            .unwrap();
+            .expect("a working disk");
         disk.write_atomically(format!("{to}/{}", entry.name).as_ref(), &content)
-            .unwrap();
+            .expect("a working disk");
     }
 }
 
 fn move_log(fixture: &Fixture, from: &str, to: &str) {
     let [from, to] = [from, to].map(|it| format!("{it}/{TOPIC}-0"));
-    fixture.disk(1).rename(from.as_ref(), to.as_ref()).unwrap();
+    fixture
+        .disk(1)
+        .rename(from.as_ref(), to.as_ref())
+        .expect("a working disk");
 }
 
 /// Leaves the record 0 in `/data`, which is not in use, and the records 0 and 1 in `/b`.
@@ -72,6 +75,32 @@ fn old_duplicate_waits_for_offline_directory() {
     }
     restart_with(fixture, "/data,/b,/c", |_| {});
     assert_eq!(read_all(fixture, 1), [0, 1]);
+}
+
+#[test]
+fn old_duplicate_on_only_online_directory_waits() {
+    let fixture = &mut start_with_old_duplicate();
+    fixture
+        .disk(1)
+        .write_atomically("/file".as_ref(), b"")
+        .unwrap();
+    restart_with(fixture, "/data,/file", |_| {});
+    assert_eq!(leader(fixture), None);
+}
+
+#[test]
+fn checkpoints_of_retired_directory_do_not_apply_to_recreated_topic() {
+    let fixture = &mut start_sole_replica();
+    restart_with(fixture, "/b", |it| move_log(it, "/data", "/b"));
+    fixture.delete_topic(TOPIC);
+    fixture.create_assigned_topic(TOPIC, &[&[2, 3]], &[]);
+    fixture.stop_node(2);
+    restart_with(fixture, "/data,/b", |_| {});
+    assert!(
+        !fixture
+            .disk(1)
+            .exists(format!("/b/{TOPIC}-0/lost-files").as_ref())
+    );
 }
 
 #[test]

@@ -530,7 +530,7 @@ fn log_that_awaits_deletion_in_backup_is_recalled() {
 /// Returns the disk of member 1 from before the move.
 fn start_with_expiring_log() -> (Fixture, environment_sim::DiskCopy) {
     let properties = format!("{SHORT_RETENTION}highwater.stray.retention.ms=60000");
-    let mut fixture = start_ledger(1, setups().next().unwrap(), &properties);
+    let mut fixture = start_ledger(1, setups().next().expect("a setup"), &properties);
     move_to(&mut fixture, &[3]);
     let backup = fixture.disk(1).copy();
     write(&mut fixture, 1);

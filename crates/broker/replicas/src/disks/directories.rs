@@ -221,7 +221,13 @@ impl Replicas {
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
-                && holder.has_missed_run(open.iter().map(|it| it.1));
+                && (holder.has_missed_run(open.iter().map(|it| it.1))
+                    || self
+                        .shared
+                        .image
+                        .load()
+                        .directory_age(self.shared.id)
+                        .is_outdated());
             if !may_have_newer_log {
                 return Ok(index);
             }

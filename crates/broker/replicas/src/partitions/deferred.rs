@@ -123,7 +123,7 @@ fn opens_quickly(directory: &LogDirectory, name: &TopicPartition) -> bool {
             Restart::Warm { .. } => {
                 (directory.checkpointed_high_watermark(name)).is_none_or(is_short)
             }
-            Restart::New | Restart::Unclean | Restart::Replaced | Restart::Copied => false,
+            Restart::New | Restart::Unclean | Restart::Replaced { .. } | Restart::Copied => false,
         }
 }
 

@@ -263,6 +263,7 @@ fn open_log(
         directory.take_removal_from(other, new.topic_id, name.partition);
     }
     let ends = others
+        .filter(|it| !it.has_missed_run([directory].into_iter()))
         .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
         .map(|it| it.take_expected_end(name));
     let expected = ExpectedLog {

@@ -45,6 +45,11 @@ pub(super) fn update_records(
         _ => DirectoryAge::Restored,
     };
     let mut records = Vec::from_iter(image.directory_age_record(id, age));
+    // Kafka and earlier releases do not report their runs.
+    let is_upgraded = image.last_run_epoch(id).is_none() && !request.directory_epochs.is_empty();
+    if let Some(predecessor) = predecessor.filter(|_| is_upgraded && !is_rolled_back) {
+        records.extend(image.run_records(id, predecessor.epoch, false));
+    }
     if is_mismatch || is_rolled_back {
         // A snapshot that is restored after a reboot looks like a machine crash.
         records.push(restore_time_record(id, now));
@@ -109,19 +114,16 @@ fn awaited_epoch(
         is_awaited_leader(image, id)
             || !replicated().any(is_complete) && replicated().any(|it| !it.has_leader())
     };
-    let last_run = image.last_run_epoch(id);
+    let last_run = image.last_run_epoch(id).unwrap_or(predecessor.epoch);
     let is_older = is_live_copy
-        || match last_run == Some(predecessor.epoch) {
+        || match last_run == predecessor.epoch {
             true => oldest.is_some_and(|it| it != predecessor.epoch),
             // The predecessor may have stored its epoch in only some directories, or in none.
-            false => newest.is_some_and(|it| it != predecessor.epoch && Some(it) < last_run),
+            false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
         };
     before
         .filter(|_| age.is_outdated() && never_caught_up())
-        .or_else(|| {
-            (is_older && !(has_other_disks && never_caught_up()))
-                .then_some(last_run.unwrap_or(predecessor.epoch))
-        })
+        .or_else(|| (is_older && !(has_other_disks && never_caught_up())).then_some(last_run))
 }
 
 /// Returns whether a broker was the last leader of a partition that has no complete replica.

@@ -137,3 +137,27 @@ fn replacing_cluster_settings_accepts_no_rollback() {
     current.insert(UNACCEPTED_ROLLBACK.into(), "1".into());
     assert!(replacing_values(&current, &[]).expect("valid").is_empty());
 }
+
+#[test]
+fn older_copy_is_detected_at_upgrade() {
+    for is_older in [false, true] {
+        let mut simulation = cluster();
+        let earlier = simulation.epoch(3);
+        simulation.restart_cleanly(3);
+        let epoch = if is_older {
+            earlier
+        } else {
+            simulation.epoch(3)
+        };
+        // The first process dies before it has stored its epoch.
+        for _ in 0..2 {
+            let mut request = simulation.request(3);
+            request.directory_epochs = vec![epoch];
+            simulation.register(&request);
+            assert_eq!(
+                simulation.image.directory_age(request.id).is_outdated(),
+                is_older
+            );
+        }
+    }
+}

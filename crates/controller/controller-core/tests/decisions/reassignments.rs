@@ -346,7 +346,11 @@ fn reassignment_waits_until_target_may_lead() {
     reassign(&mut simulation, Some(&[2])).expect("begun");
     let online = simulation.image.broker(id(2)).unwrap().log_dirs[0];
     let (topic, partition) = (simulation.image.topic("t").unwrap().id, PartitionIndex(0));
-    for (directory, leader) in [(metadata::INCOMPLETE_DIRECTORY, 1), (online, 2)] {
+    for (directory, leader) in [
+        (metadata::INCOMPLETE_DIRECTORY, 1),
+        (metadata::LOST_DIRECTORY, 1),
+        (online, 2),
+    ] {
         let report = [DirectoryAssignment {
             directory,
             topic,
@@ -360,7 +364,11 @@ fn reassignment_waits_until_target_may_lead() {
         );
         simulation.apply(decision.unwrap());
         let proposal = simulation.proposal("t", &[1, 2]);
-        assert_eq!(simulation.propose("t", proposal).is_ok(), leader == 1);
+        // An incomplete replica cannot join the ISR, and the last report changes the leader.
+        assert_eq!(
+            simulation.propose("t", proposal).is_ok(),
+            directory == metadata::LOST_DIRECTORY
+        );
         assert_eq!(simulation.partition("t").leader, id(leader));
     }
 }

@@ -20,12 +20,22 @@ impl ExpectedEndOffsets {
     /// below the high watermark may not have been flushed. Replaced files need not match at all.
     pub(super) fn new(
         restart: Restart,
+        listed: &[ListedDirectory],
         recovery_points: &[(TopicPartition, Offset)],
         high_watermarks: &[(TopicPartition, Offset)],
     ) -> Self {
         let mut ends = match restart {
-            Restart::Replaced | Restart::Copied => Vec::new(),
-            Restart::Unclean => recovery_points.to_vec(),
+            Restart::Replaced { .. } | Restart::Copied => Vec::new(),
+            Restart::Unclean => {
+                // Writing a checkpoint has flushed at least the names of the partition directories.
+                let is_missing = |name: &TopicPartition| {
+                    listed
+                        .binary_search_by(|it| it.partition.cmp(name))
+                        .is_err()
+                };
+                let missing = high_watermarks.iter().filter(|it| is_missing(&it.0));
+                recovery_points.iter().chain(missing).cloned().collect()
+            }
             Restart::New | Restart::Clean { .. } | Restart::Warm { .. } => {
                 [recovery_points, high_watermarks].concat()
             }

@@ -10,8 +10,9 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
+use super::pending_registration::PENDING_REGISTRATION;
 use super::{METADATA_TOPIC, canary, read_if_present};
-use crate::environment::RECOVERY_POINTS;
+use crate::environment::{HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use crate::error::{IoContext, LogError, allow_shortage};
 use crate::files::allow_missing;
 use crate::text_files::{find_property, write_properties};
@@ -42,7 +43,10 @@ pub enum Restart {
     /// Unflushed writes may have been lost or torn.
     Unclean,
     /// Files were deleted, or restored from a copy, so even flushed writes may be missing.
-    Replaced,
+    Replaced {
+        /// Whether a machine crash may have preceded that.
+        may_have_crashed: bool,
+    },
     /// The directory is a copy of one that was not shut down cleanly. It may be outdated, and its
     /// unflushed writes may be torn.
     Copied,
@@ -55,7 +59,7 @@ impl Restart {
         match self {
             Self::Clean { broker_epoch } | Self::Warm { broker_epoch } => broker_epoch,
             Self::New | Self::Unclean => BrokerEpoch::NONE,
-            Self::Replaced => BrokerEpoch::REPLACED,
+            Self::Replaced { .. } => BrokerEpoch::REPLACED,
             Self::Copied => BrokerEpoch::COPIED,
         }
     }
@@ -82,7 +86,7 @@ impl Restart {
     /// Returns whether the operator has changed the files.
     #[must_use]
     pub fn has_replaced_files(self) -> bool {
-        matches!(self, Self::Replaced | Self::Copied)
+        matches!(self, Self::Replaced { .. } | Self::Copied)
     }
 
     /// Reads both markers.
@@ -99,7 +103,9 @@ impl Restart {
             };
             let broker_epoch = parse_clean_shutdown_marker(&marker);
             return Ok(match is_replaced {
-                true => Self::Replaced,
+                true => Self::Replaced {
+                    may_have_crashed: false,
+                },
                 false => Self::Clean { broker_epoch },
             });
         }
@@ -128,14 +134,20 @@ impl Restart {
         // No broker has used this directory, so the operator has put the logs here.
         let has_foreign_logs =
             has_logs && marker.is_empty() && !has_checkpoints() && !canary::exists(disk, path);
-        Ok(if is_copy {
-            // Deleting all checkpoints also deletes the canary, but is no sign of a copy.
-            match has_checkpoints() {
-                true => Self::Copied,
-                false => Self::Replaced,
+        let has_other_checkpoints = || {
+            [HIGH_WATERMARKS, LOG_STARTS]
+                .iter()
+                .all(|it| disk.exists(&path.join(it)))
+        };
+        // Deleting all checkpoints also deletes the canary.
+        let has_deleted_checkpoints =
+            !has_checkpoints() && (is_copy || restart == Self::Unclean && has_other_checkpoints());
+        Ok(if has_deleted_checkpoints || has_foreign_logs {
+            Self::Replaced {
+                may_have_crashed: !restart.is_warm(),
             }
-        } else if has_foreign_logs {
-            Self::Replaced
+        } else if is_copy {
+            Self::Copied
         } else {
             restart
         })
@@ -162,6 +174,21 @@ impl Restart {
     }
 }
 
+/// Returns the broker epoch in either marker, unless the controller may have assigned a later one.
+pub(super) fn read_marked_epoch(
+    disk: &dyn Disk,
+    path: &Path,
+) -> Result<Option<BrokerEpoch>, LogError> {
+    let epoch = match read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
+        Some(marker) => Some(parse_clean_shutdown_marker(&marker)),
+        None => read_if_present(disk, &path.join(RUNNING_MARKER))?
+            .and_then(|it| parse_running_epoch(&String::from_utf8_lossy(&it))),
+    };
+    Ok(epoch.filter(|it| {
+        *it > BrokerEpoch::UNRECORDED && !disk.exists(&path.join(PENDING_REGISTRATION))
+    }))
+}
+
 /// Returns whether a running marker was written in another directory than the one with this ID.
 fn is_from_other_directory(marker: &str, id: Option<&str>) -> bool {
     let [then, now] =
@@ -180,7 +207,9 @@ fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
     let same_boot = boot.is_some() && find_property(marker, "boot.id") == boot;
     match parse_running_epoch(marker) {
         // The controller has not learned of the replacement yet.
-        Some(BrokerEpoch::REPLACED) => Restart::Replaced,
+        Some(BrokerEpoch::REPLACED) => Restart::Replaced {
+            may_have_crashed: true,
+        },
         Some(BrokerEpoch::COPIED) => Restart::Copied,
         Some(broker_epoch) if same_boot => Restart::Warm { broker_epoch },
         _ => Restart::Unclean,

@@ -8,8 +8,9 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
+use super::restart::read_marked_epoch;
 use super::{DirectoryHandle, LogDirectory, read_if_present};
-use crate::error::{IoContext as _, LogError};
+use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::text_files::{find_property, write_properties};
 
 pub(super) const RUN_MARKER: &str = ".highwater-last-run";
@@ -22,10 +23,37 @@ pub struct RunMarker {
 }
 
 impl RunMarker {
-    /// Returns `None` if the file is missing or corrupt.
-    pub(super) fn load(disk: &dyn Disk, directory: &Path) -> Result<Option<Self>, LogError> {
-        let content = read_if_present(disk, &directory.join(RUN_MARKER))?;
-        Ok(content.and_then(|it| Self::parse(&String::from_utf8_lossy(&it))))
+    /// Loads the marker. If it is missing or corrupt, creates it from the markers that Kafka and
+    /// earlier releases write, which the new run is about to replace.
+    pub(super) fn load_or_create(
+        disk: &dyn Disk,
+        directory: &Path,
+    ) -> Result<Option<Self>, LogError> {
+        let content = read_if_present(disk, &directory.join(RUN_MARKER))?.unwrap_or_default();
+        if let Some(marker) = Self::parse(&String::from_utf8_lossy(&content)) {
+            return Ok(Some(marker));
+        }
+        let Some(broker_epoch) = read_marked_epoch(disk, directory)? else {
+            return Ok(None);
+        };
+        // A missing file is no evidence of a crash.
+        let marker = Self {
+            broker_epoch,
+            is_stopping: true,
+        };
+        allow_shortage(marker.write(disk, directory))?;
+        Ok(Some(marker))
+    }
+
+    fn write(self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
+        let path = directory.join(RUN_MARKER);
+        let content = write_properties(&[
+            ("version", "1"),
+            ("broker.epoch", &self.broker_epoch.to_string()),
+            ("stopping", &self.is_stopping.to_string()),
+        ]);
+        disk.write_atomically(&path, &content)
+            .context(|| format!("writing {}", path.display()))
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -39,24 +67,16 @@ impl RunMarker {
 impl DirectoryHandle {
     /// Durably replaces the marker (blocking). Must not be called concurrently.
     pub fn write_run_marker(&self, marker: RunMarker) -> Result<(), LogError> {
-        let path = self.path().join(RUN_MARKER);
-        let content = write_properties(&[
-            ("version", "1"),
-            ("broker.epoch", &marker.broker_epoch.to_string()),
-            ("stopping", &marker.is_stopping.to_string()),
-        ]);
-        self.disk()
-            .write_atomically(&path, &content)
-            .context(|| format!("writing {}", path.display()))
+        marker.write(self.disk(), self.path())
     }
 }
 
 impl LogDirectory {
-    /// Returns the broker epoch of the previous run even if it has lost data, or a placeholder.
+    /// Returns the broker epoch of the previous run even if it has lost data, or `NONE`.
     #[must_use]
     pub fn last_run_epoch(&self) -> BrokerEpoch {
         self.last_run
-            .map_or(self.restart.broker_epoch(), |it| it.broker_epoch)
+            .map_or(BrokerEpoch::NONE, |it| it.broker_epoch)
     }
 
     /// Returns the broker epoch of the previous run, if that has ended before a shutdown began.

@@ -81,9 +81,9 @@ impl PartitionLog {
         mut position: u64,
         state: &mut RecoveryState,
     ) -> Result<(), LogError> {
-        let Some(limit) = state.stray_limit else {
+        if state.set_aside.percent_max == 0 {
             return Ok(());
-        };
+        }
         let (mut pieces, mut end) = (VecDeque::new(), self.log_end);
         for segment in self.segments[segments].iter().map(|it| it.base) {
             let file = self.files.open(segment, FileKind::Log)?;
@@ -104,7 +104,7 @@ impl PartitionLog {
                 });
             }
         }
-        let kept = self.set_aside_blocking(pieces, end, limit.percent_max, limit.now);
+        let kept = self.set_aside_blocking(pieces, end, state.set_aside, state.now);
         state
             .recovery
             .set_aside

@@ -7,13 +7,7 @@ use types::{LeaderEpoch, Now, Offset};
 
 use crate::corruption::CorruptRange;
 use crate::log::Recovery;
-
-/// The space that discarded records may take.
-#[derive(Clone, Copy)]
-pub(crate) struct StrayLimit {
-    pub(crate) percent_max: u32,
-    pub(crate) now: Now,
-}
+use crate::tail_copy::SetAsideOptions;
 
 pub(super) struct RecoveryState {
     pub(super) epochs: LeaderEpochs,
@@ -22,8 +16,8 @@ pub(super) struct RecoveryState {
     pub(super) producers: Producers,
     /// The first offset gap in the current segment that lies between two valid, adjacent batches.
     pub(super) gap: Option<CorruptRange>,
-    /// `None` if discarded records are not set aside.
-    pub(super) stray_limit: Option<StrayLimit>,
+    pub(super) set_aside: SetAsideOptions,
+    pub(super) now: Now,
     pub(super) recovery: Recovery,
 }
 

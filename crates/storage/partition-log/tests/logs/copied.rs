@@ -180,3 +180,59 @@ fn missing_directory_is_noticed_after_power_failure() {
     fixture.open();
     assert!(fixture.log().has_lost_files());
 }
+
+#[test]
+fn missing_directory_without_flushed_records_is_noticed() {
+    let mut fixture = Fixture::new(small_config());
+    fill_with_pairs(&mut fixture, 1);
+    fixture.log().record_high_watermark(Offset(2));
+    fixture.directory().write_high_watermarks().unwrap();
+    fixture.crash_machine(&mut Rng::new(1));
+    fixture.disk.remove_dir_all(&log_path()).unwrap();
+    fixture.open();
+    assert!(fixture.log().has_lost_files());
+}
+
+#[test]
+fn corrupt_batch_truncates_nothing_after_kill_and_deletion_of_checkpoints() {
+    let mut fixture = flushed_log(3);
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(5))
+        .unwrap();
+    fixture.crash_process();
+    remove_top_level_files(&fixture, |it| it.ends_with("checkpoint"));
+    corrupt_first_batch(&fixture);
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), Offset(6));
+}
+
+#[test]
+fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
+    let fixture = crashed_log_with_hole();
+    for name in ["replication", "log-start"] {
+        let path = log_path().with_file_name(format!("{name}-offset-checkpoint"));
+        fixture.disk.write_atomically(&path, b"").unwrap();
+    }
+    assert_recovery_sets_aside(&fixture, Offset::ZERO, Offset(6));
+    assert!(
+        fixture
+            .open_directory()
+            .handle()
+            .strays(|it| it.expires)
+            .is_empty()
+    );
+}
+
+#[test]
+fn epoch_of_earlier_release_survives_starts_without_registration() {
+    let mut fixture = flushed_log(3);
+    fixture
+        .directory()
+        .set_broker_epoch(BrokerEpoch(5))
+        .unwrap();
+    fixture.crash_machine(&mut Rng::new(1));
+    for _ in 0..2 {
+        assert_eq!(fixture.open_directory().last_run_epoch(), BrokerEpoch(5));
+    }
+}
