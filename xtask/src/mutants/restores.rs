@@ -331,8 +331,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a running leader adopts no segment",
             edits: &[edit(
                 "broker/replicas/src/tiering/inventory.rs",
-                "loss > known_loss",
-                "loss > known_loss && !MUTATED",
+                "loss > known_loss.max(Some(LeaderEpoch(0)))",
+                "loss > known_loss.max(Some(LeaderEpoch(0))) && !MUTATED",
             )],
         }],
         Finder::Test {

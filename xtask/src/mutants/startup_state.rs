@@ -219,7 +219,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: strays expire during a restore",
             edits: &[edit(
-                "broker/replicas/src/partitions/unassigned.rs",
+                "broker/replicas/src/partitions/hosting.rs",
                 "if is_restored",
                 "if is_restored && !MUTATED",
             )],
@@ -304,8 +304,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: an unflushed log may disappear",
             edits: &[edit(
                 "storage/partition-log/src/directory/expected_ends.rs",
-                "is_missing(&it.0)",
-                "is_missing(&it.0) && !MUTATED",
+                "!is_listed(listed, &it.0)",
+                "!is_listed(listed, &it.0) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -339,6 +339,34 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         Finder::Test {
             target: "clusters",
             name: "checkpoints_of_retired",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a downgrade leaves an old run",
+            edits: &[edit(
+                "storage/partition-log/src/directory/run_marker.rs",
+                "it.broker_epoch < *epoch",
+                "it.broker_epoch < *epoch && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "epoch_of_earlier_release",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: a failed start hides a missing log",
+            edits: &[edit(
+                "storage/partition-log/src/environment/checkpoints.rs",
+                "match exists(partition)",
+                "match exists(partition) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "without_flushed_records_is_noticed",
         },
     ),
 ];

@@ -103,6 +103,13 @@ fn list_partition_directories(entries: &[environment::Entry]) -> Vec<ListedDirec
     listed
 }
 
+/// Returns whether a partition has a directory of any kind.
+fn is_listed(listed: &[ListedDirectory], partition: &TopicPartition) -> bool {
+    listed
+        .binary_search_by(|it| it.partition.cmp(partition))
+        .is_ok()
+}
+
 fn is_replica(listed: &ListedDirectory) -> bool {
     listed.partition.topic.as_str() != METADATA_TOPIC
 }
@@ -141,7 +148,7 @@ impl LogDirectory {
                 .has_replaced_files()
                 .then(|| replaced_files_warning(path)),
         );
-        let last_run = RunMarker::load_or_create(&*disk, path)?;
+        let last_run = RunMarker::load_and_update(&*disk, path)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -164,7 +171,8 @@ impl LogDirectory {
         environment.removed_replicas = RemovedReplicas::load(&*disk, &environment.path)?;
         environment.stamp = history::StampFile::load(&*disk, &environment.path)?;
         if restart.may_have_lost_writes()
-            && let Err(error) = environment.cap_high_watermarks_at_recovery_points()
+            && let Err(error) =
+                environment.cap_high_watermarks_at_recovery_points(|it| is_listed(&listed, it))
         {
             // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());

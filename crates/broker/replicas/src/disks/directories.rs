@@ -218,16 +218,14 @@ impl Replicas {
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
         if let Some((index, holder)) = select_existing_log(now, &open, assigned_index, topic, name)?
         {
+            let is_outdated = || {
+                let age = self.shared.image.load().directory_age(self.shared.id);
+                age.is_outdated() || holder.has_missed_run(open.iter().map(|it| it.1))
+            };
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
-                && (holder.has_missed_run(open.iter().map(|it| it.1))
-                    || self
-                        .shared
-                        .image
-                        .load()
-                        .directory_age(self.shared.id)
-                        .is_outdated());
+                && is_outdated();
             if !may_have_newer_log {
                 return Ok(index);
             }
@@ -381,8 +379,8 @@ impl Replicas {
     }
 
     /// Discards the end offsets that the checkpoints had at startup, against which logs are checked
-    /// when they are opened. Call this once all replicas that existed at startup are hosted or
-    /// deferred, and again once none is deferred.
+    /// when they are opened, and the entries of absent logs. Call this once all replicas that
+    /// existed at startup are hosted or deferred, and again once none is deferred.
     pub fn forget_expected_ends(&self) {
         let has_deferred = !self.deferred_logs.is_empty();
         for directory in self.directories.lock().iter().flatten() {

@@ -90,6 +90,33 @@ impl Replicas {
         set.map_or(FLUSH_INTERVAL, |set| set.max(FLUSH_INTERVAL_MIN))
     }
 
+    /// Deletes the strays that have expired. After a restore they may have the only copy of their
+    /// records, so their retention starts again.
+    fn delete_expired_strays(&self, now: Now) {
+        let image = self.shared.image.load();
+        let retention_ms = self.shared.config.log.stray_retention_ms;
+        let is_restored = image.has_unaccepted_rollback()
+            || now.wall.0.saturating_sub(image.last_rollback_time().0) < retention_ms;
+        let registered = image.broker(self.shared.id).map(|it| it.epoch);
+        // A restore is recorded together with the registration.
+        if is_restored
+            || registered.is_none()
+            || registered != self.shared.controllers.broker_epoch()
+        {
+            return;
+        }
+        for directory in self.directories.lock().iter().flatten() {
+            match directory.delete_strays(now.wall, retention_ms) {
+                Ok(0) => {}
+                Ok(strays) => {
+                    tracing::info!(path = %directory.path().display(), strays,
+                        "deleted stray partition directories")
+                }
+                Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
+            }
+        }
+    }
+
     /// Applies retention to all partitions, and removes deleted segments, stray directories and
     /// deleted logs that are due.
     pub fn enforce_retention(&self, cx: &mut Context<'_>) {

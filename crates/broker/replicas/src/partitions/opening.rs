@@ -262,8 +262,12 @@ fn open_log(
     for other in others.clone() {
         directory.take_removal_from(other, new.topic_id, name.partition);
     }
+    // The entries of a directory that was out of use may describe a deleted topic.
     let ends = others
-        .filter(|it| !it.has_missed_run([directory].into_iter()))
+        .filter(|it| {
+            partition.directory(local) == Some(it.id())
+                || !it.has_missed_run([directory].into_iter())
+        })
         .filter(|it| !it.has_other_topic(name, new.topic_id).unwrap_or(false))
         .map(|it| it.take_expected_end(name));
     let expected = ExpectedLog {

@@ -67,35 +67,6 @@ impl Replicas {
         self.schedule_removal_checks(cx);
     }
 
-    /// Deletes the strays that have expired. After a restore they may have the only copy of their
-    /// records, so their retention starts again.
-    pub(super) fn delete_expired_strays(&self, now: Now) {
-        let (image, retention_ms) = (
-            self.shared.image.load(),
-            self.shared.config.log.stray_retention_ms,
-        );
-        let is_restored = image.has_unaccepted_rollback()
-            || now.wall.0.saturating_sub(image.last_rollback_time().0) < retention_ms;
-        let registered = image.broker(self.shared.id).map(|it| it.epoch);
-        // A restore is recorded together with the registration.
-        if is_restored
-            || registered.is_none()
-            || registered != self.shared.controllers.broker_epoch()
-        {
-            return;
-        }
-        for directory in self.directories.lock().iter().flatten() {
-            match directory.delete_strays(now.wall, retention_ms) {
-                Ok(0) => {}
-                Ok(strays) => {
-                    tracing::info!(path = %directory.path().display(), strays,
-                        "deleted stray partition directories")
-                }
-                Err(error) => tracing::warn!(%error, "cannot delete stray partition directories"),
-            }
-        }
-    }
-
     fn postpone_recovery_of_unknown_logs(&self, directory: &LogDirectory, image: &Image) {
         let is_unknown = |name: &&TopicPartition| {
             image

@@ -6,7 +6,7 @@ use fail_stop::{Mutex, MutexGuard};
 use types::{Offset, TopicPartition};
 
 use super::strays::STATE_FILE;
-use super::{ListedDirectory, Restart};
+use super::{ListedDirectory, Restart, is_listed};
 use crate::environment::DirectoryState;
 use crate::names::DirectoryKind;
 
@@ -28,12 +28,9 @@ impl ExpectedEndOffsets {
             Restart::Replaced { .. } | Restart::Copied => Vec::new(),
             Restart::Unclean => {
                 // Writing a checkpoint has flushed at least the names of the partition directories.
-                let is_missing = |name: &TopicPartition| {
-                    listed
-                        .binary_search_by(|it| it.partition.cmp(name))
-                        .is_err()
-                };
-                let missing = high_watermarks.iter().filter(|it| is_missing(&it.0));
+                let missing = high_watermarks
+                    .iter()
+                    .filter(|it| !is_listed(listed, &it.0));
                 recovery_points.iter().chain(missing).cloned().collect()
             }
             Restart::New | Restart::Clean { .. } | Restart::Warm { .. } => {

@@ -206,7 +206,7 @@ fn parse_running_epoch(marker: &str) -> Option<BrokerEpoch> {
 fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
     let same_boot = boot.is_some() && find_property(marker, "boot.id") == boot;
     match parse_running_epoch(marker) {
-        // The controller has not learned of the replacement yet.
+        // The previous start ended before it had recovered the logs.
         Some(BrokerEpoch::REPLACED) => Restart::Replaced {
             may_have_crashed: true,
         },

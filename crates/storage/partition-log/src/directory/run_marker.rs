@@ -23,20 +23,19 @@ pub struct RunMarker {
 }
 
 impl RunMarker {
-    /// Loads the marker. If it is missing or corrupt, creates it from the markers that Kafka and
-    /// earlier releases write, which the new run is about to replace.
-    pub(super) fn load_or_create(
+    /// Loads the marker. Kafka and earlier releases do not write it, so it is first updated from
+    /// their markers, which the new run is about to replace.
+    pub(super) fn load_and_update(
         disk: &dyn Disk,
         directory: &Path,
     ) -> Result<Option<Self>, LogError> {
         let content = read_if_present(disk, &directory.join(RUN_MARKER))?.unwrap_or_default();
-        if let Some(marker) = Self::parse(&String::from_utf8_lossy(&content)) {
-            return Ok(Some(marker));
-        }
-        let Some(broker_epoch) = read_marked_epoch(disk, directory)? else {
-            return Ok(None);
+        let stored = Self::parse(&String::from_utf8_lossy(&content));
+        let is_later = |epoch: &BrokerEpoch| stored.is_none_or(|it| it.broker_epoch < *epoch);
+        let Some(broker_epoch) = read_marked_epoch(disk, directory)?.filter(is_later) else {
+            return Ok(stored);
         };
-        // A missing file is no evidence of a crash.
+        // That run is not known to have crashed.
         let marker = Self {
             broker_epoch,
             is_stopping: true,

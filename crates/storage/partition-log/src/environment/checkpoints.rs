@@ -268,13 +268,19 @@ impl DirectoryState {
     }
 
     /// Lowers all high watermarks to the recovery points after a machine crash. The records above
-    /// the recovery point may be lost, and other replicas may have truncated them.
-    pub(crate) fn cap_high_watermarks_at_recovery_points(&self) -> Result<(), LogError> {
+    /// the recovery point may be lost, and other replicas may have truncated them. A log that does
+    /// not exist keeps its entry, as evidence of the loss.
+    pub(crate) fn cap_high_watermarks_at_recovery_points(
+        &self,
+        exists: impl Fn(&TopicPartition) -> bool,
+    ) -> Result<(), LogError> {
         let high_watermarks = &self.checkpoints.high_watermarks;
-        let flushed = |partition: &_| {
-            self.log_offsets(partition)
+        let flushed = |partition: &_| match exists(partition) {
+            true => self
+                .log_offsets(partition)
                 .recovery_point
-                .unwrap_or(Offset::ZERO)
+                .unwrap_or(Offset::ZERO),
+            false => Offset::MAX,
         };
         if high_watermarks.lower_in_memory(flushed) {
             high_watermarks.replace(self, |lowered| Some(lowered.clone()))?;

@@ -189,6 +189,8 @@ fn missing_directory_without_flushed_records_is_noticed() {
     fixture.directory().write_high_watermarks().unwrap();
     fixture.crash_machine(&mut Rng::new(1));
     fixture.disk.remove_dir_all(&log_path()).unwrap();
+    // The first start finds no controller.
+    drop(fixture.open_directory());
     fixture.open();
     assert!(fixture.log().has_lost_files());
 }
@@ -227,6 +229,15 @@ fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
 #[test]
 fn epoch_of_earlier_release_survives_starts_without_registration() {
     let mut fixture = flushed_log(3);
+    let before_downgrade = partition_log::RunMarker {
+        broker_epoch: BrokerEpoch(3),
+        is_stopping: true,
+    };
+    fixture
+        .directory()
+        .handle()
+        .write_run_marker(before_downgrade)
+        .unwrap();
     fixture
         .directory()
         .set_broker_epoch(BrokerEpoch(5))

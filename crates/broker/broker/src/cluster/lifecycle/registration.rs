@@ -44,8 +44,8 @@ pub(crate) struct Registration {
     /// The broker epoch at the last clean shutdown, or a placeholder after an unclean one.
     previous_epoch: BrokerEpoch,
     last_run_epochs: BTreeMap<DirectoryId, BrokerEpoch>,
-    /// The latest epoch that any directory shows to have ended before a shutdown began.
-    crashed_epoch: Option<BrokerEpoch>,
+    /// The latest epoch in which any directory shows a crash, or `NONE`.
+    crashed_epoch: BrokerEpoch,
 }
 
 impl Registration {
@@ -91,7 +91,8 @@ impl Registration {
             crashed_epoch: directories
                 .iter()
                 .filter_map(LogDirectory::crashed_epoch)
-                .max(),
+                .max()
+                .unwrap_or(BrokerEpoch::NONE),
             last_run_epochs: directories
                 .iter()
                 .map(|it| (it.id(), it.last_run_epoch()))
@@ -158,11 +159,7 @@ impl Lifecycle {
                 .collect(),
             log_dirs,
             previous_broker_epoch: self.registration.previous_epoch.0,
-            crashed_epoch: self
-                .registration
-                .crashed_epoch
-                .unwrap_or(BrokerEpoch::NONE)
-                .0,
+            crashed_epoch: self.registration.crashed_epoch.0,
             history_stamp: stamp.unwrap_or_default().into(),
         };
         let to = self

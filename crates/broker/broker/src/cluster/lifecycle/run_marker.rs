@@ -65,9 +65,11 @@ impl Lifecycle {
         };
         let (shared, has_succeeded) = (Arc::clone(&self.shared), Arc::clone(&write.has_succeeded));
         self.replicas.offload(cx, move |replicas, cx| {
-            let mut directories = replicas.online_directories().into_iter();
-            let is_written = directories.all(|(_, it)| it.write_run_marker(marker).is_ok());
-            let is_complete = is_written && replicas.offline_directories.ids().is_empty();
+            let mut is_complete = true;
+            for (_, directory) in replicas.online_directories() {
+                is_complete &= directory.write_run_marker(marker).is_ok();
+            }
+            is_complete &= replicas.offline_directories.ids().is_empty();
             has_succeeded.get_or_init(|| is_complete);
             shared.deadlines.schedule(cx.now.instant, WAKE_UP, cx.out);
         });
