@@ -369,4 +369,32 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "without_flushed_records_is_noticed",
         },
     ),
+    (
+        &[Mutant {
+            name: "startup: a second start counts as a power failure",
+            edits: &[edit(
+                "storage/partition-log/src/directory/restart.rs",
+                "may_have_crashed: !same_boot",
+                "may_have_crashed: !same_boot || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "logs",
+            name: "after_kill_and_deletion",
+        },
+    ),
+    (
+        &[Mutant {
+            name: "startup: runs after a downgrade do not count",
+            edits: &[edit(
+                "formats/metadata/src/directory_age.rs",
+                "reporting == Some(broker.incarnation_id)",
+                "reporting == Some(broker.incarnation_id) || MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "decisions",
+            name: "older_copy_is_detected",
+        },
+    ),
 ];

@@ -2,7 +2,7 @@
 
 use types::{BrokerEpoch, BrokerId, IncarnationId, Timestamp};
 
-use crate::{ConfigResource, Image, Record};
+use crate::{BrokerRegistration, ConfigResource, Image, Record};
 
 /// The age of a broker's log directories at its latest start.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -50,6 +50,10 @@ fn run_key(broker: BrokerId) -> String {
     format!("highwater.history.run.{broker}")
 }
 
+fn incarnation_key(broker: BrokerId) -> String {
+    format!("highwater.history.incarnation.{broker}")
+}
+
 fn shutdown_key(broker: BrokerId) -> String {
     format!("highwater.history.shutdown.{broker}")
 }
@@ -89,10 +93,37 @@ impl Image {
             .then(|| ConfigResource::internal().record(&age_key(broker), value))
     }
 
-    /// Returns the latest epoch that a broker is known to have stored in its log directories.
+    /// Returns the latest epoch that a broker is known to have stored in its log directories. Kafka
+    /// and earlier releases do not report that, so their registration counts.
     #[must_use]
-    pub fn last_run_epoch(&self, broker: BrokerId) -> Option<BrokerEpoch> {
-        self.stored_epoch(&run_key(broker))
+    pub fn last_run_epoch(&self, broker: &BrokerRegistration) -> BrokerEpoch {
+        let reporting = self
+            .internal_value(&incarnation_key(broker.id))
+            .and_then(|it| it.parse().ok());
+        let stored = self.stored_epoch(&run_key(broker.id));
+        stored
+            .filter(|_| reporting == Some(broker.incarnation_id))
+            .unwrap_or(broker.epoch)
+    }
+
+    /// Returns the records for the registration of a process that will report its run.
+    #[must_use]
+    pub fn expected_run_records(
+        &self,
+        broker: BrokerId,
+        incarnation: IncarnationId,
+    ) -> Vec<Record> {
+        let mut records = vec![
+            ConfigResource::internal()
+                .record(&incarnation_key(broker), Some(incarnation.to_string())),
+        ];
+        if let Some(predecessor) = self
+            .broker(broker)
+            .filter(|it| it.incarnation_id != incarnation)
+        {
+            records.extend(self.run_records(broker, self.last_run_epoch(predecessor), false));
+        }
+        records
     }
 
     /// Returns whether a broker is known to have stored that it began to shut down in `epoch`.
@@ -105,7 +136,8 @@ impl Image {
     #[must_use]
     pub fn has_run_as(&self, broker: BrokerId, incarnation: IncarnationId) -> bool {
         self.broker(broker).is_some_and(|it| {
-            it.incarnation_id == incarnation && self.last_run_epoch(broker) == Some(it.epoch)
+            it.incarnation_id == incarnation
+                && self.stored_epoch(&run_key(broker)) == Some(it.epoch)
         })
     }
 

@@ -157,7 +157,11 @@ fn copies_that_are_restored_in_place_wait() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     fixture.run_for_secs(6);
     let copies = REPLICAS.map(|it| fixture.disk(it).copy());
-    stop_and_copy(fixture);
+    // The controller would recognize copies from before a shutdown.
+    fixture.run_for_secs(6);
+    REPLICAS
+        .into_iter()
+        .for_each(|it| fixture.cluster.crash(it, Crash::Process));
     for (member, copy) in REPLICAS.into_iter().zip(&copies) {
         CopyMethod::AllFiles.restore(&fixture.disk(member), copy);
     }

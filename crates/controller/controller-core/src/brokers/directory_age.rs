@@ -45,10 +45,8 @@ pub(super) fn update_records(
         _ => DirectoryAge::Restored,
     };
     let mut records = Vec::from_iter(image.directory_age_record(id, age));
-    // Kafka and earlier releases do not report their runs.
-    let is_upgraded = image.last_run_epoch(id).is_none() && !request.directory_epochs.is_empty();
-    if let Some(predecessor) = predecessor.filter(|_| is_upgraded && !is_rolled_back) {
-        records.extend(image.run_records(id, predecessor.epoch, false));
+    if !request.directory_epochs.is_empty() {
+        records.extend(image.expected_run_records(id, request.incarnation_id));
     }
     if is_mismatch || is_rolled_back {
         // A snapshot that is restored after a reboot looks like a machine crash.
@@ -114,7 +112,7 @@ fn awaited_epoch(
         is_awaited_leader(image, id)
             || !replicated().any(is_complete) && replicated().any(|it| !it.has_leader())
     };
-    let last_run = image.last_run_epoch(id).unwrap_or(predecessor.epoch);
+    let last_run = image.last_run_epoch(predecessor);
     let is_older = is_live_copy
         || match last_run == predecessor.epoch {
             true => oldest.is_some_and(|it| it != predecessor.epoch),

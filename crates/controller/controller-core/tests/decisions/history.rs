@@ -142,6 +142,11 @@ fn replacing_cluster_settings_accepts_no_rollback() {
 fn older_copy_is_detected_at_upgrade() {
     for is_older in [false, true] {
         let mut simulation = cluster();
+        // An earlier upgrade was reverted.
+        let mut request = simulation.request(3);
+        request.directory_epochs = vec![simulation.epoch(3)];
+        simulation.register(&request);
+        simulation.restart_cleanly(3);
         let earlier = simulation.epoch(3);
         simulation.restart_cleanly(3);
         let epoch = if is_older {

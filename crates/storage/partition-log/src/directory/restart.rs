@@ -163,7 +163,12 @@ impl Restart {
         // Write the running marker first. If a crash leaves both markers, the clean one is still
         // correct. After an unclean shutdown, omit the boot ID, so that a crash before the logs are
         // recovered does not count as a warm restart.
-        let boot = boot.filter(|_| !self.may_have_lost_writes());
+        let has_all_writes = !self.may_have_lost_writes()
+            || self
+                == Self::Replaced {
+                    may_have_crashed: false,
+                };
+        let boot = boot.filter(|_| has_all_writes);
         write_running_marker(disk, path, boot, self.broker_epoch())?;
         allow_shortage(canary::renew(disk, path))?;
         let clean = path.join(CLEAN_SHUTDOWN_MARKER);
@@ -208,7 +213,7 @@ fn parse_running_marker(marker: &str, boot: Option<&str>) -> Restart {
     match parse_running_epoch(marker) {
         // The previous start ended before it had recovered the logs.
         Some(BrokerEpoch::REPLACED) => Restart::Replaced {
-            may_have_crashed: true,
+            may_have_crashed: !same_boot,
         },
         Some(BrokerEpoch::COPIED) => Restart::Copied,
         Some(broker_epoch) if same_boot => Restart::Warm { broker_epoch },

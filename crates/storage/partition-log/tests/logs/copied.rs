@@ -204,6 +204,8 @@ fn corrupt_batch_truncates_nothing_after_kill_and_deletion_of_checkpoints() {
         .unwrap();
     fixture.crash_process();
     remove_top_level_files(&fixture, |it| it.ends_with("checkpoint"));
+    // The first start finds no controller.
+    drop(fixture.open_directory());
     corrupt_first_batch(&fixture);
     fixture.open();
     assert_eq!(fixture.log().log_end_offset(), Offset(6));

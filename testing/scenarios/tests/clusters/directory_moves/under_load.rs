@@ -31,6 +31,8 @@ fn run_moves_and_crashes(seed: u64, layout: Layout) {
         ..workload_settings(PARTITIONS, NODES, &configs)
     });
     fixture.wait_for_acks(21);
+    // A crash before the first flush empties a log, whose partial copy is then kept as a stray.
+    fixture.run_for_secs(2);
     for round in 0..12 {
         let random = fixture.cluster.simulation.random();
         let (member, partition) = (random.below(3) as usize, random.below(2) as i32);
