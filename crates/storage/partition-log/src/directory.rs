@@ -143,11 +143,9 @@ impl LogDirectory {
             true => Restart::New,
             false => Restart::detect(&*disk, path, boot.as_deref(), listed.iter().any(is_replica))?,
         };
-        warnings.extend(
-            restart
-                .has_replaced_files()
-                .then(|| replaced_files_warning(path)),
-        );
+        if restart.has_replaced_files() {
+            warnings.push(replaced_files_warning(path));
+        }
         let last_run = RunMarker::load_and_update(&*disk, path)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
@@ -177,10 +175,7 @@ impl LogDirectory {
             // A full disk must not prevent startup. The next checkpoint writes the file.
             warnings.push(error.to_string());
         }
-        for deleted in listed
-            .iter()
-            .filter(|listed| listed.kind == DirectoryKind::Delete)
-        {
+        for deleted in listed.iter().filter(|it| it.kind == DirectoryKind::Delete) {
             let deleted = environment.path.join(&deleted.name);
             environment.schedule_removal(deleted, Instant(0));
         }
