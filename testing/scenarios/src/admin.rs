@@ -115,6 +115,13 @@ impl Fixture {
         });
     }
 
+    /// Ends the warnings about empty or older logs. `time` must differ from that of earlier calls.
+    #[track_caller]
+    pub fn accept_logs(&mut self, time: usize) {
+        self.set_cluster_default(metadata::ACCEPTED_LOGS_SETTING, &time.to_string());
+        self.run_for_secs(1);
+    }
+
     /// Asks `member` for an unclean election in all partitions. Returns whether any got a leader.
     pub fn try_elect_uncleanly(&mut self, member: usize) -> bool {
         let request = ElectLeadersRequest {

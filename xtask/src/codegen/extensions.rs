@@ -39,6 +39,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     LastEpoch int32 0+
     EndOffset int64 0+
     HasLostFiles bool 0+ tag=0@0+
+    IsOldDuplicate bool 0+ tag=1@0+
   UnreachableBrokers []int32 0+ tag=18520@0+
   HeartbeatIntervalMs int32 0+ tag=18521@0+
   MetadataStalled bool 0+ tag=18522@0+
@@ -49,7 +50,7 @@ const HEARTBEAT_FIELDS: &str = "  LogEnds []LogEnd 0+ tag=18519@0+
     TopicId uuid 0+
     Partitions []int32 0+
   MayHaveOtherLogs bool 0+ tag=18527@0+
-  HasRunMarker bool 0+ tag=18528@0+
+  HasStoredRun bool 0+ tag=18528@0+
   Controllers []ConfiguredController 0+ tag=18529@0+
     NodeId int32 0+
     Host string 0+

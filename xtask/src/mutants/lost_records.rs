@@ -191,8 +191,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "hidden markers vouch for replaced logs",
             edits: &[edit(
                 "storage/partition-log/src/directory/restart.rs",
-                "match is_replaced",
-                "match is_replaced && !MUTATED",
+                "Some(checksum) if",
+                "Some(checksum) if !MUTATED &&",
             )],
         }],
         Finder::Test {
@@ -499,8 +499,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "recovery truncates at a gap that a backup has left",
             edits: &[edit(
                 "storage/partition-log/src/recovery/gaps.rs",
-                "restart.may_have_torn_writes()",
-                "(restart.may_have_torn_writes() || MUTATED && restart.has_replaced_files())",
+                "gap.start >= self.end_of_complete_writes(restart)",
+                "(gap.start >= self.end_of_complete_writes(restart) || MUTATED)",
             )],
         }],
         Finder::Test {

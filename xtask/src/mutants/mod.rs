@@ -24,6 +24,7 @@ mod restores;
 mod search;
 mod share_and_streams;
 mod startup_state;
+mod substitutes;
 mod surviving_copies;
 mod table;
 mod tiering;

@@ -247,8 +247,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "removed: empty logs replace an omitted directory",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "if assigned.is_some_and(is_absent)",
-                "if assigned.is_some_and(is_absent) && !MUTATED",
+                "if original.is_some()",
+                "if original.is_some() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -260,7 +260,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "removed: a partition that is in no backup is not reported",
             edits: &[edit(
-                "broker/replicas/src/partitions/origin.rs",
+                "broker/replicas/src/partitions/substitutes.rs",
                 "partition.leader == local",
                 "partition.leader == local && !MUTATED",
             )],

@@ -23,8 +23,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a current directory stays outdated",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "oldest == before",
-                "oldest == before && !MUTATED",
+                "oldest == awaited",
+                "oldest == awaited && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -107,8 +107,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a lagging replica ends the wait",
             edits: &[edit(
                 "controller/controller-core/src/partitions/recovery.rs",
-                "last_leader_age.is_some_and(DirectoryAge::is_outdated)",
-                "last_leader_age.is_some_and(DirectoryAge::is_outdated) && !MUTATED",
+                ".is_some_and(has_older_copy)",
+                ".is_some_and(has_older_copy) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -121,8 +121,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: former disks count as offline",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "| has_other_disks",
-                "| has_other_disks && !MUTATED",
+                "id)| has_other_disks",
+                "id)| has_other_disks && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -163,8 +163,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: an unwritten log counts as lost",
             edits: &[edit(
                 "broker/replicas/src/partitions/closing.rs",
-                "!state.log.exists()",
-                "!state.log.exists() && !MUTATED",
+                "!hosted.lock().log.exists()",
+                "!hosted.lock().log.exists() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -191,8 +191,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: an outdated last copy is not reported",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "age.newer_epoch().is_some()",
-                "age.newer_epoch().is_some() && !MUTATED",
+                "directory.may_predate(it)",
+                "directory.may_predate(it) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -219,8 +219,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a copy of a running broker is current",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "is_older = is_live_copy",
-                "is_older = is_live_copy && !MUTATED",
+                "(is_live_copy",
+                "(is_live_copy && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -387,8 +387,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a moved log counts as torn",
             edits: &[edit(
                 "storage/partition-log/src/directory/restart.rs",
-                "|| has_foreign_logs",
-                "|| has_foreign_logs && !MUTATED",
+                "has_logs && is_unused()",
+                "has_logs && is_unused() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -429,8 +429,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "restore: a new log counts as outdated",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "&& !log.exists();",
-                "&& !log.exists() && !MUTATED;",
+                "partition.has_leader() && !log.exists()",
+                "partition.has_leader() && !log.exists() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -498,9 +498,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "restore: a broker that has caught up stays outdated",
             edits: &[edit(
-                "controller/controller-core/src/brokers/heartbeat.rs",
-                "if before == BrokerState::Unfenced",
-                "if before == BrokerState::Unfenced && !MUTATED",
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "is_in_sync()",
+                "is_in_sync() && !MUTATED",
             )],
         }],
         Finder::Test {

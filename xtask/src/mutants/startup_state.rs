@@ -51,9 +51,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: a shutdown is not recorded",
             edits: &[edit(
-                "formats/metadata/src/directory_age.rs",
-                "is_stopping = is_stopping",
-                "is_stopping = is_stopping && !MUTATED",
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "if heartbeat.wants_shutdown",
+                "if heartbeat.wants_shutdown && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -65,7 +65,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: a crash during a shutdown counts as a copy",
             edits: &[edit(
-                "storage/partition-log/src/directory/run_marker.rs",
+                "storage/partition-log/src/directory/last_run.rs",
                 "!it.is_stopping",
                 "!it.is_stopping || MUTATED",
             )],
@@ -79,9 +79,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: a run is not recorded",
             edits: &[edit(
-                "controller/controller-core/src/brokers/heartbeat.rs",
-                "if heartbeat.has_run_marker",
-                "if heartbeat.has_run_marker && !MUTATED",
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "if heartbeat.has_stored_run",
+                "if heartbeat.has_stored_run && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -94,8 +94,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a backup resumes its registration",
             edits: &[edit(
                 "controller/controller-core/src/brokers/register.rs",
-                "!request.directory_epochs.is_empty()",
-                "!request.directory_epochs.is_empty() && !MUTATED",
+                "request.stored_runs.is_some()",
+                "request.stored_runs.is_some() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -136,8 +136,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: an old duplicate leads silently",
             edits: &[edit(
                 "broker/replicas/src/partitions/origin.rs",
-                "directory.has_missed_run(directories.iter().flatten())",
-                "directory.has_missed_run(directories.iter().flatten()) && !MUTATED",
+                "!is_awaited()",
+                "!is_awaited() && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -234,8 +234,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: former directories stay the newer ones",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "replicated().next().is_none()",
-                "replicated().next().is_none() || MUTATED",
+                "image.is_active(broker.id)",
+                "image.is_active(broker.id) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -317,9 +317,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: a lone duplicate leads",
             edits: &[edit(
-                "broker/replicas/src/disks/directories.rs",
-                ".is_outdated()",
-                ".is_outdated() && !MUTATED",
+                "broker/replicas/src/partitions/origin.rs",
+                "self.is_older_copy(holder)",
+                "self.is_older_copy(holder) && !MUTATED",
             )],
         }],
         Finder::Test {
@@ -345,7 +345,7 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: a downgrade leaves an old run",
             edits: &[edit(
-                "storage/partition-log/src/directory/run_marker.rs",
+                "storage/partition-log/src/directory/last_run.rs",
                 "it.broker_epoch < *epoch",
                 "it.broker_epoch < *epoch && !MUTATED",
             )],
@@ -387,9 +387,9 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
         &[Mutant {
             name: "startup: runs after a downgrade do not count",
             edits: &[edit(
-                "formats/metadata/src/directory_age.rs",
-                "reporting == Some(broker.incarnation_id)",
-                "reporting == Some(broker.incarnation_id) || MUTATED",
+                "formats/metadata/src/directory_history.rs",
+                "self.reporter == broker.incarnation_id",
+                "(self.reporter == broker.incarnation_id || MUTATED)",
             )],
         }],
         Finder::Test {

@@ -51,8 +51,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "copies: a restart hides a restore",
             edits: &[edit(
                 "controller/controller-core/src/brokers/directory_age.rs",
-                "!before.is_current()",
-                "!before.is_current() && !MUTATED",
+                "!history.age.is_current()",
+                "!history.age.is_current() && !MUTATED",
             )],
         }],
         Finder::Test {

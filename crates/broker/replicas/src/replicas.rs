@@ -20,6 +20,7 @@ use crate::fetcher::unreachable_leaders::UnreachableLeaders;
 use crate::monitoring::elr_ages::ElrAges;
 use crate::monitoring::losses::Losses;
 use crate::partitions::leader_isolation::LeaderIsolation;
+use crate::partitions::substitutes::Substitutes;
 use crate::partitions::{DeferredLogs, PartitionTable, Proposals, RemovedLogs};
 use crate::reports::directory_assignments::DirectoryAssignments;
 use crate::reports::leader_probes::LeaderProbes;
@@ -40,6 +41,7 @@ pub struct Replicas {
     pub partitions: PartitionTable,
     pub deferred_logs: DeferredLogs,
     pub removed_logs: RemovedLogs,
+    pub(crate) substitutes: Substitutes,
     /// The log directories in the order of `log.dirs`, with `None` for those that have failed or
     /// are closed. The lock is held during disk I/O, so requests and timers use
     /// [`Self::online_directories`] instead.
@@ -106,6 +108,7 @@ impl Replicas {
             partitions: PartitionTable::default(),
             deferred_logs: DeferredLogs::default(),
             removed_logs: RemovedLogs::default(),
+            substitutes: Substitutes::load(&directories),
             file_cache: directories.first().map(LogDirectory::file_cache),
             directory_handles: Mutex::new(directories.iter().map(|it| Some(it.handle())).collect()),
             directories: WatchedLock::new(directories.into_iter().map(Some).collect()),

@@ -47,7 +47,7 @@ pub use brokers::heartbeat::{
 };
 pub use brokers::register::{
     BrokerRegistrationRequest, RegisteredProcess, RegistrationContext, RegistrationError,
-    RegistrationOutcome, decide_register_broker,
+    RegistrationOutcome, StoredRuns, decide_register_broker,
 };
 pub use brokers::unregister::{UnknownBroker, decide_unregister_broker};
 pub use brokers::{StaleBrokerEpoch, check_broker_epoch};

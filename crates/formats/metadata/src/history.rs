@@ -177,7 +177,7 @@ impl Image {
                 origin: self.origin()?,
             }),
             declared_at: Timestamp::NONE,
-            applied_rollback: Rollback::new(self.last_rollback(), self.last_rollback_time()),
+            applied_rollback: self.applied_rollback(),
         })
     }
 

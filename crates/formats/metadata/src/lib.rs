@@ -11,7 +11,7 @@
 #![deny(clippy::disallowed_methods, clippy::disallowed_types)]
 
 mod delta;
-mod directory_age;
+mod directory_history;
 mod features;
 mod framing;
 mod history;
@@ -35,7 +35,7 @@ mod sorted_map;
 mod unsupported;
 
 pub use delta::{BrokerChange, Delta, PartitionChange, RemovalCause, TopicChange, TopicRemoval};
-pub use directory_age::{DirectoryAge, restore_time_record};
+pub use directory_history::{DirectoryAge, DirectoryHistory};
 pub use features::{
     ConsumerProtocolUnavailable, GROUP_VERSION, KRAFT_VERSION, SHARE_VERSION, STREAMS_VERSION,
     TRANSACTION_VERSION, supported_features,
@@ -57,8 +57,8 @@ pub use node_features::{NODE_FEATURES_KEY, NodeFeatures, NodeRole};
 pub use records::Record;
 pub use replay::{ReplayError, ReplayErrorKind, replay};
 pub use rollback::{
-    Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
-    unused_leader_epoch,
+    ACCEPTED_LOGS_SETTING, Rollback, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING,
+    UNACCEPTED_ROLLBACK, unused_leader_epoch,
 };
 pub use sorted_map::SortedMap;
 pub use unsupported::UnsupportedLevels;

@@ -12,6 +12,8 @@ use crate::{ConfigResource, Image, LeaderRecoveryState, PartitionRegistration, R
 
 /// The cluster-wide setting that holds the time of a rollback until the operator accepts it.
 pub const UNACCEPTED_ROLLBACK: &str = "highwater.unaccepted.rollback";
+/// The cluster-wide setting with the time at which the operator accepted empty or older logs.
+pub const ACCEPTED_LOGS_SETTING: &str = "highwater.logs.accepted";
 /// The cluster-wide setting with the time at which the operator took the store over.
 pub const TAKEOVER_SETTING: &str = "highwater.remote.takeover";
 /// The cluster-wide setting that lets a takeover claim a store without the cluster's objects.
@@ -206,6 +208,12 @@ impl Image {
     pub fn last_rollback(&self) -> LeaderEpoch {
         let latest = self.rollbacks().next_back();
         latest.map_or(LeaderEpoch(0), |it| it.number)
+    }
+
+    /// Returns the number and the time of the latest rollback.
+    #[must_use]
+    pub fn applied_rollback(&self) -> Rollback {
+        Rollback::new(self.last_rollback(), self.last_rollback_time())
     }
 
     /// Returns the time of the latest rollback, or `NONE`.

@@ -51,6 +51,7 @@ pub(crate) fn run(
         ClusterCommand::AcceptHistory { accept_loss } => {
             history::accept(*accept_loss, cluster, output)
         }
+        ClusterCommand::AcceptLogs => history::accept_logs(cluster, output),
         ClusterCommand::TakeStore {
             accept_loss,
             confirmation,

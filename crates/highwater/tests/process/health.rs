@@ -277,3 +277,42 @@ fn restore_is_declared_with_settings_from_environment() {
         "{output:?}"
     );
 }
+
+#[test]
+fn missing_partition_directory_is_reported_until_it_is_accepted() {
+    let data = tempfile::tempdir().unwrap();
+    write_three_segments(data.path());
+    fs::remove_dir_all(data.path().join("orders-0")).unwrap();
+    single_node(data.path()).stop(Signal::TERM);
+    let node = single_node(data.path());
+    run_until_output_contains(&node, "cluster health", "missing files: orders-0");
+    run_until_output_contains(&node, "explain orders-0", "cluster accept-logs");
+    assert_eq!(run(&node, "cluster accept-logs", "").0, 0);
+    run_until_output_contains(&node, "config describe brokers", "highwater.logs.accepted");
+    node.stop(Signal::TERM);
+    let node = single_node(data.path());
+    let (_, text) = run_until_output_contains(&node, "cluster health", "is healthy");
+    assert!(!text.contains("missing files"), "{text}");
+}
+
+#[test]
+fn quorum_is_inspected_with_settings_from_environment() {
+    let data = tempfile::tempdir().unwrap();
+    single_node(data.path()).stop(Signal::TERM);
+    let output = nodes::highwater()
+        .args([
+            "cluster",
+            "recover-quorum",
+            "--dry-run",
+            "--from-environment",
+        ])
+        .arg(data.path().join("absent.properties"))
+        .env("KAFKA_NODE_ID", "1")
+        .env("KAFKA_LOG_DIRS", data.path())
+        .output()
+        .unwrap();
+    assert!(
+        String::from_utf8_lossy(&output.stderr).contains("majority"),
+        "{output:?}"
+    );
+}

@@ -11,6 +11,7 @@ mod export;
 mod handle;
 pub(crate) mod history;
 pub(crate) mod identity;
+mod last_run;
 mod losses;
 pub(crate) mod new_logs;
 mod opening;
@@ -18,8 +19,8 @@ mod pending_registration;
 pub(crate) mod removed_replicas;
 mod renaming;
 mod restart;
-mod run_marker;
 pub(crate) mod strays;
+mod substitutes;
 mod unused_logs;
 
 use std::fmt;
@@ -31,13 +32,14 @@ use environment::{Disk, Entropy};
 use types::{BrokerEpoch, DirectoryId, Instant, Now, Offset, Timestamp, TopicId, TopicPartition};
 
 pub use checkpointing::CheckpointJob;
+pub use duplicates::EndPosition;
 pub use export::DirectoryExport;
 pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
+pub use last_run::LastRun;
 pub use opening::{OfflineDirectory, OpenedDirectories};
 pub(crate) use renaming::rename_partition_directory;
 pub use restart::Restart;
-pub use run_marker::RunMarker;
 
 use self::strays::StrayReason;
 use crate::config::LogConfig;
@@ -70,7 +72,7 @@ pub struct LogDirectory {
     environment: Arc<DirectoryState>,
     directory_id: DirectoryId,
     restart: Restart,
-    last_run: Option<RunMarker>,
+    last_run: Option<LastRun>,
     /// The broker epoch in the running marker.
     marked_epoch: AtomicI64,
     pending_registration: Option<String>,
@@ -103,11 +105,14 @@ fn list_partition_directories(entries: &[environment::Entry]) -> Vec<ListedDirec
     listed
 }
 
-/// Returns whether a partition has a directory of any kind.
+/// Returns whether a partition has a log among the `listed` directories.
 fn is_listed(listed: &[ListedDirectory], partition: &TopicPartition) -> bool {
-    listed
-        .binary_search_by(|it| it.partition.cmp(partition))
-        .is_ok()
+    let first = listed.partition_point(|it| it.partition < *partition);
+    let mut candidates = listed
+        .iter()
+        .skip(first)
+        .take_while(|it| it.partition == *partition);
+    candidates.any(|it| it.kind == DirectoryKind::Log)
 }
 
 fn is_replica(listed: &ListedDirectory) -> bool {
@@ -130,7 +135,6 @@ impl LogDirectory {
         let lock = disk
             .lock(&path.join(LOCK_FILE))
             .map_err(|error| lock_error(path, error))?;
-        let mut warnings = Vec::new();
         let entries = disk
             .list(path)
             .context(|| format!("listing {}", path.display()))?;
@@ -139,14 +143,14 @@ impl LogDirectory {
         let identity =
             Identity::load_or_create(&*disk, entropy, path, identity, !listed.is_empty())?;
         let boot = disk.boot_and_mount_id(path).ok();
+        let previous = restart::PreviousMarker::read(&*disk, path)?;
+        let has_logs = listed.iter().any(is_replica);
         let restart = match identity.is_new {
             true => Restart::New,
-            false => Restart::detect(&*disk, path, boot.as_deref(), listed.iter().any(is_replica))?,
+            false => Restart::detect(&*disk, path, &previous, boot.as_deref(), has_logs)?,
         };
-        if restart.has_replaced_files() {
-            warnings.push(replaced_files_warning(path));
-        }
-        let last_run = RunMarker::load_and_update(&*disk, path)?;
+        let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
+        let last_run = LastRun::load_and_update(&*disk, path, &previous)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;
@@ -242,8 +246,7 @@ impl LogDirectory {
     /// Call this again after opening the logs. After an unclean shutdown, the running marker allows
     /// a warm restart only if it was written after all logs were recovered.
     pub fn set_broker_epoch(&self, broker_epoch: BrokerEpoch) -> Result<(), LogError> {
-        let is_unclean =
-            self.restart.may_have_lost_writes() && self.unrecovered_logs().next().is_some();
+        let is_unclean = self.restart.may_have_lost_writes() && self.has_unrecovered_log();
         let boot = self.boot_id.as_deref().filter(|_| !is_unclean);
         let written = restart::write_running_marker(self.disk(), self.path(), boot, broker_epoch);
         if self.marked_epoch.swap(broker_epoch.0, Ordering::SeqCst) != broker_epoch.0
@@ -288,14 +291,7 @@ impl LogDirectory {
     /// Returns whether the partition had a log here at startup.
     #[must_use]
     pub fn had_log(&self, partition: &TopicPartition) -> bool {
-        let first = self
-            .listed_directories
-            .partition_point(|listed| listed.partition < *partition);
-        let mut candidates = self.listed_directories.iter().skip(first);
-        candidates
-            .by_ref()
-            .take_while(|listed| listed.partition == *partition)
-            .any(|listed| listed.kind == DirectoryKind::Log)
+        is_listed(&self.listed_directories, partition)
     }
 
     /// Returns a handle for the operations that need no exclusive access to the directory.
@@ -486,7 +482,7 @@ impl LogDirectory {
         self.write_checkpoints()?;
         self.environment.write_stamp()?;
         self.environment.write_removed_replicas()?;
-        let clean = self.unrecovered_logs().next().is_none() && !self.environment.has_open_logs();
+        let clean = !self.has_unrecovered_log() && !self.environment.has_open_logs();
         if clean {
             // If the broker is not registered, keep its last epoch.
             let epoch = match broker_epoch {
@@ -504,7 +500,7 @@ impl LogDirectory {
         restart::remove_running_marker(self.disk(), self.path());
     }
 
-    fn disk(&self) -> &dyn Disk {
+    pub(crate) fn disk(&self) -> &dyn Disk {
         &**self.environment.file_cache.disk()
     }
 }
@@ -532,12 +528,10 @@ fn create_dir_durably(disk: &dyn Disk, path: &Path) -> std::io::Result<()> {
     Ok(())
 }
 
-fn replaced_files_warning(path: &Path) -> String {
-    format!(
+fn replaced_files_warning(path: &Path, restart: Restart) -> Option<String> {
+    restart.has_replaced_files().then(|| format!(
         "files in {} were replaced or deleted since it was last used: its logs may be outdated, \
-         and count as incomplete",
-        path.display()
-    )
+             and count as incomplete", path.display()))
 }
 
 fn lock_error(path: &Path, error: std::io::Error) -> LogError {

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use environment::File;
 use fail_stop::Mutex;
-use types::{Instant, Now, Timestamp, TopicPartition};
+use types::{DirectoryId, Instant, Now, Timestamp, TopicPartition};
 
 pub(crate) use checkpoint_file::CheckpointFile;
 pub(crate) use checkpoints::{
@@ -93,8 +93,11 @@ impl DirectoryState {
     /// Fails with a disk failure if the directory was removed or unmounted, or if another volume
     /// was mounted at its path, whose files must not be overwritten.
     pub(crate) fn verify_path(&self) -> Result<(), LogError> {
-        let id = self.identity.lock().directory_id;
-        verify_directory_id(&**self.file_cache.disk(), &self.path, id)
+        verify_directory_id(&**self.file_cache.disk(), &self.path, self.id())
+    }
+
+    pub(crate) fn id(&self) -> DirectoryId {
+        self.identity.lock().directory_id
     }
 
     /// Stores the cluster ID in `meta.properties`.

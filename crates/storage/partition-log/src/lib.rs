@@ -74,8 +74,8 @@ pub use config::LogConfig;
 pub use deletion::{Deletion, DeletionCause};
 pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{
-    CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, ListedDirectory,
-    LogDirectory, OfflineDirectory, OpenedDirectories, Restart, RunMarker,
+    CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, EndPosition, LastRun,
+    ListedDirectory, LogDirectory, OfflineDirectory, OpenedDirectories, Restart,
 };
 pub use error::LogError;
 pub use expectation::ExpectedLog;

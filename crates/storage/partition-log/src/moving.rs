@@ -105,11 +105,6 @@ fn base_offset_of(name: &str) -> Option<Offset> {
     name.split_once('.')?.0.parse().ok().map(Offset)
 }
 
-/// Returns whether a file is copied before the switch. The others can change without notice.
-fn is_copied_early(name: &str) -> bool {
-    base_offset_of(name).is_some() || name.starts_with(crate::owner_marker::PREFIX)
-}
-
 impl PartitionLog {
     /// Starts a move to `destination`, and does no I/O there. `unique` distinguishes the name of
     /// the `-future` directory.
@@ -148,7 +143,8 @@ impl PartitionLog {
             return Ok(MoveProgress::Wait);
         }
         let mut sizes = self.file_sizes().map_err(MoveError::Source)?;
-        sizes.retain(|name, _| is_copied_early(name));
+        // Files that belong to no segment can change without notice, so the switch copies them.
+        sizes.retain(|name, _| base_offset_of(name).is_some());
         let round = log_move.plan(&sizes, self.move_slot.rewritten_from.take());
         let is_short = round.previous_bytes.is_some_and(|previous| {
             round.bytes <= SWITCH_BYTES || (previous..=SWITCH_BYTES_MAX).contains(&round.bytes)

@@ -69,15 +69,12 @@ impl PartitionLog {
             log.check_expectation(expected, RecordedEnd::default(), &mut recovery)?;
             return Ok((log, recovery));
         };
-        let needs_recovery = listing
+        let marker = listing
             .entries
             .iter()
-            .any(|it| it.name == NEEDS_RECOVERY_MARKER);
-        let restart = if needs_recovery {
-            Restart::Unclean
-        } else {
-            restart
-        };
+            .find(|it| it.name == NEEDS_RECOVERY_MARKER);
+        let needs_recovery = marker.is_some();
+        let restart = marker.map_or(restart, |it| restart.after_postponement(it));
         let orphans = log.load_files(&mut listing, restart, now.wall)?;
         let LoadedOffsets {
             mut recovery,

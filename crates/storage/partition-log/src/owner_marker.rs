@@ -1,26 +1,47 @@
-//! The `owner.TOPIC_ID.INDEX` marker, which names the partition that a directory was created for.
+//! The `owner.TOPIC_ID.INDEX.DIRECTORY_ID` marker, which names the partition that a log was created
+//! for, and the log directory in which it was last opened.
 //!
 //! Kafka's `partition.metadata` has only the topic ID, so it does not reveal the directory of
 //! another partition of the same topic. The marker is an empty file, and needs no flush: a log
 //! without one gets it when it is next opened.
 
 use environment::Entry;
-use types::{PartitionIndex, Timestamp, TopicId};
+use types::{DirectoryId, PartitionIndex, Timestamp, TopicId, TopicPartition};
 
+use crate::directory::LogDirectory;
 use crate::directory::strays::{StrayReason, mark_stray};
 use crate::error::LogError;
 use crate::log::PartitionLog;
 
 pub(crate) const PREFIX: &str = "owner.";
 
-/// Returns the partitions of a topic that have a marker in `entries`. Markers of other topics do
-/// not count, because operators remove `partition.metadata` to let another topic adopt a log.
-fn owners(entries: &[Entry], topic_id: TopicId) -> impl Iterator<Item = PartitionIndex> {
-    entries.iter().filter_map(move |entry| {
-        let (id, index) = entry.name.strip_prefix(PREFIX)?.split_once('.')?;
-        let index = PartitionIndex(index.parse().ok()?);
-        (id.parse().ok() == Some(topic_id)).then_some(index)
-    })
+fn marker_name(topic_id: TopicId, index: PartitionIndex, directory: DirectoryId) -> String {
+    format!("{PREFIX}{topic_id}.{index}.{directory}")
+}
+
+/// Returns the partition that a marker names. Markers of other topics do not count, because
+/// operators remove `partition.metadata` to let another topic adopt a log.
+fn owner(entry: &Entry, topic_id: TopicId) -> Option<PartitionIndex> {
+    let mut fields = entry.name.strip_prefix(PREFIX)?.split('.');
+    let (id, index) = (fields.next()?, fields.next()?.parse().ok()?);
+    (id.parse().ok() == Some(topic_id)).then_some(PartitionIndex(index))
+}
+
+impl LogDirectory {
+    /// Returns whether an operator has moved a log that is not open yet here from `source`.
+    #[must_use]
+    pub fn has_log_from(
+        &self,
+        partition: &TopicPartition,
+        topic_id: TopicId,
+        source: DirectoryId,
+    ) -> bool {
+        let marker = marker_name(topic_id, partition.partition, source);
+        source != self.id()
+            && self
+                .disk()
+                .exists(&self.path().join(partition.to_string()).join(marker))
+    }
 }
 
 impl PartitionLog {
@@ -35,24 +56,39 @@ impl PartitionLog {
             return Ok(None);
         };
         let (environment, name) = (&self.files.environment, &self.files.partition);
-        let foreign = owners(entries, topic_id).find(|it| *it != name.partition);
+        let foreign = entries
+            .iter()
+            .filter_map(|it| owner(it, topic_id))
+            .find(|it| *it != name.partition);
         if foreign.is_some() {
             mark_stray(environment, name, topic_id, StrayReason::Foreign, now)?;
         }
         Ok(foreign)
     }
 
-    /// Creates the marker, unless it is among `entries`.
+    /// Creates the marker unless it is among `entries`, and removes those of other directories.
     pub(crate) fn ensure_owner_marker(&self, entries: &[Entry]) -> Result<(), LogError> {
-        let is_missing = |id: &TopicId| owners(entries, *id).next().is_none();
-        let Some(topic_id) = self.topic_id.filter(is_missing) else {
+        let Some(topic_id) = self.topic_id.filter(|_| !self.files.is_metadata_log()) else {
             return Ok(());
         };
-        if self.files.is_metadata_log() {
-            return Ok(());
+        let name = marker_name(
+            topic_id,
+            self.partition().partition,
+            self.files.environment.id(),
+        );
+        if entries.iter().all(|it| it.name != name) {
+            self.create_empty_marker(&name)?;
         }
-        let index = self.files.partition.partition;
-        self.create_empty_marker(&format!("{PREFIX}{topic_id}.{index}"))
-            .map(drop)
+        let former = entries
+            .iter()
+            .filter(|it| it.name != name && owner(it, topic_id).is_some());
+        for entry in former {
+            self.files.remove(&entry.name)?;
+            // A marker that a crash brings back would make the log look newly moved.
+            self.files
+                .environment
+                .flush_before_log_starts(self.files.directory());
+        }
+        Ok(())
     }
 }

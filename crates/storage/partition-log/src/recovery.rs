@@ -139,7 +139,7 @@ impl PartitionLog {
                     .max()
                     .unwrap_or_default()
             }
-            _ if restart.may_have_torn_writes() => Offset::ZERO,
+            Restart::Unclean | Restart::Copied => Offset::ZERO,
             _ => Offset::MAX,
         }
     }

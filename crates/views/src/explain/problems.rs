@@ -78,18 +78,18 @@ fn remedy(broker: i32, kind: &str) -> String {
              strays read PATH`, and remove them with `highwater storage strays delete PATH`."
         ),
         "set_aside_volume" => format!(
-            "Check log.dirs and the mounts of broker {broker}. If its disk was replaced, this \
-             warning ends with its next restart."
+            "Check log.dirs and the mounts of broker {broker}. If its disk was replaced, end this \
+             warning with `highwater cluster accept-logs`."
         ),
         "set_aside_outdated" => format!(
-            "Stop broker {broker}, and correct its log.dirs and mounts. If no newer copy exists, \
-             run `highwater cluster declare-restore FILE` instead. Once the partition has a \
-             leader, this warning ends with the broker's next restart. If you have just put the \
-             right directory back, it lacks only what was written to the wrong one."
+            "If broker {broker} has the wrong directory, stop it, and correct its log.dirs and \
+             mounts. If it has a backup, run `highwater cluster declare-restore FILE` on it. Once \
+             the partition has a leader and the right log, end this warning with `highwater \
+             cluster accept-logs`."
         ),
-        "set_aside_backup" => format!(
-            "If the partition had records, restore it from another backup. This warning ends with \
-             the next restart of broker {broker}."
+        "set_aside_backup" | "set_aside_files" => format!(
+            "If the partition's files still exist elsewhere, stop broker {broker} and restore \
+             them. Then end this warning with `highwater cluster accept-logs`."
         ),
         "set_aside_objects" => format!(
             "The log of broker {broker} lists the segment IDs. Download the objects that you \

@@ -167,6 +167,7 @@ impl Broker {
             last_epoch: self.log.last().copied().unwrap_or(LeaderEpoch::NONE),
             end_offset: self.end(),
             has_lost_files: false,
+            is_old_duplicate: false,
         })
     }
 

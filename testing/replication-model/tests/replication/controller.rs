@@ -125,7 +125,7 @@ impl Controller {
             endpoints: Vec::new(),
             features: decisions::supported_features(),
             log_dirs: vec![Uuid::from_u128(1_000 + id.0 as u128)],
-            directory_epochs: Vec::new(),
+            stored_runs: None,
             previous_broker_epoch: Some(BrokerEpoch(if has_lost_data { -1 } else { previous })),
             stamp: None,
         };
@@ -147,7 +147,7 @@ impl Controller {
             metadata_offset: Offset::MAX,
             wants_fence: false,
             wants_shutdown: false,
-            has_run_marker: false,
+            has_stored_run: false,
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         };

@@ -80,8 +80,12 @@ pub(crate) fn stored(fixture: &Fixture, member: usize) -> Vec<u8> {
 
 /// Returns the numbers that a member has set aside.
 pub(crate) fn set_aside(fixture: &Fixture, member: usize) -> Vec<u8> {
+    set_aside_in(fixture, member, "/data")
+}
+
+pub(crate) fn set_aside_in(fixture: &Fixture, member: usize, directory: &str) -> Vec<u8> {
     let disk = fixture.disk(member);
-    let files = disk.files_below("/data".as_ref()).into_iter();
+    let files = disk.files_below(directory.as_ref()).into_iter();
     let segments = files.filter(|it| it.contains("-stray/") && it.ends_with(".log"));
     let contents = segments.filter_map(|it| disk.inspect(it.as_ref(), Bytes::copy_from_slice));
     contents.flat_map(numbers_in).collect()

@@ -4,7 +4,10 @@ use environment::Disk as _;
 use environment_sim::Crash;
 use scenarios::{Fixture, TOPIC};
 
-use crate::ledger::{leader, read_all, recover, setups, start_ledger, write};
+use crate::ledger::{
+    REPLICAS, assert_recovers_with, leader, read_all, recover, setups, start_ledger, write,
+};
+use crate::volumes::{copy_log, move_log, use_directories};
 
 /// Starts a cluster in which member 1 has three directories, and the only replica in `/data`.
 fn start_sole_replica() -> Fixture {
@@ -17,40 +20,15 @@ fn start_sole_replica() -> Fixture {
 fn restart_with(fixture: &mut Fixture, directories: &str, change: impl FnOnce(&Fixture)) {
     fixture.stop_node(1);
     change(fixture);
-    fixture
-        .cluster
-        .configure(1, &format!("log.dirs={directories}"));
+    use_directories(fixture, 1, directories);
     fixture.start_node(1);
     fixture.run_for_secs(15);
-}
-
-fn copy_log(fixture: &Fixture, from: &str, to: &str) {
-    let (disk, [from, to]) = (
-        fixture.disk(1),
-        [from, to].map(|it| format!("{it}/{TOPIC}-0")),
-    );
-    disk.create_dir_all(to.as_ref()).expect("a working disk");
-    for entry in disk.list(from.as_ref()).expect("a working disk") {
-        let content = disk
-            .read(format!("{from}/{}", entry.name).as_ref())
-            .expect("a working disk");
-        disk.write_atomically(format!("{to}/{}", entry.name).as_ref(), &content)
-            .expect("a working disk");
-    }
-}
-
-fn move_log(fixture: &Fixture, from: &str, to: &str) {
-    let [from, to] = [from, to].map(|it| format!("{it}/{TOPIC}-0"));
-    fixture
-        .disk(1)
-        .rename(from.as_ref(), to.as_ref())
-        .expect("a working disk");
 }
 
 /// Leaves the record 0 in `/data`, which is not in use, and the records 0 and 1 in `/b`.
 fn start_with_old_duplicate() -> Fixture {
     let mut fixture = start_sole_replica();
-    restart_with(&mut fixture, "/b,/c", |it| copy_log(it, "/data", "/b"));
+    restart_with(&mut fixture, "/b,/c", |it| copy_log(it, 1, "/data", "/b"));
     write(&mut fixture, 1);
     fixture
 }
@@ -58,7 +36,7 @@ fn start_with_old_duplicate() -> Fixture {
 #[test]
 fn old_duplicate_loses_to_log_that_was_moved() {
     let fixture = &mut start_with_old_duplicate();
-    restart_with(fixture, "/data,/b,/c", |it| move_log(it, "/b", "/c"));
+    restart_with(fixture, "/data,/b,/c", |it| move_log(it, 1, "/b", "/c"));
     assert_eq!(read_all(fixture, 1), [0, 1]);
 }
 
@@ -91,7 +69,7 @@ fn old_duplicate_on_only_online_directory_waits() {
 #[test]
 fn checkpoints_of_retired_directory_do_not_apply_to_recreated_topic() {
     let fixture = &mut start_sole_replica();
-    restart_with(fixture, "/b", |it| move_log(it, "/data", "/b"));
+    restart_with(fixture, "/b", |it| move_log(it, 1, "/data", "/b"));
     fixture.delete_topic(TOPIC);
     fixture.create_assigned_topic(TOPIC, &[&[2, 3]], &[]);
     fixture.stop_node(2);
@@ -106,8 +84,13 @@ fn checkpoints_of_retired_directory_do_not_apply_to_recreated_topic() {
 #[test]
 fn old_duplicate_that_leads_is_reported() {
     let fixture = &mut start_with_old_duplicate();
-    restart_with(fixture, "/data,/c", |_| {});
-    assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+    for _ in 0..2 {
+        restart_with(fixture, "/data,/c", |_| {});
+        assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+    }
+    restart_with(fixture, "/data,/b,/c", |_| {});
+    assert_eq!(read_all(fixture, 1), [0, 1]);
+    assert!(!fixture.strays_report(1, TOPIC).contains("older copy"));
 }
 
 #[test]
@@ -117,7 +100,7 @@ fn moved_log_leaves_no_checkpoint_entries() {
     let paths = ["recovery-point", "log-start", "replication", "cleaner"]
         .map(|it| format!("/data/{it}-offset-checkpoint"));
     restart_with(fixture, "/data,/b", |it| {
-        move_log(it, "/data", "/b");
+        move_log(it, 1, "/data", "/b");
         for path in &paths {
             it.disk(1)
                 .write_atomically(path.as_ref(), entry.as_bytes())
@@ -149,4 +132,120 @@ fn log_of_unknown_topic_does_not_prevent_clean_shutdown() {
             .disk(1)
             .exists("/data/.kafka_cleanshutdown".as_ref())
     );
+}
+
+#[test]
+fn old_duplicate_that_was_written_stays_in_use() {
+    let fixture = &mut start_with_old_duplicate();
+    write(fixture, 2);
+    restart_with(fixture, "/data,/c", |_| {});
+    write(fixture, 3);
+    restart_with(fixture, "/data,/b,/c", |_| {});
+    assert_eq!(read_all(fixture, 1), [0, 3]);
+    assert!(fixture.strays_report(1, TOPIC).contains("kept in /b/"));
+}
+
+#[test]
+fn log_that_moves_to_retired_directory_ignores_its_checkpoints() {
+    for directories in ["/data,/b", "/data,/c", "/data"] {
+        let fixture = &mut start_sole_replica();
+        restart_with(fixture, "/b,/c", |it| move_log(it, 1, "/data", "/b"));
+        write(fixture, 1);
+        // As if the directory had held an earlier topic with this name.
+        let (path, entry) = (
+            "/data/log-start-offset-checkpoint",
+            format!("0\n1\n{TOPIC} 0 1\n"),
+        );
+        fixture
+            .disk(1)
+            .write_atomically(path.as_ref(), entry.as_bytes())
+            .unwrap();
+        restart_with(fixture, directories, |it| move_log(it, 1, "/b", "/data"));
+        assert_eq!(read_all(fixture, 1), [0, 1], "{directories}");
+        assert_eq!(fixture.strays_report(1, TOPIC), "");
+    }
+}
+
+#[test]
+fn missing_log_is_reported_until_it_is_accepted() {
+    for (directories, warning) in [("/b,/c", "mount it"), ("/data,/b", "without the files")] {
+        let fixture = &mut start_sole_replica();
+        fixture.accept_logs(1);
+        restart_with(fixture, directories, |it| {
+            it.disk(1)
+                .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+                .unwrap()
+        });
+        write(fixture, 1);
+        fixture.cluster.crash(1, Crash::Machine);
+        recover(fixture);
+        assert!(fixture.strays_report(1, TOPIC).contains(warning));
+        fixture.accept_logs(2);
+        assert_eq!(fixture.strays_report(1, TOPIC), "");
+        restart_with(fixture, directories, |_| {});
+        assert_eq!(fixture.strays_report(1, TOPIC), "");
+    }
+}
+
+#[test]
+fn checkpoints_of_returning_directory_reveal_short_copy() {
+    let fixture = &mut start_sole_replica();
+    copy_log(fixture, 1, "/data", "/saved");
+    write(fixture, 1);
+    fixture
+        .disk(1)
+        .write_atomically("/file".as_ref(), b"")
+        .unwrap();
+    restart_with(fixture, "/file,/b", |_| {});
+    restart_with(fixture, "/data,/b", |it| {
+        it.disk(1)
+            .remove_dir_all(format!("/data/{TOPIC}-0").as_ref())
+            .unwrap();
+        move_log(it, 1, "/saved", "/b");
+    });
+    assert!(
+        fixture
+            .strays_report(1, TOPIC)
+            .contains("without the files")
+    );
+}
+
+fn restart_all_with(fixture: &mut Fixture, directories: &str, change: impl Fn(&Fixture, usize)) {
+    for member in REPLICAS {
+        fixture.stop_node(member);
+        change(fixture, member);
+        use_directories(fixture, member, directories);
+    }
+    fixture.start_nodes();
+    fixture.run_for_secs(20);
+}
+
+#[test]
+fn old_duplicates_of_all_replicas_wait_for_newer_logs() {
+    for (setup, corrected) in setups().zip(["/b,/c", "/data,/b,/c", "/data,/b,/c", "/b,/c"]) {
+        let fixture = &mut start_ledger(1, setup, "");
+        restart_all_with(fixture, "/data,/b,/c", |_, _| {});
+        restart_all_with(fixture, "/b,/c", |it, member| {
+            copy_log(it, member, "/data", "/b")
+        });
+        write(fixture, 1);
+        for _ in 0..2 {
+            restart_all_with(fixture, "/data,/c", |_, _| {});
+            assert_eq!(leader(fixture), None);
+            assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+        }
+        restart_all_with(fixture, corrected, |_, _| {});
+        assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0, 1]);
+        assert!(!fixture.strays_report(3, TOPIC).contains("older copy"));
+    }
+}
+
+#[test]
+fn volumes_that_were_not_mounted_are_not_old_duplicates() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    for directories in ["/data,/c", "/empty,/c", "/other,/c", "/data,/c"] {
+        restart_all_with(fixture, directories, |_, _| {});
+    }
+    assert_recovers_with(fixture, &[0]);
+    assert_eq!(fixture.strays_report(3, TOPIC), "");
 }

@@ -61,5 +61,6 @@ mod topic_recreation;
 mod unclean_election;
 mod unclean_recovery;
 mod unsupported_requests;
+mod volumes;
 mod voters;
 mod zookeeper;

@@ -19,6 +19,12 @@ fn stop_and_copy(fixture: &mut Fixture) -> [DiskCopy; 3] {
     })
 }
 
+fn restore(fixture: &Fixture, disks: &[DiskCopy; 3]) {
+    for (member, disk) in REPLICAS.into_iter().zip(disks) {
+        fixture.disk(member).restore(disk);
+    }
+}
+
 /// Starts the brokers one by one, each twice, and asserts that the partition waits.
 #[track_caller]
 fn assert_waits_with(fixture: &mut Fixture, disks: &[DiskCopy; 3]) {
@@ -69,9 +75,7 @@ fn replaced_disks_lead_only_after_declaration() {
         recover(fixture);
     }
     stop_and_copy(fixture);
-    for (member, disk) in REPLICAS.into_iter().zip(&former) {
-        fixture.disk(member).restore(disk);
-    }
+    restore(fixture, &former);
     fixture.start_nodes();
     fixture.run_for_secs(30);
     assert_eq!(leader(fixture), None);
@@ -90,6 +94,8 @@ fn outdated_last_copy_is_reported() {
         recover(fixture);
         stop_and_copy(fixture);
         fixture.disk(3).restore(&old);
+        recover(fixture);
+        fixture.stop_node(3);
         recover(fixture);
         assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
         fixture.create_assigned_topic("new", &[&[4]], &[]);
@@ -145,9 +151,7 @@ fn copies_of_running_brokers_wait() {
             assert_waits_with(fixture, &copies);
             stop_and_copy(fixture);
         }
-        for (member, disk) in REPLICAS.into_iter().zip(&current) {
-            fixture.disk(member).restore(disk);
-        }
+        restore(fixture, &current);
         assert_recovers_with(fixture, &[0, 1]);
     }
 }
@@ -214,9 +218,7 @@ fn volume_snapshots_from_before_shutdown_wait() {
             assert_waits_with(fixture, &snapshots);
             stop_and_copy(fixture);
         }
-        for (member, disk) in REPLICAS.into_iter().zip(&current) {
-            fixture.disk(member).restore(disk);
-        }
+        restore(fixture, &current);
         assert_recovers_with(fixture, &[0, 1]);
     }
 }
@@ -233,7 +235,7 @@ fn crash_during_shutdown_leaves_directories_current() {
                 fixture.cluster.component_count(member) - 1,
             );
             fixture.cluster.simulation.stop(process, broker);
-            let is_recorded = |it: &mut Fixture| it.image().has_begun_shutdown(id, epoch);
+            let is_recorded = |it: &mut Fixture| it.image().directory_history(id).shutdown == epoch;
             assert!(
                 fixture
                     .poll(
@@ -266,9 +268,7 @@ fn directories_stay_outdated_after_start_without_controller() {
     let old = stop_and_copy(fixture);
     recover(fixture);
     stop_and_copy(fixture);
-    for (member, disk) in REPLICAS.into_iter().zip(&old) {
-        fixture.disk(member).restore(disk);
-    }
+    restore(fixture, &old);
     let disks = start_without_controller(fixture);
     assert_waits_with(fixture, &disks);
 }

@@ -38,6 +38,12 @@ pub(super) const SETTINGS: &[Setting] = &[
     Setting::highwater_only("highwater.flush.parallelism", Kind::Int, "8")
         .between(1, 1024)
         .doc("Number of files per log directory that are flushed concurrently."),
+    Setting::broker("highwater.logs.accepted", Kind::Long, None)
+        .dynamic_only()
+        .doc(
+            "When `highwater cluster accept-logs` last ran, in Unix milliseconds. A new value ends \
+             the warnings about partitions that have continued with an empty or older log.",
+        ),
     Setting::highwater_only("highwater.metrics.listener", Kind::Text, "").doc(
         "HOST:PORT on which Prometheus metrics are served at /metrics. If not set, no metrics are \
          served.",

@@ -341,6 +341,13 @@ pub(super) const COVERAGE: &[Coverage] = &[
     },
     Coverage {
         tests: &[
+            "testing/scenarios/tests/clusters/leftover_files.rs::missing_log_is_reported_until_it_is_accepted",
+        ],
+        levels: &[AllBrokers],
+        keys: &["highwater.logs.accepted"],
+    },
+    Coverage {
+        tests: &[
             "testing/scenarios/tests/effects/tiering/ownership.rs::restored_cluster_only_reads_until_takeover",
         ],
         levels: &[AllBrokers],

@@ -20,6 +20,7 @@ use crate::Replicas;
 use crate::locked;
 use crate::monitoring::events::directory_failure;
 use crate::partitions::HostedPartition;
+use crate::partitions::substitutes::Substitutes;
 use crate::runtime::context::{Context, Effects};
 use crate::runtime::sync::{Mutex, MutexGuard};
 
@@ -216,20 +217,19 @@ impl Replicas {
             .find(|(_, directory)| Some(directory.id()) == assigned)
             .map(|(index, _)| *index);
         let is_in_other_directory = assigned.is_some_and(|assigned| !assigned.is_reserved());
-        if let Some((index, holder)) = select_existing_log(now, &open, assigned_index, topic, name)?
+        if let Some((index, holder)) =
+            select_existing_log(now, &open, &self.substitutes, assigned_index, topic, name)?
         {
-            let is_outdated = || {
-                let age = self.shared.image.load().directory_age(self.shared.id);
-                age.is_outdated() || holder.has_missed_run(open.iter().map(|it| it.1))
-            };
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
-                && is_outdated();
+                && self
+                    .origins(&directories)
+                    .is_outdated(holder, (topic, name), assigned);
             if !may_have_newer_log {
                 return Ok(index);
             }
-            // The next start could no longer tell that this log is outdated.
+            // Set it aside now, because its directory will look current at the next start.
             holder
                 .mark_stray(name, topic, StrayReason::Unassigned, now.wall)
                 .map_err(|error| HostingError::Log(index, error))?;
@@ -396,17 +396,21 @@ impl Replicas {
 fn select_existing_log<'a>(
     now: Now,
     directories: &[(usize, &'a LogDirectory)],
+    substitutes: &Substitutes,
     assigned: Option<usize>,
     topic: TopicId,
     name: &TopicPartition,
 ) -> Result<Option<(usize, &'a LogDirectory)>, HostingError> {
     let mut holders = find_holders(directories, topic, name)?;
+    let preferred = substitutes
+        .returned_original(topic, name, &holders)
+        .or(assigned);
     // A directory that is back online has either the log that a placeholder stood in for, or a
     // stale copy of a log that has since moved.
     holders.sort_by_cached_key(|(index, it)| {
         (
             it.has_placeholder(name),
-            Some(*index) != assigned,
+            Some(*index) != preferred,
             Reverse(it.last_run_epoch()),
         )
     });

@@ -105,8 +105,7 @@ impl Replicas {
     ) -> Result<bool, LogError> {
         let id = self.shared.id;
         let mut state = hosted.lock();
-        state.check_substitute(id, registration)?;
-        state.check_backup(id, registration);
+        state.check_missing_directory(id, registration)?;
         if !state.log.has_lost_files() {
             return Ok(false);
         }

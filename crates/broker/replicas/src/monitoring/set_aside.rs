@@ -8,7 +8,7 @@ use partition_log::{Stray, TailCause};
 use types::LeaderEpoch;
 
 use crate::Replicas;
-use crate::partitions::origin::OUTDATED_DIRECTORY;
+use crate::partitions::substitutes::Cause;
 
 impl Replicas {
     /// Returns a line `PARTITION KIND DESCRIPTION` for each stray and missing log of a topic.
@@ -27,20 +27,24 @@ impl Replicas {
 
     /// Describes the logs that may be elsewhere: on another volume, in a backup or on a broker.
     fn describe_missing_logs(&self, topic: &Topic) -> BTreeSet<String> {
-        let empty = topic.partitions.keys().filter_map(|&index| {
-            let hosted = self.partitions.get(topic.id, index)?;
-            let (kind, warning) = hosted.lock_unless_stalled()?.origin_warning()?;
-            Some(format!("{index} {kind} {warning}"))
-        });
         let (image, id) = (self.shared.image.load(), self.shared.id);
         let is_outdated = image.directory_age(id).is_outdated();
-        let outdated = topic
-            .partitions
-            .iter()
-            .filter(|(_, it)| {
-                is_outdated && it.replicas.contains(&id) && it.has_no_complete_replica()
-            })
-            .map(|(index, _)| format!("{index} set_aside_outdated {OUTDATED_DIRECTORY}"));
+        let substitutes = topic.partitions.iter().filter_map(|(&index, partition)| {
+            let key = (topic.id, index);
+            let is_waiting =
+                partition.replicas.contains(&id) && partition.has_no_complete_replica();
+            let pending = self
+                .substitutes
+                .pending(key)
+                .filter(|it| it.is_last_copy || is_waiting && it.is_old_duplicate());
+            let cause = pending
+                .or_else(|| self.substitutes.loss(key))
+                .map(|it| it.cause);
+            let (kind, text) = cause
+                .or((is_waiting && is_outdated).then_some(Cause::OlderCopy))?
+                .warning();
+            Some(format!("{index} {kind} {text}"))
+        });
         // An empty partition is worth a warning only if it may have moved between two backups.
         let was_restored = image.last_rollback() > LeaderEpoch(0);
         let moved = self
@@ -50,7 +54,7 @@ impl Replicas {
             .flat_map(|(_, it)| it.removed_replicas(topic.id))
             .filter(|index| self.partitions.get(topic.id, *index).is_none())
             .map(|index| format!("{index} set_aside_moved it was moved to another broker"));
-        BTreeSet::from_iter(empty.chain(outdated).chain(moved))
+        BTreeSet::from_iter(substitutes.chain(moved))
     }
 
     fn describe_stray(&self, topic: &Topic, stray: &Stray) -> Option<String> {

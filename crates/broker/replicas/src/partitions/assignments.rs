@@ -26,6 +26,7 @@ impl Replicas {
     /// Opens, updates and closes replicas according to a metadata delta.
     pub fn apply(&self, cx: &mut Context<'_>, image: &Image, delta: &Delta) {
         self.apply_configs(cx, image, delta);
+        self.substitutes.apply(self.shared.id, image, delta);
         for (id, removal) in &delta.removed_topics {
             self.host_deferred_replicas(cx, image, &removal.last_state);
             let cause = match removal.cause {
@@ -56,6 +57,7 @@ impl Replicas {
         self.remove_departure_markers(cx, image);
         self.schedule_removal_checks(cx);
         self.save_removals(cx);
+        self.save_substitutes(cx);
     }
 
     /// Deletes the logs of a topic that was deleted while this broker was down.
@@ -133,8 +135,10 @@ impl Replicas {
                 cx.effects.failed_directories.push(failure);
             }
         }
+        self.substitutes.update(self.shared.id, &hosted, after);
+        let substitute = self.substitutes.pending((topic_id, index));
         self.log_reports
-            .update(self.shared.id, &hosted, after, epoch_ahead);
+            .update(self.shared.id, &hosted, after, epoch_ahead, substitute);
         let (now, broker_id) = (cx.now.instant, self.shared.id);
         self.elr_ages
             .update(now, broker_id, (topic_id, index), change);
@@ -158,6 +162,7 @@ impl Replicas {
         self.offline_directories.remove_replica(topic, index);
         self.log_reports.remove((topic, index));
         self.elr_ages.remove((topic, index));
+        self.substitutes.set_pending((topic, index), None);
         let Some(hosted) = self.partitions.remove(topic, index) else {
             return;
         };

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use partition_log::LogDirectory;
 use types::{BrokerEpoch, Now};
 
-use super::origin::LogOrigin;
+use super::substitutes::Cause;
 use super::{HostedPartition, PartitionState};
 use crate::runtime::context::Context;
 use crate::runtime::sync::{MutexGuard, Ordering};
@@ -21,6 +21,7 @@ impl Replicas {
         self.tiering.is_stopped.store(true, Ordering::SeqCst);
         let (now, mut failed) = (cx.now, Vec::new());
         self.deferred_logs.clear();
+        self.write_substitutes();
         self.create_unwritten_logs();
         let remaining = self.close_logs_in_bulk(now, &mut failed);
         let results =
@@ -63,14 +64,9 @@ impl Replicas {
         let key = |it: &Arc<HostedPartition>| (it.topic_id, it.name.partition);
         let mut unwritten = self.partitions.all();
         unwritten.retain(|hosted| {
-            let is_unwritten = {
-                let state = hosted.lock();
-                !state.log.exists()
-                    && !matches!(
-                        state.origin,
-                        LogOrigin::Substitute | LogOrigin::SubstituteForLastCopy
-                    )
-            };
+            let cause = self.substitutes.latest(key(hosted)).map(|it| it.cause);
+            let is_unwritten =
+                !hosted.lock().log.exists() && cause != Some(Cause::MissingDirectory);
             // The next start can put a former log back only if the partition has no directory.
             let (topic, index) = key(hosted);
             is_unwritten

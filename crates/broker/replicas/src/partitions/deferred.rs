@@ -150,7 +150,9 @@ impl Replicas {
     pub fn defer_logs(&self, cx: &mut Context<'_>, delta: &Delta) {
         let guard = self.directories.lock();
         let directories = || guard.iter().flatten();
-        if directories().any(has_interrupted_move) {
+        // The age of a stale directory is known only until the broker has caught up.
+        let origins = self.origins(&guard);
+        if directories().any(|it| has_interrupted_move(it) || origins.is_stale(it)) {
             return;
         }
         let directories = Vec::from_iter(directories().filter(|it| has_known_log_sizes(it)));
@@ -214,6 +216,7 @@ impl Replicas {
         }
         self.deferred_logs.clear();
         self.forget_expected_ends();
+        self.save_substitutes(cx);
         if !keys.is_empty() {
             tracing::info!("all logs are open");
         }

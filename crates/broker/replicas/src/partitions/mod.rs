@@ -23,6 +23,7 @@ mod proposals;
 mod read;
 mod removal;
 mod share_read;
+pub(crate) mod substitutes;
 mod table;
 mod transactions;
 mod unassigned;

@@ -6,12 +6,12 @@
 use std::cell::LazyCell;
 use std::sync::Arc;
 
-use metadata::{Delta, DirectoryAge, Image, PartitionRegistration, Topic};
-use partition_log::{ExpectedLog, LogDirectory, LogError, PartitionLog, Recovery};
+use metadata::{Delta, Image, PartitionRegistration, Topic};
+use partition_log::{ExpectedLog, LogError, PartitionLog, Recovery};
 use replica_core::{Replica, ReplicaOffsets};
-use types::{BrokerId, Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
+use types::{Now, Offset, PartitionIndex, TopicId, TopicName, TopicPartition};
 
-use super::origin::{LogOrigin, is_declared_restored};
+use super::origin::{LogOrigin, Origins, is_declared_restored};
 use super::transactions::log_open_transactions;
 use super::{HostedPartition, PartitionSettings};
 use crate::Replicas;
@@ -131,11 +131,6 @@ impl Replicas {
         replicas.collect()
     }
 
-    fn local_broker(&self) -> (BrokerId, DirectoryAge) {
-        let id = self.shared.id;
-        (id, self.shared.image.load().directory_age(id))
-    }
-
     fn had_log(&self, name: &TopicPartition) -> bool {
         let directories = self.directories.lock();
         directories.iter().flatten().any(|it| it.had_log(name))
@@ -144,13 +139,7 @@ impl Replicas {
     /// Opens a replica's log and adds the partition to the table.
     pub(super) fn host_replica(&self, now: Now, new: &NewReplica<'_>) -> Result<(), HostingError> {
         let location = self.locate(now, new)?;
-        let opened = open_log(
-            &self.directories.lock(),
-            self.local_broker(),
-            now,
-            new,
-            location,
-        );
+        let opened = open_log(&self.origins(&self.directories.lock()), now, new, location);
         self.add_to_table(now, new, location, opened)
     }
 
@@ -172,11 +161,10 @@ impl Replicas {
                 Err(error) => fail(new, error),
             }
         }
-        let local = self.local_broker();
         let guard = self.directories.lock();
-        let directories = guard.as_slice();
+        let origins = self.origins(&guard);
         let opened = self.map_logs_in_parallel(&located, |&(new, location)| {
-            let opened = open_log(directories, local, now, new, location);
+            let opened = open_log(&origins, now, new, location);
             self.directories.note_progress();
             opened
         });
@@ -243,13 +231,15 @@ impl Replicas {
 
 /// Opens and recovers a log, and loads its producer state.
 fn open_log(
-    directories: &[Option<LogDirectory>],
-    (local, age): (BrokerId, DirectoryAge),
+    origins: &Origins<'_>,
     now: Now,
     new: &NewReplica<'_>,
     location: Location,
 ) -> Result<OpenedLog, LogError> {
     let (name, partition) = (&new.name, new.registration);
+    let Origins {
+        local, directories, ..
+    } = *origins;
     let Some(Some(directory)) = directories.get(location.directory) else {
         let reason = format!("the log directory of {name} is closed");
         return Err(LogError::Inconsistent(reason));
@@ -281,6 +271,8 @@ fn open_log(
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
+    let is_outdated =
+        origins.is_outdated(directory, (new.topic_id, name), partition.directory(local));
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
         log.record_lost_files()?;
@@ -310,14 +302,7 @@ fn open_log(
     producers.on_high_watermark(high_watermark);
     log_open_transactions(name, producers);
     Ok(OpenedLog {
-        origin: LogOrigin::of(
-            &log,
-            &recovery,
-            directory,
-            directories,
-            (local, age),
-            partition,
-        ),
+        origin: origins.record(directory, new, (&log, &recovery), is_outdated),
         log: Box::new(log),
         high_watermark,
         may_lack_records,

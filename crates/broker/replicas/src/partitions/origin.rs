@@ -1,117 +1,203 @@
 //! What the state of a log directory at startup says about the logs in it.
 
-use metadata::{DirectoryAge, HistoryStamp, Image, PartitionRegistration, StampCheck};
+use std::collections::BTreeSet;
+
+use metadata::{
+    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
+};
 use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
-use types::{BrokerId, DirectoryId, LeaderEpoch, Timestamp};
+use types::{BrokerId, DirectoryId, LeaderEpoch, Timestamp, TopicId, TopicPartition};
 
 use super::PartitionState;
-
-const LAST_COPY_MISSING: &str = "it was the last complete replica, and its former log directory is \
-    missing. If that volume still exists, stop the broker and mount it";
-
-pub(crate) const OUTDATED_DIRECTORY: &str = "the broker has started with an older copy of its log \
-    directory, or with one that was made without a clean shutdown";
-
-const IN_NO_BACKUP: &str = "it started empty after the restore, because no backup had its log";
+use super::opening::NewReplica;
+use super::substitutes::{Cause, Substitute, Substitutes};
+use crate::Replicas;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum LogOrigin {
-    /// An empty or former log stands in for one in a directory that the broker no longer has. That
-    /// volume may just not be mounted.
-    Substitute,
-    /// The log began as a substitute for the last complete replica.
-    SubstituteForLastCopy,
+    /// See [`Cause::MissingDirectory`]. The log has not been compared with a leader's yet.
+    MissingDirectory,
     /// The log is empty, and has replaced that of another topic with its name.
     Recreated,
-    /// The directory was restored from a backup without this log.
-    NotRestored,
-    /// Such a log has won the election after the restore.
-    InNoBackup,
-    /// The log is an older copy of the last complete replica.
-    OutdatedLastCopy,
     Other,
 }
 
-impl LogOrigin {
-    pub(super) fn of(
-        log: &PartitionLog,
-        recovery: &Recovery,
-        directory: &LogDirectory,
-        directories: &[Option<LogDirectory>],
-        (local, age): (BrokerId, DirectoryAge),
-        partition: &PartitionRegistration,
-    ) -> Self {
-        let is_absent = |id: DirectoryId| {
-            !id.is_reserved() && directories.iter().flatten().all(|it| it.id() != id)
+/// Judges a broker's logs by the state of its directories.
+pub(crate) struct Origins<'a> {
+    pub(super) local: BrokerId,
+    pub(super) directories: &'a [Option<LogDirectory>],
+    age: DirectoryAge,
+    substitutes: &'a Substitutes,
+}
+
+impl Origins<'_> {
+    fn is_absent(&self, id: DirectoryId) -> bool {
+        !id.is_reserved() && self.directories.iter().flatten().all(|it| it.id() != id)
+    }
+
+    fn has_missed_run(&self, directory: &LogDirectory) -> bool {
+        directory.has_missed_run(self.directories.iter().flatten())
+    }
+
+    fn is_older_copy(&self, directory: &LogDirectory) -> bool {
+        self.age
+            .newer_epoch()
+            .is_some_and(|it| directory.may_predate(it))
+    }
+
+    /// Returns whether the broker may have run without a directory since it last used it.
+    pub(super) fn is_stale(&self, directory: &LogDirectory) -> bool {
+        self.is_older_copy(directory) || self.has_missed_run(directory)
+    }
+
+    /// Returns whether a newer copy of the unopened log in `holder` may exist.
+    pub(crate) fn is_outdated(
+        &self,
+        holder: &LogDirectory,
+        (topic, name): (TopicId, &TopicPartition),
+        assigned: Option<DirectoryId>,
+    ) -> bool {
+        let is_awaited = || {
+            self.substitutes
+                .pending((topic, name.partition))
+                .is_some_and(|it| it.original == Some(holder.id()))
         };
-        let is_new = partition.has_leader() && !log.exists();
-        let assigned = partition.directory(local);
-        let is_outdated = age.newer_epoch().is_some()
-            || assigned.is_some_and(is_absent)
-                && directory.has_missed_run(directories.iter().flatten());
-        if assigned.is_some_and(is_absent) && (!log.exists() || recovery.reinstated.is_some()) {
-            Self::Substitute
-        } else if recovery.had_other_topic && log.size_bytes() == 0 {
-            Self::Recreated
-        } else if is_declared_restored(directory) && !log.exists() {
-            Self::NotRestored
-        } else if is_outdated && !is_new && is_last_copy(local, partition) {
-            Self::OutdatedLastCopy
+        let is_old_duplicate = assigned
+            .is_some_and(|it| it != INCOMPLETE_DIRECTORY && self.is_absent(it))
+            && self.has_missed_run(holder)
+            && !is_awaited();
+        (is_old_duplicate || self.is_older_copy(holder))
+            && !assigned.is_some_and(|it| holder.has_log_from(name, topic, it))
+    }
+
+    /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
+    pub(super) fn record(
+        &self,
+        holder: &LogDirectory,
+        new: &NewReplica<'_>,
+        (log, recovery): (&PartitionLog, &Recovery),
+        is_outdated: bool,
+    ) -> LogOrigin {
+        let partition = new.registration;
+        let original = partition
+            .directory(self.local)
+            .filter(|it| self.is_absent(*it));
+        let is_recreated = recovery.had_other_topic && log.size_bytes() == 0;
+        let cause = if original.is_some() && (!log.exists() || recovery.reinstated.is_some()) {
+            Some(Cause::MissingDirectory)
+        } else if partition.has_leader() && !log.exists() {
+            // The replica is new, or can copy its leader's log.
+            None
+        } else if is_declared_restored(holder) {
+            (!log.exists() && !is_recreated).then_some(Cause::NotRestored)
+        } else if is_outdated {
+            Some(Cause::OlderCopy)
         } else {
-            Self::Other
+            let missing = recovery.missing_offsets.as_ref();
+            missing
+                .filter(|it| it.end > log.log_end_offset())
+                .map(|_| Cause::MissingEnd)
+        };
+        let found = cause.map(|cause| Substitute {
+            cause,
+            original,
+            end: holder.end_position(&new.name),
+            is_last_copy: false,
+        });
+        self.replace_substitute(holder, new, found);
+        match cause {
+            Some(Cause::MissingDirectory) => LogOrigin::MissingDirectory,
+            _ if is_recreated => LogOrigin::Recreated,
+            _ => LogOrigin::Other,
+        }
+    }
+
+    /// Combines what this start has `found` with the entries of earlier runs that still apply.
+    fn replace_substitute(
+        &self,
+        holder: &LogDirectory,
+        new: &NewReplica<'_>,
+        found: Option<Substitute>,
+    ) {
+        let key = (new.topic_id, new.name.partition);
+        let has_returned = |it: &Substitute| it.original.is_some_and(|id| !self.is_absent(id));
+        // Such an original is in use again, or is reported as a stray.
+        self.substitutes.remove_losses(key, has_returned);
+        let earlier = self.substitutes.pending(key).filter(|it| !has_returned(it));
+        let is_same_log = |it: &Substitute| {
+            it.end == holder.end_position(&new.name)
+                && (it.original.is_some() || !self.has_missed_run(holder))
+        };
+        let pending = match found {
+            Some(found) => Some(Substitute {
+                original: earlier.and_then(|it| it.original).or(found.original),
+                ..found
+            }),
+            None => earlier.filter(|it| is_same_log(it) && !is_declared_restored(holder)),
+        };
+        self.substitutes.set_pending(key, pending);
+    }
+}
+
+impl Replicas {
+    pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
+        let local = self.shared.id;
+        Origins {
+            local,
+            directories,
+            age: self.shared.image.load().directory_age(local),
+            substitutes: &self.substitutes,
+        }
+    }
+
+    /// Drops the checkpoint entries that a directory has kept from an earlier use, for the logs
+    /// that an operator has since moved to it. Call this once, before any log is opened.
+    pub fn forget_stale_checkpoints(&self, image: &Image) {
+        let directories = self.directories.lock();
+        let origins = self.origins(&directories);
+        // Replaced checkpoints were copied together with the logs.
+        let is_affected =
+            |it: &&LogDirectory| origins.is_stale(it) && !it.restart().has_replaced_files();
+        for directory in directories.iter().flatten().filter(is_affected) {
+            let moved =
+                BTreeSet::from_iter(directory.listed_directories().iter().filter_map(|it| {
+                    let name = &it.partition;
+                    let topic = image.topic(name.topic.as_str())?;
+                    let assigned = topic.partition(name.partition)?.directory(origins.local)?;
+                    directory
+                        .has_log_from(name, topic.id, assigned)
+                        .then_some(name)
+                }));
+            if !moved.is_empty()
+                && let Err(error) = directory.forget_logs(&moved)
+            {
+                tracing::warn!(%error, "cannot remove the old checkpoint entries of moved logs");
+            }
         }
     }
 }
 
 impl PartitionState {
-    /// Marks a substitute as lost if there is no leader to copy from. Marking all of them when they
-    /// are opened would cost several flushes per partition after every replacement of a disk.
-    pub(crate) fn check_substitute(
+    /// Marks a log whose directory is missing as lost if there is no leader to copy from. Marking
+    /// all of them would cost several flushes per partition after every replacement of a disk.
+    pub(crate) fn check_missing_directory(
         &mut self,
         local: BrokerId,
         partition: &PartitionRegistration,
     ) -> Result<(), LogError> {
-        if self.origin != LogOrigin::Substitute {
+        if self.origin != LogOrigin::MissingDirectory {
             return Ok(());
         }
-        let is_sole = partition.replicas == [local];
-        if self.checked_leader.is_some() || self.replica.leader().is_some() {
+        if self.checked_leader.is_some()
+            || self.replica.leader().is_some()
+            || partition.replicas == [local]
+        {
             self.origin = LogOrigin::Other;
-            return Ok(());
-        }
-        if !partition.has_leader() && !is_sole {
+        } else if !partition.has_leader() {
             self.origin = LogOrigin::Other;
             self.log.record_lost_files()?;
         }
-        if is_last_copy(local, partition) {
-            self.origin = LogOrigin::SubstituteForLastCopy;
-            tracing::error!(partition = %self.log.partition(),
-                "a replica starts empty: {LAST_COPY_MISSING}");
-        }
         Ok(())
-    }
-
-    /// Records whether a log that its backup lacks has won the election after the restore.
-    pub(crate) fn check_backup(&mut self, local: BrokerId, partition: &PartitionRegistration) {
-        if self.origin != LogOrigin::NotRestored || !partition.has_leader() {
-            return;
-        }
-        self.origin = LogOrigin::Other;
-        let is_new = partition.partition_epoch.0 == 0;
-        if partition.leader == local && !is_new {
-            self.origin = LogOrigin::InNoBackup;
-        }
-    }
-
-    /// Returns the kind and the text of a warning if the partition has started without records
-    /// that may exist elsewhere.
-    pub(crate) fn origin_warning(&self) -> Option<(&'static str, &'static str)> {
-        match self.origin {
-            LogOrigin::SubstituteForLastCopy => Some(("set_aside_volume", LAST_COPY_MISSING)),
-            LogOrigin::InNoBackup => Some(("set_aside_backup", IN_NO_BACKUP)),
-            LogOrigin::OutdatedLastCopy => Some(("set_aside_outdated", OUTDATED_DIRECTORY)),
-            _ => None,
-        }
     }
 
     /// Returns whether a log that is being compared may lack flushed records, for which the
@@ -119,12 +205,6 @@ impl PartitionState {
     pub(crate) fn may_lack_flushed_records(&self) -> bool {
         self.log.was_removed() || self.log.has_lost_files() && self.origin != LogOrigin::Recreated
     }
-}
-
-/// Returns whether no other replica than that of `local` was known to be complete.
-fn is_last_copy(local: BrokerId, partition: &PartitionRegistration) -> bool {
-    partition.replicas == [local]
-        || partition.has_no_complete_replica() && partition.last_leader() == Some(local)
 }
 
 fn initial_stamp(directory: &LogDirectory) -> Option<HistoryStamp> {

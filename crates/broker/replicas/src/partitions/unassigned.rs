@@ -73,7 +73,7 @@ impl Replicas {
                 .topic(name.topic.as_str())
                 .is_none_or(|it| directory.has_other_topic(name, it.id).unwrap_or(false))
         };
-        let unknown = Vec::from_iter(directory.unrecovered_logs().filter(is_unknown));
+        let unknown = Vec::from_iter(directory.unopened_logs().filter(is_unknown));
         self.map_logs_in_parallel(&unknown, |name| {
             if let Err(error) = directory.postpone_recovery(name) {
                 tracing::warn!(partition = %name, %error,

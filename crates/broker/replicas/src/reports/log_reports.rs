@@ -12,6 +12,7 @@ use types::{BrokerId, LeaderEpoch, Offset, PartitionIndex, TopicId};
 
 use crate::locked;
 use crate::partitions::HostedPartition;
+use crate::partitions::substitutes::Substitute;
 use crate::runtime::sync::Mutex;
 
 /// Maximum number of reports in one heartbeat, at 37 bytes each.
@@ -45,6 +46,7 @@ impl LogReports {
         hosted: &HostedPartition,
         partition: &PartitionRegistration,
         epoch_ahead: Option<LeaderEpoch>,
+        substitute: Option<Substitute>,
     ) {
         let key = (hosted.topic_id, hosted.name.partition);
         if epoch_ahead.is_none() && !partition.needs_log_report(local) {
@@ -80,6 +82,7 @@ impl LogReports {
             last_epoch,
             end_offset: end_offset.0,
             has_lost_files,
+            is_old_duplicate: substitute.is_some_and(Substitute::is_old_duplicate),
         };
         let mut state = locked(&self.state);
         state.reports.insert(key, report);

@@ -8,15 +8,16 @@
 //! exist, so a partition that has only outdated replicas waits for them.
 
 use metadata::{
-    BrokerRegistration, DirectoryAge, Image, PartitionRegistration, Record, StampCheck,
-    restore_time_record,
+    BrokerRegistration, DirectoryAge, DirectoryHistory, Image, PartitionRegistration, Record,
+    StampCheck,
 };
 use types::{BrokerEpoch, BrokerId, Timestamp};
 
+use super::heartbeat::Heartbeat;
 use super::register::BrokerRegistrationRequest;
 
 /// Returns the records that store what a registration shows about the broker's files.
-pub(super) fn update_records(
+pub(super) fn registration_records(
     image: &Image,
     request: &BrokerRegistrationRequest,
     stamp: StampCheck,
@@ -29,99 +30,114 @@ pub(super) fn update_records(
         return Vec::new();
     }
     let previous = request
-        .previous_broker_epoch
+        .previous_epoch(image)
         .unwrap_or(BrokerEpoch::UNRECORDED);
     let is_mismatch =
         predecessor.is_some_and(|it| ![it.epoch, BrokerEpoch::UNRECORDED].contains(&previous));
-    let before = image.directory_age(id);
-    let awaited = predecessor.and_then(|it| awaited_epoch(image, request, it, before));
     let has_replaced_files = is_mismatch && previous != BrokerEpoch::NONE;
-    let stays_restored = !before.is_current() && is_awaited_leader(image, id);
-    let age = match awaited {
-        Some(epoch) if !is_rolled_back && !image.has_unaccepted_rollback() => {
-            DirectoryAge::Outdated(epoch)
+    let own = image.directory_history_record(id, |history| {
+        let stays_restored = !history.age.is_current() && is_awaited_leader(image, id);
+        history.age = match predecessor.and_then(|it| awaited_epoch(image, request, it, history)) {
+            Some(epoch) if !is_rolled_back && !image.has_unaccepted_rollback() => {
+                DirectoryAge::Outdated(epoch)
+            }
+            None if !(is_rolled_back || has_replaced_files || stays_restored) => {
+                DirectoryAge::Current
+            }
+            _ => DirectoryAge::Restored,
+        };
+        if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
+            history.run = predecessor.map_or(history.run, |it| history.last_run(it));
+            history.reporter = request.incarnation_id;
         }
-        None if !(is_rolled_back || has_replaced_files || stays_restored) => DirectoryAge::Current,
-        _ => DirectoryAge::Restored,
-    };
-    let mut records = Vec::from_iter(image.directory_age_record(id, age));
-    if !request.directory_epochs.is_empty() {
-        records.extend(image.expected_run_records(id, request.incarnation_id));
-    }
-    if is_mismatch || is_rolled_back {
-        // A snapshot that is restored after a reboot looks like a machine crash.
-        records.push(restore_time_record(id, now));
-    }
+        if is_mismatch || is_rolled_back {
+            // A snapshot that is restored after a reboot looks like a machine crash.
+            history.restored_at = now;
+        }
+    });
+    let mut records = Vec::from_iter(own);
     if stamp == StampCheck::NewRollback {
-        let others = image.brokers().keys().filter(|it| **it != id);
-        records.extend(
-            others.filter_map(|it| image.directory_age_record(*it, DirectoryAge::Restored)),
-        );
+        for &other in image.brokers().keys().filter(|it| **it != id) {
+            records.extend(
+                image.directory_history_record(other, |it| it.age = DirectoryAge::Restored),
+            );
+        }
     }
     records
 }
 
-/// Returns the record that ends a broker's outdated state, once it is in all its ISRs.
-pub(super) fn caught_up_record(image: &Image, broker: BrokerId) -> Option<Record> {
-    let DirectoryAge::Outdated(epoch) = image.directory_age(broker) else {
-        return None;
+/// Returns the record that stores a broker's run, and ends its outdated state once it is in all its
+/// ISRs.
+pub(super) fn heartbeat_record(
+    image: &Image,
+    broker: &BrokerRegistration,
+    heartbeat: &Heartbeat,
+) -> Option<Record> {
+    let is_in_sync = || {
+        let mut hosted = partitions(image).filter(|it| it.replicas.contains(&broker.id));
+        hosted.all(|it| it.has_leader() && it.in_sync.contains(&broker.id))
     };
-    let mut hosted = partitions(image).filter(|it| it.replicas.contains(&broker));
-    let is_in_sync = hosted.all(|it| it.has_leader() && it.in_sync.contains(&broker));
-    is_in_sync.then(|| image.directory_age_record(broker, DirectoryAge::CaughtUp(epoch)))?
+    image.directory_history_record(broker.id, |history| {
+        if history.age.is_outdated() && image.is_active(broker.id) && is_in_sync() {
+            history.age = DirectoryAge::Current;
+        }
+        if heartbeat.has_stored_run {
+            history.run = broker.epoch;
+            // The shutdown of newer directories is still needed to tell them from their snapshots.
+            if heartbeat.wants_shutdown && !history.age.is_outdated() {
+                history.shutdown = broker.epoch;
+            }
+        }
+    })
 }
 
 /// Returns the epoch of directories that are newer than those of `request`, if any may exist.
-/// `age` is that of the predecessor's directories.
 fn awaited_epoch(
     image: &Image,
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
-    age: DirectoryAge,
+    history: &DirectoryHistory,
 ) -> Option<BrokerEpoch> {
-    let (id, before) = (request.id, age.newer_epoch());
-    // A directory that the predecessor lacked may just have been offline, so its epoch counts only
-    // if the broker has none of the predecessor's directories.
     let has_other_disks = !request
         .log_dirs
         .iter()
         .any(|it| predecessor.log_dirs.contains(it));
-    let epochs = request
-        .log_dirs
-        .iter()
-        .zip(&request.directory_epochs)
-        .filter(|(directory, _)| has_other_disks || predecessor.log_dirs.contains(directory));
-    let epochs = epochs
-        .map(|it| *it.1)
+    // A directory that the predecessor lacked may just have been offline.
+    let stored = request.stored_runs.iter().flat_map(|it| &it.epochs);
+    let epochs = stored
+        .zip(&request.log_dirs)
+        .filter(|(_, id)| has_other_disks || predecessor.log_dirs.contains(id))
+        .map(|(epoch, _)| *epoch)
         .filter(|it| *it > BrokerEpoch::UNRECORDED);
     let (oldest, newest) = (epochs.clone().min(), epochs.max());
     // The broker may have kept running after such a copy was made.
-    let is_live_copy = request.previous_broker_epoch == Some(BrokerEpoch::COPIED);
-    let replicated =
-        || partitions(image).filter(|it| it.replicas.len() > 1 && it.replicas.contains(&id));
-    // Directories that have caught up with other replicas are the newer ones from then on.
-    let is_awaiting = before.is_some() && (age.is_outdated() || replicated().next().is_none());
-    if is_awaiting && oldest == before && !is_live_copy {
+    let is_live_copy = request.previous_epoch(image) == Some(BrokerEpoch::COPIED);
+    let awaited = history.age.newer_epoch();
+    if awaited.is_some() && oldest == awaited && !is_live_copy {
         return None;
     }
-    // The predecessor's directories cannot be better if they were never known to be complete.
-    let never_caught_up = || {
-        let is_complete = |it: &PartitionRegistration| {
-            it.in_sync.contains(&id) || it.eligible_leaders.contains(&id)
-        };
-        is_awaited_leader(image, id)
-            || !replicated().any(is_complete) && replicated().any(|it| !it.has_leader())
+    if (awaited.is_some() || has_other_disks) && has_never_caught_up(image, request.id) {
+        // The predecessor's directories are no better than these.
+        return awaited;
+    }
+    let last_run = history.last_run(predecessor);
+    let is_older = match last_run == predecessor.epoch {
+        true => oldest.is_some_and(|it| it != predecessor.epoch),
+        // The predecessor may have stored its epoch in only some directories, or in none.
+        false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
     };
-    let last_run = image.last_run_epoch(predecessor);
-    let is_older = is_live_copy
-        || match last_run == predecessor.epoch {
-            true => oldest.is_some_and(|it| it != predecessor.epoch),
-            // The predecessor may have stored its epoch in only some directories, or in none.
-            false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
-        };
-    before
-        .filter(|_| age.is_outdated() && never_caught_up())
-        .or_else(|| (is_older && !(has_other_disks && never_caught_up())).then_some(last_run))
+    (is_live_copy || is_older).then_some(last_run)
+}
+
+/// Returns whether a broker's logs are not known to have been complete in its latest run.
+fn has_never_caught_up(image: &Image, broker: BrokerId) -> bool {
+    let replicated =
+        || partitions(image).filter(|it| it.replicas.len() > 1 && it.replicas.contains(&broker));
+    let is_complete = |it: &PartitionRegistration| {
+        it.in_sync.contains(&broker) || it.eligible_leaders.contains(&broker)
+    };
+    is_awaited_leader(image, broker)
+        || !replicated().any(is_complete) && replicated().any(|it| !it.has_leader())
 }
 
 /// Returns whether a broker was the last leader of a partition that has no complete replica.

@@ -7,7 +7,7 @@ use metadata::{BrokerRegistration, Record};
 use types::{BrokerEpoch, BrokerId, DirectoryId, Offset};
 
 use super::directories::append_directory_failure_records;
-use super::directory_age::caught_up_record;
+use super::directory_age::heartbeat_record;
 use super::fence::{UNFENCE, append_fence_records};
 use super::{StaleBrokerEpoch, check_broker_epoch};
 use crate::decision::Decision;
@@ -29,7 +29,7 @@ pub struct Heartbeat {
     pub wants_fence: bool,
     pub wants_shutdown: bool,
     /// Whether all log directories have stored `broker_epoch` and `wants_shutdown`.
-    pub has_run_marker: bool,
+    pub has_stored_run: bool,
     /// The broker's failed log directories.
     pub offline_log_dirs: Vec<DirectoryId>,
     /// Log directories that accept no new replicas, or `None` if the request version lacks the
@@ -132,16 +132,7 @@ pub fn decide_heartbeat(
         }
         _ => {}
     }
-    if before == BrokerState::Unfenced {
-        records.extend(caught_up_record(cluster.image, broker.id));
-    }
-    if heartbeat.has_run_marker {
-        records.extend(cluster.image.run_records(
-            broker.id,
-            broker.epoch,
-            heartbeat.wants_shutdown,
-        ));
-    }
+    records.extend(heartbeat_record(cluster.image, broker, heartbeat));
     if let Some(cordoned) = &heartbeat.cordoned_log_dirs
         && broker.cordoned_log_dirs.as_ref() != Some(cordoned)
     {

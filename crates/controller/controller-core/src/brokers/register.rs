@@ -27,15 +27,35 @@ pub struct BrokerRegistrationRequest {
     pub features: BTreeMap<Arc<str>, FeatureRange>,
     /// The broker's online log directories.
     pub log_dirs: Vec<DirectoryId>,
-    /// The broker epoch of the last run in each of `log_dirs`, or a placeholder. Empty for Kafka,
-    /// and for a process that has already used them.
-    pub directory_epochs: Vec<BrokerEpoch>,
+    /// `None` for Kafka, and for a process that has already used its log directories.
+    pub stored_runs: Option<StoredRuns>,
     /// The broker's previous epoch if no data was lost, that is, after a clean shutdown or a
     /// process crash without a reboot (KIP-966). Otherwise a placeholder. `None` if the request
     /// version lacks the field.
     pub previous_broker_epoch: Option<BrokerEpoch>,
     /// The latest metadata that the broker has applied, or `None` if that is unknown.
     pub stamp: Option<HistoryStamp>,
+}
+
+/// What a broker's log directories show of the runs that have last used them.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct StoredRuns {
+    /// The broker epoch in each directory, or a placeholder.
+    pub epochs: Vec<BrokerEpoch>,
+    /// The latest of those runs that has ended before a shutdown began.
+    pub crashed_epoch: Option<BrokerEpoch>,
+}
+
+impl BrokerRegistrationRequest {
+    /// Returns the broker's previous epoch. Log directories that show a crash in a run that has
+    /// ended with a shutdown are a copy.
+    pub(super) fn previous_epoch(&self, image: &Image) -> Option<BrokerEpoch> {
+        let crashed = self.stored_runs.as_ref().and_then(|it| it.crashed_epoch);
+        match crashed == Some(image.directory_history(self.id).shutdown) {
+            true => Some(BrokerEpoch::COPIED),
+            false => self.previous_broker_epoch,
+        }
+    }
 }
 
 /// The status of the process that is currently registered under a broker ID.
@@ -149,7 +169,7 @@ pub fn decide_register_broker(
         return Err(RegistrationError::UnconfirmedBrokers);
     }
     let registration = build_registration(request, same_incarnation, context);
-    let mut records = directory_age::update_records(image, request, check, context.now);
+    let mut records = directory_age::registration_records(image, request, check, context.now);
     let mut lost_data = is_rolled_back;
     if is_rolled_back {
         append_rollback_records(cluster, request.id, rollback, &mut records);
@@ -163,7 +183,7 @@ pub fn decide_register_broker(
     } else if is_new_incarnation {
         let before = existing.map(|existing| existing.epoch);
         let epoch_mismatch = request
-            .previous_broker_epoch
+            .previous_epoch(image)
             .is_some_and(|previous| Some(previous) != before);
         let may_have_lost_data = existing.is_none() || epoch_mismatch;
         lost_data = may_have_lost_data && existing.is_some();
@@ -223,15 +243,14 @@ fn check_request(
             given: request.cluster_id.clone(),
         });
     }
-    if let Some(existing) = cluster.image.broker(request.id)
+    let image = cluster.image;
+    if let Some(existing) = image.broker(request.id)
         && existing.incarnation_id != request.incarnation_id
-        && !may_replace(existing, request, registered)
+        && !may_replace(existing, request.previous_epoch(image), registered)
     {
         return Err(RegistrationError::DuplicateBrokerRegistration(request.id));
     }
-    if !request.directory_epochs.is_empty()
-        && cluster.image.has_run_as(request.id, request.incarnation_id)
-    {
+    if request.stored_runs.is_some() && image.has_run_as(request.id, request.incarnation_id) {
         return Err(RegistrationError::ObsoleteIncarnation);
     }
     check_directories(cluster, request)?;
@@ -258,12 +277,12 @@ fn leaves_isr_to(others: &[BrokerId], broker: BrokerId, image: &Image) -> bool {
 /// sending the broker epoch stored in them.
 fn may_replace(
     existing: &BrokerRegistration,
-    request: &BrokerRegistrationRequest,
+    previous_epoch: Option<BrokerEpoch>,
     registered: RegisteredProcess,
 ) -> bool {
     match registered {
         RegisteredProcess::PossiblyRunning => false,
-        RegisteredProcess::Exited => request.previous_broker_epoch == Some(existing.epoch),
+        RegisteredProcess::Exited => previous_epoch == Some(existing.epoch),
         RegisteredProcess::WithoutSession => true,
     }
 }

@@ -16,13 +16,15 @@ pub struct LogReport {
     pub end_offset: Offset,
     /// Whether files of the log were lost, or may have been replaced by a backup.
     pub has_lost_files: bool,
+    /// Whether the broker had a newer copy of the log in a directory that is now missing.
+    pub is_old_duplicate: bool,
 }
 
 impl LogReport {
     /// Returns whether the log may have lost flushed records. A log that was never written cannot
     /// be told from one on a new disk.
     pub(super) fn may_be_lost(self) -> bool {
-        self.has_lost_files || self.end_offset <= Offset::ZERO
+        self.has_lost_files || self.is_old_duplicate || self.end_offset <= Offset::ZERO
     }
 }
 

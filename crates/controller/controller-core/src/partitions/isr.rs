@@ -259,12 +259,10 @@ fn check_members(
     let ineligible: Vec<_> = members
         .iter()
         .filter_map(|&(member, epoch)| {
-            // The report of its real directory would remove it again.
-            let is_incomplete = !partition.in_sync.contains(&member)
-                && partition.directory(member) == Some(metadata::INCOMPLETE_DIRECTORY);
-            let reason = ineligibility_reason(cluster, member, epoch)
-                .or(is_incomplete.then_some("incomplete"));
-            Some((member, reason?))
+            Some((
+                member,
+                ineligibility_reason(cluster, partition, member, epoch)?,
+            ))
         })
         .collect();
     if ineligible.is_empty() {
@@ -276,9 +274,13 @@ fn check_members(
 
 fn ineligibility_reason(
     cluster: Cluster<'_>,
+    partition: &PartitionRegistration,
     member: BrokerId,
     epoch: BrokerEpoch,
 ) -> Option<&'static str> {
+    // Such a replica would leave the ISR again as soon as it reports its real directory.
+    let is_incomplete = !partition.in_sync.contains(&member)
+        && partition.directory(member) == Some(metadata::INCOMPLETE_DIRECTORY);
     match cluster.image.broker(member) {
         None => Some("not registered"),
         Some(broker) if broker.in_controlled_shutdown => Some("shutting down"),
@@ -286,6 +288,6 @@ fn ineligibility_reason(
         Some(broker) if epoch != BrokerEpoch::NONE && epoch != broker.epoch => {
             Some("seen under another broker epoch")
         }
-        Some(_) => None,
+        Some(_) => is_incomplete.then_some("incomplete"),
     }
 }

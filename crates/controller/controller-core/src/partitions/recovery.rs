@@ -279,15 +279,16 @@ impl Comparison<'_> {
     /// assign.
     fn are_all_logs_lost(&self) -> bool {
         let (replicas, image) = (&self.partition.replicas, self.cluster.image);
-        let last_leader_age = self
-            .partition
-            .last_leader()
-            .map(|id| image.directory_age(id));
-        let is_outdated = |id| match image.directory_age(id) {
-            DirectoryAge::Current | DirectoryAge::CaughtUp(_) => false,
-            // A broker that has its newer directories again may have been out of sync.
-            DirectoryAge::Restored => last_leader_age.is_some_and(DirectoryAge::is_outdated),
-            DirectoryAge::Outdated(_) => true,
+        let has_older_copy = |id| {
+            image.directory_age(id).is_outdated()
+                || !image.has_unaccepted_rollback()
+                    && self.report(id).is_some_and(|it| it.is_old_duplicate)
+        };
+        // A broker that has its newer directories again may have been out of sync.
+        let is_outdated = |id| {
+            has_older_copy(id)
+                || image.directory_age(id) == DirectoryAge::Restored
+                    && self.partition.last_leader().is_some_and(has_older_copy)
         };
         replicas.iter().all(|id| {
             let is_new = self.partition.adding_replicas.contains(id);

@@ -140,11 +140,17 @@ fn replacing_cluster_settings_accepts_no_rollback() {
 
 #[test]
 fn older_copy_is_detected_at_upgrade() {
+    let stored_run = |epoch| {
+        Some(controller_core::StoredRuns {
+            epochs: vec![epoch],
+            crashed_epoch: None,
+        })
+    };
     for is_older in [false, true] {
         let mut simulation = cluster();
         // An earlier upgrade was reverted.
         let mut request = simulation.request(3);
-        request.directory_epochs = vec![simulation.epoch(3)];
+        request.stored_runs = stored_run(simulation.epoch(3));
         simulation.register(&request);
         simulation.restart_cleanly(3);
         let earlier = simulation.epoch(3);
@@ -157,7 +163,7 @@ fn older_copy_is_detected_at_upgrade() {
         // The first process dies before it has stored its epoch.
         for _ in 0..2 {
             let mut request = simulation.request(3);
-            request.directory_epochs = vec![epoch];
+            request.stored_runs = stored_run(epoch);
             simulation.register(&request);
             assert_eq!(
                 simulation.image.directory_age(request.id).is_outdated(),

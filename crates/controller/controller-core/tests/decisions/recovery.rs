@@ -54,6 +54,7 @@ impl Fixture {
             last_epoch: LeaderEpoch(last_epoch),
             end_offset: Offset(end_offset),
             has_lost_files: false,
+            is_old_duplicate: false,
         }
     }
 

@@ -7,7 +7,7 @@ use authorizer_core::Operation;
 use controller_core::{
     BrokerRegistrationRequest as Registration, BrokerState,
     ControllerRegistrationRequest as OwnRegistration, DirectoryAssignment, Heartbeat, Liveness,
-    RegisteredProcess, RegistrationContext, decide_allocate_producer_ids,
+    RegisteredProcess, RegistrationContext, StoredRuns, decide_allocate_producer_ids,
     decide_assign_replicas_to_directories, decide_heartbeat, decide_register_broker,
     decide_register_controller, decide_unregister_broker, decide_unregister_controller,
 };
@@ -87,13 +87,9 @@ impl Decide for BrokerRegistrationRequest {
                 })
                 .collect(),
             log_dirs: self.log_dirs.clone(),
-            previous_broker_epoch: (version >= 3).then_some(previous_epoch(self, context.image)),
-            directory_epochs: self
-                .directory_epochs
-                .iter()
-                .copied()
-                .map(BrokerEpoch)
-                .collect(),
+            previous_broker_epoch: (version >= 3)
+                .then_some(BrokerEpoch(self.previous_broker_epoch)),
+            stored_runs: stored_runs(self),
             stamp: HistoryStamp::parse(&self.history_stamp),
         };
         let mut unconfirmed = context.sessions.unconfirmed_brokers(context.image);
@@ -188,16 +184,13 @@ fn build_registration_context<'a>(
     }
 }
 
-/// Returns the broker's previous epoch. Log directories that show a crash in a run that has ended
-/// with a shutdown are a copy.
-fn previous_epoch(request: &BrokerRegistrationRequest, image: &metadata::Image) -> BrokerEpoch {
-    match image.has_begun_shutdown(
-        BrokerId(request.broker_id),
-        BrokerEpoch(request.crashed_epoch),
-    ) {
-        true => BrokerEpoch::COPIED,
-        false => BrokerEpoch(request.previous_broker_epoch),
-    }
+fn stored_runs(request: &BrokerRegistrationRequest) -> Option<StoredRuns> {
+    let epochs = &request.directory_epochs;
+    (!epochs.is_empty()).then(|| StoredRuns {
+        epochs: epochs.iter().copied().map(BrokerEpoch).collect(),
+        crashed_epoch: Some(BrokerEpoch(request.crashed_epoch))
+            .filter(|it| *it != BrokerEpoch::NONE),
+    })
 }
 
 /// Returns whether `epoch` belongs to the broker's current store session, or `None` if it has no
@@ -276,7 +269,7 @@ impl Decide for BrokerHeartbeatRequest {
             wants_fence: self.want_fence
                 || context.sessions.has_stale_metadata(broker, context.image),
             wants_shutdown: self.want_shut_down,
-            has_run_marker: self.has_run_marker,
+            has_stored_run: self.has_stored_run,
             offline_log_dirs: self.offline_log_dirs.clone(),
             cordoned_log_dirs: self.cordoned_log_dirs.clone(),
         };

@@ -41,6 +41,7 @@ impl State {
                 last_epoch: LeaderEpoch(log.last_epoch),
                 end_offset: Offset(log.end_offset),
                 has_lost_files: log.has_lost_files,
+                is_old_duplicate: log.is_old_duplicate,
             };
             if self.recoveries.add_report(partition, broker, report, now) {
                 self.next_recovery_check = now.instant;

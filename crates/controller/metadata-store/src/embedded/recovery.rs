@@ -153,7 +153,7 @@ impl StoppedLog {
                 ..BrokerRegistrationChangeRecord::default()
             })
         }));
-        let previous = Rollback::new(self.image.last_rollback(), self.image.last_rollback_time());
+        let previous = self.image.applied_rollback();
         records.extend(rollback.records(&self.image, survivor, previous));
         self.image.level().restrict_all(records)
     }

@@ -62,6 +62,8 @@ pub(crate) enum ClusterCommand {
         #[arg(long)]
         accept_loss: bool,
     },
+    /// End the warnings about partitions that have continued with an empty or older log.
+    AcceptLogs,
     /// Let a restored cluster upload to and delete from the object store of tiered storage.
     TakeStore {
         /// Take over a store even if it lacks the cluster's objects, whose records are then lost.

@@ -1,5 +1,5 @@
-//! The operator's steps after a restore: `highwater cluster declare-restore`, `accept-history` and
-//! `take-store`.
+//! The operator's steps after a restore: `highwater cluster declare-restore`, `accept-history`,
+//! `accept-logs` and `take-store`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,7 +7,9 @@ use std::time::Duration;
 use client::{ChangeMode, ClientError, Cluster, ConfigChange, LogDirectoryState, Resource};
 use environment::Write;
 use environment_os::OsDisk;
-use metadata::{TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK};
+use metadata::{
+    ACCEPTED_LOGS_SETTING, TAKEOVER_ACCEPTS_LOSS_SETTING, TAKEOVER_SETTING, UNACCEPTED_ROLLBACK,
+};
 use partition_log::LogDirectory;
 use serde_json::json;
 use settings::BrokerConfig;
@@ -163,6 +165,17 @@ pub(super) fn accept(
         None => "accepted the rollback".to_owned(),
     };
     output.print_result(&text, &json!({"accepted": true}))
+}
+
+pub(super) fn accept_logs(cluster: &mut Cluster, output: &Output) -> Result<(), Failure> {
+    let time = views::position::now_ms();
+    let change = [ConfigChange::Set(
+        ACCEPTED_LOGS_SETTING.to_owned(),
+        time.to_string(),
+    )];
+    cluster.alter_configs(&Resource::AllBrokers, &change, ChangeMode::Apply)?;
+    let text = "accepted the logs of the running brokers, except those of offline partitions";
+    output.print_result(text, &json!({"accepted_at": time}))
 }
 
 pub(super) fn take_store(

@@ -27,7 +27,7 @@ struct Survivor {
 }
 
 pub(crate) fn run(command: &RecoverQuorumCommand, output: &Output) -> Result<(), Failure> {
-    // The variables describe one node.
+    // Environment variables apply only to the first properties file, which is this node's.
     let own_file = command.survivors.iter().find(|it| !it.is_dir());
     let sources_of = |path| match Some(path) == own_file {
         true => command.sources,

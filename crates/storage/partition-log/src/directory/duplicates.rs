@@ -1,13 +1,15 @@
 //! Handles a second directory of a partition, which is kept only if it has records.
 
 use environment::Entry;
-use types::{Now, TopicId, TopicPartition};
+use types::{Now, Offset, TopicId, TopicPartition};
 
 use super::LogDirectory;
 use super::renaming::delete_partition_directory;
 use super::strays::StrayReason;
 use crate::error::LogError;
-use crate::names::{LEADER_EPOCHS_FILE, LOST_FILES_MARKER, PARTITION_METADATA};
+use crate::names::{
+    FileKind, LEADER_EPOCHS_FILE, LOST_FILES_MARKER, PARTITION_METADATA, parse_file_name,
+};
 
 /// Returns whether a partition's files include a segment that is not empty.
 pub(super) fn has_records(entries: &[Entry]) -> bool {
@@ -24,7 +26,31 @@ pub(super) fn is_unwritten(entries: &[Entry]) -> bool {
     })
 }
 
+/// The end of the last segment that has records. It orders the copies of one log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
+pub struct EndPosition {
+    pub segment: Offset,
+    pub bytes: u64,
+}
+
 impl LogDirectory {
+    /// Returns where a partition's files end, or the default if they cannot be listed.
+    #[must_use]
+    pub fn end_position(&self, partition: &TopicPartition) -> EndPosition {
+        let entries = self
+            .disk()
+            .list(&self.path().join(partition.to_string()))
+            .unwrap_or_default();
+        let ends = entries.iter().filter_map(|it| {
+            let (segment, kind) = parse_file_name(&it.name)?;
+            (kind == FileKind::Log && it.len > 0).then_some(EndPosition {
+                segment,
+                bytes: it.len,
+            })
+        });
+        ends.max().unwrap_or_default()
+    }
+
     /// Returns whether a partition's directory only records that its log was lost or never written.
     #[must_use]
     pub fn has_placeholder(&self, partition: &TopicPartition) -> bool {

@@ -8,10 +8,11 @@ use super::LogDirectory;
 use super::controller_epoch::CONTROLLER_EPOCH_FILE;
 use super::history::HISTORY_FILE;
 use super::identity::{ClusterIdentity, META_PROPERTIES_FILE};
+use super::last_run::LAST_RUN_FILE;
 use super::pending_registration::PENDING_REGISTRATION;
 use super::removed_replicas::REMOVED_REPLICAS_FILE;
 use super::restart::{RUNNING_MARKER, forget_broker_epoch};
-use super::run_marker::RUN_MARKER;
+use super::substitutes::SUBSTITUTES_FILE;
 use crate::error::{IoContext, LogError};
 use crate::names::{INCOMPLETE_MARKER, LOST_FILES_MARKER};
 use crate::text_files::{find_property, write_properties};
@@ -79,7 +80,8 @@ impl DirectoryExport {
             HISTORY_FILE,
             PENDING_REGISTRATION,
             REMOVED_REPLICAS_FILE,
-            RUN_MARKER,
+            SUBSTITUTES_FILE,
+            LAST_RUN_FILE,
         ] {
             let path = self.path.join(name);
             if disk.exists(&path) {

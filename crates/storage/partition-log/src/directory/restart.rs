@@ -10,7 +10,6 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
-use super::pending_registration::PENDING_REGISTRATION;
 use super::{METADATA_TOPIC, canary, read_if_present};
 use crate::environment::{HIGH_WATERMARKS, LOG_STARTS, RECOVERY_POINTS};
 use crate::error::{IoContext, LogError, allow_shortage};
@@ -78,71 +77,35 @@ impl Restart {
         self == Self::Unclean || self.has_replaced_files()
     }
 
-    /// Returns whether the records above the recovery point may have holes.
-    pub(crate) fn may_have_torn_writes(self) -> bool {
-        matches!(self, Self::Unclean | Self::Copied)
-    }
-
     /// Returns whether the operator has changed the files.
     #[must_use]
     pub fn has_replaced_files(self) -> bool {
         matches!(self, Self::Replaced { .. } | Self::Copied)
     }
 
-    /// Reads both markers.
+    /// Compares the marker with the other files in the directory.
     pub(super) fn detect(
         disk: &dyn Disk,
         path: &Path,
+        previous: &PreviousMarker,
         boot: Option<&str>,
         has_logs: bool,
     ) -> Result<Self, LogError> {
-        if let Some(marker) = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
-            let is_replaced = match find_number(&String::from_utf8_lossy(&marker), CHECKSUM_FIELD) {
-                Some(checksum) => checksum != i64::from(checksum_log_ends(disk, path)?),
-                None => false,
-            };
-            let broker_epoch = parse_clean_shutdown_marker(&marker);
-            return Ok(match is_replaced {
-                true => Self::Replaced {
-                    may_have_crashed: false,
-                },
-                false => Self::Clean { broker_epoch },
-            });
-        }
-        let marker = read_if_present(disk, &path.join(RUNNING_MARKER))?.unwrap_or_default();
-        let marker = String::from_utf8_lossy(&marker);
-        Self::without_clean_marker(disk, path, &marker, boot, has_logs)
-    }
-
-    /// `marker` is the content of the running marker, and empty if there is none.
-    fn without_clean_marker(
-        disk: &dyn Disk,
-        path: &Path,
-        marker: &str,
-        boot: Option<&str>,
-        has_logs: bool,
-    ) -> Result<Self, LogError> {
-        let restart = parse_running_marker(marker, boot);
-        // Earlier releases have no canary.
-        let expects_canary = find_property(marker, "canary").is_some();
-        let is_copy = expects_canary
-            && match restart.is_warm() {
-                true => !canary::is_original(disk, path)?,
-                false => !canary::exists(disk, path) || is_from_other_directory(marker, boot),
-            };
-        let has_checkpoints = || disk.exists(&path.join(RECOVERY_POINTS));
-        // No broker has used this directory, so the operator has put the logs here.
-        let has_foreign_logs =
-            has_logs && marker.is_empty() && !has_checkpoints() && !canary::exists(disk, path);
-        let has_other_checkpoints = || {
-            [HIGH_WATERMARKS, LOG_STARTS]
-                .iter()
-                .all(|it| disk.exists(&path.join(it)))
+        let marker = match previous {
+            PreviousMarker::Clean(marker) => return Self::after_shutdown(disk, path, marker),
+            PreviousMarker::Running(marker) => marker,
         };
+        let restart = parse_running_marker(marker, boot);
+        let exists = |name: &str| disk.exists(&path.join(name));
         // Deleting all checkpoints also deletes the canary.
-        let has_deleted_checkpoints =
-            !has_checkpoints() && (is_copy || restart == Self::Unclean && has_other_checkpoints());
-        Ok(if has_deleted_checkpoints || has_foreign_logs {
+        let is_copy = is_copy(disk, path, marker, boot, restart)?;
+        let is_unused = || marker.is_empty() && !canary::exists(disk, path);
+        let expects_recovery_points = || {
+            is_copy
+                || has_logs && is_unused()
+                || restart == Self::Unclean && exists(HIGH_WATERMARKS) && exists(LOG_STARTS)
+        };
+        Ok(if !exists(RECOVERY_POINTS) && expects_recovery_points() {
             Self::Replaced {
                 may_have_crashed: !restart.is_warm(),
             }
@@ -151,6 +114,21 @@ impl Restart {
         } else {
             restart
         })
+    }
+
+    fn after_shutdown(disk: &dyn Disk, path: &Path, marker: &[u8]) -> Result<Self, LogError> {
+        Ok(
+            match find_number(&String::from_utf8_lossy(marker), CHECKSUM_FIELD) {
+                Some(checksum) if checksum != i64::from(checksum_log_ends(disk, path)?) => {
+                    Self::Replaced {
+                        may_have_crashed: false,
+                    }
+                }
+                _ => Self::Clean {
+                    broker_epoch: parse_clean_shutdown_marker(marker),
+                },
+            },
+        )
     }
 
     /// Writes the running marker and the canary, and removes the clean shutdown marker.
@@ -179,19 +157,46 @@ impl Restart {
     }
 }
 
-/// Returns the broker epoch in either marker, unless the controller may have assigned a later one.
-pub(super) fn read_marked_epoch(
+/// The content of the marker that the previous run has left.
+pub(super) enum PreviousMarker {
+    Clean(Vec<u8>),
+    /// Empty if there is neither marker.
+    Running(String),
+}
+
+impl PreviousMarker {
+    pub(super) fn read(disk: &dyn Disk, path: &Path) -> Result<Self, LogError> {
+        if let Some(marker) = read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
+            return Ok(Self::Clean(marker));
+        }
+        let marker = read_if_present(disk, &path.join(RUNNING_MARKER))?.unwrap_or_default();
+        Ok(Self::Running(String::from_utf8_lossy(&marker).into_owned()))
+    }
+
+    /// Returns the broker epoch, unless it is a placeholder.
+    pub(super) fn broker_epoch(&self) -> Option<BrokerEpoch> {
+        let epoch = match self {
+            Self::Clean(marker) => Some(parse_clean_shutdown_marker(marker)),
+            Self::Running(marker) => parse_running_epoch(marker),
+        };
+        epoch.filter(|it| *it > BrokerEpoch::UNRECORDED)
+    }
+}
+
+/// Returns whether the canary or the directory differs from that of a running marker.
+fn is_copy(
     disk: &dyn Disk,
     path: &Path,
-) -> Result<Option<BrokerEpoch>, LogError> {
-    let epoch = match read_if_present(disk, &path.join(CLEAN_SHUTDOWN_MARKER))? {
-        Some(marker) => Some(parse_clean_shutdown_marker(&marker)),
-        None => read_if_present(disk, &path.join(RUNNING_MARKER))?
-            .and_then(|it| parse_running_epoch(&String::from_utf8_lossy(&it))),
-    };
-    Ok(epoch.filter(|it| {
-        *it > BrokerEpoch::UNRECORDED && !disk.exists(&path.join(PENDING_REGISTRATION))
-    }))
+    marker: &str,
+    boot: Option<&str>,
+    restart: Restart,
+) -> Result<bool, LogError> {
+    // Earlier releases have no canary.
+    Ok(find_property(marker, "canary").is_some()
+        && match restart.is_warm() {
+            true => !canary::is_original(disk, path)?,
+            false => !canary::exists(disk, path) || is_from_other_directory(marker, boot),
+        })
 }
 
 /// Returns whether a running marker was written in another directory than the one with this ID.

@@ -21,6 +21,7 @@ use crate::environment::{LogOffsets, LogState};
 use crate::error::{IoContext, LogError};
 use crate::files::LogFiles;
 use crate::log::PartitionLog;
+use crate::owner_marker;
 use crate::segment_list::ListVersion;
 
 /// The result of a switch after which the log belongs to the destination.
@@ -42,7 +43,8 @@ impl PartitionLog {
         high_watermark: Offset,
         now: Now,
     ) -> Result<SwitchOutcome, MoveError> {
-        let sizes = self.file_sizes().map_err(MoveError::Source)?;
+        let mut sizes = self.file_sizes().map_err(MoveError::Source)?;
+        sizes.retain(|name, _| !name.starts_with(owner_marker::PREFIX));
         log_move.plan(&sizes, self.move_slot.rewritten_from.take());
         log_move.finish_round()?;
         let target = LogFiles::new(
@@ -66,7 +68,8 @@ impl PartitionLog {
         self.files = target;
         self.move_slot = MoveSlot::default();
         self.segment_list_version = ListVersion::default();
-        if let Err(error) = committed.and_then(|()| self.save_segment_list()) {
+        let marked = committed.and_then(|()| self.ensure_owner_marker(&[]));
+        if let Err(error) = marked.and_then(|()| self.save_segment_list()) {
             return Ok(SwitchOutcome::DestinationFailed(error));
         }
         self.forget_old_files();

@@ -27,7 +27,7 @@ impl PartitionLog {
         if gap.is_empty() || self.is_cleaned_to(gap.end) && !(is_suspect && was_flushed) {
             return ScanEnd::Complete;
         }
-        let may_be_unflushed = restart.may_have_torn_writes() && !was_flushed;
+        let may_be_unflushed = !was_flushed && gap.start >= self.end_of_complete_writes(restart);
         if may_be_unflushed && !listed.confirmed.contains(&segment.base) {
             recovery.truncated_at.get_or_insert(gap.start);
             return ScanEnd::Truncated;

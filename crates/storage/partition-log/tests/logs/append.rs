@@ -25,7 +25,10 @@ fn log_has_no_directory_before_first_append() {
         names,
         [
             "00000000000000000000.log",
-            "owner.AAAAAAAAAAAAAAAAAAASZw.0",
+            &format!(
+                "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}",
+                fixture.directory().id()
+            ),
             "partition.metadata"
         ]
     );

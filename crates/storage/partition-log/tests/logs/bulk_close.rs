@@ -6,12 +6,19 @@ use types::{LeaderEpoch, Offset, ProducerId, Timestamp};
 
 use crate::support::{Fixture, Rng, fill_with_pairs, log_path, producer_batch, segment_path};
 
-const SMALL_LOG_FILES: [&str; 4] = [
-    "00000000000000000000.log",
-    "leader-epoch-checkpoint",
-    "owner.AAAAAAAAAAAAAAAAAAASZw.0",
-    "partition.metadata",
-];
+fn small_log_files(fixture: &Fixture) -> [String; 4] {
+    let owner = format!(
+        "owner.AAAAAAAAAAAAAAAAAAASZw.0.{}",
+        fixture.directory().id()
+    );
+    [
+        "00000000000000000000.log",
+        "leader-epoch-checkpoint",
+        &owner,
+        "partition.metadata",
+    ]
+    .map(str::to_owned)
+}
 
 /// Returns a log with an idempotent producer and two leader epochs, at offsets 0 and 2.
 fn small_log() -> Fixture {
@@ -41,7 +48,10 @@ fn small_log_keeps_its_state_without_derived_files() {
     let mut fixture = small_log();
     for _ in 0..2 {
         restart(&mut fixture);
-        assert_eq!(fixture.disk.file_names(&log_path()), SMALL_LOG_FILES);
+        assert_eq!(
+            fixture.disk.file_names(&log_path()),
+            small_log_files(&fixture)
+        );
         assert_eq!(fixture.values().len(), 3);
         assert_eq!(fixture.log().recovery_point(), Offset(3));
         assert_eq!(epochs(&mut fixture), [(3, 0), (5, 2)]);
@@ -61,7 +71,10 @@ fn small_log_leaves_no_stale_derived_files() {
     }
     fixture.append(6, &["after the epoch checkpoint"]);
     fixture.close_in_bulk();
-    assert_eq!(fixture.disk.file_names(&log_path()), SMALL_LOG_FILES);
+    assert_eq!(
+        fixture.disk.file_names(&log_path()),
+        small_log_files(&fixture)
+    );
 }
 
 #[test]

@@ -189,6 +189,10 @@ fn missing_directory_without_flushed_records_is_noticed() {
     fixture.directory().write_high_watermarks().unwrap();
     fixture.crash_machine(&mut Rng::new(1));
     fixture.disk.remove_dir_all(&log_path()).unwrap();
+    fixture
+        .disk
+        .create_dir_all(&log_path().with_extension(format!("{:032x}-stray", 7)))
+        .unwrap();
     // The first start finds no controller.
     drop(fixture.open_directory());
     fixture.open();
@@ -231,14 +235,14 @@ fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
 #[test]
 fn epoch_of_earlier_release_survives_starts_without_registration() {
     let mut fixture = flushed_log(3);
-    let before_downgrade = partition_log::RunMarker {
+    let before_downgrade = partition_log::LastRun {
         broker_epoch: BrokerEpoch(3),
         is_stopping: true,
     };
     fixture
         .directory()
         .handle()
-        .write_run_marker(before_downgrade)
+        .write_last_run(before_downgrade)
         .unwrap();
     fixture
         .directory()
@@ -248,4 +252,35 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
     for _ in 0..2 {
         assert_eq!(fixture.open_directory().last_run_epoch(), BrokerEpoch(5));
     }
+}
+
+#[test]
+fn corrupt_batch_truncates_nothing_in_moved_log_whose_recovery_was_postponed() {
+    let mut fixture = flushed_log(40);
+    fixture.close_clean();
+    remove_top_level_files(&fixture, |it| it != "meta.properties");
+    corrupt_first_batch(&fixture);
+    let directory = fixture.open_directory();
+    directory.postpone_recovery(&partition()).unwrap();
+    assert!(directory.close_clean(BrokerEpoch(5)).unwrap());
+    fixture.open();
+    assert_eq!(fixture.log().log_end_offset(), Offset(80));
+}
+
+#[test]
+fn incomplete_line_names_no_removed_replica() {
+    let mut fixture = flushed_log(1);
+    fixture.close_clean();
+    let (topic, path) = (
+        types::Uuid::from_u128(9),
+        log_path().with_file_name(".highwater-removed-replicas"),
+    );
+    fixture
+        .disk
+        .write_atomically(&path, format!("0\n{topic} 2\n{topic} 1").as_bytes())
+        .unwrap();
+    assert_eq!(
+        fixture.open_directory().handle().removed_replicas(topic),
+        [types::PartitionIndex(2)]
+    );
 }

@@ -7,6 +7,7 @@
 
 mod disks;
 mod health;
+mod mounts;
 
 use environment_sim::{Crash, DiskCopy};
 use scenarios::{Fixture, Layout, TOPIC, TOPIC_RESOURCE, broker_id, member_index, seeds};

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use environment_sim::Crash;
+use records::Batch;
 use scenarios::{Fixture, Layout, seeds, workload_settings};
 use simulator::WorkloadSettings;
 
@@ -11,6 +13,34 @@ use super::steps::{FIRST, PROPERTIES, SECOND, entries, move_replica};
 
 const NODES: usize = 3;
 const PARTITIONS: i32 = 2;
+
+/// Returns the name prefixes of the partial copies whose source has lost all records in a crash.
+fn copies_of_empty_logs(fixture: &Fixture, member: usize) -> Vec<(usize, String)> {
+    let disk = fixture.disk(member);
+    let has_records = |log: &str| {
+        disk.files_below(log.as_ref()).iter().any(|it| {
+            it.ends_with(".log")
+                && disk.inspect(it.as_ref(), |it| {
+                    Batch::split_lenient(Bytes::copy_from_slice(it))
+                        .next()
+                        .is_some_and(|it| it.is_ok())
+                }) == Some(true)
+        })
+    };
+    let futures = entries(&disk)
+        .into_iter()
+        .filter(|it| it.ends_with("-future"));
+    futures
+        .filter_map(|it| {
+            let (path, _) = it.split_once('.')?;
+            let (_, name) = path.rsplit_once('/')?;
+            let is_empty = [FIRST, SECOND]
+                .iter()
+                .all(|it| !has_records(&format!("{it}/{name}")));
+            is_empty.then(|| (member, format!("{path}.")))
+        })
+        .collect()
+}
 
 fn run_moves_and_crashes(seed: u64, layout: Layout) {
     println!("seed {seed}");
@@ -31,8 +61,7 @@ fn run_moves_and_crashes(seed: u64, layout: Layout) {
         ..workload_settings(PARTITIONS, NODES, &configs)
     });
     fixture.wait_for_acks(21);
-    // A crash before the first flush empties a log, whose partial copy is then kept as a stray.
-    fixture.run_for_secs(2);
+    let mut partial_copies = Vec::new();
     for round in 0..12 {
         let random = fixture.cluster.simulation.random();
         let (member, partition) = (random.below(3) as usize, random.below(2) as i32);
@@ -48,6 +77,7 @@ fn run_moves_and_crashes(seed: u64, layout: Layout) {
         fixture.run_for(pause);
         if round % 4 == 3 {
             fixture.cluster.crash(member, crash);
+            partial_copies.extend(copies_of_empty_logs(&fixture, member));
             fixture.start_node(member);
             fixture.run_for_secs(4);
         }
@@ -71,9 +101,15 @@ fn run_moves_and_crashes(seed: u64, layout: Layout) {
                 });
                 state == Some(true)
             };
+            let is_partial_copy = |path: &str| {
+                path.ends_with("-stray")
+                    && partial_copies
+                        .iter()
+                        .any(|it| it.0 == member && path.starts_with(&it.1))
+            };
             entries(&disk)
                 .iter()
-                .filter(|it| !is_precaution(it))
+                .filter(|it| !is_precaution(it) && !is_partial_copy(it))
                 .eq(expected)
         })
     });

@@ -56,23 +56,32 @@ fn create_acl(fixture: &mut Fixture, group: &str) {
 
 /// Describes the metadata that a migration must preserve.
 fn describe(image: &Image) -> Vec<String> {
-    let mut lines = Vec::from_iter(image.records().filter_map(|record| match record {
-        Record::RegisterBroker(_) | Record::RegisterController(_) | Record::ZkMigrationState(_) => {
-            None
+    let mut lines = Vec::from_iter(image.records().filter_map(|record| {
+        match record {
+            Record::RegisterBroker(_)
+            | Record::RegisterController(_)
+            | Record::ZkMigrationState(_) => None,
+            Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
+            // Each controller adds a term.
+            Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
+            // The epochs of the brokers change.
+            Record::Config(it)
+                if it
+                    .name
+                    .as_str()
+                    .starts_with("highwater.history.directories.") =>
+            {
+                None
+            }
+            // A quorum adds the directories of its voters.
+            Record::Config(it) if it.name.as_str().starts_with("highwater.history.voter.") => None,
+            // ZooKeeper stores no IDs for ACLs.
+            Record::AccessControlEntry(mut it) => {
+                it.id = types::Uuid::ZERO;
+                Some(format!("{it:?}"))
+            }
+            other => Some(format!("{other:?}")),
         }
-        Record::Config(it) if it.name.as_str() == "highwater.migration.id" => None,
-        // Each controller adds a term.
-        Record::Config(it) if it.name.as_str().starts_with("highwater.history.term.") => None,
-        // The epochs of the brokers change.
-        Record::Config(it) if it.name.as_str().starts_with("highwater.history.run.") => None,
-        // A quorum adds the directories of its voters.
-        Record::Config(it) if it.name.as_str().starts_with("highwater.history.voter.") => None,
-        // ZooKeeper stores no IDs for ACLs.
-        Record::AccessControlEntry(mut it) => {
-            it.id = types::Uuid::ZERO;
-            Some(format!("{it:?}"))
-        }
-        other => Some(format!("{other:?}")),
     }));
     lines.sort();
     lines

@@ -294,7 +294,7 @@ fn recovered_voter_resumes_when_old_majority_stops() {
 
 #[test]
 fn last_intact_voter_ignores_quorum_of_two_new_disks() {
-    for seed in 0..4 {
+    for seed in scenarios::seeds(4) {
         let mut quorums = Quorums::start(seed);
         quorums.create_topic("precious");
         quorums.wait_for_topic(&[0], "precious");

@@ -7,8 +7,8 @@
 mod history;
 mod identity;
 mod join_failure;
+mod last_run;
 mod registration;
-mod run_marker;
 mod startup_deadline;
 
 use std::sync::Arc;
@@ -27,7 +27,7 @@ use replicas::{Replicas, locked};
 use types::{BrokerEpoch, BrokerId, DirectoryId, IncarnationId, Instant, Now};
 
 use self::join_failure::{JoinFailure, JoinFailures};
-use self::run_marker::MarkerWrite;
+use self::last_run::LastRunWrite;
 use super::metadata_log::MetadataFetcher;
 use crate::admin::topics::static_min_isr;
 
@@ -99,7 +99,7 @@ struct State {
     was_unfenced: bool,
     running: bool,
     stopping: bool,
-    marker_write: Option<MarkerWrite>,
+    last_run_write: Option<LastRunWrite>,
     stopped: bool,
 }
 
@@ -130,7 +130,7 @@ impl Lifecycle {
             was_unfenced: false,
             running: false,
             stopping: false,
-            marker_write: None,
+            last_run_write: None,
             stopped: false,
         };
         Self {
@@ -217,7 +217,7 @@ impl Lifecycle {
             let heartbeat = is_registered
                 && !state.heartbeat_in_flight
                 && is_due
-                && !self.update_run_marker(&mut state, cx);
+                && !self.update_last_run(&mut state, cx);
             state.is_registering |= register;
             state.heartbeat_in_flight |= heartbeat;
             (register, heartbeat)
@@ -267,7 +267,7 @@ impl Lifecycle {
                 current_metadata_offset: metadata_offset.0,
                 want_fence: !has_caught_up || self.replicas.hung_disks.is_hung(),
                 want_shut_down: state.stopping,
-                has_run_marker: self.has_run_marker(&state),
+                has_stored_run: self.has_stored_run(&state),
                 controllers: self.shared.controllers.describe_configured(),
                 offline_log_dirs,
                 cordoned_log_dirs,

@@ -252,7 +252,7 @@ impl Simulation {
             log_dirs: vec![Uuid::from_u128(
                 1_000_000 + u128::from(broker.unsigned_abs()),
             )],
-            directory_epochs: Vec::new(),
+            stored_runs: None,
             previous_broker_epoch: Some(BrokerEpoch::NONE),
             stamp: None,
         }
@@ -323,7 +323,7 @@ impl Simulation {
             metadata_offset: self.next_offset,
             wants_fence: false,
             wants_shutdown: false,
-            has_run_marker: false,
+            has_stored_run: false,
             offline_log_dirs: Vec::new(),
             cordoned_log_dirs: None,
         }

@@ -41,8 +41,8 @@ pub mod request {
         pub removed_logs: Vec<RemovedLogsTopic>,
         /// `MayHaveOtherLogs`, bool, versions 0+, tag 18527.
         pub may_have_other_logs: bool,
-        /// `HasRunMarker`, bool, versions 0+, tag 18528.
-        pub has_run_marker: bool,
+        /// `HasStoredRun`, bool, versions 0+, tag 18528.
+        pub has_stored_run: bool,
         /// `Controllers`, array of ConfiguredController, versions 0+, tag 18529.
         pub controllers: Vec<ConfiguredController>,
     }
@@ -66,7 +66,7 @@ pub mod request {
                 static_min_isr: 0,
                 removed_logs: Default::default(),
                 may_have_other_logs: false,
-                has_run_marker: false,
+                has_stored_run: false,
                 controllers: Default::default(),
             }
         }
@@ -130,7 +130,7 @@ pub mod request {
                             reader.bool("BrokerHeartbeatRequest.MayHaveOtherLogs")?
                     }
                     18528 => {
-                        value.has_run_marker = reader.bool("BrokerHeartbeatRequest.HasRunMarker")?
+                        value.has_stored_run = reader.bool("BrokerHeartbeatRequest.HasStoredRun")?
                     }
                     18529 => {
                         value.controllers = reader.structs(
@@ -236,9 +236,9 @@ pub mod request {
                 writer.bool(self.may_have_other_logs);
                 writer.end_tag(start);
             }
-            if self.has_run_marker {
+            if self.has_stored_run {
                 let start = writer.begin_tag(&count, 18528);
-                writer.bool(self.has_run_marker);
+                writer.bool(self.has_stored_run);
                 writer.end_tag(start);
             }
             if !self.controllers.is_empty() {
@@ -271,6 +271,8 @@ pub mod request {
         pub end_offset: i64,
         /// `HasLostFiles`, bool, versions 0+, tag 0.
         pub has_lost_files: bool,
+        /// `IsOldDuplicate`, bool, versions 0+, tag 1.
+        pub is_old_duplicate: bool,
     }
 
     impl Struct for LogEnd {
@@ -285,6 +287,7 @@ pub mod request {
             while let Some(tag) = tags.next(reader)? {
                 match tag {
                     0 => value.has_lost_files = reader.bool("LogEnd.HasLostFiles")?,
+                    1 => value.is_old_duplicate = reader.bool("LogEnd.IsOldDuplicate")?,
                     _ => tags.skip(reader)?,
                 }
             }
@@ -301,6 +304,11 @@ pub mod request {
             if self.has_lost_files {
                 let start = writer.begin_tag(&count, 0);
                 writer.bool(self.has_lost_files);
+                writer.end_tag(start);
+            }
+            if self.is_old_duplicate {
+                let start = writer.begin_tag(&count, 1);
+                writer.bool(self.is_old_duplicate);
                 writer.end_tag(start);
             }
 

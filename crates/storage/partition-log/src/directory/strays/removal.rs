@@ -127,7 +127,7 @@ impl DirectoryHandle {
         };
         let topic_id = stray.topic_id.unwrap_or(TopicId::ZERO);
         let Disposal::DeleteAt(due) = disposal else {
-            // A restore cancels the expiry.
+            // An expiring log keeps its removal, so that a restore can have it confirmed again.
             stray.removal = stray.removal.filter(|_| disposal == Disposal::Expire);
             stray.expires |= disposal == Disposal::Expire;
             let redundant = match disposal {

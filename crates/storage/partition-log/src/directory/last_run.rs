@@ -8,44 +8,48 @@ use std::path::Path;
 use environment::Disk;
 use types::BrokerEpoch;
 
-use super::restart::read_marked_epoch;
+use super::pending_registration::PENDING_REGISTRATION;
+use super::restart::PreviousMarker;
 use super::{DirectoryHandle, LogDirectory, read_if_present};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::text_files::{find_property, write_properties};
 
-pub(super) const RUN_MARKER: &str = ".highwater-last-run";
+pub(super) const LAST_RUN_FILE: &str = ".highwater-last-run";
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct RunMarker {
+pub struct LastRun {
     pub broker_epoch: BrokerEpoch,
     /// Whether a controlled shutdown has begun.
     pub is_stopping: bool,
 }
 
-impl RunMarker {
-    /// Loads the marker. Kafka and earlier releases do not write it, so it is first updated from
+impl LastRun {
+    /// Loads the file. Kafka and earlier releases do not write it, so it is first updated from
     /// their markers, which the new run is about to replace.
     pub(super) fn load_and_update(
         disk: &dyn Disk,
         directory: &Path,
+        previous: &PreviousMarker,
     ) -> Result<Option<Self>, LogError> {
-        let content = read_if_present(disk, &directory.join(RUN_MARKER))?.unwrap_or_default();
+        let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let stored = Self::parse(&String::from_utf8_lossy(&content));
         let is_later = |epoch: &BrokerEpoch| stored.is_none_or(|it| it.broker_epoch < *epoch);
-        let Some(broker_epoch) = read_marked_epoch(disk, directory)?.filter(is_later) else {
+        // The controller may have assigned a later epoch to a pending registration.
+        let is_final = |_: &BrokerEpoch| !disk.exists(&directory.join(PENDING_REGISTRATION));
+        let Some(broker_epoch) = previous.broker_epoch().filter(is_later).filter(is_final) else {
             return Ok(stored);
         };
         // That run is not known to have crashed.
-        let marker = Self {
+        let run = Self {
             broker_epoch,
             is_stopping: true,
         };
-        allow_shortage(marker.write(disk, directory))?;
-        Ok(Some(marker))
+        allow_shortage(run.write(disk, directory))?;
+        Ok(Some(run))
     }
 
     fn write(self, disk: &dyn Disk, directory: &Path) -> Result<(), LogError> {
-        let path = directory.join(RUN_MARKER);
+        let path = directory.join(LAST_RUN_FILE);
         let content = write_properties(&[
             ("version", "1"),
             ("broker.epoch", &self.broker_epoch.to_string()),
@@ -64,9 +68,9 @@ impl RunMarker {
 }
 
 impl DirectoryHandle {
-    /// Durably replaces the marker (blocking). Must not be called concurrently.
-    pub fn write_run_marker(&self, marker: RunMarker) -> Result<(), LogError> {
-        marker.write(self.disk(), self.path())
+    /// Durably replaces the file (blocking). Must not be called concurrently.
+    pub fn write_last_run(&self, run: LastRun) -> Result<(), LogError> {
+        run.write(self.disk(), self.path())
     }
 }
 
@@ -84,6 +88,14 @@ impl LogDirectory {
         self.last_run
             .filter(|it| !it.is_stopping)
             .map(|it| it.broker_epoch)
+    }
+
+    /// Returns whether this directory may be a copy from before the end of the run in `epoch`.
+    #[must_use]
+    pub fn may_predate(&self, epoch: BrokerEpoch) -> bool {
+        self.last_run_epoch() < epoch
+            || self.crashed_epoch() == Some(epoch)
+            || self.restart.has_replaced_files()
     }
 
     /// Returns whether the broker has used another of `directories` without this one.

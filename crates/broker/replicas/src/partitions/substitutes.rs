@@ -1,0 +1,226 @@
+//! Remembers the logs that stand in for better ones, which may still exist.
+//!
+//! Only the first start can recognize such a *substitute*. It is *pending* until its replica has
+//! caught up. If the partition instead gets a leader without its last complete log, that is a
+//! *loss*, of which health warns until the operator accepts it.
+
+mod file;
+
+use std::collections::BTreeMap;
+
+use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
+use partition_log::{EndPosition, LogDirectory};
+use types::{BrokerId, DirectoryId, PartitionIndex, TopicId, TopicPartition};
+
+use super::HostedPartition;
+use crate::locked;
+use crate::runtime::sync::Mutex;
+
+type PartitionKey = (TopicId, PartitionIndex);
+
+/// Why a log stands in for another.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) enum Cause {
+    /// It is empty or a former log, and the assigned directory is gone. That volume may just not be
+    /// mounted.
+    MissingDirectory,
+    /// It ends below the offsets that were checkpointed for it.
+    MissingEnd,
+    /// The broker has used another copy since it last used this one.
+    OlderCopy,
+    /// The directory was restored from a backup without this log.
+    NotRestored,
+}
+
+impl Cause {
+    /// Returns the kind and the text of the warning.
+    pub(crate) fn warning(self) -> (&'static str, &'static str) {
+        match self {
+            Self::MissingDirectory => (
+                "set_aside_volume",
+                "it was the last complete replica, and its former log directory is missing. If \
+                 that volume still exists, stop the broker and mount it",
+            ),
+            Self::MissingEnd => (
+                "set_aside_files",
+                "it was the last complete replica, and the broker has started without the files \
+                 of its newest records",
+            ),
+            Self::OlderCopy => (
+                "set_aside_outdated",
+                "the broker has started with an older copy of its log than in the run before, or \
+                 with a snapshot: records that were written only to the other copy are missing",
+            ),
+            Self::NotRestored => (
+                "set_aside_backup",
+                "it started empty after the restore, because no backup had its log",
+            ),
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(crate) struct Substitute {
+    pub(crate) cause: Cause,
+    /// The directory of the better log, if that directory is gone.
+    pub(super) original: Option<DirectoryId>,
+    /// Where the log ended when it became a substitute.
+    pub(super) end: EndPosition,
+    /// Whether no other replica was known to be complete.
+    pub(crate) is_last_copy: bool,
+}
+
+impl Substitute {
+    /// Returns whether the log was left behind when its replica moved to another directory.
+    pub(crate) fn is_old_duplicate(self) -> bool {
+        self.cause == Cause::OlderCopy && self.original.is_some()
+    }
+}
+
+#[derive(Debug, Default)]
+pub(crate) struct Substitutes {
+    /// A leaf lock.
+    state: Mutex<State>,
+    /// Held while the files are written.
+    write_lock: Mutex<()>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    pending: BTreeMap<PartitionKey, Substitute>,
+    /// The losses of each partition, oldest first, with at most one for each original.
+    losses: BTreeMap<PartitionKey, Vec<Substitute>>,
+    /// Whether any metadata has been applied.
+    has_metadata: bool,
+    /// Whether the files are outdated.
+    has_changed: bool,
+    /// Whether a write is scheduled, and has not begun.
+    is_write_queued: bool,
+}
+
+impl State {
+    fn add_loss(&mut self, key: PartitionKey, loss: Substitute) {
+        let losses = self.losses.entry(key).or_default();
+        losses.retain(|it| it.original != loss.original);
+        losses.push(loss);
+    }
+}
+
+impl Substitutes {
+    pub(crate) fn pending(&self, key: PartitionKey) -> Option<Substitute> {
+        locked(&self.state).pending.get(&key).copied()
+    }
+
+    /// Returns the latest loss of a partition.
+    pub(crate) fn loss(&self, key: PartitionKey) -> Option<Substitute> {
+        locked(&self.state).losses.get(&key)?.last().copied()
+    }
+
+    pub(super) fn latest(&self, key: PartitionKey) -> Option<Substitute> {
+        self.pending(key).or_else(|| self.loss(key))
+    }
+
+    /// Returns the one of `holders` that has the original log, if that is longer than its
+    /// substitute, and nothing was written to the substitute.
+    pub(crate) fn returned_original(
+        &self,
+        topic: TopicId,
+        name: &TopicPartition,
+        holders: &[(usize, &LogDirectory)],
+    ) -> Option<usize> {
+        let substitute = self.latest((topic, name.partition))?;
+        let (index, original) = holders
+            .iter()
+            .find(|(_, it)| Some(it.id()) == substitute.original)?;
+        let mut others = holders.iter().filter(|it| it.0 != *index);
+        let is_unchanged = others.all(|(_, it)| it.end_position(name) == substitute.end);
+        (is_unchanged && original.end_position(name) > substitute.end).then_some(*index)
+    }
+
+    /// Replaces or removes the pending substitute of a partition.
+    pub(super) fn set_pending(&self, key: PartitionKey, substitute: Option<Substitute>) {
+        let mut state = locked(&self.state);
+        let before = match substitute {
+            Some(substitute) => state.pending.insert(key, substitute),
+            None => state.pending.remove(&key),
+        };
+        state.has_changed |= before != substitute;
+    }
+
+    pub(super) fn remove_losses(&self, key: PartitionKey, matches: impl Fn(&Substitute) -> bool) {
+        let state = &mut *locked(&self.state);
+        if let Some(losses) = state.losses.get_mut(&key) {
+            state.has_changed |= losses.extract_if(.., |it| matches(it)).count() > 0;
+        }
+    }
+
+    /// Updates the pending substitute of a replica that has just applied `partition`.
+    pub(super) fn update(
+        &self,
+        local: BrokerId,
+        hosted: &HostedPartition,
+        partition: &PartitionRegistration,
+    ) {
+        let key = (hosted.topic_id, hosted.name.partition);
+        let Some(mut substitute) = self.pending(key) else {
+            return;
+        };
+        let is_sole = partition.replicas == [local];
+        let was_last_leader =
+            partition.has_no_complete_replica() && partition.last_leader() == Some(local);
+        substitute.is_last_copy |= match substitute.cause {
+            // Another broker's backup may have the log.
+            Cause::NotRestored => partition.leader == local,
+            _ => is_sole || was_last_leader,
+        };
+        let is_lost = substitute.is_last_copy && (partition.has_leader() || is_sole);
+        if is_lost {
+            locked(&self.state).add_loss(key, substitute);
+        }
+        // Without a backup, a log that was never written is missing too.
+        if is_lost && substitute.cause != Cause::NotRestored {
+            tracing::error!(partition = %hosted.name, "a partition may lack records: {}",
+                substitute.cause.warning().1);
+        }
+        let is_member =
+            partition.in_sync.contains(&local) || partition.eligible_leaders.contains(&local);
+        // The membership is that of the original until the controller knows of the substitute.
+        let has_caught_up = is_member
+            && !partition.has_no_complete_replica()
+            && substitute
+                .original
+                .is_none_or(|it| partition.directory(local) != Some(it))
+            && !hosted.lock().log.has_lost_files();
+        self.set_pending(key, (!is_lost && !has_caught_up).then_some(substitute));
+    }
+
+    /// Forgets the entries that a change of the metadata makes obsolete. A broker that was down
+    /// ignores an acceptance, because the operator could not see its losses.
+    pub(super) fn apply(&self, local: BrokerId, image: &Image, delta: &Delta) {
+        let mut state = locked(&self.state);
+        let count = state.pending.len() + state.losses.len();
+        let is_first = !std::mem::replace(&mut state.has_metadata, true);
+        if is_first || !delta.removed_topics.is_empty() {
+            state
+                .losses
+                .retain(|key, _| image.partition(key.0, key.1).is_some());
+            state.pending.retain(|key, _| {
+                image
+                    .partition(key.0, key.1)
+                    .is_some_and(|it| it.replicas.contains(&local))
+            });
+        }
+        let cluster = ConfigResource::all_brokers();
+        let is_accepted = delta
+            .configs
+            .get(&cluster)
+            .is_some_and(|it| it.contains(ACCEPTED_LOGS_SETTING))
+            && image
+                .config(&cluster)
+                .is_some_and(|it| it.contains_key(ACCEPTED_LOGS_SETTING));
+        if is_accepted && !is_first {
+            state.losses.clear();
+        }
+        state.has_changed |= state.pending.len() + state.losses.len() < count;
+    }
+}

@@ -1,0 +1,149 @@
+//! The internal setting by which the controller recognizes old copies of a broker's directories.
+
+use types::{BrokerEpoch, BrokerId, IncarnationId, Timestamp};
+
+use crate::{BrokerRegistration, ConfigResource, Image, Record};
+
+/// The age of a broker's log directories at its latest start.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DirectoryAge {
+    /// They are those of the previous run, although a crash may have lost unflushed records. Or
+    /// they were outdated, and the broker has joined all its ISRs since.
+    Current,
+    /// They may have been restored from a backup.
+    Restored,
+    /// They are an older copy, but no restore is known. The newer copy has this broker epoch.
+    Outdated(BrokerEpoch),
+}
+
+impl DirectoryAge {
+    #[must_use]
+    pub fn is_current(self) -> bool {
+        self == Self::Current
+    }
+
+    #[must_use]
+    pub fn is_outdated(self) -> bool {
+        self.newer_epoch().is_some()
+    }
+
+    /// Returns the epoch of the newer directories, if the broker has started without them.
+    #[must_use]
+    pub fn newer_epoch(self) -> Option<BrokerEpoch> {
+        match self {
+            Self::Outdated(epoch) => Some(epoch),
+            Self::Current | Self::Restored => None,
+        }
+    }
+}
+
+/// What the controller knows of a broker's log directories.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct DirectoryHistory {
+    pub age: DirectoryAge,
+    /// When the broker last registered with lost data, or `NONE`.
+    pub restored_at: Timestamp,
+    /// The latest epoch that the broker has stored in the directories, or `NONE`.
+    pub run: BrokerEpoch,
+    /// The latest epoch in which it has also stored the start of a shutdown, or `NONE`.
+    pub shutdown: BrokerEpoch,
+    /// The latest process that reports its run, which Kafka and earlier releases do not.
+    pub reporter: IncarnationId,
+}
+
+impl DirectoryHistory {
+    const EMPTY: Self = Self {
+        age: DirectoryAge::Current,
+        restored_at: Timestamp::NONE,
+        run: BrokerEpoch::NONE,
+        shutdown: BrokerEpoch::NONE,
+        reporter: IncarnationId::ZERO,
+    };
+
+    fn parse(text: &str) -> Option<Self> {
+        let mut fields = text.split(' ');
+        Some(Self {
+            age: match fields.next()? {
+                "current" => DirectoryAge::Current,
+                "restored" => DirectoryAge::Restored,
+                epoch => DirectoryAge::Outdated(BrokerEpoch(epoch.parse().ok()?)),
+            },
+            restored_at: Timestamp(fields.next()?.parse().ok()?),
+            run: BrokerEpoch(fields.next()?.parse().ok()?),
+            shutdown: BrokerEpoch(fields.next()?.parse().ok()?),
+            reporter: fields.next()?.parse().ok()?,
+        })
+    }
+
+    fn encode(&self) -> String {
+        let age = match self.age {
+            DirectoryAge::Current => "current",
+            DirectoryAge::Restored => "restored",
+            DirectoryAge::Outdated(epoch) => &epoch.to_string(),
+        };
+        format!(
+            "{age} {} {} {} {}",
+            self.restored_at.0, self.run, self.shutdown, self.reporter
+        )
+    }
+
+    /// Returns the latest epoch that the directories of `broker` must show.
+    #[must_use]
+    pub fn last_run(&self, broker: &BrokerRegistration) -> BrokerEpoch {
+        match self.reporter == broker.incarnation_id && self.run != BrokerEpoch::NONE {
+            true => self.run,
+            false => broker.epoch,
+        }
+    }
+}
+
+fn key(broker: BrokerId) -> String {
+    format!("highwater.history.directories.{broker}")
+}
+
+impl Image {
+    #[must_use]
+    pub fn directory_history(&self, broker: BrokerId) -> DirectoryHistory {
+        self.parse_directory_history(&key(broker))
+    }
+
+    fn parse_directory_history(&self, key: &str) -> DirectoryHistory {
+        self.internal_value(key)
+            .and_then(DirectoryHistory::parse)
+            .unwrap_or(DirectoryHistory::EMPTY)
+    }
+
+    /// Returns the record that applies `change`, unless that has no effect.
+    pub fn directory_history_record(
+        &self,
+        broker: BrokerId,
+        change: impl FnOnce(&mut DirectoryHistory),
+    ) -> Option<Record> {
+        let key = key(broker);
+        let before = self.parse_directory_history(&key);
+        let mut after = before;
+        change(&mut after);
+        (after != before).then(|| ConfigResource::internal().record(&key, Some(after.encode())))
+    }
+
+    #[must_use]
+    pub fn directory_age(&self, broker: BrokerId) -> DirectoryAge {
+        self.directory_history(broker).age
+    }
+
+    /// Returns whether a broker is registered as `incarnation`, and has used its directories since.
+    #[must_use]
+    pub fn has_run_as(&self, broker: BrokerId, incarnation: IncarnationId) -> bool {
+        self.broker(broker).is_some_and(|it| {
+            it.incarnation_id == incarnation && self.directory_history(broker).run == it.epoch
+        })
+    }
+
+    /// Returns when the logs of a broker may last have been restored, or `NONE`.
+    #[must_use]
+    pub fn restore_time(&self, broker: BrokerId) -> Timestamp {
+        self.directory_history(broker)
+            .restored_at
+            .max(self.last_rollback_time())
+    }
+}

@@ -1,0 +1,153 @@
+//! Random histories in which brokers have several volumes. The operator moves and copies the log
+//! between them by hand, and starts brokers with the wrong ones.
+//!
+//! A partition that lacks an acknowledged record has no leader, or health warns of it. With all
+//! volumes it has a leader, and every such record is in the partition or set aside.
+
+use environment::Disk as _;
+use environment_sim::Crash;
+use scenarios::{Fixture, TOPIC, seeds};
+
+use crate::ledger::{
+    REPLICAS, Setup, leader, read_all, recover, set_aside_in, setups, start_ledger, try_write,
+};
+use crate::volumes::{copy_log, move_log, use_directories};
+
+/// The volumes that may be missing. Every broker also has `/fixed`.
+const VOLUMES: [&str; 3] = ["/data", "/b", "/c"];
+const ALL: &str = "/data,/b,/c,/fixed";
+
+struct History {
+    fixture: Fixture,
+    acknowledged: Vec<u8>,
+    next_number: u8,
+}
+
+impl History {
+    fn start(seed: u64, setup: Setup) -> Self {
+        let mut history = Self {
+            fixture: start_ledger(seed, setup, ""),
+            acknowledged: vec![0],
+            next_number: 1,
+        };
+        if history.fixture.random_index(3) == 0 {
+            history.fixture.reassign(TOPIC, &[2]);
+        }
+        history.restart(|fixture, member| use_directories(fixture, member, ALL));
+        history
+    }
+
+    fn run_round(&mut self) {
+        let (offset, is_copied) = (
+            1 + self.fixture.random_index(2),
+            self.fixture.random_index(3) > 0,
+        );
+        self.restart(|fixture, member| replace_volume(fixture, member, offset, is_copied));
+        assert!(
+            leader(&self.fixture).is_some(),
+            "a correct move needs no operator"
+        );
+        for _ in 0..=self.fixture.random_index(3) {
+            let common = self.fixture.random_index(VOLUMES.len());
+            self.restart(|fixture, member| {
+                let index =
+                    [common, common, fixture.random_index(VOLUMES.len())][fixture.random_index(3)];
+                println!("member {member} has {}", VOLUMES[index]);
+                use_directories(fixture, member, &format!("{},/fixed", VOLUMES[index]));
+            });
+        }
+        self.restart(|fixture, member| use_directories(fixture, member, ALL));
+        recover(&mut self.fixture);
+        let missing = self.missing();
+        let aside = REPLICAS.map(|it| take_strays(&self.fixture, it)).concat();
+        assert!(
+            missing.iter().all(|it| aside.contains(it)),
+            "{missing:?} are missing, and {aside:?} set aside"
+        );
+        self.acknowledged.retain(|it| !missing.contains(it));
+        self.fixture.accept_logs(self.next_number.into());
+    }
+
+    /// Stops all brokers, applies `change` to each, starts them, and checks and writes the partition.
+    fn restart(&mut self, change: impl Fn(&mut Fixture, usize)) {
+        let fixture = &mut self.fixture;
+        for index in fixture.random_order(REPLICAS.len()) {
+            let member = REPLICAS[index];
+            match fixture.random_index(4) {
+                0 => fixture.cluster.crash(member, Crash::Machine),
+                _ => fixture.stop_node(member),
+            }
+            change(fixture, member);
+        }
+        fixture.start_nodes();
+        fixture.run_for_secs(30);
+        let missing = self.missing();
+        let reports = REPLICAS.map(|it| self.fixture.strays_report(it, TOPIC));
+        println!(
+            "leader {:?}, missing {missing:?}, {reports:?}",
+            leader(&self.fixture)
+        );
+        assert!(
+            missing.is_empty() || reports.iter().any(|it| !it.is_empty()),
+            "no warning"
+        );
+        if self.fixture.random_index(3) > 0 && try_write(&mut self.fixture, self.next_number) {
+            self.acknowledged.push(self.next_number);
+        }
+        self.next_number += 1;
+    }
+
+    /// Returns the acknowledged records that the leader lacks, if there is one.
+    fn missing(&mut self) -> Vec<u8> {
+        let Some(member) = leader(&self.fixture) else {
+            return Vec::new();
+        };
+        let read = read_all(&mut self.fixture, member);
+        self.acknowledged
+            .iter()
+            .copied()
+            .filter(|it| !read.contains(it))
+            .collect()
+    }
+}
+
+/// Moves or copies a member's log to another volume, which replaces the first.
+fn replace_volume(fixture: &mut Fixture, member: usize, offset: usize, is_copied: bool) {
+    let has_log = |it: &&str| {
+        fixture
+            .disk(member)
+            .exists(format!("{it}/{TOPIC}-0").as_ref())
+    };
+    let Some(index) = VOLUMES.iter().position(has_log) else {
+        return;
+    };
+    let (from, to) = (VOLUMES[index], VOLUMES[(index + offset) % VOLUMES.len()]);
+    println!("member {member} replaces {from} with {to}; the log is copied: {is_copied}");
+    match is_copied {
+        true => copy_log(fixture, member, from, to),
+        false => move_log(fixture, member, from, to),
+    }
+    use_directories(fixture, member, &format!("{to},/fixed"));
+}
+
+/// Deletes a member's strays, and returns their records.
+fn take_strays(fixture: &Fixture, member: usize) -> Vec<u8> {
+    let (disk, mut numbers) = (fixture.disk(member), Vec::new());
+    for directory in ALL.split(',') {
+        numbers.extend(set_aside_in(fixture, member, directory));
+        let entries = disk.list(directory.as_ref()).expect("a working disk");
+        for stray in entries.iter().filter(|it| it.name.ends_with("-stray")) {
+            disk.remove_dir_all(format!("{directory}/{}", stray.name).as_ref())
+                .expect("a working disk");
+        }
+    }
+    numbers
+}
+
+#[test]
+fn wrong_volumes_lose_no_record_silently() {
+    for (seed, setup) in seeds(2).flat_map(|seed| setups().map(move |it| (seed, it))) {
+        let mut history = History::start(seed, setup);
+        (0..2).for_each(|_| history.run_round());
+    }
+}

@@ -1,0 +1,33 @@
+//! What an operator does to a broker with several log directories.
+
+use environment::Disk as _;
+use scenarios::{Fixture, TOPIC};
+
+pub(crate) fn use_directories(fixture: &mut Fixture, member: usize, directories: &str) {
+    fixture
+        .cluster
+        .configure(member, &format!("log.dirs={directories}"));
+}
+
+pub(crate) fn copy_log(fixture: &Fixture, member: usize, from: &str, to: &str) {
+    let (disk, [from, to]) = (
+        fixture.disk(member),
+        [from, to].map(|it| format!("{it}/{TOPIC}-0")),
+    );
+    disk.create_dir_all(to.as_ref()).expect("a working disk");
+    for entry in disk.list(from.as_ref()).expect("a working disk") {
+        let content = disk
+            .read(format!("{from}/{}", entry.name).as_ref())
+            .expect("a working disk");
+        disk.write_atomically(format!("{to}/{}", entry.name).as_ref(), &content)
+            .expect("a working disk");
+    }
+}
+
+pub(crate) fn move_log(fixture: &Fixture, member: usize, from: &str, to: &str) {
+    let [from, to] = [from, to].map(|it| format!("{it}/{TOPIC}-0"));
+    fixture
+        .disk(member)
+        .rename(from.as_ref(), to.as_ref())
+        .expect("a working disk");
+}
