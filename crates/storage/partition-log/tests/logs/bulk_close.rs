@@ -65,16 +65,14 @@ fn small_log_keeps_its_state_without_derived_files() {
 #[test]
 fn small_log_leaves_no_stale_derived_files() {
     let mut fixture = small_log();
+    let expected = small_log_files(&fixture);
     fixture.flush();
     for suffix in ["index", "timeindex"] {
         fixture.disk.set_content(&segment_path(0, suffix), vec![]);
     }
     fixture.append(6, &["after the epoch checkpoint"]);
     fixture.close_in_bulk();
-    assert_eq!(
-        fixture.disk.file_names(&log_path()),
-        small_log_files(&fixture)
-    );
+    assert_eq!(fixture.disk.file_names(&log_path()), expected);
 }
 
 #[test]

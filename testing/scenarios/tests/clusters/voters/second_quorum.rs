@@ -298,7 +298,14 @@ fn last_intact_voter_ignores_quorum_of_two_new_disks() {
         let mut quorums = Quorums::start(seed);
         quorums.create_topic("precious");
         quorums.wait_for_topic(&[0], "precious");
+        // A voter applies what the others have committed before it has flushed that itself.
+        quorums.fixture.run_for_secs(1);
         quorums.crash(&[0, 1, 2, BROKER]);
+        let log = quorums
+            .fixture
+            .log(0, "__cluster_metadata", 0)
+            .expect("a log");
+        assert!(String::from_utf8_lossy(&log).contains("precious"));
         quorums.commit_mistake(2, Mistake::Standalone, 9);
         quorums.lose_disk(1);
         quorums.start_with(
