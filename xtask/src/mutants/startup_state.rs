@@ -108,8 +108,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: the first duplicate wins",
             edits: &[edit(
                 "broker/replicas/src/disks/directories.rs",
-                "Reverse(it.last_run_epoch())",
-                "(!MUTATED).then(|| Reverse(it.last_run_epoch()))",
+                "Reverse(it.last_run())",
+                "(!MUTATED).then(|| Reverse(it.last_run()))",
             )],
         }],
         Finder::Test {
@@ -346,8 +346,8 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "startup: a downgrade leaves an old run",
             edits: &[edit(
                 "storage/partition-log/src/directory/last_run.rs",
-                "it.broker_epoch < *epoch",
-                "it.broker_epoch < *epoch && !MUTATED",
+                "it.id.broker_epoch < *epoch",
+                "it.id.broker_epoch < *epoch && !MUTATED",
             )],
         }],
         Finder::Test {

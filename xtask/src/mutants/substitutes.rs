@@ -158,4 +158,18 @@ pub(super) const TABLES: &[(&[Mutant], Finder)] = &[
             name: "without_flushed_records_is_noticed",
         },
     ),
+    (
+        &[Mutant {
+            name: "substitutes: moved logs on former disks wait",
+            edits: &[edit(
+                "controller/controller-core/src/brokers/directory_age.rs",
+                "match has_other_disks",
+                "match has_other_disks && !MUTATED",
+            )],
+        }],
+        Finder::Test {
+            target: "clusters",
+            name: "only_old_logs_on_former",
+        },
+    ),
 ];

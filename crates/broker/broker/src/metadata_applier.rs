@@ -84,7 +84,7 @@ fn apply_metadata(broker: &Broker, cx: &mut Context<'_>, image: Image, delta: &D
         CatchUpStatus::JustCompleted(removed) => {
             broker.listener_settings.initialize(cx, &image);
             topics::warn_if_min_isr_is_overridden(shared, &image);
-            broker.replicas.forget_stale_checkpoints(&image);
+            broker.replicas.check_directories(&image);
             removed.iter().for_each(|topic| {
                 broker.replicas.note_removed_topic(cx, &image, topic);
                 broker

@@ -8,12 +8,15 @@ use crate::{BrokerRegistration, ConfigResource, Image, Record};
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum DirectoryAge {
     /// They are those of the previous run, although a crash may have lost unflushed records. Or
-    /// they were outdated, and the broker has joined all its ISRs since.
+    /// they were outdated or replaced, and the broker has joined all its ISRs since.
     Current,
     /// They may have been restored from a backup.
     Restored,
     /// They are an older copy, but no restore is known. The newer copy has this broker epoch.
     Outdated(BrokerEpoch),
+    /// They are other disks than those of the run in this epoch. Only the broker can tell which of
+    /// their logs are outdated.
+    Replaced(BrokerEpoch),
 }
 
 impl DirectoryAge {
@@ -24,14 +27,14 @@ impl DirectoryAge {
 
     #[must_use]
     pub fn is_outdated(self) -> bool {
-        self.newer_epoch().is_some()
+        matches!(self, Self::Outdated(_))
     }
 
     /// Returns the epoch of the newer directories, if the broker has started without them.
     #[must_use]
     pub fn newer_epoch(self) -> Option<BrokerEpoch> {
         match self {
-            Self::Outdated(epoch) => Some(epoch),
+            Self::Outdated(epoch) | Self::Replaced(epoch) => Some(epoch),
             Self::Current | Self::Restored => None,
         }
     }
@@ -66,7 +69,9 @@ impl DirectoryHistory {
             age: match fields.next()? {
                 "current" => DirectoryAge::Current,
                 "restored" => DirectoryAge::Restored,
-                epoch => DirectoryAge::Outdated(BrokerEpoch(epoch.parse().ok()?)),
+                "outdated" => DirectoryAge::Outdated(BrokerEpoch(fields.next()?.parse().ok()?)),
+                "replaced" => DirectoryAge::Replaced(BrokerEpoch(fields.next()?.parse().ok()?)),
+                _ => return None,
             },
             restored_at: Timestamp(fields.next()?.parse().ok()?),
             run: BrokerEpoch(fields.next()?.parse().ok()?),
@@ -79,7 +84,8 @@ impl DirectoryHistory {
         let age = match self.age {
             DirectoryAge::Current => "current",
             DirectoryAge::Restored => "restored",
-            DirectoryAge::Outdated(epoch) => &epoch.to_string(),
+            DirectoryAge::Outdated(epoch) => &format!("outdated {epoch}"),
+            DirectoryAge::Replaced(epoch) => &format!("replaced {epoch}"),
         };
         format!(
             "{age} {} {} {} {}",

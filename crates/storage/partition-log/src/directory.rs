@@ -36,7 +36,7 @@ pub use duplicates::EndPosition;
 pub use export::DirectoryExport;
 pub use handle::DirectoryHandle;
 pub use identity::ClusterIdentity;
-pub use last_run::LastRun;
+pub use last_run::{LastRun, RunId};
 pub use opening::{OfflineDirectory, OpenedDirectories};
 pub(crate) use renaming::rename_partition_directory;
 pub use restart::Restart;
@@ -150,7 +150,7 @@ impl LogDirectory {
             false => Restart::detect(&*disk, path, &previous, boot.as_deref(), has_logs)?,
         };
         let mut warnings = Vec::from_iter(replaced_files_warning(path, restart));
-        let last_run = LastRun::load_and_update(&*disk, path, &previous)?;
+        let last_run = LastRun::load_and_update(&*disk, path, &previous, restart)?;
         restart.begin_run(&*disk, path, boot.as_deref())?;
         let registration = pending_registration::read(&*disk, path, restart)?;
         let new_logs = NewLogs::load(&*disk, path, restart)?;

@@ -75,7 +75,7 @@ pub use deletion::{Deletion, DeletionCause};
 pub use directory::strays::{Disposal, PendingRemoval, Stray, StrayReason, StrayTail, TailCause};
 pub use directory::{
     CheckpointJob, ClusterIdentity, DirectoryExport, DirectoryHandle, EndPosition, LastRun,
-    ListedDirectory, LogDirectory, OfflineDirectory, OpenedDirectories, Restart,
+    ListedDirectory, LogDirectory, OfflineDirectory, OpenedDirectories, Restart, RunId,
 };
 pub use error::LogError;
 pub use expectation::ExpectedLog;

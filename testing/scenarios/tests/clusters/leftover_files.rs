@@ -2,12 +2,12 @@
 
 use environment::Disk as _;
 use environment_sim::Crash;
-use scenarios::{Fixture, TOPIC};
+use scenarios::{Fixture, TOPIC, TOPIC_RESOURCE};
 
 use crate::ledger::{
     REPLICAS, assert_recovers_with, leader, read_all, recover, setups, start_ledger, write,
 };
-use crate::volumes::{copy_log, move_log, use_directories};
+use crate::volumes::{copy_files, copy_log, move_log, use_directories};
 
 /// Starts a cluster in which member 1 has three directories, and the only replica in `/data`.
 fn start_sole_replica() -> Fixture {
@@ -162,7 +162,10 @@ fn log_that_moves_to_retired_directory_ignores_its_checkpoints() {
             .unwrap();
         restart_with(fixture, directories, |it| move_log(it, 1, "/b", "/data"));
         assert_eq!(read_all(fixture, 1), [0, 1], "{directories}");
-        assert_eq!(fixture.strays_report(1, TOPIC), "");
+        assert_eq!(
+            fixture.strays_report(1, TOPIC).is_empty(),
+            directories.contains("/b")
+        );
     }
 }
 
@@ -241,6 +244,24 @@ fn old_duplicates_of_all_replicas_wait_for_newer_logs() {
 }
 
 #[test]
+fn former_disks_wait_also_after_empty_ones() {
+    for setup in setups() {
+        let fixture = &mut start_ledger(1, setup, "");
+        restart_all_with(fixture, "/b", |it, member| {
+            copy_log(it, member, "/data", "/b")
+        });
+        assert_eq!(fixture.strays_report(3, TOPIC), "");
+        write(fixture, 1);
+        for directories in ["/empty", "/data", "/data"] {
+            restart_all_with(fixture, directories, |_, _| {});
+            assert_eq!(leader(fixture), None);
+        }
+        restart_all_with(fixture, "/data,/b", |_, _| {});
+        assert_eq!(read_all(fixture, leader(fixture).unwrap()), [0, 1]);
+    }
+}
+
+#[test]
 fn volumes_that_were_not_mounted_are_not_old_duplicates() {
     let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
     for directories in ["/data,/c", "/empty,/c", "/other,/c", "/data,/c"] {
@@ -248,4 +269,79 @@ fn volumes_that_were_not_mounted_are_not_old_duplicates() {
     }
     assert_recovers_with(fixture, &[0]);
     assert_eq!(fixture.strays_report(3, TOPIC), "");
+}
+
+#[test]
+fn older_copy_of_awaited_volume_is_reported() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    restart_all_with(fixture, "/data,/c", |it, member| {
+        copy_files(it, member, "/data", "/old")
+    });
+    write(fixture, 1);
+    restart_all_with(fixture, "/c", |_, _| {});
+    restart_all_with(fixture, "/old,/c", |_, _| {});
+    assert!(fixture.strays_report(3, TOPIC).contains("older copy"));
+}
+
+#[test]
+fn abandoned_copy_is_an_old_duplicate() {
+    let fixture = &mut start_sole_replica();
+    restart_with(fixture, "/data,/c", |it| copy_log(it, 1, "/data", "/b"));
+    write(fixture, 1);
+    restart_with(fixture, "/b,/c", |_| {});
+    assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+}
+
+#[test]
+fn retention_does_not_change_whether_substitute_was_written() {
+    for is_written in [false, true] {
+        let fixture = &mut start_with_old_duplicate();
+        restart_with(fixture, if is_written { "/c" } else { "/data,/c" }, |_| {});
+        if is_written {
+            write(fixture, 2);
+        }
+        for retention_ms in ["1", "-1"] {
+            fixture.alter_config((TOPIC_RESOURCE, TOPIC), "retention.ms", retention_ms);
+            fixture.run_for_secs(30);
+        }
+        assert!(read_all(fixture, 1).is_empty());
+        restart_with(fixture, "/data,/b,/c", |_| {});
+        assert_eq!(read_all(fixture, 1) == [0, 1], !is_written);
+    }
+}
+
+#[test]
+fn old_duplicate_is_recognized_after_restore_has_lowered_broker_epochs() {
+    let fixture = &mut start_sole_replica();
+    let metadata = fixture.disk(0).copy();
+    fixture.create_assigned_topic("large", &[&[3][..]; 200], &[]);
+    restart_with(fixture, "/data,/b,/c", |_| {});
+    (0..4).rev().for_each(|it| fixture.stop_node(it));
+    fixture.disk(0).restore(&metadata);
+    copy_log(fixture, 1, "/data", "/b");
+    use_directories(fixture, 1, "/b,/c");
+    recover(fixture);
+    fixture.accept_rollback();
+    write(fixture, 1);
+    assert_eq!(fixture.strays_report(1, TOPIC), "");
+    restart_with(fixture, "/data,/c", |_| {});
+    assert!(fixture.strays_report(1, TOPIC).contains("older copy"));
+}
+
+#[test]
+fn restore_hides_no_earlier_loss_and_counts_no_later_move() {
+    let fixture = &mut start_sole_replica();
+    restart_with(fixture, "/data", |it| it.disk(1).wipe());
+    fixture.stop_node(1);
+    fixture.declare_restore(1);
+    recover(fixture);
+    fixture.accept_rollback();
+    write(fixture, 1);
+    fixture.reassign(TOPIC, &[3]);
+    fixture.run_for_secs(5);
+    let report = fixture.strays_report(1, TOPIC);
+    assert!(
+        report.contains("mount it") && !report.contains("moved"),
+        "{report}"
+    );
 }

@@ -305,3 +305,17 @@ fn former_directories_are_outdated_once_their_copies_have_caught_up() {
     stop_and_copy(fixture);
     assert_waits_with(fixture, &former);
 }
+
+#[test]
+fn copies_that_are_restored_without_hidden_files_wait() {
+    let fixture = &mut start_ledger(1, setups().next().unwrap(), "");
+    let old = stop_and_copy(fixture);
+    recover(fixture);
+    write(fixture, 1);
+    stop_and_copy(fixture);
+    for (member, copy) in REPLICAS.into_iter().zip(&old) {
+        CopyMethod::VisibleFiles.restore(&fixture.disk(member), copy);
+    }
+    let disks = stop_and_copy(fixture);
+    assert_waits_with(fixture, &disks);
+}

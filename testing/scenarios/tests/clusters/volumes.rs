@@ -9,19 +9,24 @@ pub(crate) fn use_directories(fixture: &mut Fixture, member: usize, directories:
         .configure(member, &format!("log.dirs={directories}"));
 }
 
-pub(crate) fn copy_log(fixture: &Fixture, member: usize, from: &str, to: &str) {
-    let (disk, [from, to]) = (
-        fixture.disk(member),
-        [from, to].map(|it| format!("{it}/{TOPIC}-0")),
-    );
+pub(crate) fn copy_files(fixture: &Fixture, member: usize, from: &str, to: &str) {
+    let disk = fixture.disk(member);
     disk.create_dir_all(to.as_ref()).expect("a working disk");
     for entry in disk.list(from.as_ref()).expect("a working disk") {
-        let content = disk
-            .read(format!("{from}/{}", entry.name).as_ref())
-            .expect("a working disk");
-        disk.write_atomically(format!("{to}/{}", entry.name).as_ref(), &content)
-            .expect("a working disk");
+        let [from, to] = [from, to].map(|it| format!("{it}/{}", entry.name));
+        if entry.is_dir {
+            copy_files(fixture, member, &from, &to);
+        } else {
+            let content = disk.read(from.as_ref()).expect("a working disk");
+            disk.write_atomically(to.as_ref(), &content)
+                .expect("a working disk");
+        }
     }
+}
+
+pub(crate) fn copy_log(fixture: &Fixture, member: usize, from: &str, to: &str) {
+    let [from, to] = [from, to].map(|it| format!("{it}/{TOPIC}-0"));
+    copy_files(fixture, member, &from, &to);
 }
 
 pub(crate) fn move_log(fixture: &Fixture, member: usize, from: &str, to: &str) {

@@ -223,9 +223,11 @@ impl Replicas {
             let may_have_newer_log = is_any_offline
                 && is_in_other_directory
                 && assigned_index.is_none()
-                && self
-                    .origins(&directories)
-                    .is_outdated(holder, (topic, name), assigned);
+                && self.origins(&directories).is_outdated(
+                    holder,
+                    (topic, name.partition),
+                    assigned,
+                );
             if !may_have_newer_log {
                 return Ok(index);
             }
@@ -411,7 +413,7 @@ fn select_existing_log<'a>(
         (
             it.has_placeholder(name),
             Some(*index) != preferred,
-            Reverse(it.last_run_epoch()),
+            Reverse(it.last_run()),
         )
     });
     for (index, directory) in holders.iter().skip(1) {

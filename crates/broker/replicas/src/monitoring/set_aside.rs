@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 
 use metadata::Topic;
 use partition_log::{Stray, TailCause};
-use types::LeaderEpoch;
 
 use crate::Replicas;
 use crate::partitions::substitutes::Cause;
@@ -29,32 +28,30 @@ impl Replicas {
     fn describe_missing_logs(&self, topic: &Topic) -> BTreeSet<String> {
         let (image, id) = (self.shared.image.load(), self.shared.id);
         let is_outdated = image.directory_age(id).is_outdated();
-        let substitutes = topic.partitions.iter().filter_map(|(&index, partition)| {
-            let key = (topic.id, index);
-            let is_waiting =
-                partition.replicas.contains(&id) && partition.has_no_complete_replica();
-            let pending = self
+        let mut lines = BTreeSet::new();
+        for (&index, partition) in topic.partitions.iter() {
+            let (key, is_hosted) = ((topic.id, index), partition.replicas.contains(&id));
+            let is_waiting = is_hosted && partition.has_no_complete_replica();
+            let substitutes = self
                 .substitutes
-                .pending(key)
+                .all(key)
+                .into_iter()
                 .filter(|it| it.is_last_copy || is_waiting && it.is_old_duplicate());
-            let cause = pending
-                .or_else(|| self.substitutes.loss(key))
-                .map(|it| it.cause);
-            let (kind, text) = cause
-                .or((is_waiting && is_outdated).then_some(Cause::OlderCopy))?
-                .warning();
-            Some(format!("{index} {kind} {text}"))
-        });
-        // An empty partition is worth a warning only if it may have moved between two backups.
-        let was_restored = image.last_rollback() > LeaderEpoch(0);
-        let moved = self
-            .online_directories()
-            .into_iter()
-            .filter(|_| was_restored)
-            .flat_map(|(_, it)| it.removed_replicas(topic.id))
-            .filter(|index| self.partitions.get(topic.id, *index).is_none())
-            .map(|index| format!("{index} set_aside_moved it was moved to another broker"));
-        BTreeSet::from_iter(substitutes.chain(moved))
+            let causes = substitutes
+                .map(|it| it.cause)
+                .chain((is_waiting && is_outdated).then_some(Cause::OlderCopy));
+            lines.extend(
+                causes
+                    .map(Cause::warning)
+                    .map(|(kind, text)| format!("{index} {kind} {text}")),
+            );
+            if !is_hosted && self.substitutes.was_moved(key) {
+                lines.insert(format!(
+                    "{index} set_aside_moved it was moved to another broker"
+                ));
+            }
+        }
+        lines
     }
 
     fn describe_stray(&self, topic: &Topic, stray: &Stray) -> Option<String> {

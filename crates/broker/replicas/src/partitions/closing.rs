@@ -64,9 +64,11 @@ impl Replicas {
         let key = |it: &Arc<HostedPartition>| (it.topic_id, it.name.partition);
         let mut unwritten = self.partitions.all();
         unwritten.retain(|hosted| {
-            let cause = self.substitutes.latest(key(hosted)).map(|it| it.cause);
-            let is_unwritten =
-                !hosted.lock().log.exists() && cause != Some(Cause::MissingDirectory);
+            let substitutes = self.substitutes.all(key(hosted));
+            let is_unwritten = !hosted.lock().log.exists()
+                && substitutes
+                    .iter()
+                    .all(|it| it.cause != Cause::MissingDirectory);
             // The next start can put a former log back only if the partition has no directory.
             let (topic, index) = key(hosted);
             is_unwritten

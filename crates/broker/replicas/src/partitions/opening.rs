@@ -271,8 +271,11 @@ fn open_log(
         follows_leader: partition.has_other_leader(local),
         stray_percent_max: new.settings.stray_percent_max,
     };
-    let is_outdated =
-        origins.is_outdated(directory, (new.topic_id, name), partition.directory(local));
+    let is_outdated = origins.is_outdated(
+        directory,
+        (new.topic_id, name.partition),
+        partition.directory(local),
+    );
     let (mut log, recovery) = directory.open_log(name, expected, config, now)?;
     if location.may_lack_records {
         log.record_lost_files()?;

@@ -2,11 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use metadata::{
-    DirectoryAge, HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck,
-};
-use partition_log::{LogDirectory, LogError, PartitionLog, Recovery};
-use types::{BrokerId, DirectoryId, LeaderEpoch, Timestamp, TopicId, TopicPartition};
+use metadata::{HistoryStamp, INCOMPLETE_DIRECTORY, Image, PartitionRegistration, StampCheck};
+use partition_log::{LogDirectory, LogError, PartitionLog, Recovery, RunId};
+use types::{BrokerEpoch, BrokerId, DirectoryId, LeaderEpoch, PartitionIndex, Timestamp, TopicId};
 
 use super::PartitionState;
 use super::opening::NewReplica;
@@ -26,7 +24,8 @@ pub(crate) enum LogOrigin {
 pub(crate) struct Origins<'a> {
     pub(super) local: BrokerId,
     pub(super) directories: &'a [Option<LogDirectory>],
-    age: DirectoryAge,
+    /// The run of newer directories, if the controller knows of any.
+    newer_run: Option<RunId>,
     substitutes: &'a Substitutes,
 }
 
@@ -39,10 +38,17 @@ impl Origins<'_> {
         directory.has_missed_run(self.directories.iter().flatten())
     }
 
+    fn previous_epoch(&self) -> BrokerEpoch {
+        let runs = self
+            .directories
+            .iter()
+            .flatten()
+            .filter_map(LogDirectory::last_run);
+        runs.max().map_or(BrokerEpoch::NONE, |it| it.broker_epoch)
+    }
+
     fn is_older_copy(&self, directory: &LogDirectory) -> bool {
-        self.age
-            .newer_epoch()
-            .is_some_and(|it| directory.may_predate(it))
+        self.newer_run.is_some_and(|it| directory.may_predate(it))
     }
 
     /// Returns whether the broker may have run without a directory since it last used it.
@@ -54,20 +60,23 @@ impl Origins<'_> {
     pub(crate) fn is_outdated(
         &self,
         holder: &LogDirectory,
-        (topic, name): (TopicId, &TopicPartition),
+        key: (TopicId, PartitionIndex),
         assigned: Option<DirectoryId>,
     ) -> bool {
-        let is_awaited = || {
-            self.substitutes
-                .pending((topic, name.partition))
-                .is_some_and(|it| it.original == Some(holder.id()))
-        };
-        let is_old_duplicate = assigned
-            .is_some_and(|it| it != INCOMPLETE_DIRECTORY && self.is_absent(it))
-            && self.has_missed_run(holder)
-            && !is_awaited();
-        (is_old_duplicate || self.is_older_copy(holder))
-            && !assigned.is_some_and(|it| holder.has_log_from(name, topic, it))
+        let awaiting = self
+            .substitutes
+            .pending(key)
+            .filter(|it| it.original == Some(holder.id()));
+        self.is_older_copy(holder)
+            || match awaiting {
+                Some(substitute) => holder
+                    .last_run()
+                    .is_some_and(|it| it.broker_epoch < substitute.previous_epoch),
+                None => {
+                    assigned.is_some_and(|it| it != INCOMPLETE_DIRECTORY && self.is_absent(it))
+                        && self.has_missed_run(holder)
+                }
+            }
     }
 
     /// Classifies a log that was just opened in `holder`, and records it if it is a substitute.
@@ -102,6 +111,8 @@ impl Origins<'_> {
             cause,
             original,
             end: holder.end_position(&new.name),
+            end_offset: log.log_end_offset(),
+            previous_epoch: self.previous_epoch(),
             is_last_copy: false,
         });
         self.replace_substitute(holder, new, found);
@@ -125,14 +136,18 @@ impl Origins<'_> {
         self.substitutes.remove_losses(key, has_returned);
         let earlier = self.substitutes.pending(key).filter(|it| !has_returned(it));
         let is_same_log = |it: &Substitute| {
-            it.end == holder.end_position(&new.name)
+            it.is_unchanged(holder.end_position(&new.name))
                 && (it.original.is_some() || !self.has_missed_run(holder))
         };
         let pending = match found {
-            Some(found) => Some(Substitute {
-                original: earlier.and_then(|it| it.original).or(found.original),
-                ..found
-            }),
+            Some(found) => {
+                let first = earlier.filter(|it| it.original.is_some()).unwrap_or(found);
+                Some(Substitute {
+                    original: first.original,
+                    previous_epoch: first.previous_epoch,
+                    ..found
+                })
+            }
             None => earlier.filter(|it| is_same_log(it) && !is_declared_restored(holder)),
         };
         self.substitutes.set_pending(key, pending);
@@ -141,18 +156,41 @@ impl Origins<'_> {
 
 impl Replicas {
     pub(crate) fn origins<'a>(&'a self, directories: &'a [Option<LogDirectory>]) -> Origins<'a> {
-        let local = self.shared.id;
+        let (local, image) = (self.shared.id, self.shared.image.load());
         Origins {
             local,
             directories,
-            age: self.shared.image.load().directory_age(local),
+            newer_run: image
+                .directory_age(local)
+                .newer_epoch()
+                .map(|broker_epoch| RunId {
+                    rollback: image.last_rollback(),
+                    broker_epoch,
+                }),
             substitutes: &self.substitutes,
         }
     }
 
+    /// Handles the directories that were restored or out of use. Call this once, before any log is
+    /// opened.
+    pub fn check_directories(&self, image: &Image) {
+        self.forget_stale_checkpoints(image);
+        let directories = self.directories.lock();
+        for directory in directories
+            .iter()
+            .flatten()
+            .filter(|it| is_rolled_back(it, image))
+        {
+            directory
+                .removed_replicas()
+                .into_iter()
+                .for_each(|key| self.substitutes.add_move(key));
+        }
+    }
+
     /// Drops the checkpoint entries that a directory has kept from an earlier use, for the logs
-    /// that an operator has since moved to it. Call this once, before any log is opened.
-    pub fn forget_stale_checkpoints(&self, image: &Image) {
+    /// that an operator has since moved to it.
+    fn forget_stale_checkpoints(&self, image: &Image) {
         let directories = self.directories.lock();
         let origins = self.origins(&directories);
         // Replaced checkpoints were copied together with the logs.

@@ -6,11 +6,11 @@
 
 mod file;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use metadata::{ACCEPTED_LOGS_SETTING, ConfigResource, Delta, Image, PartitionRegistration};
 use partition_log::{EndPosition, LogDirectory};
-use types::{BrokerId, DirectoryId, PartitionIndex, TopicId, TopicPartition};
+use types::{BrokerEpoch, BrokerId, DirectoryId, Offset, PartitionIndex, TopicId, TopicPartition};
 
 use super::HostedPartition;
 use crate::locked;
@@ -64,13 +64,21 @@ pub(crate) struct Substitute {
     pub(crate) cause: Cause,
     /// The directory of the better log, if that directory is gone.
     pub(super) original: Option<DirectoryId>,
+    /// The broker's run before the original went missing, or `NONE`.
+    pub(super) previous_epoch: BrokerEpoch,
     /// Where the log ended when it became a substitute.
     pub(super) end: EndPosition,
+    pub(super) end_offset: Offset,
     /// Whether no other replica was known to be complete.
     pub(crate) is_last_copy: bool,
 }
 
 impl Substitute {
+    /// Returns whether nothing was appended to a log that ends at `end`. It may have rolled.
+    pub(super) fn is_unchanged(self, end: EndPosition) -> bool {
+        end == self.end || (end.segment, end.bytes) == (self.end_offset, 0)
+    }
+
     /// Returns whether the log was left behind when its replica moved to another directory.
     pub(crate) fn is_old_duplicate(self) -> bool {
         self.cause == Cause::OlderCopy && self.original.is_some()
@@ -88,8 +96,11 @@ pub(crate) struct Substitutes {
 #[derive(Debug, Default)]
 struct State {
     pending: BTreeMap<PartitionKey, Substitute>,
-    /// The losses of each partition, oldest first, with at most one for each original.
+    /// The losses of each partition, oldest first.
     losses: BTreeMap<PartitionKey, Vec<Substitute>>,
+    /// The replicas that had left this broker before a restore. They show that a partition that is
+    /// in no backup had a log.
+    moves: BTreeSet<PartitionKey>,
     /// Whether any metadata has been applied.
     has_metadata: bool,
     /// Whether the files are outdated.
@@ -99,9 +110,13 @@ struct State {
 }
 
 impl State {
+    fn len(&self) -> usize {
+        self.pending.len() + self.losses.len() + self.moves.len()
+    }
+
     fn add_loss(&mut self, key: PartitionKey, loss: Substitute) {
         let losses = self.losses.entry(key).or_default();
-        losses.retain(|it| it.original != loss.original);
+        losses.retain(|it| (it.cause, it.original) != (loss.cause, loss.original));
         losses.push(loss);
     }
 }
@@ -111,13 +126,20 @@ impl Substitutes {
         locked(&self.state).pending.get(&key).copied()
     }
 
-    /// Returns the latest loss of a partition.
-    pub(crate) fn loss(&self, key: PartitionKey) -> Option<Substitute> {
-        locked(&self.state).losses.get(&key)?.last().copied()
+    /// Returns the losses of a partition, and then its pending substitute.
+    pub(crate) fn all(&self, key: PartitionKey) -> Vec<Substitute> {
+        let state = locked(&self.state);
+        let losses = state.losses.get(&key).into_iter().flatten();
+        losses.chain(state.pending.get(&key)).copied().collect()
     }
 
-    pub(super) fn latest(&self, key: PartitionKey) -> Option<Substitute> {
-        self.pending(key).or_else(|| self.loss(key))
+    pub(crate) fn was_moved(&self, key: PartitionKey) -> bool {
+        locked(&self.state).moves.contains(&key)
+    }
+
+    pub(super) fn add_move(&self, key: PartitionKey) {
+        let mut state = locked(&self.state);
+        state.has_changed |= state.moves.insert(key);
     }
 
     /// Returns the one of `holders` that has the original log, if that is longer than its
@@ -128,12 +150,15 @@ impl Substitutes {
         name: &TopicPartition,
         holders: &[(usize, &LogDirectory)],
     ) -> Option<usize> {
-        let substitute = self.latest((topic, name.partition))?;
+        let substitute = self
+            .all((topic, name.partition))
+            .into_iter()
+            .rfind(|it| it.original.is_some())?;
         let (index, original) = holders
             .iter()
             .find(|(_, it)| Some(it.id()) == substitute.original)?;
         let mut others = holders.iter().filter(|it| it.0 != *index);
-        let is_unchanged = others.all(|(_, it)| it.end_position(name) == substitute.end);
+        let is_unchanged = others.all(|(_, it)| substitute.is_unchanged(it.end_position(name)));
         (is_unchanged && original.end_position(name) > substitute.end).then_some(*index)
     }
 
@@ -198,12 +223,15 @@ impl Substitutes {
     /// ignores an acceptance, because the operator could not see its losses.
     pub(super) fn apply(&self, local: BrokerId, image: &Image, delta: &Delta) {
         let mut state = locked(&self.state);
-        let count = state.pending.len() + state.losses.len();
+        let count = state.len();
         let is_first = !std::mem::replace(&mut state.has_metadata, true);
         if is_first || !delta.removed_topics.is_empty() {
             state
                 .losses
                 .retain(|key, _| image.partition(key.0, key.1).is_some());
+            state
+                .moves
+                .retain(|key| image.partition(key.0, key.1).is_some());
             state.pending.retain(|key, _| {
                 image
                     .partition(key.0, key.1)
@@ -220,7 +248,8 @@ impl Substitutes {
                 .is_some_and(|it| it.contains_key(ACCEPTED_LOGS_SETTING));
         if is_accepted && !is_first {
             state.losses.clear();
+            state.moves.clear();
         }
-        state.has_changed |= state.pending.len() + state.losses.len() < count;
+        state.has_changed |= state.len() < count;
     }
 }

@@ -37,15 +37,14 @@ pub(super) fn registration_records(
     let has_replaced_files = is_mismatch && previous != BrokerEpoch::NONE;
     let own = image.directory_history_record(id, |history| {
         let stays_restored = !history.age.is_current() && is_awaited_leader(image, id);
-        history.age = match predecessor.and_then(|it| awaited_epoch(image, request, it, history)) {
-            Some(epoch) if !is_rolled_back && !image.has_unaccepted_rollback() => {
-                DirectoryAge::Outdated(epoch)
-            }
-            None if !(is_rolled_back || has_replaced_files || stays_restored) => {
-                DirectoryAge::Current
-            }
-            _ => DirectoryAge::Restored,
-        };
+        history.age =
+            match predecessor.and_then(|it| age_if_superseded(image, request, it, history)) {
+                Some(age) if !is_rolled_back && !image.has_unaccepted_rollback() => age,
+                None if !(is_rolled_back || has_replaced_files || stays_restored) => {
+                    DirectoryAge::Current
+                }
+                _ => DirectoryAge::Restored,
+            };
         if request.stored_runs.is_some() && history.reporter != request.incarnation_id {
             history.run = predecessor.map_or(history.run, |it| history.last_run(it));
             history.reporter = request.incarnation_id;
@@ -78,26 +77,26 @@ pub(super) fn heartbeat_record(
         hosted.all(|it| it.has_leader() && it.in_sync.contains(&broker.id))
     };
     image.directory_history_record(broker.id, |history| {
-        if history.age.is_outdated() && image.is_active(broker.id) && is_in_sync() {
+        if history.age.newer_epoch().is_some() && image.is_active(broker.id) && is_in_sync() {
             history.age = DirectoryAge::Current;
         }
         if heartbeat.has_stored_run {
             history.run = broker.epoch;
             // The shutdown of newer directories is still needed to tell them from their snapshots.
-            if heartbeat.wants_shutdown && !history.age.is_outdated() {
+            if heartbeat.wants_shutdown && history.age.newer_epoch().is_none() {
                 history.shutdown = broker.epoch;
             }
         }
     })
 }
 
-/// Returns the epoch of directories that are newer than those of `request`, if any may exist.
-fn awaited_epoch(
+/// Returns the age of the directories of `request`, if newer ones may exist.
+fn age_if_superseded(
     image: &Image,
     request: &BrokerRegistrationRequest,
     predecessor: &BrokerRegistration,
     history: &DirectoryHistory,
-) -> Option<BrokerEpoch> {
+) -> Option<DirectoryAge> {
     let has_other_disks = !request
         .log_dirs
         .iter()
@@ -113,20 +112,19 @@ fn awaited_epoch(
     // The broker may have kept running after such a copy was made.
     let is_live_copy = request.previous_epoch(image) == Some(BrokerEpoch::COPIED);
     let awaited = history.age.newer_epoch();
-    if awaited.is_some() && oldest == awaited && !is_live_copy {
-        return None;
-    }
-    if (awaited.is_some() || has_other_disks) && has_never_caught_up(image, request.id) {
-        // The predecessor's directories are no better than these.
-        return awaited;
+    if awaited.is_some() && has_never_caught_up(image, request.id) {
+        return (oldest != awaited || is_live_copy).then_some(history.age);
     }
     let last_run = history.last_run(predecessor);
+    if has_other_disks {
+        return Some(DirectoryAge::Replaced(last_run));
+    }
     let is_older = match last_run == predecessor.epoch {
         true => oldest.is_some_and(|it| it != predecessor.epoch),
         // The predecessor may have stored its epoch in only some directories, or in none.
         false => newest.is_some_and(|it| it != predecessor.epoch && it < last_run),
     };
-    (is_live_copy || is_older).then_some(last_run)
+    (is_live_copy || is_older).then_some(DirectoryAge::Outdated(last_run))
 }
 
 /// Returns whether a broker's logs are not known to have been complete in its latest run.

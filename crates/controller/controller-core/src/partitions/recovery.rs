@@ -11,9 +11,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use metadata::{
-    DirectoryAge, Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch,
-};
+use metadata::{Image, PartitionRegistration, Record, UNACCEPTED_ROLLBACK, unused_leader_epoch};
 use types::{BrokerEpoch, BrokerId, Instant, LeaderEpoch, Now, Offset, PartitionIndex, TopicId};
 
 use super::change::{PartitionChange, new_leader};
@@ -287,7 +285,7 @@ impl Comparison<'_> {
         // A broker that has its newer directories again may have been out of sync.
         let is_outdated = |id| {
             has_older_copy(id)
-                || image.directory_age(id) == DirectoryAge::Restored
+                || !image.directory_age(id).is_current()
                     && self.partition.last_leader().is_some_and(has_older_copy)
         };
         replicas.iter().all(|id| {

@@ -26,7 +26,7 @@ pub(super) fn is_unwritten(entries: &[Entry]) -> bool {
     })
 }
 
-/// The end of the last segment that has records. It orders the copies of one log.
+/// The end of the last segment. It orders the copies of one log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct EndPosition {
     pub segment: Offset,
@@ -43,7 +43,7 @@ impl LogDirectory {
             .unwrap_or_default();
         let ends = entries.iter().filter_map(|it| {
             let (segment, kind) = parse_file_name(&it.name)?;
-            (kind == FileKind::Log && it.len > 0).then_some(EndPosition {
+            (kind == FileKind::Log).then_some(EndPosition {
                 segment,
                 bytes: it.len,
             })

@@ -1,24 +1,33 @@
 //! Stores the latest run in which the broker has used this directory.
 //!
 //! The controller records each run once it is stored here, so a directory that shows an earlier one
-//! is a copy. A start that never registers leaves the file unchanged.
+//! is a copy. A start that never registers leaves the file unchanged. The file is not hidden, so
+//! that every copy of the logs includes it.
 
 use std::path::Path;
 
 use environment::Disk;
-use types::BrokerEpoch;
+use types::{BrokerEpoch, LeaderEpoch};
 
 use super::pending_registration::PENDING_REGISTRATION;
 use super::restart::PreviousMarker;
-use super::{DirectoryHandle, LogDirectory, read_if_present};
+use super::{DirectoryHandle, LogDirectory, Restart, read_if_present};
 use crate::error::{IoContext as _, LogError, allow_shortage};
 use crate::text_files::{find_property, write_properties};
 
-pub(super) const LAST_RUN_FILE: &str = ".highwater-last-run";
+pub(super) const LAST_RUN_FILE: &str = "highwater-last-run";
+
+/// Orders the runs of a broker.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub struct RunId {
+    /// The number of the latest rollback, after which broker epochs can repeat.
+    pub rollback: LeaderEpoch,
+    pub broker_epoch: BrokerEpoch,
+}
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct LastRun {
-    pub broker_epoch: BrokerEpoch,
+    pub id: RunId,
     /// Whether a controlled shutdown has begun.
     pub is_stopping: bool,
 }
@@ -30,10 +39,13 @@ impl LastRun {
         disk: &dyn Disk,
         directory: &Path,
         previous: &PreviousMarker,
+        restart: Restart,
     ) -> Result<Option<Self>, LogError> {
         let content = read_if_present(disk, &directory.join(LAST_RUN_FILE))?.unwrap_or_default();
         let stored = Self::parse(&String::from_utf8_lossy(&content));
-        let is_later = |epoch: &BrokerEpoch| stored.is_none_or(|it| it.broker_epoch < *epoch);
+        let is_later = |epoch: &BrokerEpoch| {
+            stored.is_none_or(|it| it.id.broker_epoch < *epoch && !restart.has_replaced_files())
+        };
         // The controller may have assigned a later epoch to a pending registration.
         let is_final = |_: &BrokerEpoch| !disk.exists(&directory.join(PENDING_REGISTRATION));
         let Some(broker_epoch) = previous.broker_epoch().filter(is_later).filter(is_final) else {
@@ -41,7 +53,10 @@ impl LastRun {
         };
         // That run is not known to have crashed.
         let run = Self {
-            broker_epoch,
+            id: RunId {
+                rollback: stored.map_or(LeaderEpoch(0), |it| it.id.rollback),
+                broker_epoch,
+            },
             is_stopping: true,
         };
         allow_shortage(run.write(disk, directory))?;
@@ -52,7 +67,8 @@ impl LastRun {
         let path = directory.join(LAST_RUN_FILE);
         let content = write_properties(&[
             ("version", "1"),
-            ("broker.epoch", &self.broker_epoch.to_string()),
+            ("broker.epoch", &self.id.broker_epoch.to_string()),
+            ("rollback", &self.id.rollback.to_string()),
             ("stopping", &self.is_stopping.to_string()),
         ]);
         disk.write_atomically(&path, &content)
@@ -61,7 +77,10 @@ impl LastRun {
 
     fn parse(text: &str) -> Option<Self> {
         Some(Self {
-            broker_epoch: BrokerEpoch(find_property(text, "broker.epoch")?.parse().ok()?),
+            id: RunId {
+                rollback: LeaderEpoch(find_property(text, "rollback")?.parse().ok()?),
+                broker_epoch: BrokerEpoch(find_property(text, "broker.epoch")?.parse().ok()?),
+            },
             is_stopping: find_property(text, "stopping")?.parse().ok()?,
         })
     }
@@ -75,11 +94,10 @@ impl DirectoryHandle {
 }
 
 impl LogDirectory {
-    /// Returns the broker epoch of the previous run even if it has lost data, or `NONE`.
+    /// Returns the previous run, even if it has lost data.
     #[must_use]
-    pub fn last_run_epoch(&self) -> BrokerEpoch {
-        self.last_run
-            .map_or(BrokerEpoch::NONE, |it| it.broker_epoch)
+    pub fn last_run(&self) -> Option<RunId> {
+        self.last_run.map(|it| it.id)
     }
 
     /// Returns the broker epoch of the previous run, if that has ended before a shutdown began.
@@ -87,20 +105,21 @@ impl LogDirectory {
     pub fn crashed_epoch(&self) -> Option<BrokerEpoch> {
         self.last_run
             .filter(|it| !it.is_stopping)
-            .map(|it| it.broker_epoch)
+            .map(|it| it.id.broker_epoch)
     }
 
-    /// Returns whether this directory may be a copy from before the end of the run in `epoch`.
+    /// Returns whether this directory may be a copy from before the end of `run`.
     #[must_use]
-    pub fn may_predate(&self, epoch: BrokerEpoch) -> bool {
-        self.last_run_epoch() < epoch
-            || self.crashed_epoch() == Some(epoch)
-            || self.restart.has_replaced_files()
+    pub fn may_predate(&self, run: RunId) -> bool {
+        self.restart == Restart::Copied
+            || self
+                .last_run
+                .is_some_and(|it| it.id < run || it.id == run && !it.is_stopping)
     }
 
     /// Returns whether the broker has used another of `directories` without this one.
     pub fn has_missed_run<'a>(&self, mut directories: impl Iterator<Item = &'a Self>) -> bool {
         self.last_run
-            .is_some_and(|own| directories.any(|it| it.last_run_epoch() > own.broker_epoch))
+            .is_some_and(|own| directories.any(|it| it.last_run() > Some(own.id)))
     }
 }

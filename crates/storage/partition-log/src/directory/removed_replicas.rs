@@ -98,14 +98,6 @@ impl DirectoryState {
 }
 
 impl DirectoryHandle {
-    /// Returns the listed partitions of a topic.
-    #[must_use]
-    pub fn removed_replicas(&self, topic: TopicId) -> Vec<PartitionIndex> {
-        let keys = (topic, PartitionIndex(0))..=(topic, PartitionIndex(i32::MAX));
-        let latest = self.environment.removed_replicas.latest.lock();
-        latest.range(keys).map(|(_, index)| *index).collect()
-    }
-
     /// Returns whether the caller should start [`Self::write_removed_replicas`]. While one such
     /// write is pending, further changes wait for the next checkpoint.
     #[must_use]
@@ -127,6 +119,17 @@ impl DirectoryHandle {
 }
 
 impl LogDirectory {
+    #[must_use]
+    pub fn removed_replicas(&self) -> Vec<(TopicId, PartitionIndex)> {
+        self.environment
+            .removed_replicas
+            .latest
+            .lock()
+            .iter()
+            .copied()
+            .collect()
+    }
+
     /// Moves a partition from the list of `other` to that of this directory, where it is opened.
     pub fn take_removal_from(&self, other: &Self, topic: TopicId, index: PartitionIndex) {
         if other.environment.removed_replicas.remove(topic, index) {

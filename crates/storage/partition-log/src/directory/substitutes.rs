@@ -1,11 +1,11 @@
-//! The `.highwater-substitutes` file, which lists the logs that stand in for better ones. The
+//! The `highwater-substitutes` file, which lists the logs that stand in for better ones. The
 //! broker defines its content.
 
 use super::{DirectoryHandle, read_if_present};
 use crate::error::{IoContext as _, LogError};
 use crate::files::allow_missing;
 
-pub(super) const SUBSTITUTES_FILE: &str = ".highwater-substitutes";
+pub(super) const SUBSTITUTES_FILE: &str = "highwater-substitutes";
 
 impl DirectoryHandle {
     /// Returns the content of the file, which is empty if there is none.

@@ -236,7 +236,10 @@ fn discarded_records_do_not_expire_after_recovery_points_were_deleted() {
 fn epoch_of_earlier_release_survives_starts_without_registration() {
     let mut fixture = flushed_log(3);
     let before_downgrade = partition_log::LastRun {
-        broker_epoch: BrokerEpoch(3),
+        id: partition_log::RunId {
+            rollback: types::LeaderEpoch(0),
+            broker_epoch: BrokerEpoch(3),
+        },
         is_stopping: true,
     };
     fixture
@@ -250,7 +253,10 @@ fn epoch_of_earlier_release_survives_starts_without_registration() {
         .unwrap();
     fixture.crash_machine(&mut Rng::new(1));
     for _ in 0..2 {
-        assert_eq!(fixture.open_directory().last_run_epoch(), BrokerEpoch(5));
+        assert_eq!(
+            fixture.open_directory().last_run().unwrap().broker_epoch,
+            BrokerEpoch(5)
+        );
     }
 }
 
@@ -280,7 +286,7 @@ fn incomplete_line_names_no_removed_replica() {
         .write_atomically(&path, format!("0\n{topic} 2\n{topic} 1").as_bytes())
         .unwrap();
     assert_eq!(
-        fixture.open_directory().handle().removed_replicas(topic),
-        [types::PartitionIndex(2)]
+        fixture.open_directory().removed_replicas(),
+        [(topic, types::PartitionIndex(2))]
     );
 }

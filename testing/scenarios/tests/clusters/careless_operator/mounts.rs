@@ -13,14 +13,16 @@ use crate::ledger::{
 };
 use crate::volumes::{copy_log, move_log, use_directories};
 
-/// The volumes that may be missing. Every broker also has `/fixed`.
+/// The volumes that may be missing.
 const VOLUMES: [&str; 3] = ["/data", "/b", "/c"];
-const ALL: &str = "/data,/b,/c,/fixed";
+const ALL: &str = "/data,/b,/c";
 
 struct History {
     fixture: Fixture,
     acknowledged: Vec<u8>,
     next_number: u8,
+    /// The end of `log.dirs`, which in some histories names a volume that is never missing.
+    fixed: &'static str,
 }
 
 impl History {
@@ -29,11 +31,16 @@ impl History {
             fixture: start_ledger(seed, setup, ""),
             acknowledged: vec![0],
             next_number: 1,
+            fixed: if seed.is_multiple_of(2) {
+                ",/fixed"
+            } else {
+                ""
+            },
         };
         if history.fixture.random_index(3) == 0 {
             history.fixture.reassign(TOPIC, &[2]);
         }
-        history.restart(|fixture, member| use_directories(fixture, member, ALL));
+        history.restart(|_, _| ALL);
         history
     }
 
@@ -49,14 +56,13 @@ impl History {
         );
         for _ in 0..=self.fixture.random_index(3) {
             let common = self.fixture.random_index(VOLUMES.len());
-            self.restart(|fixture, member| {
+            self.restart(|fixture, _| {
                 let index =
                     [common, common, fixture.random_index(VOLUMES.len())][fixture.random_index(3)];
-                println!("member {member} has {}", VOLUMES[index]);
-                use_directories(fixture, member, &format!("{},/fixed", VOLUMES[index]));
+                VOLUMES[index]
             });
         }
-        self.restart(|fixture, member| use_directories(fixture, member, ALL));
+        self.restart(|_, _| ALL);
         recover(&mut self.fixture);
         let missing = self.missing();
         let aside = REPLICAS.map(|it| take_strays(&self.fixture, it)).concat();
@@ -68,8 +74,9 @@ impl History {
         self.fixture.accept_logs(self.next_number.into());
     }
 
-    /// Stops all brokers, applies `change` to each, starts them, and checks and writes the partition.
-    fn restart(&mut self, change: impl Fn(&mut Fixture, usize)) {
+    /// Restarts all brokers with the volumes that `change` returns. Then checks and writes the
+    /// partition.
+    fn restart(&mut self, change: impl Fn(&mut Fixture, usize) -> &'static str) {
         let fixture = &mut self.fixture;
         for index in fixture.random_order(REPLICAS.len()) {
             let member = REPLICAS[index];
@@ -77,7 +84,9 @@ impl History {
                 0 => fixture.cluster.crash(member, Crash::Machine),
                 _ => fixture.stop_node(member),
             }
-            change(fixture, member);
+            let volumes = change(fixture, member);
+            println!("member {member} has {volumes}");
+            use_directories(fixture, member, &format!("{volumes}{}", self.fixed));
         }
         fixture.start_nodes();
         fixture.run_for_secs(30);
@@ -111,15 +120,20 @@ impl History {
     }
 }
 
-/// Moves or copies a member's log to another volume, which replaces the first.
-fn replace_volume(fixture: &mut Fixture, member: usize, offset: usize, is_copied: bool) {
+/// Moves or copies a member's log to another volume, and returns the volumes that it needs.
+fn replace_volume(
+    fixture: &Fixture,
+    member: usize,
+    offset: usize,
+    is_copied: bool,
+) -> &'static str {
     let has_log = |it: &&str| {
         fixture
             .disk(member)
             .exists(format!("{it}/{TOPIC}-0").as_ref())
     };
     let Some(index) = VOLUMES.iter().position(has_log) else {
-        return;
+        return ALL;
     };
     let (from, to) = (VOLUMES[index], VOLUMES[(index + offset) % VOLUMES.len()]);
     println!("member {member} replaces {from} with {to}; the log is copied: {is_copied}");
@@ -127,15 +141,15 @@ fn replace_volume(fixture: &mut Fixture, member: usize, offset: usize, is_copied
         true => copy_log(fixture, member, from, to),
         false => move_log(fixture, member, from, to),
     }
-    use_directories(fixture, member, &format!("{to},/fixed"));
+    to
 }
 
 /// Deletes a member's strays, and returns their records.
 fn take_strays(fixture: &Fixture, member: usize) -> Vec<u8> {
     let (disk, mut numbers) = (fixture.disk(member), Vec::new());
-    for directory in ALL.split(',') {
+    for directory in VOLUMES.into_iter().chain(["/fixed"]) {
         numbers.extend(set_aside_in(fixture, member, directory));
-        let entries = disk.list(directory.as_ref()).expect("a working disk");
+        let entries = disk.list(directory.as_ref()).unwrap_or_default();
         for stray in entries.iter().filter(|it| it.name.ends_with("-stray")) {
             disk.remove_dir_all(format!("{directory}/{}", stray.name).as_ref())
                 .expect("a working disk");

@@ -4,7 +4,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use partition_log::LastRun;
+use partition_log::{LastRun, RunId};
 use replicas::runtime::context::Context;
 use replicas::runtime::deadlines::{Task, TimerEvent};
 use types::Instant;
@@ -28,7 +28,10 @@ impl Lifecycle {
     fn current_run(&self, state: &State) -> Option<LastRun> {
         let broker_epoch = self.shared.controllers.broker_epoch()?;
         state.has_searched_logs.then_some(LastRun {
-            broker_epoch,
+            id: RunId {
+                rollback: self.shared.image.load().last_rollback(),
+                broker_epoch,
+            },
             is_stopping: state.stopping,
         })
     }

@@ -2,7 +2,7 @@
 //! missing at the next start.
 
 use partition_log::{EndPosition, LogDirectory};
-use types::{Offset, PartitionIndex};
+use types::{BrokerEpoch, Offset, PartitionIndex};
 
 use super::{Cause, PartitionKey, State, Substitute, Substitutes};
 use crate::runtime::context::Context;
@@ -27,32 +27,71 @@ impl Cause {
     }
 }
 
-fn format_line(list: &str, (topic, index): PartitionKey, substitute: &Substitute) -> String {
-    let (cause, is_last_copy) = (substitute.cause.name(), substitute.is_last_copy);
-    let original = substitute
-        .original
-        .map_or("-".to_owned(), |it| it.to_string());
-    let EndPosition { segment, bytes } = substitute.end;
-    format!("{list} {topic} {index} {cause} {original} {segment} {bytes} {is_last_copy}\n")
+impl Substitute {
+    fn encode(&self) -> String {
+        let Self {
+            previous_epoch,
+            end_offset,
+            is_last_copy,
+            ..
+        } = self;
+        let original = self.original.map_or("-".to_owned(), |it| it.to_string());
+        let (cause, EndPosition { segment, bytes }) = (self.cause.name(), self.end);
+        format!("{cause} {original} {previous_epoch} {segment} {bytes} {end_offset} {is_last_copy}")
+    }
+
+    fn parse<'a>(mut fields: impl Iterator<Item = &'a str>) -> Option<Self> {
+        let cause = fields.next()?;
+        Some(Self {
+            cause: Cause::ALL.into_iter().find(|it| it.name() == cause)?,
+            original: fields.next()?.parse().ok(),
+            previous_epoch: BrokerEpoch(fields.next()?.parse().ok()?),
+            end: EndPosition {
+                segment: Offset(fields.next()?.parse().ok()?),
+                bytes: fields.next()?.parse().ok()?,
+            },
+            end_offset: Offset(fields.next()?.parse().ok()?),
+            is_last_copy: fields.next()?.parse().ok()?,
+        })
+    }
 }
 
-fn parse_line(list: &str, line: &str) -> Option<(PartitionKey, Substitute)> {
-    let mut fields = line.strip_prefix(list)?.split_whitespace();
-    let key = (
-        fields.next()?.parse().ok()?,
-        PartitionIndex(fields.next()?.parse().ok()?),
-    );
-    let cause = fields.next()?;
-    let substitute = Substitute {
-        cause: Cause::ALL.into_iter().find(|it| it.name() == cause)?,
-        original: fields.next()?.parse().ok(),
-        end: EndPosition {
-            segment: Offset(fields.next()?.parse().ok()?),
-            bytes: fields.next()?.parse().ok()?,
-        },
-        is_last_copy: fields.next()?.parse().ok()?,
-    };
-    Some((key, substitute))
+impl State {
+    fn encode(&self) -> String {
+        let line = |kind, (topic, index): &PartitionKey, it: &Substitute| {
+            format!("{kind} {topic} {index} {}\n", it.encode())
+        };
+        let pending = self
+            .pending
+            .iter()
+            .map(|(key, it)| line("pending", key, it));
+        let losses = self
+            .losses
+            .iter()
+            .flat_map(|(key, all)| all.iter().map(|it| line("loss", key, it)));
+        let moves = self
+            .moves
+            .iter()
+            .map(|(topic, index)| format!("moved {topic} {index}\n"));
+        pending.chain(losses).chain(moves).collect()
+    }
+
+    /// Returns `None` if the line is invalid.
+    fn add_line(&mut self, line: &str) -> Option<()> {
+        let mut fields = line.split(' ');
+        let kind = fields.next()?;
+        let key = (
+            fields.next()?.parse().ok()?,
+            PartitionIndex(fields.next()?.parse().ok()?),
+        );
+        match kind {
+            "pending" => _ = self.pending.insert(key, Substitute::parse(fields)?),
+            "loss" => self.add_loss(key, Substitute::parse(fields)?),
+            "moved" => _ = self.moves.insert(key),
+            _ => return None,
+        }
+        Some(())
+    }
 }
 
 impl Substitutes {
@@ -62,17 +101,20 @@ impl Substitutes {
             let text = it.handle().read_substitutes().inspect_err(
                 |error| tracing::warn!(%error, "cannot read the list of substitute logs"),
             );
-            Some((it.last_run_epoch(), text.ok()?))
+            Some((it.last_run(), text.ok()?))
         }));
-        let latest = files.iter().max_by_key(|(epoch, text)| (epoch, text.len()));
+        let latest = files.iter().max_by_key(|(run, text)| (run, text.len()));
         let text = latest.map_or("", |(_, text)| text);
-        let parse = |list| text.lines().filter_map(move |it| parse_line(list, it));
         let mut state = State {
-            pending: parse("pending").collect(),
             has_changed: files.iter().any(|(_, it)| it != text),
             ..State::default()
         };
-        parse("loss").for_each(|(key, it)| state.add_loss(key, it));
+        for line in text.lines().filter(|it| state.add_line(it).is_none()) {
+            tracing::warn!(
+                line,
+                "ignoring an invalid line in the list of substitute logs"
+            );
+        }
         Self {
             state: Mutex::new(state),
             ..Self::default()
@@ -83,17 +125,7 @@ impl Substitutes {
     fn begin_write(&self) -> Option<String> {
         let mut state = locked(&self.state);
         state.is_write_queued = false;
-        std::mem::take(&mut state.has_changed).then(|| {
-            let pending = state
-                .pending
-                .iter()
-                .map(|(key, it)| format_line("pending", *key, it));
-            let losses = state
-                .losses
-                .iter()
-                .flat_map(|(key, all)| all.iter().map(|it| format_line("loss", *key, it)));
-            pending.chain(losses).collect()
-        })
+        std::mem::take(&mut state.has_changed).then(|| state.encode())
     }
 }
 
